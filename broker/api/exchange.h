@@ -10,6 +10,7 @@
 
 #include "broker/api/request_statistics.h"
 #include "broker/quota/client_quotas.h"
+#include "lib/kafka/principal.h"
 #include "lib/kafka/request_frame.h"
 #include "lib/kafka/response_of.h"
 #include "lib/kafka/unwritable.h"
@@ -43,6 +44,7 @@ class Exchange {
 
     std::optional<RequestMeter> meter;  // set by dispatch, for a request that is served
     kafka::RequestHeader header;
+    kafka::Principal principal;     // of the connection when the request came
     std::string listener;           // the name of the listener it came in by
     std::string client_host;        // "/10.0.0.1", as Java prints an address
     std::size_t request_bytes = 0;  // of header and body
@@ -50,9 +52,8 @@ class Exchange {
     Duration throttle{};
     bool is_exempt = false;  // from request_percentage
 
-    // No listener authenticates, so every client has the principal of Kafka's PLAINTEXT.
     quota::Client client() const {
-        return {"ANONYMOUS", header.client_id ? std::string_view(*header.client_id) : ""};
+        return {principal.name, header.client_id ? std::string_view(*header.client_id) : ""};
     }
 };
 
@@ -64,6 +65,7 @@ class Call {
 
     std::int16_t version() const { return x_exchange->header.version; }
     std::string client_id() const { return x_exchange->header.client_id.value_or(""); }
+    const kafka::Principal& principal() const { return x_exchange->principal; }
     const std::string& listener() const { return x_exchange->listener; }
     const std::string& client_host() const { return x_exchange->client_host; }
     quota::Client client() const { return x_exchange->client(); }
