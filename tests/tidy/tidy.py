@@ -21,6 +21,7 @@ LAYERS = {
     "lib/wire": ["lib/base"],
     "lib/codegen": ["lib/base"],
     "lib/runtime": ["lib/base"],
+    "lib/tls": ["lib/base", "lib/runtime"],
     "lib/zk": ["lib/base", "lib/wire", "lib/runtime"],
     "lib/kafka": ["lib/base", "lib/wire", "lib/runtime"],
     "lib/rebalance": ["lib/base", "lib/kafka"],
