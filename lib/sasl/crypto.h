@@ -1,0 +1,30 @@
+// The cryptography that mechanisms are built from, by OpenSSL. Byte strings are std::string here,
+// since the mechanisms splice them into text.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace millrace::sasl {
+
+enum class Hash { md5, sha256, sha512 };
+
+std::string digest(Hash hash, std::string_view data);
+std::string hmac(Hash hash, std::string_view key, std::string_view data);
+// PBKDF2 with HMAC; the result is as long as one digest. `iterations` is at least 1.
+std::string pbkdf2(Hash hash, std::string_view password, std::string_view salt, int iterations);
+
+// Bytes that are fit for secrets and nonces.
+std::string random_bytes(std::size_t count);
+// Compares in a time that depends on neither content.
+bool is_same_secret(std::string_view a, std::string_view b);
+
+// RFC 4648: section 4 with padding, and section 5 without. Decoding needs no padding; it gives
+// nullopt for any character outside the alphabet.
+std::string to_base64(std::string_view bytes);
+std::string to_base64_url(std::string_view bytes);
+std::optional<std::string> from_base64(std::string_view text);
+std::optional<std::string> from_base64_url(std::string_view text);
+
+}  // namespace millrace::sasl
