@@ -28,6 +28,7 @@ namespace millrace::broker::api {
 
 class GroupService;
 class TransactionService;
+struct Authorization;
 
 // What one topic of a changing request came to.
 struct TopicOutcome {
@@ -123,6 +124,8 @@ struct Services {
     TransactionService& transactions;
     Cluster& cluster;
     Offload& offload;
+    // Null without authorizer.class.name. Handlers ask through access.h.
+    Authorization* authorization = nullptr;
     replica::FetchSessions fetch_sessions;
     quota::ClientQuotas quotas{
         {config.values().quota_samples, config.values().quota_sample},

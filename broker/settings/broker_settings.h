@@ -64,6 +64,11 @@ struct BrokerSettings {
     unsigned network_threads = 0;
     std::string admin_listener;  // host:port; empty: none
 
+    // authorization
+    std::string authorizer;   // authorizer.class.name; empty: everybody may do everything
+    std::string super_users;  // principals between semicolons
+    bool allow_without_acl = false;
+
     // client quotas
     std::int32_t quota_samples = 0;
     Duration quota_sample{};

@@ -1,0 +1,341 @@
+#include "broker/acl/authorizer.h"
+
+#include <algorithm>
+#include <boost/container/flat_map.hpp>
+#include <boost/unordered/unordered_flat_map.hpp>
+
+namespace millrace::broker::acl {
+namespace {
+
+using kafka::AclOperation;
+using kafka::AclOperations;
+using kafka::bit_of;
+using kafka::PatternType;
+using kafka::ResourcePattern;
+using kafka::ResourceType;
+
+constexpr AclOperations kEverything = ~0;
+
+struct Verdict {
+    AclOperations allowed = 0;
+    AclOperations denied = 0;
+
+    void add(Verdict other) {
+        allowed |= other.allowed;
+        denied |= other.denied;
+    }
+};
+
+Verdict verdict_of(const kafka::AclEntry& entry) {
+    const AclOperations operations =
+        entry.operation == AclOperation::all ? kEverything : bit_of(entry.operation);
+    return {.allowed = entry.permission == kafka::AclPermission::allow ? operations : 0,
+            .denied = entry.permission == kafka::AclPermission::deny ? operations : 0};
+}
+
+AclOperations with_implied(AclOperations allowed) {
+    using enum AclOperation;
+    if ((allowed & (bit_of(read) | bit_of(write) | bit_of(remove) | bit_of(alter))) != 0) {
+        allowed |= bit_of(describe);
+    }
+    if ((allowed & bit_of(alter_configs)) != 0) {
+        allowed |= bit_of(describe_configs);
+    }
+    return allowed;
+}
+
+// What the entries of one pattern say to one principal.
+struct Grant {
+    Verdict everywhere;
+    boost::container::flat_map<std::string, Verdict, std::less<>> by_host;
+
+    Verdict from(std::string_view host) const {
+        Verdict verdict = everywhere;
+        if (const auto found = by_host.find(host); found != by_host.end()) {
+            verdict.add(found->second);
+        }
+        return verdict;
+    }
+};
+
+struct ByValue {
+    bool operator()(const ResourcePattern* a, const ResourcePattern* b) const { return *a < *b; }
+};
+
+// A principal that ACLs or super.users name.
+struct Holder {
+    bool is_super_user = false;
+    std::set<const ResourcePattern*, ByValue> patterns;  // keys of Authorizer::x_acls
+    // A bit for each resource type of which it has the wildcard pattern.
+    unsigned wildcards = 0;
+    // How many of its prefixed patterns have each type and length: only these prefixes of a name are looked up.
+    boost::container::flat_map<std::pair<ResourceType, std::size_t>, std::size_t> prefixes;
+};
+
+unsigned wildcard_bit(ResourceType type) {
+    return 1U << static_cast<unsigned>(type);
+}
+
+struct GrantKey {
+    const Holder* holder = nullptr;
+    ResourceType type = ResourceType::unknown;
+    PatternType pattern_type = PatternType::unknown;
+    std::string_view name;  // in a key of Authorizer::x_acls
+
+    bool operator==(const GrantKey&) const = default;
+};
+
+struct Hash {
+    std::size_t operator()(const kafka::Principal& principal) const {
+        return std::hash<std::string_view>()(principal.name);
+    }
+    std::size_t operator()(const GrantKey& key) const {
+        return std::hash<std::string_view>()(key.name) + std::hash<const Holder*>()(key.holder) +
+               (2 * static_cast<std::size_t>(key.type)) +
+               static_cast<std::size_t>(key.pattern_type);
+    }
+};
+
+}  // namespace
+
+class Authorizer::Index {
+ public:
+    explicit Index(const std::vector<kafka::Principal>& super_users) {
+        for (const kafka::Principal& principal : super_users) {
+            obtain(principal).is_super_user = true;
+        }
+    }
+
+    // The pattern stays where it is until remove is called with the same entries.
+    void add(const ResourcePattern& pattern, const Entries& entries) {
+        link(x_covered, pattern);
+        for (const kafka::AclEntry& entry : entries) {
+            if (const auto principal = kafka::parse_principal(entry.principal)) {
+                Grant& grant =
+                    link(is_everybody(*principal) ? x_everybody : obtain(*principal), pattern);
+                (entry.host == kafka::kAclWildcard ? grant.everywhere : grant.by_host[entry.host])
+                    .add(verdict_of(entry));
+            }
+        }
+    }
+
+    void remove(const ResourcePattern& pattern, const Entries& entries) {
+        unlink(x_covered, pattern);
+        unlink(x_everybody, pattern);
+        for (const kafka::AclEntry& entry : entries) {
+            const auto principal = kafka::parse_principal(entry.principal);
+            const auto found = principal ? x_holders.find(*principal) : x_holders.end();
+            if (found == x_holders.end()) {
+                continue;
+            }
+            Holder& holder = *found->second;
+            unlink(holder, pattern);
+            if (holder.patterns.empty() && !holder.is_super_user) {
+                x_holders.erase(found);
+            }
+        }
+    }
+
+    // One without patterns for a principal that nothing names.
+    const Holder& holder_of(const kafka::Principal& principal) const {
+        const auto found = x_holders.find(principal);
+        return found == x_holders.end() ? x_nobody : *found->second;
+    }
+    const Holder& everybody() const { return x_everybody; }
+
+    // What the ACLs of a principal, and those for everybody, say about a resource.
+    Verdict verdict(const Holder& own, std::string_view host, ResourceType type,
+                    std::string_view name) const {
+        Verdict all;
+        for (const Holder* holder : {&own, &x_everybody}) {
+            visit(*holder, type, name, [&](const Grant& grant) { all.add(grant.from(host)); });
+        }
+        return all;
+    }
+
+    // The same for the patterns that cover every resource of this pattern.
+    Verdict verdict(const Holder& own, std::string_view host,
+                    const ResourcePattern& pattern) const {
+        if (pattern.pattern_type == PatternType::literal) {
+            return verdict(own, host, pattern.type, pattern.name);
+        }
+        Verdict all;
+        for (const Holder* holder : {&own, &x_everybody}) {
+            visit_prefixes(*holder, pattern.type, pattern.name,
+                           [&](const Grant& grant) { all.add(grant.from(host)); });
+        }
+        return all;
+    }
+
+    // What the ACLs of exactly one pattern say.
+    Verdict verdict_at(const GrantKey& key, std::string_view host) const {
+        Verdict found;
+        visit(key, [&](const Grant& grant) { found = grant.from(host); });
+        return found;
+    }
+
+    // Whether the resource has ACLs, whomever they are for.
+    bool is_covered(ResourceType type, std::string_view name) const {
+        bool found = false;
+        visit(x_covered, type, name, [&](const Grant&) { found = true; });
+        return found;
+    }
+
+ private:
+    static bool is_everybody(const kafka::Principal& principal) {
+        return principal.type == "User" && principal.name == kafka::kAclWildcard;
+    }
+
+    Holder& obtain(const kafka::Principal& principal) {
+        std::unique_ptr<Holder>& holder = x_holders[principal];
+        if (holder == nullptr) {
+            holder = std::make_unique<Holder>();
+        }
+        return *holder;
+    }
+
+    Grant& link(Holder& holder, const ResourcePattern& pattern) {
+        if (holder.patterns.insert(&pattern).second) {
+            if (pattern.pattern_type == PatternType::prefixed) {
+                ++holder.prefixes[{pattern.type, pattern.name.size()}];
+            } else if (pattern.name == kafka::kAclWildcard) {
+                holder.wildcards |= wildcard_bit(pattern.type);
+            }
+        }
+        return x_grants[{&holder, pattern.type, pattern.pattern_type, pattern.name}];
+    }
+
+    void unlink(Holder& holder, const ResourcePattern& pattern) {
+        if (holder.patterns.erase(&pattern) == 0) {
+            return;
+        }
+        if (pattern.pattern_type == PatternType::prefixed) {
+            const auto length = holder.prefixes.find({pattern.type, pattern.name.size()});
+            if (--length->second == 0) {
+                holder.prefixes.erase(length);
+            }
+        } else if (pattern.name == kafka::kAclWildcard) {
+            holder.wildcards &= ~wildcard_bit(pattern.type);
+        }
+        x_grants.erase({&holder, pattern.type, pattern.pattern_type, pattern.name});
+    }
+
+    template <class Visitor>
+    void visit(const GrantKey& key, const Visitor& visitor) const {
+        if (const auto found = x_grants.find(key); found != x_grants.end()) {
+            visitor(found->second);
+        }
+    }
+
+    template <class Visitor>
+    void visit_prefixes(const Holder& holder, ResourceType type, std::string_view name,
+                        const Visitor& visitor) const {
+        for (const auto& [shape, count] : holder.prefixes) {
+            if (shape.first == type && shape.second <= name.size()) {
+                visit({&holder, type, PatternType::prefixed, name.substr(0, shape.second)},
+                      visitor);
+            }
+        }
+    }
+
+    // Shows the grants of all patterns of the holder that cover a resource.
+    template <class Visitor>
+    void visit(const Holder& holder, ResourceType type, std::string_view name,
+               const Visitor& visitor) const {
+        if (holder.patterns.empty()) {
+            return;
+        }
+        visit({&holder, type, PatternType::literal, name}, visitor);
+        if ((holder.wildcards & wildcard_bit(type)) != 0) {
+            visit({&holder, type, PatternType::literal, kafka::kAclWildcard}, visitor);
+        }
+        visit_prefixes(holder, type, name, visitor);
+    }
+
+    boost::unordered_flat_map<kafka::Principal, std::unique_ptr<Holder>, Hash> x_holders;
+    Holder x_everybody;  // User:*
+    Holder x_covered;    // has every pattern, with empty grants
+    const Holder x_nobody{};
+    boost::unordered_flat_map<GrantKey, Grant, Hash> x_grants;
+};
+
+std::string host_of(std::string_view address) {
+    const std::size_t gap = address.find("::");
+    if (gap == std::string_view::npos) {
+        return std::string(address);
+    }
+    if (address.starts_with("::ffff:") && address.find('.') != std::string_view::npos) {
+        return std::string(address.substr(address.rfind(':') + 1));
+    }
+    const std::string_view before = address.substr(0, gap);
+    const std::string_view after = address.substr(gap + 2);
+    const auto groups = [](std::string_view part) {
+        return part.empty() ? 0 : std::ranges::count(part, ':') + 1;
+    };
+    std::string host(before);
+    for (auto zeros = 8 - groups(before) - groups(after); zeros > 0; --zeros) {
+        host += host.empty() ? "0" : ":0";
+    }
+    return after.empty() ? host : host.append(":").append(after);
+}
+
+Authorizer::Authorizer(const Options& options)
+    : x_allow_without_acl(options.allow_without_acl),
+      x_index(std::make_unique<Index>(options.super_users)) {}
+
+Authorizer::~Authorizer() = default;
+
+void Authorizer::set(const ResourcePattern& pattern, Entries entries) {
+    const auto stored = x_acls.try_emplace(pattern).first;
+    x_index->remove(stored->first, stored->second);
+    x_size = x_size - stored->second.size() + entries.size();
+    if (entries.empty()) {
+        x_acls.erase(stored);
+        return;
+    }
+    stored->second = std::move(entries);
+    x_index->add(stored->first, stored->second);
+}
+
+AclOperations Authorizer::allowed(Client client, ResourceType type, std::string_view name) const {
+    const Holder& own = x_index->holder_of(client.principal);
+    if (own.is_super_user) {
+        return kEverything;
+    }
+    const Verdict verdict = x_index->verdict(own, client.host, type, name);
+    if (x_allow_without_acl && verdict.allowed == 0 && !x_index->is_covered(type, name)) {
+        return kEverything;
+    }
+    return with_implied(verdict.allowed) & ~verdict.denied;
+}
+
+bool Authorizer::allows_any(Client client, AclOperation operation, ResourceType type) const {
+    const Holder& own = x_index->holder_of(client.principal);
+    if (own.is_super_user) {
+        return true;
+    }
+    const AclOperations wanted = bit_of(operation);
+    const std::array holders{&own, &x_index->everybody()};
+    Verdict wildcard;
+    for (const Holder* holder : holders) {
+        wildcard.add(x_index->verdict_at({holder, type, PatternType::literal, kafka::kAclWildcard},
+                                         client.host));
+    }
+    if ((wildcard.denied & wanted) != 0) {
+        return false;
+    }
+    if (x_allow_without_acl || (wildcard.allowed & wanted) != 0) {
+        return true;
+    }
+    return std::ranges::any_of(holders, [&](const Holder* holder) {
+        return std::ranges::any_of(holder->patterns, [&](const ResourcePattern* pattern) {
+            if (pattern->type != type) {
+                return false;
+            }
+            const Verdict verdict = x_index->verdict(own, client.host, *pattern);
+            return (verdict.allowed & ~verdict.denied & wanted) != 0;
+        });
+    });
+}
+
+}  // namespace millrace::broker::acl

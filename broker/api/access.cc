@@ -1,0 +1,53 @@
+#include "broker/api/access.h"
+
+#include "broker/api/authorization.h"
+
+namespace millrace::broker::api {
+namespace {
+
+// Exchange::client_host begins with a slash.
+std::string host_of(std::string_view client_host) {
+    return acl::host_of(client_host.substr(client_host.find('/') + 1));
+}
+
+}  // namespace
+
+bool Access::decide(AclOperation operation, ResourceType type, std::string_view name,
+                    bool log_denial) const {
+    Authorization& authorization = *x_services.authorization;
+    const std::string host = host_of(x_address);
+    const acl::Client client{x_principal, host};
+    const bool is_allowed =
+        (authorization.authorizer.allowed(client, type, name) & kafka::bit_of(operation)) != 0;
+    if (is_allowed || log_denial) {
+        authorization.audit.record(
+            {client, operation, type, name, kafka::name_of(x_api), is_allowed},
+            x_services.loop.now());
+    }
+    return is_allowed;
+}
+
+bool Access::may_on_any(AclOperation operation, ResourceType type) const {
+    if (!is_checked()) {
+        return true;
+    }
+    Authorization& authorization = *x_services.authorization;
+    const std::string host = host_of(x_address);
+    const acl::Client client{x_principal, host};
+    const bool is_allowed = authorization.authorizer.allows_any(client, operation, type);
+    authorization.audit.record(
+        {client, operation, type, std::nullopt, kafka::name_of(x_api), is_allowed},
+        x_services.loop.now());
+    return is_allowed;
+}
+
+kafka::AclOperations Access::operations(ResourceType type, std::string_view name) const {
+    const kafka::AclOperations all = kafka::operations_of(type);
+    if (!is_checked()) {
+        return all;
+    }
+    return all & x_services.authorization->authorizer.allowed({x_principal, host_of(x_address)},
+                                                              type, name);
+}
+
+}  // namespace millrace::broker::api

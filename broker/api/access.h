@@ -1,0 +1,57 @@
+// How a handler asks whether its client may do something. Without an authorizer the answer is always yes.
+#pragma once
+
+#include <string_view>
+
+#include "broker/api/exchange.h"
+#include "broker/api/services.h"
+#include "lib/kafka/acl.h"
+
+namespace millrace::broker::api {
+
+using kafka::AclOperation;
+using kafka::ResourceType;
+
+// The rights of the client of one call. It refers to the services and the call, and must not outlive them.
+class Access {
+ public:
+    template <class Request>
+    Access(const Services& services, const Call<Request>& call)
+        : x_services(services),
+          x_principal(call.principal()),
+          x_address(call.client_host()),
+          x_api(static_cast<kafka::ApiKey>(Request::kApiKey)) {}
+
+    // False when the broker has no authorizer.
+    bool is_checked() const { return x_services.authorization != nullptr; }
+
+    // For what the client has asked for: a denial goes to the audit log.
+    bool may(AclOperation operation, ResourceType type, std::string_view name) const {
+        return !is_checked() || decide(operation, type, name, true);
+    }
+    bool may_on_cluster(AclOperation operation) const {
+        return may(operation, ResourceType::cluster, kafka::kClusterResource);
+    }
+    // For filtering a listing, and for a right that another one can stand in for: a denial is not logged.
+    bool has(AclOperation operation, ResourceType type, std::string_view name) const {
+        return !is_checked() || decide(operation, type, name, false);
+    }
+    bool has_on_cluster(AclOperation operation) const {
+        return has(operation, ResourceType::cluster, kafka::kClusterResource);
+    }
+    // Whether it may do this with some resource of the type.
+    bool may_on_any(AclOperation operation, ResourceType type) const;
+    // The authorized operations of Metadata, DescribeCluster and DescribeGroups (KIP-430).
+    kafka::AclOperations operations(ResourceType type, std::string_view name) const;
+
+ private:
+    bool decide(AclOperation operation, ResourceType type, std::string_view name,
+                bool log_denial) const;
+
+    const Services& x_services;
+    const kafka::Principal& x_principal;
+    const std::string& x_address;
+    kafka::ApiKey x_api;
+};
+
+}  // namespace millrace::broker::api
