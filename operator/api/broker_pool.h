@@ -6,14 +6,19 @@
 
 namespace millrace::kube_operator::api {
 
+// With the value "true" the deletion of a pool does not wait until its brokers are drained.
+inline constexpr std::string_view kAnnotationSkipDrain = "millrace.dev/skip-drain";
+
 struct BrokerPoolSpec {
     std::string cluster;
     std::int64_t replicas = 1;
     std::vector<std::int64_t> remove_node_ids;  // the first to leave when replicas is lowered
+    std::vector<std::int64_t> drain_node_ids;   // emptied and cordoned; they keep running
     std::int64_t first_id = 0;
     std::int64_t last_id = 999;
     std::map<std::string, std::string> config;  // wins over the cluster's
     Storage storage;
+    std::vector<Volume> volumes;
     std::string resources;  // JSON of the container's resources
     PodTemplate pod;
 };
@@ -27,6 +32,7 @@ struct BrokerPoolStatus {
     std::string node_ids_text;  // "0,1,2"
     std::vector<std::int64_t> draining;
     std::optional<std::int64_t> drain_bytes_left;
+    std::optional<std::int64_t> drain_seconds_left;
     std::vector<Condition> conditions;
 };
 

@@ -21,6 +21,12 @@ void describe(FieldVisitor& v, ClusterNodeStatus& status) {
            {.doc = "Settings that it runs.", .length_max = 64});
     v.text("servedHash", status.served_hash,
            {.doc = "Settings that it served with last.", .length_max = 64});
+    v.text("liveKeys", status.live_keys,
+           {.doc = "Settings that the operator sets on the running broker.", .length_max = 65536});
+    v.text("liveHash", status.live_hash,
+           {.doc = "Settings that it has taken without a restart.", .length_max = 64});
+    v.text("restartHash", status.restart_hash,
+           {.doc = "Settings that it takes only with a restart.", .length_max = 64});
     v.text("version", status.version, {.doc = "Version that it runs."});
     v.integer("leaders", status.leaders, {.doc = "Partitions that it leads."});
     v.integer("restarts", status.restarts, {.doc = "Restarts of its container."});

@@ -17,7 +17,10 @@ struct ClusterNodeStatus {
     std::string pod;
     std::string address;
     std::string observed_hash;
-    std::string served_hash;  // of the settings that it served with last
+    std::string served_hash;   // of the settings that it served with last
+    std::string live_keys;     // settings that the operator may have set at run time, "a,b"
+    std::string live_hash;     // of the settings that they add up to; empty: not confirmed
+    std::string restart_hash;  // of settings that the broker takes only at its start
     std::string version;
     std::int64_t leaders = 0;
     std::int64_t restarts = 0;

@@ -34,6 +34,8 @@ struct MapField {
     std::string_view doc;
     std::int64_t entries_max = 256;
     std::int64_t value_length_max = 4096;
+    // Numbers and booleans are taken too, and read as their text. CEL rules cannot look into such a map.
+    bool takes_any_value = false;
 };
 
 // A CEL rule and what the user reads when it does not hold.

@@ -18,7 +18,9 @@ void describe(FieldVisitor& v, KafkaTopicSpec& spec) {
               {.doc = "Replicas of each partition; absent: the default of the cluster.",
                .min = 1,
                .max = 32767});
-    v.text_map("config", spec.config, {.doc = "Settings of the topic, as Kafka names them."});
+    v.text_map("config", spec.config,
+               {.doc = "Settings of the topic, as Kafka names them: texts, numbers or booleans.",
+                .takes_any_value = true});
     v.text("managementPolicy", spec.management_policy,
            {.doc = "Managed: made to agree; Observe: only reported; Unmanaged: left alone.",
             .default_value = "Managed",

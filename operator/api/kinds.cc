@@ -142,6 +142,9 @@ Kind pool_kind() {
         .spec_rules = {kConfigHasKeys,
                        {"self.clusterRef.name == oldSelf.clusterRef.name",
                         "clusterRef cannot change: the brokers hold the data of their cluster"},
+                       {"!has(self.volumes) || size(self.volumes) == 0 || "
+                        "self.storage.type != 'Ephemeral'",
+                        "volumes need storage.type PersistentClaim"},
                        {kNoReservedBrokerKeys, "config holds a key that the operator sets"}},
         .describe_spec = describe_fresh<BrokerPoolSpec>,
         .describe_status = describe_fresh<BrokerPoolStatus>};
@@ -186,8 +189,7 @@ Kind topic_kind() {
         .scale = std::nullopt,
         .rules = {{"has(self.spec.topicName) || size(self.metadata.name) <= 249",
                    "metadata.name must be at most 249 characters when it names the topic"}},
-        .spec_rules = {kConfigHasKeys,
-                       {"self.clusterRef.name == oldSelf.clusterRef.name",
+        .spec_rules = {{"self.clusterRef.name == oldSelf.clusterRef.name",
                         "clusterRef cannot change"},
                        {"has(self.topicName) == has(oldSelf.topicName) && (!has(self.topicName) || "
                         "self.topicName == oldSelf.topicName)",
@@ -218,6 +220,10 @@ Kind rebalance_kind() {
         .spec_rules =
             {{"(self.mode in ['AddBrokers', 'RemoveBrokers']) == (has(self.brokers) && size(self.brokers) > 0)",
               "brokers is needed for the modes AddBrokers and RemoveBrokers, and only for them"},
+             {"(self.mode == 'Replicas') == has(self.topic) && has(self.topic) == has(self.replicas)",
+              "topic and replicas are needed for the mode Replicas, and only for it"},
+             {"!has(self.topic) || !has(oldSelf.topic) || !has(self.replicas) || (self.topic == oldSelf.topic && self.replicas == oldSelf.replicas)",
+              "topic and replicas cannot change: create another Rebalance"},
              {"self.clusterRef.name == oldSelf.clusterRef.name && self.mode == oldSelf.mode && (!has(self.brokers) || !has(oldSelf.brokers) || self.brokers == oldSelf.brokers)",
               "clusterRef, mode and brokers cannot change: create another Rebalance"}},
         .describe_spec = describe_fresh<RebalanceSpec>,

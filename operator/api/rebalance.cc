@@ -36,11 +36,17 @@ void describe(FieldVisitor& v, RebalanceSpec& spec) {
     v.text(
         "mode", spec.mode,
         {.doc =
-             "Full moves any replica; AddBrokers fills spec.brokers; RemoveBrokers empties them; Leaders moves no data.",
+             "Full moves any replica; AddBrokers fills spec.brokers; RemoveBrokers empties them; Leaders moves no data; Replicas gives spec.topic another replication factor.",
          .default_value = "Full",
-         .allowed = {"Full", "AddBrokers", "RemoveBrokers", "Leaders"}});
+         .allowed = {"Full", "AddBrokers", "RemoveBrokers", "Leaders", "Replicas"}});
     v.integer_list("brokers", spec.brokers,
                    {.doc = "broker.id of those to fill or to empty.", .items_max = 1024});
+    v.text("topic", spec.topic,
+           {.doc = "The topic of the mode Replicas.",
+            .pattern = "^[a-zA-Z0-9._-]{1,249}$",
+            .length_max = 249});
+    v.integer("replicas", spec.replicas,
+              {.doc = "The replication factor that it is to have.", .min = 1, .max = 32767});
     v.text("approval", spec.approval,
            {.doc = "Manual waits for approvedRevision; Auto carries out every plan.",
             .default_value = "Manual",
@@ -64,6 +70,12 @@ void describe(FieldVisitor& v, RebalanceStatus& status) {
     if (v.begin_object("progress", {.doc = "How far the plan is carried out."})) {
         v.text("moves", status.progress.moves, {.doc = "Finished moves of all.", .length_max = 32});
         v.integer("bytesLeft", status.progress.bytes_left, {.doc = "Bytes still to copy."});
+        v.integer("secondsLeft", status.progress.seconds_left,
+                  {.doc = "How long that will take at the speed so far."});
+        v.text("measuredSince", status.progress.measured_since,
+               {.doc = "When the measurement of the speed began.", .date_time = true});
+        v.integer("measuredFrom", status.progress.measured_from,
+                  {.doc = "bytesLeft at that time."});
         v.integer("throttleBytesPerSecond", status.progress.throttle,
                   {.doc = "The throttle that is set on the brokers; 0: none."});
         v.end_object();

@@ -11,9 +11,11 @@ inline constexpr std::int64_t kProposalMovesMax = 2000;
 
 struct RebalanceSpec {
     std::string cluster;
-    std::string mode;  // Full, AddBrokers, RemoveBrokers or Leaders
+    std::string mode;  // Full, AddBrokers, RemoveBrokers, Leaders or Replicas
     std::vector<std::int64_t> brokers;
-    std::string approval;  // Manual or Auto
+    std::string topic;                     // for the mode Replicas
+    std::optional<std::int64_t> replicas;  // the same
+    std::string approval;                  // Manual or Auto
     std::int64_t approved_revision = 0;
     std::string action;  // Run or Stop
     MoveLimits limits;
@@ -40,6 +42,10 @@ struct RebalanceProgress {
     std::string moves;  // "120/400"
     std::int64_t bytes_left = 0;
     std::int64_t throttle = 0;  // as set on the brokers, bytes a second
+    std::optional<std::int64_t> seconds_left{};
+    // Where the measurement of the speed began: RFC 3339, and bytes_left then.
+    std::string measured_since{};
+    std::int64_t measured_from = 0;
 };
 
 struct RebalanceStatus {

@@ -95,13 +95,15 @@ void SchemaWriter::boolean(std::string_view name, bool&, std::string_view doc, b
 
 void SchemaWriter::text_map(std::string_view name, std::map<std::string, std::string>&,
                             const MapField& field) {
-    x_state->add(
-        name,
-        {{"type", "object"},
-         {"description", field.doc},
-         {"maxProperties", field.entries_max},
-         {"additionalProperties", {{"type", "string"}, {"maxLength", field.value_length_max}}}},
-        false);
+    json schema = {
+        {"type", "object"}, {"description", field.doc}, {"maxProperties", field.entries_max}};
+    if (field.takes_any_value) {
+        schema["x-kubernetes-preserve-unknown-fields"] = true;
+    } else {
+        schema["additionalProperties"] = {{"type", "string"},
+                                          {"maxLength", field.value_length_max}};
+    }
+    x_state->add(name, std::move(schema), false);
 }
 
 void SchemaWriter::integer_list(std::string_view name, std::vector<std::int64_t>&,

@@ -4,6 +4,21 @@
 
 namespace millrace::kube_operator::api {
 
+constexpr std::string_view kSizePattern = "^[1-9][0-9]*(Ki|Mi|Gi|Ti|Pi|k|M|G|T|P)?$";
+constexpr std::string_view kClassPattern = "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$";
+
+void describe(FieldVisitor& v, Volume& volume) {
+    v.integer("id", volume.id, {.doc = "Number of the volume.", .min = 1, .max = kVolumesMax});
+    v.text("size", volume.size,
+           {.doc = "Size of its claims. They grow like those of storage.",
+            .pattern = kSizePattern,
+            .length_max = 20,
+            .required = true});
+    v.text(
+        "storageClass", volume.storage_class,
+        {.doc = "Storage class of new claims; absent: that of storage.", .pattern = kClassPattern});
+}
+
 void describe(FieldVisitor& v, Storage& storage) {
     const ObjectField field{
         .doc = "Where the data of each node lies.",
@@ -25,11 +40,10 @@ void describe(FieldVisitor& v, Storage& storage) {
         {.doc =
              "Size of the claim. A larger one grows claims whose class allows it; they never shrink.",
          .default_value = "1Gi",
-         .pattern = "^[1-9][0-9]*(Ki|Mi|Gi|Ti|Pi|k|M|G|T|P)?$",
+         .pattern = kSizePattern,
          .length_max = 20});
     v.text("storageClass", storage.storage_class,
-           {.doc = "Storage class; absent: the default of the cluster.",
-            .pattern = "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"});
+           {.doc = "Storage class; absent: the default of the cluster.", .pattern = kClassPattern});
     v.boolean("deleteClaim", storage.delete_claim,
               "Delete the claim, and with it the data, when the resource is deleted.", false);
     v.end_object();
@@ -54,6 +68,20 @@ constexpr std::array<PodField, 7> kPodFields{
      {"imagePullSecrets", "array", "Secrets with logins of image registries."},
      {"securityContext", "object",
       "In place of the operator's, which runs them as user and group 10001."}}};
+
+void describe_window(FieldVisitor& v, MaintenanceWindow& window) {
+    v.text("days", window.days,
+           {.doc = "Days on which it opens, such as Sat,Sun; absent: every day.",
+            .pattern = "^(Mon|Tue|Wed|Thu|Fri|Sat|Sun)(,(Mon|Tue|Wed|Thu|Fri|Sat|Sun))*$",
+            .length_max = 27});
+    v.text("start", window.start,
+           {.doc = "When it opens, in UTC, such as 02:30.",
+            .pattern = "^([01][0-9]|2[0-3]):[0-5][0-9]$",
+            .length_max = 5,
+            .required = true});
+    v.integer("durationMinutes", window.minutes,
+              {.doc = "How long it stays open.", .min = 1, .max = 10080, .required = true});
+}
 
 }  // namespace
 
@@ -81,15 +109,20 @@ void describe(FieldVisitor& v, Rollout& rollout) {
         return;
     }
     v.text("strategy", rollout.strategy,
-           {.doc = "Auto restarts one node after the other; OnDelete waits until somebody deletes "
-                   "the pod.",
+           {.doc = "Auto restarts one node after the other. Supervised leaves the controller or "
+                   "leader, and OnDelete every node, until its pod is deleted or annotated "
+                   "millrace.dev/restart.",
             .default_value = "Auto",
-            .allowed = {"Auto", "OnDelete"}});
+            .allowed = {"Auto", "Supervised", "OnDelete"}});
     v.integer("stallTimeoutSeconds", rollout.stall_timeout_s,
               {.doc = "Seconds without progress after which a roll is reported as stalled.",
                .default_value = 600,
                .min = 10,
                .max = 86400});
+    v.objects(
+        "maintenanceWindows", rollout.windows,
+        {.doc = "When a roll may restart nodes that serve; absent: at any time.", .items_max = 16},
+        describe_window);
     v.end_object();
 }
 
@@ -97,7 +130,9 @@ void describe(FieldVisitor& v, RolloutStatus& rollout) {
     if (!v.begin_object("rollout", {.doc = "Progress of the present or the last roll."})) {
         return;
     }
-    v.text("phase", rollout.phase, {.doc = "Idle, Rolling, Waiting or Stalled.", .length_max = 32});
+    v.text("phase", rollout.phase,
+           {.doc = "Idle, Rolling, Waiting, Deferred (for a person or a window) or Stalled.",
+            .length_max = 32});
     v.text("reason", rollout.reason, {.doc = "Why nodes are restarted.", .length_max = 256});
     v.integer("total", rollout.total, {.doc = "Nodes to restart."});
     v.integer("done", rollout.done, {.doc = "Nodes that run the wanted settings."});

@@ -15,6 +15,15 @@ struct Storage {
     bool delete_claim = false;  // true: the claim goes with the resource
 };
 
+inline constexpr std::int64_t kVolumesMax = 9;
+
+// A further claim of each broker, with a log directory of its own.
+struct Volume {
+    std::int64_t id = 0;        // 1 to kVolumesMax
+    std::string size;           // Kubernetes quantity
+    std::string storage_class;  // empty: that of the Storage
+};
+
 // What the pods of nodes have beside what the operator gives them.
 struct PodTemplate {
     std::map<std::string, std::string> labels;
@@ -22,15 +31,27 @@ struct PodTemplate {
     std::map<std::string, std::string> spec;  // fields of a pod's spec → JSON; empty: absent
 };
 
+// Asks for a restart, through the same gates as a roll. On a pod any value asks for it. On a BrokerPool, a KafkaCluster or a
+// CoordinatorEnsemble each new value, such as the time, restarts all its nodes once.
+inline constexpr std::string_view kAnnotationRestart = "millrace.dev/restart";
+
+// A time in which a roll may restart nodes. It comes again every week.
+struct MaintenanceWindow {
+    std::string days;   // on which it opens, "Sat,Sun"; empty: every day
+    std::string start;  // "02:30", UTC
+    std::int64_t minutes = 0;
+};
+
 // How nodes are restarted when a setting changes.
 struct Rollout {
-    std::string strategy;              // Auto or OnDelete
+    std::string strategy;              // Auto, Supervised or OnDelete
     std::int64_t stall_timeout_s = 0;  // seconds without progress until the roll counts as stalled
+    std::vector<MaintenanceWindow> windows{};  // empty: any time
 };
 
 // Progress of a roll as status shows it.
 struct RolloutStatus {
-    std::string phase;  // Idle, Rolling, Waiting, Stalled
+    std::string phase;  // Idle, Rolling, Waiting, Deferred, Stalled
     std::string reason;
     std::int64_t total = 0;
     std::int64_t done = 0;
@@ -47,8 +68,9 @@ struct MoveLimits {
     std::int64_t moves_per_broker = 5;
 };
 
-// Its fields go into the object that is open.
+// The fields of the first two go into the object that is open.
 void describe(FieldVisitor& visitor, MoveLimits& limits);
+void describe(FieldVisitor& visitor, Volume& volume);
 void describe(FieldVisitor& visitor, Storage& storage);
 void describe(FieldVisitor& visitor, PodTemplate& pod);
 void describe(FieldVisitor& visitor, Rollout& rollout);
