@@ -26,6 +26,8 @@ struct ServerOptions {
     bool allow_plaintext = false;
     // Called on the stream's loop when the handshake is done, before the first on_bytes. An error closes the stream with it.
     std::function<Status(const Session&, const runtime::Endpoint& peer)> on_handshake;
+    // Called on the stream's loop with the error that on_closed will give, when the stream ends before it has opened.
+    std::function<void(const Error&, const runtime::Endpoint& peer)> on_failure;
 };
 
 // The server's end of an accepted stream. The handshake runs at once; what is written meanwhile waits for it. When it fails, on_closed

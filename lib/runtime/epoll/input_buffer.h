@@ -24,6 +24,12 @@ class InputBuffer {
         }
         return {x_bytes.get() + x_end, x_capacity - x_end};
     }
+    // Makes the room at least count bytes.
+    void reserve(std::size_t count) {
+        if (count > x_capacity - x_end) {
+            make_room(count, 0);
+        }
+    }
     void commit(std::size_t count) { x_end += count; }
 
     // Memory that has to be made is for `expected` bytes at least: what is likely to be held before long.

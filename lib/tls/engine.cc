@@ -1,0 +1,285 @@
+#include "lib/tls/engine.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+
+#include "lib/base/check.h"
+#include "lib/runtime/address.h"
+
+namespace millrace::tls {
+namespace {
+
+constexpr std::size_t kRecordBytes = SSL3_RT_MAX_PLAIN_LENGTH;
+// Header, nonce, tag and padding of a record, at most.
+constexpr std::size_t kRecordOverhead = 96;
+constexpr std::size_t kQuotedBytesMax = 400;
+
+// Text from a certificate that nobody vouches for, fit for a log line.
+std::string quoted(std::string text) {
+    text.resize(std::min(text.size(), kQuotedBytesMax));
+    std::ranges::replace_if(
+        text, [](char c) { return static_cast<unsigned char>(c) < 0x20 || c == 0x7f; }, '?');
+    return "'" + text + "'";
+}
+
+std::string explain_verification(int code, const Certificate& certificate, std::string_view host) {
+    switch (code) {
+        case X509_V_ERR_HOSTNAME_MISMATCH: {
+            std::vector<std::string> names = certificate.dns_names;
+            if (names.empty()) {
+                names.push_back(certificate.common_name);
+            }
+            names.insert(names.end(), certificate.addresses.begin(), certificate.addresses.end());
+            return fmt::format(
+                "is for {}, not for {}; connect by one of its names, or add this one to its subject "
+                "alternative names",
+                quoted(fmt::to_string(fmt::join(names, ", "))), host);
+        }
+        case X509_V_ERR_CERT_HAS_EXPIRED:
+            return fmt::format("expired at {}; renew it", to_iso8601(certificate.not_after));
+        case X509_V_ERR_CERT_NOT_YET_VALID:
+            return "is not valid yet; compare the clocks of this machine and of the issuer";
+        case X509_V_ERR_CERT_REVOKED:
+            return "is revoked; the peer needs a new one";
+        case X509_V_ERR_UNABLE_TO_GET_CRL:
+        case X509_V_ERR_CRL_HAS_EXPIRED:
+            return fmt::format("cannot be checked: add a current revocation list of {}",
+                               quoted(certificate.issuer));
+        case X509_V_ERR_INVALID_PURPOSE:
+            return "is not made for this end of a connection; a server needs the extended key usage "
+                   "serverAuth, a client clientAuth";
+        case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
+        case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
+        case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT:
+        case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY:
+        case X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE:
+            return fmt::format(
+                "is not trusted; add its issuer {} to the trust store, or the missing intermediate "
+                "certificates to the peer's key store",
+                quoted(certificate.issuer));
+        default:
+            return fmt::format("is refused: {}", X509_verify_cert_error_string(code));
+    }
+}
+
+std::string_view advice_for(int reason) {
+    switch (reason) {
+        case SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE:
+            return "give the client a key store whose issuer is in this trust store";
+        case SSL_R_TLSV13_ALERT_CERTIFICATE_REQUIRED:
+            return "the server wants a client certificate; set a key store";
+        case SSL_R_TLSV1_ALERT_UNKNOWN_CA:
+        case SSL_R_SSLV3_ALERT_BAD_CERTIFICATE:
+        case SSL_R_SSLV3_ALERT_CERTIFICATE_UNKNOWN:
+        case SSL_R_SSLV3_ALERT_UNSUPPORTED_CERTIFICATE:
+            return "the peer refuses this end's certificate; its trust store needs the issuer, and a "
+                   "server's certificate the name that clients connect to";
+        case SSL_R_SSLV3_ALERT_CERTIFICATE_EXPIRED:
+        case SSL_R_SSLV3_ALERT_CERTIFICATE_REVOKED:
+            return "renew this end's certificate";
+        case SSL_R_UNSUPPORTED_PROTOCOL:
+        case SSL_R_VERSION_TOO_LOW:
+        case SSL_R_TLSV1_ALERT_PROTOCOL_VERSION:
+            return "enable the same version on both ends, TLSv1.2 or TLSv1.3";
+        case SSL_R_NO_SHARED_CIPHER:
+        case SSL_R_NO_SUITABLE_SIGNATURE_ALGORITHM:
+        case SSL_R_NO_SHARED_SIGNATURE_ALGORITHMS:
+            return "both ends need a cipher suite in common, and the server a key that fits it (RSA "
+                   "or EC)";
+        case SSL_R_SSLV3_ALERT_HANDSHAKE_FAILURE:
+            return "the ends have no cipher suite in common, or the server wants a client "
+                   "certificate; see the peer's log";
+        case SSL_R_WRONG_VERSION_NUMBER:
+        case SSL_R_PACKET_LENGTH_TOO_LONG:
+            return "the peer does not speak TLS on this port";
+        default:
+            return "see the peer's log";
+    }
+}
+
+Engine& engine_of(const SSL* ssl) {
+    return *static_cast<Engine*>(SSL_get_app_data(ssl));
+}
+
+}  // namespace
+
+// A BIO that reads x_input and appends to x_output, so that no buffer lies between OpenSSL and the stream.
+BIO_METHOD* Engine::transport() {
+    static BIO_METHOD* const method = [] {
+        BIO_METHOD* made = BIO_meth_new(BIO_get_new_index() | BIO_TYPE_SOURCE_SINK, "stream");
+        BIO_meth_set_read_ex(made, [](BIO* bio, char* into, std::size_t room, std::size_t* count) {
+            BytesView& input = static_cast<Engine*>(BIO_get_data(bio))->x_input;
+            BIO_clear_retry_flags(bio);
+            *count = std::min(room, input.size());
+            if (*count == 0) {
+                BIO_set_retry_read(bio);
+                return 0;
+            }
+            std::memcpy(into, input.data(), *count);
+            input = input.subspan(*count);
+            return 1;
+        });
+        BIO_meth_set_write_ex(made,
+                              [](BIO* bio, const char* from, std::size_t size, std::size_t* count) {
+                                  Bytes& output = static_cast<Engine*>(BIO_get_data(bio))->x_output;
+                                  const BytesView bytes = as_bytes({from, size});
+                                  output.insert(output.end(), bytes.begin(), bytes.end());
+                                  *count = size;
+                                  return 1;
+                              });
+        BIO_meth_set_ctrl(made, [](BIO*, int command, long, void*) {
+            return command == BIO_CTRL_FLUSH ? 1L : 0L;
+        });
+        return made;
+    }();
+    return method;
+}
+
+Engine::Engine(const Context& context)
+    : x_context(OpensslContext::of(context)), x_ssl(SSL_new(x_context.native())) {
+    BIO* const bio = BIO_new(transport());
+    CHECK(x_ssl && bio != nullptr, "out of memory");
+    BIO_set_data(bio, this);
+    BIO_set_init(bio, 1);
+    SSL_set_bio(x_ssl.get(), bio, bio);
+    SSL_set_app_data(x_ssl.get(), this);
+    SSL_set_accept_state(x_ssl.get());
+    const ClientAuth wanted = context.settings().client_auth;
+    if (wanted != ClientAuth::none) {
+        const int missing = wanted == ClientAuth::required ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0;
+        SSL_set_verify(x_ssl.get(), SSL_VERIFY_PEER | missing, on_verify);
+    }
+}
+
+Engine::Engine(const Context& context, AnyServer) : Engine(context) {
+    SSL_set_connect_state(x_ssl.get());
+    SSL_set_verify(x_ssl.get(), SSL_VERIFY_PEER, on_verify);
+}
+
+Engine::Engine(const Context& context, const runtime::Endpoint& server)
+    : Engine(context, AnyServer{}) {
+    x_server = server.to_string();
+    if (context.settings().verify_server_name) {
+        x_expected_host = server.host;
+    }
+    // RFC 6066: neither an address nor a trailing dot.
+    std::string name = server.host.substr(0, server.host.find_last_not_of('.') + 1);
+    if (!name.empty() && !runtime::canonical_address(name)) {
+        SSL_ctrl(x_ssl.get(), SSL_CTRL_SET_TLSEXT_HOSTNAME, TLSEXT_NAMETYPE_host_name, name.data());
+    }
+    x_context.offer_session(x_server, x_ssl.get());
+}
+
+Engine::~Engine() {
+    SSL_set_shutdown(x_ssl.get(), SSL_SENT_SHUTDOWN);  // or OpenSSL would not resume the session
+}
+
+int Engine::on_session(SSL* ssl, SSL_SESSION* session) {
+    const Engine& self = engine_of(ssl);
+    if (self.x_server.empty()) {
+        return 0;
+    }
+    self.x_context.keep_session(self.x_server, OwnedSession(session));
+    return 1;
+}
+
+int Engine::on_verify(int is_valid, X509_STORE_CTX* verification) {
+    Engine& self = engine_of(static_cast<const SSL*>(
+        X509_STORE_CTX_get_ex_data(verification, SSL_get_ex_data_X509_STORE_CTX_idx())));
+    if (is_valid != 0 &&
+        (X509_STORE_CTX_get_error_depth(verification) > 0 || !self.x_expected_host)) {
+        return 1;
+    }
+    const X509* const current = X509_STORE_CTX_get_current_cert(verification);
+    const Certificate certificate =
+        describe(current != nullptr ? current : X509_STORE_CTX_get0_cert(verification));
+    if (is_valid != 0) {
+        if (certificate.names_host(*self.x_expected_host)) {
+            return 1;
+        }
+        X509_STORE_CTX_set_error(verification, X509_V_ERR_HOSTNAME_MISMATCH);
+    }
+    self.x_refusal =
+        fmt::format("the certificate {} {}", quoted(certificate.subject),
+                    explain_verification(X509_STORE_CTX_get_error(verification), certificate,
+                                         self.x_expected_host.value_or("")));
+    return 0;
+}
+
+std::string Engine::explain() const {
+    const std::string_view advice = advice_for(ERR_GET_REASON(ERR_peek_error()));
+    const std::string reason = take_openssl_error();
+    return x_refusal.empty() ? fmt::format("{}; {}", reason, advice) : x_refusal;
+}
+
+Result<bool> Engine::handshake(BytesView& input) {
+    ERR_clear_error();
+    x_input = input;
+    const int outcome = SSL_do_handshake(x_ssl.get());
+    input = std::exchange(x_input, {});
+    if (outcome != 1) {
+        if (SSL_get_error(x_ssl.get(), outcome) == SSL_ERROR_WANT_READ) {
+            return false;
+        }
+        return fail(Errc::invalid_argument, "TLS handshake failed: " + explain());
+    }
+    // Resumption verifies nothing, and each one brings a fresh ticket: a certificate could be used for ever.
+    const X509* const peer = SSL_get0_peer_certificate(x_ssl.get());
+    if (SSL_session_reused(x_ssl.get()) == 1 && peer != nullptr &&
+        X509_cmp_current_time(X509_get0_notAfter(peer)) < 0) {
+        x_output.clear();
+        const Certificate expired = describe(peer);
+        return fail(
+            Errc::invalid_argument,
+            fmt::format("TLS handshake failed: the certificate {} {}", quoted(expired.subject),
+                        explain_verification(X509_V_ERR_CERT_HAS_EXPIRED, expired, "")));
+    }
+    return true;
+}
+
+Session Engine::session() const {
+    Session session{.protocol = SSL_get_version(x_ssl.get()),
+                    .cipher_suite = SSL_CIPHER_standard_name(SSL_get_current_cipher(x_ssl.get())),
+                    .resumed = SSL_session_reused(x_ssl.get()) == 1};
+    if (const X509* const peer = SSL_get0_peer_certificate(x_ssl.get())) {
+        session.peer = describe(peer);
+    }
+    return session;
+}
+
+Status Engine::decrypt(BytesView input, runtime::InputBuffer& plain) {
+    ERR_clear_error();
+    x_input = input;
+    plain.reserve(input.size());
+    int outcome = 1;
+    while (outcome == 1 && (!x_input.empty() || SSL_pending(x_ssl.get()) > 0)) {
+        // A record that began in earlier input may bring more than there is room for.
+        plain.reserve(static_cast<std::size_t>(std::max(1, SSL_pending(x_ssl.get()))));
+        const std::span<std::byte> room = plain.room();
+        std::size_t count = 0;
+        outcome = SSL_read_ex(x_ssl.get(), room.data(), room.size(), &count);
+        plain.commit(count);
+    }
+    x_input = {};
+    const int error = SSL_get_error(x_ssl.get(), outcome);
+    if (error == SSL_ERROR_NONE || error == SSL_ERROR_WANT_READ || error == SSL_ERROR_ZERO_RETURN) {
+        return {};
+    }
+    const bool is_alert = ERR_GET_REASON(ERR_peek_error()) >= SSL_AD_REASON_OFFSET;
+    return is_alert ? fail(Errc::invalid_argument, "TLS refused by the peer: " + explain())
+                    : fail(Errc::malformed, "TLS failed: " + explain());
+}
+
+Status Engine::encrypt(BytesView plain) {
+    x_output.reserve(x_output.size() + plain.size() +
+                     (plain.size() / kRecordBytes + 1) * kRecordOverhead);
+    std::size_t count = 0;
+    if (SSL_write_ex(x_ssl.get(), plain.data(), plain.size(), &count) != 1) {
+        return fail(Errc::io_error, "TLS failed: " + take_openssl_error());
+    }
+    return {};
+}
+
+}  // namespace millrace::tls

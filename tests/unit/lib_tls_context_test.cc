@@ -1,0 +1,137 @@
+#include "tests/unit/lib_tls_fixture.h"
+
+namespace millrace::tls {
+namespace {
+
+using Catch::Contains;
+
+std::string load_error(const Settings& settings) {
+    return error_of(Context::load(*Pki::get().files, settings));
+}
+
+std::string handshake(const Settings& client, Settings server) {
+    server.client_auth = ClientAuth::required;
+    return error_of(Pki::get().load(client)->check_handshake_with(*Pki::get().load(server)));
+}
+
+TEST_CASE("a PEM key store may be one line of text, and its key encrypted") {
+    const Pki& pki = Pki::get();
+    pki.run("openssl pkcs8 -topk8 -v1 PBE-SHA1-3DES -in alice.key -out sealed.key -passout pass:k");
+    Settings settings = pki.settings("");
+    settings.key_store.text = pki.text("alice.crt") + pki.text("sealed.key");
+    std::ranges::replace(settings.key_store.text, '\n', ' ');
+    REQUIRE_THAT(load_error(settings), Contains("has a password of its own"));
+    settings.key_password = "canary";
+    REQUIRE(load_error(settings) == "key store given as text: the key's password is wrong");
+    settings.key_password = "k";
+    REQUIRE(handshake(settings, pki.settings("server")) == "no error");
+
+    settings.key_store.text = pki.text("alice.key") + pki.text("server.crt");
+    REQUIRE_THAT(load_error(settings), Contains("belongs to the private key"));
+    settings.key_store.text = pki.text("alice.crt");
+    REQUIRE_THAT(load_error(settings), Contains("no private key"));
+    settings.key_store.text = "-----BEGIN CERTIFICATE----- AAAA";
+    REQUIRE_THAT(load_error(settings), Contains("no END line"));
+    REQUIRE_THAT(load_error(pki.settings("absent")), Contains("absent.pem"));
+}
+
+TEST_CASE("PKCS12 stores are read with old and new ciphers, and their chains are sent") {
+    const Pki& pki = Pki::get();
+    pki.issue("middle", "ca", "");
+    pki.issue("leaf", "middle", "");
+    REQUIRE_THAT(handshake(pki.settings("leaf"), pki.settings("server")), Contains("not trusted"));
+    for (const char* ciphers : {"", "-legacy"}) {
+        pki.run(fmt::format(
+            "openssl pkcs12 -export {0} -in leaf.pem -certfile middle.crt -out k.p12 -passout pass:pä && "
+            "openssl pkcs12 -export {0} -nokeys -in ca.crt -out t.p12 -passout pass:",
+            ciphers));
+        Settings settings{.key_store = {.path = pki.path("k.p12"), .password = "pä"},
+                          .trust_store = {.path = pki.path("t.p12")}};
+        REQUIRE(handshake(settings, pki.settings("server")) == "no error");
+        settings.key_store.password = "other";
+        REQUIRE_THAT(load_error(settings), Contains("the store's password is wrong"));
+    }
+    // Of a key's chain a trust store trusts the first certificate only.
+    pki.issue("sibling", "middle", "");
+    Settings server = pki.settings("server");
+    server.trust_store = {.path = pki.path("k.p12"), .password = "pä"};
+    REQUIRE(handshake(pki.settings("leaf"), server) == "no error");
+    REQUIRE_THAT(handshake(pki.settings("sibling"), server), Contains("not trusted"));
+}
+
+TEST_CASE("of several keys a client shows the one whose issuer the server names") {
+    const Pki& pki = Pki::get();
+    Settings client = pki.settings("");
+    client.key_store.text = pki.text("stranger.pem") + pki.text("alice.pem");
+    REQUIRE(handshake(client, pki.settings("server")) == "no error");
+}
+
+TEST_CASE("a refused certificate is named with the reason") {
+    const Pki& pki = Pki::get();
+    Settings server = pki.settings("server");
+    REQUIRE_THAT(handshake(pki.settings(""), server), Contains("did not return a certificate"));
+    REQUIRE_THAT(handshake(pki.settings("stranger"), server),
+                 Contains("'CN=stranger' is not trusted"));
+    pki.issue("web", "ca", "-addext extendedKeyUsage=serverAuth");
+    REQUIRE_THAT(handshake(pki.settings("web"), server), Contains("clientAuth"));
+    pki.run(
+        "openssl req -new -key alice.key -subj /CN=alice | openssl x509 -req -CA ca.crt -CAkey ca.key -days -1 | cat - alice.key >late.pem");
+    REQUIRE_THAT(handshake(pki.settings("late"), server), Contains("'CN=alice' expired at"));
+
+    pki.run(
+        "printf '[ca]\\ndefault_ca=d\\n[d]\\ndatabase=index\\ndefault_md=sha256\\n' >cnf; : >index; "
+        "ca='openssl ca -config cnf -cert ca.crt -keyfile ca.key'; "
+        "$ca -revoke alice.crt >&2 && $ca -gencrl -crldays 1 -out ca.crl");
+    server.crl_paths = {pki.path("ca.crl")};
+    REQUIRE_THAT(handshake(pki.settings("alice"), server), Contains("'CN=alice' is revoked"));
+    REQUIRE(handshake(pki.settings("server"), server) == "no error");
+}
+
+TEST_CASE("protocols and cipher suites have Java's names") {
+    Settings client = Pki::get().settings("alice");
+    Settings server = Pki::get().settings("server");
+    client.protocols = {"TLSv1.2", "TLSv1.1"};
+    REQUIRE(handshake(client, server) == "no error");
+    server.cipher_suites = {"TLS_AES_256_GCM_SHA384"};
+    REQUIRE_THAT(handshake(client, server), Contains("the same version"));
+    server.cipher_suites = {"TLS_ECDHE_ECDSA_WITH_AES_128_CBC_SHA256"};
+    REQUIRE_THAT(handshake(client, server), Contains("no shared cipher"));
+    client.cipher_suites = server.cipher_suites;
+    REQUIRE(handshake(client, server) == "no error");
+    client.protocols = {"TLSv1"};
+    REQUIRE_THAT(load_error(client), Contains("nothing to speak"));
+    client.protocols = {"TLS1.2"};
+    REQUIRE_THAT(load_error(client), Contains("no version of TLS"));
+    server.cipher_suites = {"AES128-SHA"};
+    REQUIRE_THAT(load_error(server), Contains("no cipher suite"));
+}
+
+TEST_CASE("a subject is spelled as Java spells it") {
+    const Pki& pki = Pki::get();
+    pki.issue("odd", "ca", "-utf8 -subj '/DC=org/O=A, B=C/OU=x+UID=y/CN= Zoë/emailAddress=a@b'");
+    const Certificate certificate = pki.load(pki.settings("odd"))->certificates().at(0);
+    REQUIRE(certificate.subject ==
+            "1.2.840.113549.1.9.1=#1603614062,CN=\\ Zoë,OU=x+UID=y,O=A\\, B\\=C,DC=org");
+    REQUIRE(certificate.issuer == "CN=ca");
+}
+
+TEST_CASE("which hosts a certificate names") {
+    const Certificate server = Pki::get().load(Pki::get().settings("server"))->certificates().at(0);
+    for (const char* host : {"localhost", "LocalHost.", "127.0.0.1", "::1", "0:0:0:0:0:0:0:1"}) {
+        REQUIRE(server.names_host(host));
+    }
+    for (const char* host : {"server", "127.0.0.2", "localhost.example", ""}) {
+        REQUIRE_FALSE(server.names_host(host));
+    }
+    const Certificate wild{.dns_names = {"*.a.org", "k-*.b.org", "*", "c.*"}};
+    REQUIRE(wild.names_host("x.a.org"));
+    REQUIRE(wild.names_host("k-0.b.org"));
+    for (const char* host : {"a.org", "x.y.a.org", "z-0.b.org", "x", "c.org"}) {
+        REQUIRE_FALSE(wild.names_host(host));
+    }
+    REQUIRE(Certificate{.common_name = "old"}.names_host("old"));
+    REQUIRE_FALSE(Certificate{.common_name = "10.0.0.1"}.names_host("10.0.0.1"));
+}
+
+}  // namespace
+}  // namespace millrace::tls
