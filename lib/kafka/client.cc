@@ -7,6 +7,7 @@
 #include "lib/base/check.h"
 #include "lib/kafka/error_code.h"
 #include "lib/kafka/unwritable.h"
+#include "lib/sasl/mechanism.h"
 
 namespace millrace::kafka {
 
@@ -16,6 +17,9 @@ namespace {
 constexpr std::int16_t kSaslAuthenticateBlind = 1;
 constexpr std::int16_t kSaslHandshake = 1;
 constexpr std::int16_t kApiVersionsFirst = 3;
+// A new login is made after this part of a session's lifetime, as the Java client does.
+constexpr int kSessionPercentUsed = 85;
+constexpr std::int64_t kSessionLifetimeMaxMs = 365LL * 24 * 3600 * 1000;
 
 template <class Request>
 RawRequest make_own(Request request, VersionRange versions,
@@ -167,13 +171,33 @@ void Client::take_versions(RawAnswer answer) {
 }
 
 void Client::authenticate() {
-    if (!x_options.make_sasl) {
+    if (!x_options.login) {
         become_ready();
         return;
     }
-    x_sasl = x_options.make_sasl();
+    x_is_logging_in = true;
+    x_next_login.reset();
+    // Posted: a login may fail at once, and no callback may run inside send.
+    const auto take_exchange = [this, &loop = x_loop, life = std::weak_ptr(x_life)](
+                                   Result<std::unique_ptr<sasl::ClientExchange>> exchange) {
+        loop.post([this, life, exchange = std::move(exchange)]() mutable {
+            if (life.expired()) {
+                return;
+            }
+            if (!exchange) {
+                lose(exchange.error());
+                return;
+            }
+            x_sasl = std::move(*exchange);
+            shake_hands();
+        });
+    };
+    x_options.login->begin(x_endpoint.host, take_exchange);
+}
+
+void Client::shake_hands() {
     SaslHandshakeRequest request;
-    request.mechanism = x_sasl->mechanism();
+    request.mechanism = x_options.login->mechanism();
     const auto take_mechanism = [this](Result<RawAnswer> answer) {
         if (!answer) {
             lose(answer.error());  // the broker may be there and know no SASL
@@ -182,10 +206,15 @@ void Client::authenticate() {
         const auto response = SaslHandshakeResponse::decode(answer->body, answer->version);
         if (!response) {
             lose(response.error());
+        } else if (error_from_wire(response->error_code) == ErrorCode::illegal_sasl_state) {
+            lose({Errc::invalid_argument,
+                  fmt::format("{} does not use SASL: correct security.protocol",
+                              x_endpoint.to_string())});
         } else if (response->error_code != 0) {
-            lose({Errc::unsupported,
-                  fmt::format("{} does not offer SASL mechanism {}, but {}", x_endpoint.to_string(),
-                              x_sasl->mechanism(), fmt::join(response->mechanisms, ", "))});
+            lose(
+                {Errc::invalid_argument,
+                 fmt::format("{} does not offer SASL mechanism {}, but {}", x_endpoint.to_string(),
+                             x_options.login->mechanism(), fmt::join(response->mechanisms, ", "))});
         } else {
             send_token({});
         }
@@ -194,36 +223,47 @@ void Client::authenticate() {
 }
 
 void Client::send_token(BytesView challenge) {
-    Result<Bytes> token = x_sasl->next(challenge);
+    Result<std::optional<Bytes>> token = std::nullopt;
+    if (!x_sasl->is_complete()) {
+        token = x_sasl->step(challenge);
+    }
     if (!token) {
         lose(token.error());
         return;
     }
-    if (x_sasl->finished()) {
+    if (!*token && x_sasl->is_complete()) {
         become_ready();
         return;
     }
     SaslAuthenticateRequest request;
-    request.auth_bytes = std::move(*token);
-    const auto take_challenge = [this](Result<RawAnswer> answer) {
-        if (!answer) {
-            return;
-        }
-        const auto response = SaslAuthenticateResponse::decode(answer->body, answer->version);
-        if (!response) {
-            lose(response.error());
-        } else if (response->error_code != 0) {
-            const ErrorCode code = error_from_wire(response->error_code);
-            lose({Errc::connection_lost,
-                  fmt::format("{}: {}", name_of(code),
-                              response->error_message.value_or(std::string(message_of(code))))});
-        } else {
-            send_token(response->auth_bytes);
-        }
-    };
+    request.auth_bytes = std::move(*token).value_or(Bytes{});
     const std::int16_t greatest =
         x_options.negotiate ? SaslAuthenticateRequest::kMaxVersion : kSaslAuthenticateBlind;
-    send_own(make_own(std::move(request), {0, greatest}, take_challenge));
+    send_own(make_own(std::move(request), {0, greatest}, [this](Result<RawAnswer> answer) {
+        if (answer) {
+            take_challenge(*answer);
+        }
+    }));
+}
+
+void Client::take_challenge(RawAnswer answer) {
+    const auto response = SaslAuthenticateResponse::decode(answer.body, answer.version);
+    if (!response) {
+        lose(response.error());
+        return;
+    }
+    if (const ErrorCode code = error_from_wire(response->error_code); code != ErrorCode::none) {
+        lose({Errc::invalid_argument,
+              fmt::format("{}: {}", name_of(code),
+                          response->error_message.value_or(std::string(message_of(code))))});
+        return;
+    }
+    if (response->session_lifetime_ms > 0) {
+        const std::chrono::milliseconds lifetime(
+            std::min(response->session_lifetime_ms, kSessionLifetimeMaxMs));
+        x_next_login = x_loop.now() + lifetime * kSessionPercentUsed / 100;
+    }
+    send_token(response->auth_bytes);
 }
 
 // Requests of the greeting overtake the queue.
@@ -237,11 +277,20 @@ void Client::send_own(RawRequest request) {
 void Client::become_ready() {
     x_state = State::ready;
     x_sasl.reset();
-    pump();
+    x_is_logging_in = false;
+    transmit_queued();
 }
 
 void Client::pump() {
-    while (x_state == State::ready && !x_queued.empty() &&
+    if (x_state == State::ready && !x_is_logging_in && !x_queued.empty() && x_next_login &&
+        x_loop.now() >= *x_next_login) {
+        authenticate();
+    }
+    transmit_queued();
+}
+
+void Client::transmit_queued() {
+    while (x_state == State::ready && !x_is_logging_in && !x_queued.empty() &&
            x_in_flight.size() < x_options.in_flight_max) {
         Pending pending = std::move(x_queued.front());
         x_queued.pop_front();

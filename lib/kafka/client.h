@@ -17,24 +17,17 @@
 #include "lib/runtime/loop.h"
 #include "lib/runtime/network.h"
 
+namespace millrace::sasl {
+class ClientExchange;
+class Login;
+}  // namespace millrace::sasl
+
 namespace millrace::kafka {
 
 // The versions of an API that a caller can put up with, both included.
 struct VersionRange {
     std::int16_t least = 0;
     std::int16_t greatest = 0;
-};
-
-// One SASL conversation, as the client sees it. A fresh one is made for every connection.
-class SaslExchange {
- public:
-    virtual ~SaslExchange() = default;
-    virtual std::string_view mechanism() const = 0;
-    // The next token; challenge is the server's last one, empty at the start. An error ends the
-    // connection.
-    virtual Result<Bytes> next(BytesView challenge) = 0;
-    // True once the server's last token was accepted: what next returned is not sent any more.
-    virtual bool finished() const = 0;
 };
 
 struct ClientOptions {
@@ -49,7 +42,8 @@ struct ClientOptions {
     // blindly, as the controller and replica fetchers do, whose versions
     // inter.broker.protocol.version dictates.
     bool negotiate = true;
-    std::function<std::unique_ptr<SaslExchange>()> make_sasl;  // empty: no authentication
+    // Null: no SASL. The login is repeated before the broker's session lifetime ends (KIP-368).
+    std::shared_ptr<sasl::Login> login;
 };
 
 // An answer before it is decoded. body is valid during the callback only.
@@ -70,7 +64,8 @@ struct RawRequest {
 // Connects with the first request and again with the first one after a loss; when to try again is
 // the caller's choice. Callbacks never run inside send, and none runs after the destructor.
 // Errors of all requests: connection_lost (it may have been carried out), timed_out (the connection
-// is dropped too), unsupported (no version in common), malformed, too_large, busy (queue full).
+// is dropped too), unsupported (no version in common), malformed, too_large, busy (queue full),
+// invalid_argument (the login was refused).
 class Client {
  public:
     Client(runtime::Loop& loop, runtime::Network& network, runtime::Endpoint to,
@@ -121,10 +116,13 @@ class Client {
     void negotiate(std::int16_t version);
     void take_versions(RawAnswer answer);
     void authenticate();
+    void shake_hands();
     void send_token(BytesView challenge);
+    void take_challenge(RawAnswer answer);
     void send_own(RawRequest request);
     void become_ready();
     void pump();
+    void transmit_queued();
     void transmit(Pending pending);
     Result<std::int16_t> choose_version(const RawRequest& request) const;
     std::size_t take_bytes(BytesView bytes);
@@ -140,7 +138,9 @@ class Client {
     ClientOptions x_options;
     State x_state = State::idle;
     std::unique_ptr<Connection> x_connection;
-    std::unique_ptr<SaslExchange> x_sasl;
+    std::unique_ptr<sasl::ClientExchange> x_sasl;
+    bool x_is_logging_in = false;
+    std::optional<Instant> x_next_login;
     std::map<ApiKey, VersionRange> x_offered;
     std::deque<Pending> x_queued;
     std::deque<Pending> x_in_flight;

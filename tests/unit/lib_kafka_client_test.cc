@@ -2,6 +2,7 @@
 
 #include "lib/kafka/client.h"
 #include "lib/kafka/error_code.h"
+#include "lib/sasl/plain.h"
 #include "tests/support/fake_brokers.h"
 
 using namespace millrace;
@@ -268,25 +269,9 @@ TEST_CASE("a request that awaits no answer is done when it is sent") {
 
 namespace {
 
-// Sends one token, then takes the server's last one.
-class OneToken : public SaslExchange {
- public:
-    std::string_view mechanism() const override { return "PLAIN"; }
-    Result<Bytes> next(BytesView challenge) override {
-        x_finished = x_sent;
-        x_sent = true;
-        return x_finished ? Bytes(challenge.begin(), challenge.end()) : to_bytes("secret");
-    }
-    bool finished() const override { return x_finished; }
-
- private:
-    bool x_sent = false;
-    bool x_finished = false;
-};
-
 ClientOptions with_sasl() {
     ClientOptions options;
-    options.make_sasl = [] { return std::make_unique<OneToken>(); };
+    options.login = sasl::make_plain_login("alice", "secret");
     return options;
 }
 
@@ -302,7 +287,7 @@ TEST_CASE("requests wait until the broker has accepted the SASL tokens") {
         });
     world.brokers.on<SaslAuthenticateRequest>(
         [](const SaslAuthenticateRequest& request, const FakeBrokers::Seen&) {
-            REQUIRE(as_text(request.auth_bytes) == "secret");
+            REQUIRE(as_text(request.auth_bytes) == std::string_view("\0alice\0secret", 13));
             return SaslAuthenticateResponse{};
         });
     world.brokers.on<HeartbeatRequest>(echo);
@@ -315,6 +300,29 @@ TEST_CASE("requests wait until the broker has accepted the SASL tokens") {
     for (std::size_t i = 0; i < order.size(); ++i) {
         REQUIRE(world.brokers.seen()[i].header.key == order[i]);
     }
+}
+
+TEST_CASE("a client logs in again before the lifetime of its session ends (KIP-368)") {
+    World world(with_sasl());
+    world.brokers.on<SaslHandshakeRequest>(
+        [](const SaslHandshakeRequest&, const FakeBrokers::Seen&) {
+            return SaslHandshakeResponse{};
+        });
+    world.brokers.on<SaslAuthenticateRequest>(
+        [](const SaslAuthenticateRequest&, const FakeBrokers::Seen&) {
+            SaslAuthenticateResponse response;
+            response.session_lifetime_ms = 1000;
+            return response;
+        });
+    world.brokers.on<HeartbeatRequest>(echo);
+    for (const auto [pause, logins] : {std::pair(0ms, 1U), {800ms, 1U}, {100ms, 2U}}) {
+        world.loop.advance(pause);
+        world.heartbeat("a");
+        world.loop.run_until_idle();
+        REQUIRE(world.brokers.count(ApiKey::sasl_authenticate) == logins);
+    }
+    REQUIRE(world.outcomes == std::vector<std::string>(3, "a: NONE"));
+    REQUIRE(world.brokers.count(ApiKey::api_versions) == 1);
 }
 
 TEST_CASE("a refused SASL token fails the requests") {
@@ -331,6 +339,6 @@ TEST_CASE("a refused SASL token fails the requests") {
         });
     world.heartbeat("a");
     world.loop.run_until_idle();
-    REQUIRE(world.outcomes == std::vector<std::string>{"a: connection_lost"});
+    REQUIRE(world.outcomes == std::vector<std::string>{"a: invalid_argument"});
     REQUIRE(world.brokers.connections_open() == 0);
 }

@@ -1,0 +1,270 @@
+#include "lib/sasl/oauth_bearer.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cctype>
+#include <nlohmann/json.hpp>
+
+#include "lib/base/java_values.h"
+#include "lib/sasl/crypto.h"
+#include "lib/sasl/jwt.h"
+#include "lib/sasl/text.h"
+
+namespace millrace::sasl {
+namespace {
+
+constexpr char kSeparator = '\x01';
+constexpr std::string_view kInvalidToken = R"({"status":"invalid_token"})";
+
+class BearerClient final : public ClientExchange {
+ public:
+    explicit BearerClient(Bytes message) : x_message(std::move(message)) {}
+
+    Result<std::optional<Bytes>> step(BytesView challenge) override {
+        if (x_message) {
+            return std::exchange(x_message, std::nullopt);
+        }
+        if (!challenge.empty()) {
+            // A challenge is a refusal. The server fails the exchange once it is acknowledged.
+            return to_bytes({&kSeparator, 1});
+        }
+        x_is_complete = true;
+        return std::nullopt;
+    }
+    bool is_complete() const override { return x_is_complete; }
+
+ private:
+    std::optional<Bytes> x_message;
+    bool x_is_complete = false;
+};
+
+std::optional<std::string_view> token_of(std::string_view pairs) {
+    constexpr std::string_view kStart = "auth=Bearer ";
+    for (const std::string_view pair : split(pairs, kSeparator)) {
+        if (java::equals_ignoring_case(pair.substr(0, kStart.size()), kStart)) {
+            return java::trim(pair.substr(kStart.size()));
+        }
+    }
+    return std::nullopt;
+}
+
+class BearerExchange final : public ServerExchange {
+ public:
+    BearerExchange(const TokenValidator& validator, WallTime now)
+        : x_validator(validator), x_now(now) {}
+
+    Result<Bytes> step(BytesView response) override {
+        if (x_refusal) {
+            x_reason = kInvalidToken;
+            return fail(*x_refusal);
+        }
+        const Gs2Message message = parse_gs2(as_text(response)).value_or(Gs2Message{});
+        const auto token = token_of(message.rest);
+        if (!token) {
+            x_reason = "Invalid OAUTHBEARER client first message";
+            return fail(Errc::malformed, std::string(x_reason));
+        }
+        Result<Identity> identity = x_validator(*token, x_now);
+        if (!identity) {
+            x_refusal = identity.error();
+            return to_bytes(kInvalidToken);
+        }
+        if (!message.authorization_id.empty() && message.authorization_id != identity->name) {
+            x_reason = kOtherAuthorizationId;
+            return fail(Errc::invalid_argument, std::string(x_reason));
+        }
+        x_identity = std::move(*identity);
+        return Bytes{};
+    }
+    const Identity* identity() const override { return x_identity ? &*x_identity : nullptr; }
+    std::string public_reason() const override { return std::string(x_reason); }
+
+ private:
+    const TokenValidator& x_validator;
+    WallTime x_now;
+    std::optional<Identity> x_identity;
+    std::optional<Error> x_refusal;  // sent, and not yet acknowledged
+    std::string_view x_reason;
+};
+
+class BearerServer final : public ServerMechanism {
+ public:
+    explicit BearerServer(TokenValidator validator) : x_validator(std::move(validator)) {}
+
+    std::unique_ptr<ServerExchange> begin(WallTime now) override {
+        return std::make_unique<BearerExchange>(x_validator, now);
+    }
+
+ private:
+    TokenValidator x_validator;
+};
+
+class UnsecuredLogin final : public Login {
+ public:
+    UnsecuredLogin(nlohmann::json claims, std::int32_t lifetime_seconds, Extensions extensions,
+                   std::function<WallTime()> clock)
+        : x_claims(std::move(claims)),
+          x_lifetime_seconds(lifetime_seconds),
+          x_extensions(std::move(extensions)),
+          x_clock(std::move(clock)) {}
+
+    std::string_view mechanism() const override { return "OAUTHBEARER"; }
+    void begin(const std::string&, Callback then) override {
+        const std::int64_t now = x_clock().millis / 1000;
+        x_claims["iat"] = now;
+        x_claims["exp"] = now + x_lifetime_seconds;
+        const std::string claims =
+            x_claims.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+        then(make_bearer_exchange(
+            fmt::format("{}.{}.", to_base64_url(R"({"alg":"none"})"), to_base64_url(claims)),
+            x_extensions));
+    }
+
+ private:
+    nlohmann::json x_claims;
+    std::int32_t x_lifetime_seconds;
+    Extensions x_extensions;
+    std::function<WallTime()> x_clock;
+};
+
+Extensions options_after(const JaasEntry& entry, std::string_view prefix) {
+    Extensions options;
+    for (const auto& [name, value] : entry.options) {
+        if (name.starts_with(prefix)) {
+            options.emplace(name.substr(prefix.size()), value);
+        }
+    }
+    return options;
+}
+
+std::unexpected<Error> no_number(std::string_view option) {
+    return fail(Errc::invalid_argument, fmt::format("the JAAS option {} is no number", option));
+}
+
+Result<std::int32_t> number_option(const JaasEntry& entry, std::string_view name,
+                                   std::int32_t fallback) {
+    const auto text = entry.option(name);
+    const auto number = text ? java::parse_int32(*text) : fallback;
+    if (!number) {
+        return no_number(name);
+    }
+    return *number;
+}
+
+Result<nlohmann::json> claims_of(const JaasEntry& entry) {
+    nlohmann::json claims = nlohmann::json::object();
+    for (const auto& [name, value] : options_after(entry, "unsecuredLoginStringClaim_")) {
+        claims[name] = value;
+    }
+    for (const auto& [name, value] : options_after(entry, "unsecuredLoginNumberClaim_")) {
+        const auto number = java::parse_double(value);
+        if (!number) {
+            return no_number("unsecuredLoginNumberClaim_" + name);
+        }
+        claims[name] = *number;
+    }
+    // The first character of a list is its separator.
+    for (const auto& [name, value] : options_after(entry, "unsecuredLoginListClaim_")) {
+        claims[name] = value.size() < 2 ? std::vector<std::string_view>()
+                                        : split(std::string_view(value).substr(1), value[0]);
+    }
+    return claims;
+}
+
+}  // namespace
+
+Result<Extensions> extensions_of(const JaasEntry& entry, std::string_view prefix) {
+    Extensions extensions = options_after(entry, prefix);
+    for (const auto& [name, value] : extensions) {
+        const auto is_letter = [](unsigned char c) { return std::isalpha(c) != 0; };
+        if (name.empty() || name == "auth" || !std::ranges::all_of(name, is_letter) ||
+            value.contains(kSeparator)) {
+            return fail(Errc::invalid_argument,
+                        fmt::format("the JAAS option {}{} is no SASL extension: a name has letters "
+                                    "only and is not auth",
+                                    prefix, name));
+        }
+    }
+    return extensions;
+}
+
+std::unique_ptr<ClientExchange> make_bearer_exchange(std::string_view token,
+                                                     const Extensions& extensions) {
+    std::string message = fmt::format("n,,{0}auth=Bearer {1}{0}", kSeparator, token);
+    for (const auto& [name, value] : extensions) {
+        message += fmt::format("{}={}{}", name, value, kSeparator);
+    }
+    return std::make_unique<BearerClient>(to_bytes(message + kSeparator));
+}
+
+std::unique_ptr<ServerMechanism> make_bearer_server(TokenValidator validator) {
+    return std::make_unique<BearerServer>(std::move(validator));
+}
+
+Result<Identity> identity_of(const Jwt& token, const std::string& claim, WallTime now,
+                             std::int64_t skew_ms) {
+    Identity identity{.name = std::string(java::trim(token.text(claim))),
+                      .expiry = token.time("exp")};
+    if (identity.name.empty() || !identity.expiry) {
+        return fail(Errc::invalid_argument,
+                    fmt::format("the token lacks the claim {}", identity.expiry ? claim : "exp"));
+    }
+    if (now.millis - skew_ms >= identity.expiry->millis) {
+        return fail(Errc::invalid_argument,
+                    fmt::format("the token of {} expired at {}", shown(identity.name),
+                                to_iso8601(*identity.expiry)));
+    }
+    if (now.millis + skew_ms < token.time("nbf").value_or(WallTime{}).millis) {
+        return fail(Errc::invalid_argument,
+                    fmt::format("the token of {} is not valid yet", shown(identity.name)));
+    }
+    return identity;
+}
+
+Result<std::unique_ptr<Login>> make_unsecured_login(const JaasEntry& entry,
+                                                    std::function<WallTime()> clock) {
+    nlohmann::json claims = TRY(claims_of(entry));
+    const std::string subject = entry.option("unsecuredLoginPrincipalClaimName").value_or("sub");
+    if (text_member(claims, subject).empty()) {
+        return fail(
+            Errc::invalid_argument,
+            fmt::format("the JAAS entry for OAUTHBEARER needs unsecuredLoginStringClaim_{}, "
+                        "or sasl.login.callback.handler.class and a token endpoint",
+                        subject));
+    }
+    const std::int32_t lifetime = TRY(number_option(entry, "unsecuredLoginLifetimeSeconds", 3600));
+    Extensions extensions = TRY(extensions_of(entry, "unsecuredLoginExtension_"));
+    return std::make_unique<UnsecuredLogin>(std::move(claims), lifetime, std::move(extensions),
+                                            std::move(clock));
+}
+
+Result<TokenValidator> make_unsecured_validator(const JaasEntry& entry) {
+    const std::int64_t skew_ms =
+        TRY(number_option(entry, "unsecuredValidatorAllowableClockSkewMs", 0));
+    return [skew_ms, subject = entry.option("unsecuredValidatorPrincipalClaimName").value_or("sub"),
+            scope = entry.option("unsecuredValidatorScopeClaimName").value_or("scope"),
+            required = entry.option("unsecuredValidatorRequiredScope").value_or("")](
+               std::string_view compact, WallTime now) -> Result<Identity> {
+        const Jwt token = TRY(Jwt::parse(compact));
+        if (token.algorithm != "none" || !token.signature.empty()) {
+            return fail(
+                Errc::invalid_argument,
+                "the token is signed, and this listener takes unsecured ones only: set "
+                "sasl.server.callback.handler.class and sasl.oauthbearer.jwks.endpoint.url");
+        }
+        if (now.millis + skew_ms < token.time("iat").value_or(WallTime{}).millis) {
+            return fail(Errc::invalid_argument, "the token was issued in the future");
+        }
+        const std::vector<std::string> granted = token.texts(scope);
+        for (const std::string_view wanted : split(required, ' ')) {
+            if (!wanted.empty() && std::ranges::find(granted, wanted) == granted.end()) {
+                return fail(Errc::invalid_argument,
+                            fmt::format("the token lacks the scope {}", wanted));
+            }
+        }
+        return identity_of(token, subject, now, skew_ms);
+    };
+}
+
+}  // namespace millrace::sasl

@@ -1,0 +1,314 @@
+#include "lib/sasl/oidc.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+
+#include "lib/base/java_values.h"
+#include "lib/base/log.h"
+#include "lib/runtime/http_client.h"
+#include "lib/sasl/crypto.h"
+#include "lib/sasl/jwt.h"
+#include "lib/sasl/text.h"
+
+namespace millrace::sasl {
+namespace {
+
+constexpr std::size_t kDocumentBytesMax = 1 << 20;
+constexpr std::size_t kLoginsWaitingMax = 1024;
+// Anybody can name an unknown key, so that makes the keys be read no more often than this.
+constexpr Duration kEarlyRefreshPause = 10s;
+
+// Reads what lies at a URL, one request at a time, and keeps the timer of the next.
+class Provider {
+ public:
+    using Callback = std::function<void(Result<std::string>)>;
+
+    Provider(runtime::Loop& loop, runtime::FileSystem& files) : x_loop(loop), x_files(files) {}
+    ~Provider() { x_loop.cancel(x_timer); }
+    Provider(const Provider&) = delete;
+    Provider& operator=(const Provider&) = delete;
+
+    Status open(const ProviderEndpoint& endpoint) {
+        const std::string& url = endpoint.url;
+        if (url.starts_with("file:")) {
+            x_path = decoded(url.substr(url.starts_with("file://") ? 7 : 5));
+            return {};
+        }
+        if (!url.starts_with("http://") && !url.starts_with("https://")) {
+            return fail(Errc::invalid_argument,
+                        fmt::format("'{}' is no URL with http://, https:// or file:", url));
+        }
+        const std::size_t end = std::min(url.find_first_of("/?", url.find("//") + 2), url.size());
+        const auto target = split(std::string_view(url).substr(end), '?', 2);
+        x_path = target[0].empty() ? "/" : decoded(target[0]);
+        if (target.size() > 1) {
+            for (const std::string_view pair : split(target[1], '&')) {
+                const auto sides = split(pair, '=', 2);
+                x_query[decoded(sides[0])] = sides.size() > 1 ? decoded(sides[1]) : "";
+            }
+        }
+        runtime::HttpClientOptions options;
+        options.base_url = url.substr(0, end);
+        options.ca_file = endpoint.ca_file;
+        options.connect_timeout = endpoint.connect_timeout;
+        options.read_timeout = endpoint.read_timeout;
+        options.response_bytes_max = kDocumentBytesMax;
+        options.threads = 1;
+        x_http = runtime::make_http_client(x_loop, std::move(options));
+        return {};
+    }
+
+    bool is_file() const { return x_http == nullptr; }
+
+    // For a file, `then` runs inside the call. A refusal (4xx) is invalid_argument.
+    void ask(runtime::HttpRequest request, Callback then) {
+        if (is_file()) {
+            const Result<Bytes> bytes = x_files.read_file(x_path, kDocumentBytesMax);
+            then(bytes ? Result<std::string>(to_text(*bytes)) : fail(bytes.error()));
+            return;
+        }
+        request.path = x_path;
+        request.query = x_query;
+        request.headers["accept"] = "application/json";
+        x_http->request(std::move(request),
+                        [then = std::move(then)](Result<runtime::HttpResponse> response) {
+                            then(body_of(std::move(response)));
+                        });
+    }
+
+    // Replaces what was planned before.
+    void plan(Duration delay, runtime::Task task) {
+        x_loop.cancel(x_timer);
+        x_timer = x_loop.run_after(delay, std::move(task));
+    }
+
+ private:
+    static std::string decoded(std::string_view text) {
+        return runtime::percent_decode(text).value_or(std::string(text));
+    }
+
+    static Result<std::string> body_of(Result<runtime::HttpResponse> answer) {
+        runtime::HttpResponse response = TRY(std::move(answer));
+        if (response.ok()) {
+            return std::move(response.body);
+        }
+        const auto details = parse_json_object(response.body);
+        const bool is_refusal = response.status / 100 == 4 && response.status != 429;
+        return fail(is_refusal ? Errc::invalid_argument : Errc::connection_lost,
+                    fmt::format("HTTP status {}{}", response.status,
+                                details ? " " + shown(text_member(*details, "error")) : ""));
+    }
+
+    runtime::Loop& x_loop;
+    runtime::FileSystem& x_files;
+    std::string x_path;
+    std::map<std::string, std::string> x_query;
+    std::unique_ptr<runtime::HttpClient> x_http;
+    runtime::TimerId x_timer = runtime::TimerId::none;
+};
+
+class OidcLogin final : public Login {
+ public:
+    OidcLogin(runtime::Loop& loop, runtime::FileSystem& files, TokenRequest request)
+        : x_loop(loop), x_provider(loop, files), x_request(std::move(request)) {}
+
+    Status open() {
+        TRY(x_provider.open(x_request.endpoint));
+        if (!x_provider.is_file() &&
+            (x_request.client_id.empty() || x_request.client_secret.empty())) {
+            return fail(Errc::invalid_argument,
+                        "the JAAS entry for a token endpoint needs clientId and clientSecret");
+        }
+        return {};
+    }
+
+    std::string_view mechanism() const override { return "OAUTHBEARER"; }
+
+    void begin(const std::string&, Callback then) override {
+        if (x_loop.wall_now() < x_refresh_at) {
+            then(make_bearer_exchange(x_token, x_request.extensions));
+        } else if (x_waiting.size() >= kLoginsWaitingMax) {
+            then(fail(Errc::busy, "too many logins wait for the token endpoint"));
+        } else if (x_waiting.push_back(std::move(then)); x_waiting.size() == 1) {
+            ask(std::max<Duration>(x_request.endpoint.backoff, 1ms), 0s);
+        }
+    }
+
+ private:
+    runtime::HttpRequest token_request() const {
+        const auto encoded = [this](const std::string& text) {
+            return x_request.encodes_header ? runtime::percent_encode(text) : text;
+        };
+        runtime::HttpRequest request;
+        request.method = "POST";
+        request.headers["authorization"] = "Basic " + to_base64(encoded(x_request.client_id) + ":" +
+                                                                encoded(x_request.client_secret));
+        request.headers["content-type"] = "application/x-www-form-urlencoded";
+        request.body = "grant_type=client_credentials";
+        if (!x_request.scope.empty()) {
+            request.body += "&scope=" + runtime::percent_encode(x_request.scope);
+        }
+        return request;
+    }
+
+    void ask(Duration pause, Duration paused) {
+        x_provider.ask(token_request(), [this, pause, paused](Result<std::string> answer) {
+            if (!answer && answer.error().code != Errc::invalid_argument && !x_provider.is_file() &&
+                paused + pause <= x_request.endpoint.backoff_max) {
+                x_provider.plan(pause, [this, pause, paused] { ask(2 * pause, paused + pause); });
+                return;
+            }
+            finish(take_token(std::move(answer)));
+        });
+    }
+
+    Status take_token(Result<std::string> answer) {
+        std::string token(java::trim(TRY(std::move(answer))));
+        if (!x_provider.is_file()) {
+            const auto object = parse_json_object(token);
+            token = object ? text_member(*object, "access_token") : "";
+        }
+        const std::optional<WallTime> expiry = TRY(Jwt::parse(token)).time("exp");
+        if (!expiry) {
+            return fail(Errc::malformed, "the token lacks the claim exp");
+        }
+        const std::int64_t now = x_loop.wall_now().millis;
+        const auto lifetime = static_cast<double>(expiry->millis - now);
+        x_token = std::move(token);
+        x_expiry = *expiry;
+        x_refresh_at = {now + static_cast<std::int64_t>(lifetime * x_request.refresh_factor)};
+        return {};
+    }
+
+    // A token that has not expired serves while the provider fails.
+    void finish(const Status& taken) {
+        const bool has_token = taken || x_loop.wall_now() < x_expiry;
+        const std::weak_ptr alive = x_alive;
+        for (Callback& then : std::exchange(x_waiting, {})) {
+            if (alive.expired()) {
+                return;
+            }
+            if (has_token) {
+                then(make_bearer_exchange(x_token, x_request.extensions));
+            } else {
+                then(fail(taken.error().code,
+                          fmt::format("no token from {}: {}", x_request.endpoint.url,
+                                      taken.error().message)));
+            }
+        }
+    }
+
+    runtime::Loop& x_loop;
+    Provider x_provider;
+    TokenRequest x_request;
+    std::string x_token;
+    WallTime x_refresh_at;
+    WallTime x_expiry;
+    std::vector<Callback> x_waiting;
+    std::shared_ptr<int> x_alive = std::make_shared<int>(0);
+};
+
+class OidcValidator {
+ public:
+    OidcValidator(runtime::Loop& loop, runtime::FileSystem& files, TokenRules rules)
+        : x_loop(loop), x_provider(loop, files), x_rules(std::move(rules)) {}
+
+    Status open() {
+        TRY(x_provider.open(x_rules.keys));
+        refresh(x_rules.keys.backoff);
+        if (x_provider.is_file() && !x_keys) {
+            return fail(x_keys.error());
+        }
+        return {};
+    }
+
+    Result<Identity> validate(std::string_view compact, WallTime now) {
+        const Jwt token = TRY(Jwt::parse(compact));
+        if (!x_keys) {
+            return fail(x_keys.error());
+        }
+        Status verified = x_keys->verify(token);
+        if (!verified && verified.error().code == Errc::not_found && !x_is_asking &&
+            x_loop.now() >= x_early_refresh_from) {
+            x_early_refresh_from = x_loop.now() + kEarlyRefreshPause;
+            refresh(x_rules.keys.backoff);
+            verified = x_keys->verify(token);  // a file has been read by now
+        }
+        TRY(std::move(verified));
+        TRY(check_parties(token));
+        return identity_of(token, x_rules.subject_claim, now, to_millis(x_rules.clock_skew));
+    }
+
+ private:
+    Status check_parties(const Jwt& token) const {
+        if (!x_rules.issuer.empty() && token.text("iss") != x_rules.issuer) {
+            return fail(Errc::invalid_argument,
+                        fmt::format("the token's issuer {} is not sasl.oauthbearer.expected.issuer",
+                                    shown(token.text("iss"))));
+        }
+        const std::vector<std::string> named = token.texts("aud");
+        if ((token.has("aud") || !x_rules.audiences.empty()) &&
+            std::ranges::find_first_of(named, x_rules.audiences) == named.end()) {
+            return fail(
+                Errc::invalid_argument,
+                fmt::format("the token's audience {} is not in sasl.oauthbearer.expected.audience",
+                            shown(fmt::format("{}", fmt::join(named, ",")))));
+        }
+        return {};
+    }
+
+    void refresh(Duration pause) {
+        if (std::exchange(x_is_asking, true)) {
+            return;
+        }
+        x_provider.ask({}, [this, pause](Result<std::string> document) {
+            x_is_asking = false;
+            Result<KeySet> keys = document ? KeySet::parse(*document) : fail(document.error());
+            if (keys) {
+                x_keys = std::move(keys);
+                x_provider.plan(x_rules.refresh_interval,
+                                [this] { refresh(x_rules.keys.backoff); });
+                return;
+            }
+            const std::string why =
+                fmt::format("no keys from {}: {}", x_rules.keys.url, keys.error().message);
+            log_warning("sasl", "{}; tokens are {} until it is read", why,
+                        x_keys ? "checked with the keys read before" : "refused");
+            if (!x_keys) {
+                x_keys = fail(keys.error().code, why);
+            }
+            const Duration next =
+                std::max<Duration>(std::min(pause, x_rules.keys.backoff_max), 10ms);
+            x_provider.plan(next, [this, next] { refresh(2 * next); });
+        });
+    }
+
+    runtime::Loop& x_loop;
+    Provider x_provider;
+    TokenRules x_rules;
+    Result<KeySet> x_keys = fail(Errc::busy, "the provider's keys have not been read yet");
+    bool x_is_asking = false;
+    Instant x_early_refresh_from;
+};
+
+}  // namespace
+
+Result<std::unique_ptr<Login>> make_oidc_login(runtime::Loop& loop, runtime::FileSystem& files,
+                                               TokenRequest request) {
+    auto login = std::make_unique<OidcLogin>(loop, files, std::move(request));
+    TRY(login->open());
+    return login;
+}
+
+Result<TokenValidator> make_oidc_validator(runtime::Loop& loop, runtime::FileSystem& files,
+                                           TokenRules rules) {
+    auto validator = std::make_shared<OidcValidator>(loop, files, std::move(rules));
+    TRY(validator->open());
+    return [validator](std::string_view token, WallTime now) {
+        return validator->validate(token, now);
+    };
+}
+
+}  // namespace millrace::sasl
