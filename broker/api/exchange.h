@@ -44,10 +44,11 @@ class Exchange {
 
     std::optional<RequestMeter> meter;  // set by dispatch, for a request that is served
     kafka::RequestHeader header;
-    kafka::Principal principal;     // of the connection when the request came
-    std::string listener;           // the name of the listener it came in by
-    std::string client_host;        // "/10.0.0.1", as Java prints an address
-    std::size_t request_bytes = 0;  // of header and body
+    kafka::Principal principal;        // of the connection when the request came
+    bool by_delegation_token = false;  // the client has logged in with one
+    std::string listener;              // the name of the listener it came in by
+    std::string client_host;           // "/10.0.0.1", as Java prints an address
+    std::size_t request_bytes = 0;     // of header and body
     // What the answer carries as throttle_time_ms; the connection is muted for as long (KIP-219).
     Duration throttle{};
     bool is_exempt = false;  // from request_percentage
@@ -66,6 +67,7 @@ class Call {
     std::int16_t version() const { return x_exchange->header.version; }
     std::string client_id() const { return x_exchange->header.client_id.value_or(""); }
     const kafka::Principal& principal() const { return x_exchange->principal; }
+    bool by_delegation_token() const { return x_exchange->by_delegation_token; }
     const std::string& listener() const { return x_exchange->listener; }
     const std::string& client_host() const { return x_exchange->client_host; }
     quota::Client client() const { return x_exchange->client(); }

@@ -68,6 +68,13 @@ Handler<kafka::ListPartitionReassignmentsRequest> handle_list_partition_reassign
 Handler<kafka::DescribeClientQuotasRequest> handle_describe_client_quotas;
 Handler<kafka::AlterClientQuotasRequest> handle_alter_client_quotas;
 Handler<kafka::DescribeUserScramCredentialsRequest> handle_describe_user_scram_credentials;
+Handler<kafka::AlterUserScramCredentialsRequest> handle_alter_user_scram_credentials;
+
+// delegation_tokens.cc
+Handler<kafka::CreateDelegationTokenRequest> handle_create_delegation_token;
+Handler<kafka::RenewDelegationTokenRequest> handle_renew_delegation_token;
+Handler<kafka::ExpireDelegationTokenRequest> handle_expire_delegation_token;
+Handler<kafka::DescribeDelegationTokenRequest> handle_describe_delegation_token;
 
 // sasl.cc
 Handler<kafka::SaslHandshakeRequest> handle_sasl_handshake;

@@ -26,6 +26,7 @@
 
 namespace millrace::broker::api {
 
+class DelegationTokens;
 class GroupService;
 class TransactionService;
 struct Authorization;
@@ -126,6 +127,8 @@ struct Services {
     Offload& offload;
     // Null without authorizer.class.name. Handlers ask through access.h.
     Authorization* authorization = nullptr;
+    // Null without delegation.token.secret.key.
+    DelegationTokens* tokens = nullptr;
     replica::FetchSessions fetch_sessions;
     quota::ClientQuotas quotas{
         {config.values().quota_samples, config.values().quota_sample},

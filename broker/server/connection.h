@@ -13,11 +13,15 @@
 
 namespace millrace::broker::server {
 
+class Authenticator;
+struct ListenerLogins;
+
 struct ConnectionOptions {
     std::string listener;
     std::size_t request_bytes_max = 100 << 20;     // socket.request.max.bytes
     std::size_t requests_max = 64;                 // under way on this connection
     Duration idle_max = std::chrono::minutes(10);  // connections.max.idle.ms
+    ListenerLogins* logins = nullptr;              // null without SASL; outlives the connection
 };
 
 // Totals of all connections of a broker.
