@@ -127,7 +127,7 @@ std::unexpected<Error> refuse(const Config& config, std::string_view key, std::s
 }
 
 // What the type of a key does not say.
-Status check_settings(const Config& config) {
+Status check_settings(runtime::FileSystem& files, const Config& config) {
     const settings::BrokerSettings settings = settings::fill(config);
     if (settings.coordinators.empty()) {
         return refuse(config, "zookeeper.connect",
@@ -146,7 +146,9 @@ Status check_settings(const Config& config) {
     }
     TRY(settings::check_retention(config));
     TRY(settings::read_listener_limits(config));
-    TRY(server::read_listeners(config, runtime::canonical_host_name));
+    const server::Listeners listeners =
+        TRY(server::read_listeners(config, runtime::canonical_host_name));
+    TRY(server::ListenerTls::check(files, config, listeners));
     return {};
 }
 
@@ -239,7 +241,7 @@ int run(const Arguments& arguments) {
     for (const std::string& warning : config->warnings()) {
         log_warning("config", "{}", warning);
     }
-    if (const Status settings = check_settings(*config); !settings) {
+    if (const Status settings = check_settings(posix->get().files, *config); !settings) {
         return report(settings.error(), exit_config);
     }
     if (arguments.print_config) {

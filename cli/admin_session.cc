@@ -51,7 +51,7 @@ Result<std::unique_ptr<AdminSession>> AdminSession::open(const Options& options,
         {.file = options.text_or("command-config", options.text_or("admin.config", "")),
          .pairs = {},
          .pairs_option = ""}));
-    kafka::ClusterClientOptions client = cluster_options(properties);
+    kafka::ClusterClientOptions client = TRY(cluster_options(properties));
     client.call_timeout = call_time.value_or(client.call_timeout);
     std::unique_ptr<AdminSession> session(
         new AdminSession(std::move(endpoints), std::move(client)));

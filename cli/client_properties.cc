@@ -60,8 +60,8 @@ constexpr std::array kUnseenKeys{
     UnseenKey{"value.deserializer", "the tool prints bytes; see --value-deserializer"},
     UnseenKey{"value.serializer", "the tool sends what it reads"},
 };
-// With security.protocol=PLAINTEXT the Java clients do not look at them either.
-constexpr std::array<std::string_view, 2> kUnseenFamilies{"sasl.", "ssl."};
+// Read only when security.protocol needs them, as in the Java clients.
+constexpr std::array<std::string_view, 3> kUnseenFamilies{"sasl.", "ssl.", "millrace.ssl."};
 
 ConfigKey int_key(std::string_view name, std::optional<std::string_view> otherwise,
                   std::string_view doc, double least = 0) {
@@ -88,7 +88,7 @@ std::vector<ConfigKey> shared_keys() {
         {.name = "client.id", .doc = "Name of the client in requests."},
         {.name = "security.protocol",
          .default_value = "PLAINTEXT",
-         .doc = "How brokers are spoken to; only PLAINTEXT is offered."},
+         .doc = "How brokers are spoken to; PLAINTEXT or SSL."},
         int_key("request.timeout.ms", "30000", "How long one request may take."),
         int_key("default.api.timeout.ms", "60000", "How long a call may take with its retries."),
         long_key("socket.connection.setup.timeout.ms", "10000", "How long connecting may take."),
@@ -185,15 +185,16 @@ bool asks_for_refused(const ConfigSchema& schema, std::span<const ConfigSource> 
 
 // What only one value of a setting is offered for, in any letters.
 Status check_offered(const Config& config) {
-    constexpr std::array<std::string_view, 3> kSecure{"SSL", "SASL_PLAINTEXT", "SASL_SSL"};
+    constexpr std::array<std::string_view, 2> kSecure{"SASL_PLAINTEXT", "SASL_SSL"};
     const std::string& protocol = config.text("security.protocol");
-    if (!java::equals_ignoring_case(protocol, "PLAINTEXT")) {
+    if (!java::equals_ignoring_case(protocol, "PLAINTEXT") &&
+        !java::equals_ignoring_case(protocol, "SSL")) {
         const bool known = std::ranges::any_of(kSecure, [&protocol](std::string_view name) {
             return java::equals_ignoring_case(protocol, name);
         });
-        return fail(
-            known ? Errc::unsupported : Errc::invalid_argument,
-            fmt::format("security.protocol={}: these tools speak PLAINTEXT only", protocol));
+        return fail(known ? Errc::unsupported : Errc::invalid_argument,
+                    fmt::format("security.protocol={}: these tools speak PLAINTEXT and SSL only",
+                                protocol));
     }
     if (config.has("group.protocol") &&
         !java::equals_ignoring_case(config.text("group.protocol"), "classic")) {

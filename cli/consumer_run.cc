@@ -51,7 +51,7 @@ Result<ConsumerPlan> consumer_plan(std::string_view bootstrap, const Config& pro
                                    std::string_view client_id) {
     ConsumerPlan plan;
     plan.bootstrap = TRY(parse_bootstrap(bootstrap));
-    plan.cluster = cluster_options(properties);
+    plan.cluster = TRY(cluster_options(properties));
     if (!properties.has("client.id")) {
         plan.cluster.connection.client_id = client_id;
     }

@@ -40,7 +40,7 @@ Status print_cluster_id(const Options& options) {
     EventRunner runner;
     runner.when_slow("No answer yet; broker may not be available.");
     kafka::ClusterClient cluster(runner.loop(), runner.network(), std::move(bootstrap),
-                                 cluster_options(properties));
+                                 TRY(cluster_options(properties)));
     const kafka::MetadataResponse metadata = TRY(fetch_metadata(runner, cluster, {}));
     if (metadata.cluster_id) {
         fmt::print("Cluster ID: {}\n", *metadata.cluster_id);

@@ -3,9 +3,30 @@
 #include <fmt/format.h>
 
 #include "cli/options.h"
+#include "lib/base/java_values.h"
+#include "lib/kafka/ssl_properties.h"
+#include "lib/runtime/posix/posix_file_system.h"
 #include "lib/runtime/version.h"
+#include "lib/tls/reloading_context.h"
 
 namespace millrace::cli {
+namespace {
+
+// Null when security.protocol has no TLS.
+Result<std::shared_ptr<const tls::ReloadingContext>> load_tls(const Config& properties) {
+    const std::string& protocol = properties.text("security.protocol");
+    if (!java::equals_ignoring_case(protocol, "SSL") &&
+        !java::equals_ignoring_case(protocol, "SASL_SSL")) {
+        return nullptr;
+    }
+    const tls::Settings settings = TRY(kafka::read_ssl_properties([&](std::string_view key) {
+        return properties.has(key) ? std::optional(properties.text(key)) : std::nullopt;
+    }));
+    return std::make_shared<const tls::ReloadingContext>(
+        "client", TRY(tls::Context::load(*runtime::make_posix_file_system(), settings)));
+}
+
+}  // namespace
 
 Result<std::vector<runtime::Endpoint>> parse_bootstrap(std::string_view text) {
     std::vector<runtime::Endpoint> endpoints;
@@ -43,7 +64,7 @@ Result<std::vector<runtime::Endpoint>> parse_bootstrap(std::string_view text) {
     return endpoints;
 }
 
-kafka::ClusterClientOptions cluster_options(const Config& properties) {
+Result<kafka::ClusterClientOptions> cluster_options(const Config& properties) {
     const auto millis = [&properties](std::string_view key) {
         return std::chrono::milliseconds(properties.int32(key));
     };
@@ -51,6 +72,7 @@ kafka::ClusterClientOptions cluster_options(const Config& properties) {
     if (properties.has("client.id")) {
         options.connection.client_id = properties.text("client.id");
     }
+    options.connection.tls = TRY(load_tls(properties));
     options.connection.software_version = runtime::version();
     options.connection.connect_timeout =
         millis_of(properties, "socket.connection.setup.timeout.ms");

@@ -17,8 +17,8 @@ namespace millrace::cli {
 // "host:port,host:port". Errors: invalid_argument.
 Result<std::vector<runtime::Endpoint>> parse_bootstrap(std::string_view text);
 
-// Times and the client id of the properties.
-kafka::ClusterClientOptions cluster_options(const Config& properties);
+// Times, client id and security of the properties; the stores of TLS are read. Errors: those of tls::Context::load.
+Result<kafka::ClusterClientOptions> cluster_options(const Config& properties);
 
 // The metadata of the topics, of all when names is empty. Errors of single topics stand in the answer.
 Result<kafka::MetadataResponse> fetch_metadata(EventRunner& runner, kafka::ClusterClient& cluster,

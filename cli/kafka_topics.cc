@@ -408,10 +408,13 @@ int kafka_topics(const Invocation& invocation) {
     if (!properties) {
         return refusal(invocation, properties.error());
     }
+    const auto client = cluster_options(*properties);
+    if (!client) {
+        return refusal(invocation, client.error());
+    }
     EventRunner runner;
     runner.when_slow(fmt::format("No answer from {} yet; broker may not be available.", bootstrap));
-    kafka::ClusterClient cluster(runner.loop(), runner.network(), std::move(*endpoints),
-                                 cluster_options(*properties));
+    kafka::ClusterClient cluster(runner.loop(), runner.network(), std::move(*endpoints), *client);
     Target target{runner, cluster, *options, properties->int32("request.timeout.ms"), {}};
     const Status done = act(target);
     if (!done) {

@@ -59,7 +59,7 @@ Result<ProducerPlan> producer_plan(std::string_view bootstrap, std::string topic
                     "Must set acks to all in order to use the idempotent producer. Otherwise we "
                     "cannot guarantee idempotence.");
     }
-    plan.cluster = cluster_options(properties);
+    plan.cluster = TRY(cluster_options(properties));
     if (!properties.has("client.id")) {
         plan.cluster.connection.client_id = client_id;
     }

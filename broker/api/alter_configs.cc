@@ -6,6 +6,7 @@
 #include "broker/api/config_entries.h"
 #include "broker/api/handlers.h"
 #include "broker/controller/zk_paths.h"
+#include "broker/settings/password_encoder.h"
 
 namespace millrace::broker::api {
 namespace {
@@ -96,7 +97,8 @@ class Brokers final : public Subject {
     }
     Result<std::string> read(const std::string& name, const std::string& value) const override {
         TRY(settings::check_dynamic({{name, value}}, x_for_all));
-        return value;
+        return settings::is_password(name) ? settings::encode_password(x_config.in_force(), value)
+                                           : value;
     }
 
  private:
@@ -216,6 +218,25 @@ void plan_value(const Subject& subject, const kafka::AlterConfigsRequest::Resour
     }
 }
 
+// Tries the changes of this broker's own settings on a copy: new stores must load and fit the present ones.
+void try_out(const Services& services, bool replace, Planned& plan) {
+    if (plan.entity != controller::paths::broker_entity(services.broker_id)) {
+        return;
+    }
+    settings::ConfigMap own = replace ? settings::ConfigMap() : services.config.own();
+    for (const auto& [key, value] : plan.changes) {
+        own.erase(key);
+        if (value) {
+            own.emplace(key, *value);
+        }
+    }
+    settings::BrokerConfig next = services.config;
+    next.set_dynamic(next.for_all(), std::move(own));
+    if (const Status usable = services.check_settings(next.in_force()); !usable) {
+        plan = refuse(ErrorCode::invalid_request, usable.error().message);
+    }
+}
+
 // Answers when every resource has been dealt with.
 template <class Request>
 struct Pending {
@@ -275,6 +296,7 @@ void alter(Services& services, const Request& request, const Call<Request>& call
         }
         if (plan.error == ErrorCode::none) {
             plan.entity = subject->entity();
+            try_out(services, replace, plan);
         }
         carry_out(services, pending, i, std::move(plan), replace, request.validate_only);
     }

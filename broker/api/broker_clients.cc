@@ -4,7 +4,8 @@
 
 namespace millrace::broker::api {
 
-BrokerClients::BrokerClients(Peers peers, std::string_view purpose) : x_peers(std::move(peers)) {
+BrokerClients::BrokerClients(Peers peers, std::string_view purpose)
+    : x_peers(std::move(peers)), x_options(x_peers.client) {
     x_options.client_id = fmt::format("broker-{}-{}", x_peers.own_id, purpose);
     x_options.in_flight_max = 64;  // as many as a broker takes from one connection
 }

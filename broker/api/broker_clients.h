@@ -16,6 +16,7 @@ struct Peers {
     std::int32_t own_id = -1;
     // Nothing: the broker is not known to be alive.
     std::function<std::optional<runtime::Endpoint>(std::int32_t broker_id)> endpoint;
+    kafka::ClientOptions client = {};  // what connections start from: TLS and login
 };
 
 class BrokerClients {

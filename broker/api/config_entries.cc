@@ -35,6 +35,9 @@ std::int8_t type_of(KeyType type) {
 
 void describe_key(ConfigEntry& entry) {
     const ConfigKey* key = settings::find_key(entry.name);
+    if (key == nullptr) {
+        key = settings::find_listener_key(entry.name);
+    }
     entry.type = key == nullptr ? std::int8_t{0} : type_of(key->type);
     entry.doc = key == nullptr ? "" : std::string(key->doc);
     entry.read_only =

@@ -135,6 +135,8 @@ struct Services {
         {config.values().mutation_quota_samples, config.values().mutation_quota_sample}};
     // Called after an UpdateMetadata has been taken in.
     std::function<void()> on_metadata;
+    // Whether the broker could go on with these settings; an error refuses the change that leads to them.
+    std::function<Status(const Config&)> check_settings = [](const Config&) { return Status(); };
     // When the log has said last why an internal topic cannot be made.
     std::map<std::string, Instant> internal_topic_refused_at;
     RequestStatistics requests;

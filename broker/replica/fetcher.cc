@@ -158,7 +158,7 @@ void Fetcher::pump() {
             lost("its address is not known");
             return;
         }
-        kafka::ClientOptions options;
+        kafka::ClientOptions options = x_options.client;
         options.client_id = fmt::format("broker-{}-fetcher-0", x_options.broker_id);
         options.connect_timeout = options.request_timeout = x_options.limits.answer_max;
         x_client = std::make_unique<kafka::Client>(x_runtime.loop, x_runtime.network, *endpoint,

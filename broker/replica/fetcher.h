@@ -37,6 +37,7 @@ class Fetcher {
         FetchLimits limits;
         kafka::BrokerProtocol protocol;
         Throttle& throttle;
+        kafka::ClientOptions client = {};  // what connections start from: TLS and login
     };
     // All references outlive the fetcher.
     Fetcher(const runtime::Runtime& runtime, ReplicaSet& replicas, Options options);

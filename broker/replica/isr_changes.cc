@@ -51,7 +51,7 @@ void IsrChanges::send() {
             failed(*asked, "no controller is known");
             return;
         }
-        kafka::ClientOptions options;
+        kafka::ClientOptions options = x_options.client;
         options.client_id = fmt::format("broker-{}-alter-partition", x_options.broker_id);
         options.connect_timeout = options.request_timeout = kAnswerMax;
         x_client = std::make_unique<kafka::Client>(x_runtime.loop, x_runtime.network, *controller,

@@ -21,6 +21,7 @@ class IsrChanges {
         std::function<std::int64_t()> broker_epoch;
         // Of the controller, as known now; nullopt: there is none.
         std::function<std::optional<runtime::Endpoint>()> controller;
+        kafka::ClientOptions client = {};  // what connections start from: TLS and login
     };
     // All references outlive it.
     IsrChanges(const runtime::Runtime& runtime, ReplicaSet& replicas, Options options);

@@ -13,8 +13,9 @@ Replication::Replication(const runtime::Runtime& runtime, ReplicaSet& replicas, 
     : x_runtime(runtime),
       x_replicas(replicas),
       x_options(std::move(options)),
-      x_isr_changes(runtime, replicas,
-                    {x_options.broker_id, x_options.broker_epoch, x_options.controller}),
+      x_isr_changes(
+          runtime, replicas,
+          {x_options.broker_id, x_options.broker_epoch, x_options.controller, x_options.client}),
       x_throttles{Throttle(x_options.throttle_window), Throttle(x_options.throttle_window)} {
     check_followers();
 }
@@ -38,7 +39,8 @@ void Replication::leader_changed(const Partition& partition) {
                              .endpoint = [this, leader] { return x_options.endpoint(leader); },
                              .limits = x_options.limits,
                              .protocol = x_options.protocol,
-                             .throttle = x_throttles.follower});
+                             .throttle = x_throttles.follower,
+                             .client = x_options.client});
     }
     fetcher->follow(partition.id());
 }

@@ -22,6 +22,7 @@ class Replication {
         FetchLimits limits;
         kafka::BrokerProtocol protocol;
         Throttle::Window throttle_window;
+        kafka::ClientOptions client = {};  // what connections start from: TLS and login
     };
     // All references outlive it.
     Replication(const runtime::Runtime& runtime, ReplicaSet& replicas, Options options);

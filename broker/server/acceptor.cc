@@ -32,10 +32,12 @@ std::size_t limit_of(const settings::LimitsByName& limits, const std::string& na
 
 }  // namespace
 
-Acceptor::Acceptor(runtime::Runtime runtime, const settings::BrokerSettings& settings)
+Acceptor::Acceptor(runtime::Runtime runtime, const settings::BrokerSettings& settings,
+                   ListenerTls& tls)
     : x_runtime(runtime),
       x_options{.request_bytes_max = settings.request_bytes_max, .idle_max = settings.idle_max},
       x_settings(settings),
+      x_tls(tls),
       x_limits({settings.quota_samples, settings.quota_sample}) {}
 
 Acceptor::~Acceptor() {
@@ -57,6 +59,7 @@ Status Acceptor::bind(Listeners& listeners) {
         log_info("listener", "{} on {}, advertised as {}", listener.name,
                  bound->local().to_string(),
                  listener.advertised ? listener.advertised->to_string() : "nothing");
+        x_addresses[listener.name] = listener;
         x_listeners.push_back(std::move(bound));
     }
     return {};
@@ -67,8 +70,22 @@ Status Acceptor::serve(api::Services& services) {
     for (const auto& listener : x_listeners) {
         TRY(listener->listen());
     }
+    for (const auto& [name, listener] : x_addresses) {
+        warn_if_open(listener);
+    }
     close_idle();
     return {};
+}
+
+void Acceptor::warn_if_open(const ListenerAddress& listener) const {
+    const std::string& host = listener.bind.host;
+    const bool is_loopback = host == "localhost" || host == "::1" || host.starts_with("127.");
+    if (!is_loopback && !listener.has_sasl() && !x_tls.demands_certificate(listener.name)) {
+        log_warning(
+            "listener",
+            "{} on {} is open to the network without a login; use SASL, or SSL with ssl.client.auth=required, or bind it to localhost",
+            listener.name, listener.bind.to_string());
+    }
 }
 
 void Acceptor::stop() {
@@ -97,6 +114,8 @@ void Acceptor::accept(const std::string& listener, std::unique_ptr<runtime::Stre
     const std::uint64_t id = x_next_id++;
     ConnectionOptions options = x_options;
     options.listener = listener;
+    options.protocol = x_addresses.at(listener).protocol;
+    options.certified = x_tls.secure(listener, stream);
     auto connection = std::make_unique<Connection>(*x_services, std::move(stream), options,
                                                    x_counters, [this, id] { remove(id); });
     connection->mute(*delay);

@@ -8,7 +8,7 @@
 
 #include "broker/quota/connection_limits.h"
 #include "broker/server/connection.h"
-#include "broker/server/listeners.h"
+#include "broker/server/listener_tls.h"
 #include "lib/runtime/life.h"
 #include "lib/runtime/runtime.h"
 
@@ -16,8 +16,8 @@ namespace millrace::broker::server {
 
 class Acceptor {
  public:
-    // settings outlive the acceptor; the limits on connections may change in them.
-    Acceptor(runtime::Runtime runtime, const settings::BrokerSettings& settings);
+    // settings and tls outlive the acceptor; the limits on connections may change in the settings.
+    Acceptor(runtime::Runtime runtime, const settings::BrokerSettings& settings, ListenerTls& tls);
     ~Acceptor();
 
     // Takes every address and fills in the ports that the system chose. Until serve() connections are refused: clients take
@@ -37,6 +37,7 @@ class Acceptor {
     void accept(const std::string& listener, std::unique_ptr<runtime::Stream> stream);
     quota::ConnectionLimits::Limits limits_of(const std::string& listener,
                                               const std::string& address) const;
+    void warn_if_open(const ListenerAddress& listener) const;
     void note_refusal(const std::string& address, std::string_view why);
     // Closes the stream unread after the time, so that its client does not come back at once.
     void close_after(std::unique_ptr<runtime::Stream> stream, Duration time);
@@ -52,6 +53,8 @@ class Acceptor {
     runtime::Runtime x_runtime;
     ConnectionOptions x_options;
     const settings::BrokerSettings& x_settings;
+    ListenerTls& x_tls;
+    std::map<std::string, ListenerAddress> x_addresses;  // by name
     api::Services* x_services = nullptr;
     std::vector<std::unique_ptr<runtime::Listener>> x_listeners;
     std::map<std::uint64_t, Held> x_connections;

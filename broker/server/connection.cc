@@ -157,6 +157,9 @@ void Connection::handle_frame(BytesView frame) {
     auto slot = std::make_shared<Slot>(*this, x_alive);
     slot->header = std::move(request->header);
     slot->listener = x_options.listener;
+    if (x_options.certified) {
+        slot->principal = *x_options.certified;
+    }
     slot->client_host = x_client_host;
     slot->request_bytes = frame.size();
     x_slots.push_back(slot);

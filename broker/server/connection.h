@@ -18,6 +18,9 @@ struct ListenerLogins;
 
 struct ConnectionOptions {
     std::string listener;
+    controller::SecurityProtocol protocol = controller::SecurityProtocol::plaintext;
+    // Who the client is by its certificate, settled before its first bytes are shown. Null without TLS.
+    std::shared_ptr<const kafka::Principal> certified = nullptr;
     std::size_t request_bytes_max = 100 << 20;     // socket.request.max.bytes
     std::size_t requests_max = 64;                 // under way on this connection
     Duration idle_max = std::chrono::minutes(10);  // connections.max.idle.ms

@@ -10,7 +10,7 @@ constexpr Duration kRetryPause = 100ms;      // before a request is sent again
 constexpr std::int16_t kLogEndsVersion = 3;  // the first that names who asks; Kafka 2.3
 
 kafka::ClientOptions client_options(const ControlChannel::Options& options) {
-    kafka::ClientOptions client;
+    kafka::ClientOptions client = options.client;
     client.client_id = options.client_id;
     client.request_timeout = options.request_timeout;
     client.in_flight_max = 1;

@@ -23,6 +23,7 @@ class ControlChannel {
         std::string client_id;
         kafka::BrokerProtocol protocol;
         Duration request_timeout = 30s;
+        kafka::ClientOptions client = {};  // what connections start from: TLS and login
         // Told of each answer to a StopReplica; it may retire the channel.
         std::function<void(const kafka::StopReplicaRequest&, const kafka::StopReplicaResponse&)>
             on_stopped;

@@ -38,7 +38,7 @@ void ControlledShutdown::attempt() {
         failed("no controller is known");
         return;
     }
-    kafka::ClientOptions options;
+    kafka::ClientOptions options = x_options.client;
     options.client_id = std::to_string(x_options.broker_id);
     options.connect_timeout = options.request_timeout = x_options.answer_max;
     x_client = std::make_unique<kafka::Client>(x_runtime.loop, x_runtime.network, *controller,

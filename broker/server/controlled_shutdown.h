@@ -21,6 +21,7 @@ class ControlledShutdown {
         Duration answer_max = 10s;  // for one answer of the controller
         // Asked before each attempt; nullopt: no controller is known.
         std::function<std::optional<runtime::Endpoint>()> controller;
+        kafka::ClientOptions client = {};  // what connections start from: TLS and login
     };
     // then runs once, when the controller has let the broker go or all attempts have failed, and never after the destructor.
     ControlledShutdown(const runtime::Runtime& runtime, Options options,

@@ -134,6 +134,7 @@ void ControllerLink::perform(const controller::Connect& effect) {
                            : runtime::Endpoint{effect.endpoint.host,
                                                static_cast<std::uint16_t>(effect.endpoint.port)};
     options.client_id = std::to_string(x_options.core.broker_id);
+    options.client = x_options.client;
     options.protocol = x_options.core.protocol;
     options.request_timeout = x_options.request_timeout;
     options.on_stopped = [this, id](const auto& request, const auto& response) {

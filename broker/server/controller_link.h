@@ -27,6 +27,7 @@ struct ControllerLinkOptions {
     std::function<void(std::int32_t broker_id)> on_controller;
     // Told after each step of the core.
     std::function<void()> on_step;
+    kafka::ClientOptions client = {};  // what connections start from: TLS and login
 };
 
 class ControllerLink {

@@ -78,11 +78,10 @@ void GroupLag::ask(std::int32_t leader, kafka::ListOffsetsRequest request) {
     }
     std::unique_ptr<kafka::Client>& client = x_clients[leader];
     if (client == nullptr) {
-        client =
-            std::make_unique<kafka::Client>(x_loop, x_network, *address,
-                                            kafka::ClientOptions{.client_id = "millrace-group-lag",
-                                                                 .connect_timeout = kAnswerMax,
-                                                                 .request_timeout = kAnswerMax});
+        kafka::ClientOptions options = x_client_options;
+        options.client_id = "millrace-group-lag";
+        options.connect_timeout = options.request_timeout = kAnswerMax;
+        client = std::make_unique<kafka::Client>(x_loop, x_network, *address, std::move(options));
     }
     request.replica_id = -1;  // a consumer is told the high watermark
     ++x_open;

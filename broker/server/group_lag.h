@@ -19,9 +19,13 @@ namespace millrace::broker::server {
 class GroupLag {
  public:
     using AddressOf = std::function<std::optional<runtime::Endpoint>(std::int32_t broker_id)>;
-    // All references outlive it.
-    GroupLag(runtime::Loop& loop, runtime::Network& network, AddressOf address_of)
-        : x_loop(loop), x_network(network), x_address_of(std::move(address_of)) {}
+    // All references outlive it. client is what connections start from.
+    GroupLag(runtime::Loop& loop, runtime::Network& network, AddressOf address_of,
+             const kafka::ClientOptions& client)
+        : x_loop(loop),
+          x_network(network),
+          x_address_of(std::move(address_of)),
+          x_client_options(client) {}
 
     // Notes the committed offsets and asks their leaders; one collection at a time. then runs when all have answered or timed out, at
     // once when there is nobody to ask.
@@ -52,6 +56,7 @@ class GroupLag {
     runtime::Loop& x_loop;
     runtime::Network& x_network;
     AddressOf x_address_of;
+    const kafka::ClientOptions& x_client_options;
     Collected x_collected;
     std::size_t x_open = 0;
     std::function<void()> x_then;

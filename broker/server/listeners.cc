@@ -9,7 +9,10 @@
 namespace millrace::broker::server {
 namespace {
 
+using controller::SecurityProtocol;
+
 constexpr std::string_view kPlaintext = "PLAINTEXT";
+constexpr std::string_view kAllowed = "allowed: PLAINTEXT, SSL, SASL_PLAINTEXT, SASL_SSL";
 
 struct NamedEndpoint {
     std::string name;
@@ -69,20 +72,17 @@ Result<NamedEndpoints> parse_listeners(const Config& config, std::string_view ke
     return listeners;
 }
 
-Status check_protocol(const Config& config, const std::string& name) {
+Result<SecurityProtocol> protocol_of(const Config& config, const std::string& name) {
     for (const std::string& entry : config.list("listener.security.protocol.map")) {
         const std::size_t colon = entry.rfind(':');
         if (colon == std::string::npos || in_capitals(entry.substr(0, colon)) != name) {
             continue;
         }
-        const std::string protocol = in_capitals(entry.substr(colon + 1));
-        if (protocol == kPlaintext) {
-            return {};
+        if (const auto protocol =
+                controller::security_protocol_of(in_capitals(entry.substr(colon + 1)))) {
+            return *protocol;
         }
-        return refuse(config, "listeners", name,
-                      fmt::format("it has the protocol {}; allowed: PLAINTEXT, the only one served "
-                                  "by this release",
-                                  protocol));
+        return refuse(config, "listener.security.protocol.map", entry, kAllowed);
     }
     return refuse(config, "listeners", name,
                   fmt::format("the listener is missing in listener.security.protocol.map; add "
@@ -113,12 +113,16 @@ Result<std::string> find_inter_broker(const Config& config, const Listeners& lis
         return in_capitals(name);
     }
     const std::string& protocol = config.text("security.inter.broker.protocol");
-    if (in_capitals(protocol) != kPlaintext) {
-        return refuse(config, "security.inter.broker.protocol", protocol,
-                      "allowed: PLAINTEXT, the only one served by this release");
+    if (!controller::security_protocol_of(in_capitals(protocol))) {
+        return refuse(config, "security.inter.broker.protocol", protocol, kAllowed);
     }
-    if (is_told(kPlaintext)) {
-        return std::string(kPlaintext);
+    if (is_told(in_capitals(protocol))) {
+        return in_capitals(protocol);
+    }
+    if (in_capitals(protocol) != kPlaintext) {
+        return refuse(
+            config, "security.inter.broker.protocol", protocol,
+            "advertised.listeners has no listener of this name; add it, or set inter.broker.listener.name instead");
     }
     return std::ranges::find_if(listeners.all,
                                 [](const auto& each) { return each.advertised.has_value(); })
@@ -151,7 +155,6 @@ Result<Listeners> read_listeners(const Config& config,
     }
     Listeners result;
     for (NamedEndpoint listener : bound) {
-        TRY(check_protocol(config, listener.name));
         // All addresses, of both kinds.
         const bool everywhere = listener.endpoint.host == "::" || listener.endpoint.host.empty();
         runtime::Endpoint bind = listener.endpoint;
@@ -162,6 +165,10 @@ Result<Listeners> read_listeners(const Config& config,
             listener.endpoint.host.clear();
         }
         ListenerAddress& address = result.all.emplace_back(listener.name, std::move(bind));
+        address.protocol = TRY(protocol_of(config, listener.name));
+        if (address.has_sasl()) {
+            return refuse(config, "listeners", listener.name, "SASL is not served by this release");
+        }
         const auto told = std::ranges::find(advertised, listener.name, &NamedEndpoint::name);
         if (!is_told) {
             address.advertised = shown(std::move(listener.endpoint), host_name);
@@ -174,8 +181,12 @@ Result<Listeners> read_listeners(const Config& config,
 }
 
 runtime::Endpoint own_address(const Listeners& listeners) {
-    runtime::Endpoint address =
-        std::ranges::find(listeners.all, listeners.inter_broker, &ListenerAddress::name)->bind;
+    const ListenerAddress& own =
+        *std::ranges::find(listeners.all, listeners.inter_broker, &ListenerAddress::name);
+    if (own.protocol != SecurityProtocol::plaintext) {
+        return *own.advertised;
+    }
+    runtime::Endpoint address = own.bind;
     if (address.host.empty() || address.host == "0.0.0.0") {
         address.host = "127.0.0.1";
     }
@@ -189,7 +200,7 @@ std::vector<controller::Endpoint> registered_endpoints(const Listeners& listener
             endpoints.push_back({.listener = listener.name,
                                  .host = listener.advertised->host,
                                  .port = listener.advertised->port,
-                                 .protocol = controller::SecurityProtocol::plaintext});
+                                 .protocol = listener.protocol});
         }
     }
     return endpoints;

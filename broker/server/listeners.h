@@ -17,6 +17,16 @@ struct ListenerAddress {
     runtime::Endpoint bind;  // port 0: until the system has chosen one
     // What clients are told; port 0: the one that was bound. Nothing where advertised.listeners leaves the listener out.
     std::optional<runtime::Endpoint> advertised;
+    controller::SecurityProtocol protocol = controller::SecurityProtocol::plaintext;
+
+    bool has_tls() const {
+        return protocol == controller::SecurityProtocol::ssl ||
+               protocol == controller::SecurityProtocol::sasl_ssl;
+    }
+    bool has_sasl() const {
+        return protocol == controller::SecurityProtocol::sasl_plaintext ||
+               protocol == controller::SecurityProtocol::sasl_ssl;
+    }
 };
 
 struct Listeners {
@@ -28,7 +38,8 @@ struct Listeners {
 Result<Listeners> read_listeners(const Config& config,
                                  const std::function<std::string()>& host_name);
 
-// Where this broker reaches itself. What it advertises are names for others: in a container they may mean nothing.
+// Where this broker reaches itself. What it advertises are names for others: in a container they may mean nothing. With TLS or
+// SASL it is the advertised address all the same, as in Kafka: certificates and Kerberos go by that name.
 runtime::Endpoint own_address(const Listeners& listeners);
 
 // The endpoints of the broker's node in the coordinators.

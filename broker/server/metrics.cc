@@ -116,7 +116,9 @@ void write_cleaner(const Node& node, MetricText& out) {
 MetricsPage::MetricsPage(Node& node, runtime::Network& network, const std::string& binary_name)
     : x_node(node),
       x_process(binary_name),
-      x_lag(node.loop(), network, [&node](std::int32_t id) { return node.address_of(id); }),
+      x_lag(
+          node.loop(), network, [&node](std::int32_t id) { return node.address_of(id); },
+          node.peer_client()),
       x_idle_at(node.loop().now()) {}
 
 void MetricsPage::add_route(runtime::AdminHttp& http) {

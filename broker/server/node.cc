@@ -33,9 +33,10 @@ Node::Node(runtime::Runtime runtime, Config config, std::function<void(int)> on_
     : x_runtime(runtime),
       x_config(std::move(config)),
       x_on_end(std::move(on_end)),
+      x_tls(runtime),
       x_configs(runtime.loop, [this](const std::string& entity) { config_changed(entity); }),
       x_offload(runtime.disk),
-      x_acceptor(runtime, x_config.values()),
+      x_acceptor(runtime, x_config.values(), x_tls),
       x_alive(std::make_shared<int>()) {}
 
 Node::~Node() {
@@ -71,6 +72,8 @@ Status Node::start(const std::function<void(std::string)>& on_progress) {
                     "zookeeper.connect: must be set to host:port[,host:port][/chroot]");
     }
     x_listeners = TRY(read_listeners(config(), runtime::canonical_host_name));
+    TRY(x_tls.prepare(config(), x_listeners));
+    x_peer_client.tls = x_tls.context_of(x_listeners.inter_broker);
     TRY(zk::ConnectString::parse(settings().coordinators));
     x_state = BrokerState::recovery;
     TRY(open_directories(on_progress));
@@ -403,12 +406,17 @@ void Node::settings_loaded() {
         x_replicas->mover().resume();
         x_cleaner = std::make_unique<log::Cleaner>(x_runtime, directories());
         x_cleaner->set_config(settings().cleaner);
-        if (const Status serving = x_acceptor.serve(*x_services); !serving) {
+        Status serving = x_tls.load(config());
+        if (serving) {
+            serving = x_acceptor.serve(*x_services);
+        }
+        if (!serving) {
             log_error("listener", "{}", serving.error().message);
             end(kExitStart);
             return;
         }
         x_state = BrokerState::running;
+        renew_stored_passwords();
         // In Kafka's words: Testcontainers and start scripts wait for them.
         log_info("broker", "[KafkaServer id={}] started", x_broker_id);
     }
@@ -438,6 +446,7 @@ void Node::config_changed(const std::string& entity) {
         }
     } else {
         set_broker_config();
+        x_tls.reconfigure(config());
     }
 }
 

@@ -67,6 +67,9 @@ class Node {
     const SessionStatistics& sessions() const { return x_sessions; }
     // Where this broker reaches another one, or itself; nullopt: the broker is not known to live.
     std::optional<runtime::Endpoint> address_of(std::int32_t broker_id) const;
+    // What every connection to a broker starts from: the TLS and the login of the inter-broker listener. The same object for life.
+    const kafka::ClientOptions& peer_client() const { return x_peer_client; }
+    const ListenerTls& tls() const { return x_tls; }
     // Of the latest controller whose requests were taken; 0 before the first.
     std::int32_t controller_epoch() const {
         return x_services == nullptr ? 0 : x_services->controller_epoch;
@@ -107,6 +110,8 @@ class Node {
     void metadata_changed();
     void config_changed(const std::string& entity);
     void set_broker_config();
+    // Stores the passwords that only password.encoder.old.secret opens under the present secret.
+    void renew_stored_passwords();
     // To the logs of one topic, or of all.
     void apply_topic_settings(const std::optional<std::string>& only);
     // The rates, and which replicas of the topic count for them.
@@ -119,6 +124,8 @@ class Node {
     std::function<void(int)> x_on_end;
     BrokerState x_state = BrokerState::not_running;
     Listeners x_listeners;
+    ListenerTls x_tls;
+    kafka::ClientOptions x_peer_client;
     std::vector<std::unique_ptr<log::LogDirectory>> x_directories;
     std::unique_ptr<log::Cleaner> x_cleaner;  // once the settings of all topics are known
     SessionStatistics x_sessions;

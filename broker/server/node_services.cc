@@ -1,7 +1,9 @@
 // What a broker consists of once it is registered: its partitions, its part in the cluster, and what the API handlers work on.
 #include "broker/controller/zk_paths.h"
 #include "broker/server/node.h"
+#include "broker/settings/password_encoder.h"
 #include "broker/settings/protocol_version.h"
+#include "lib/base/log.h"
 #include "lib/kafka/topic_name.h"
 
 namespace millrace::broker::server {
@@ -41,6 +43,7 @@ void Node::make_replicas() {
                       .bytes_max = settings().replica_fetch_bytes_max,
                       .partition_max = settings().replica_fetch_partition_max};
     options.protocol = settings::broker_protocol(settings().protocol_version);
+    options.client = x_peer_client;
     options.throttle_window = {settings().throttle_samples, settings().throttle_sample};
     x_replication =
         std::make_unique<replica::Replication>(x_runtime, *x_replicas, std::move(options));
@@ -55,6 +58,7 @@ void Node::make_services() {
                     .protocol = settings::broker_protocol(settings().protocol_version),
                     .imbalance_percentage = settings().leader_imbalance_percentage};
     options.balance_every = settings().balance_leaders ? settings().leader_balance_every : 0s;
+    options.client = x_peer_client;
     options.own_address = own_address(x_listeners);
     options.request_timeout = settings().controller_request_timeout;
     options.unclean_election = [this](const std::string& topic) {
@@ -77,7 +81,8 @@ void Node::make_services() {
     x_cluster->set_broker_id(x_broker_id);
     x_groups = std::make_unique<api::GroupService>(x_runtime.loop, *x_replicas, settings().groups);
     x_transactions = std::make_unique<api::TransactionService>(
-        api::Peers{x_runtime, x_broker_id, [this](std::int32_t id) { return address_of(id); }},
+        api::Peers{x_runtime, x_broker_id, [this](std::int32_t id) { return address_of(id); },
+                   x_peer_client},
         x_config, *x_replicas, x_metadata, *x_groups);
     x_services = std::make_unique<api::Services>(
         api::Services{.loop = x_runtime.loop,
@@ -94,6 +99,7 @@ void Node::make_services() {
                       .offload = x_offload,
                       .fetch_sessions = {settings().fetch_sessions_max, x_runtime.loop.random()},
                       .on_metadata = [this] { metadata_changed(); }});
+    x_services->check_settings = [this](const Config& next) { return x_tls.check_change(next); };
 }
 
 // The metadata cannot tell the number: they lack partitions that have never had a leader.
@@ -109,6 +115,30 @@ void Node::learn_transaction_topic() {
         }
     };
     x_reads->get_data(controller::paths::topic(kafka::kTransactionTopic), {}, learn);
+}
+
+void Node::renew_stored_passwords() {
+    api::ConfigChanges changes;
+    for (const auto& [key, stored] : x_config.own()) {
+        const auto decoded = settings::decode_password(config(), stored);
+        if (decoded && decoded->by_old_secret) {
+            changes[key] = settings::encode_password(config(), decoded->password).value_or(stored);
+        }
+    }
+    if (!changes.empty()) {
+        x_cluster->alter_config(
+            controller::paths::broker_entity(x_broker_id), std::move(changes), false,
+            [](kafka::ErrorCode error, const std::string& why) {
+                if (error == kafka::ErrorCode::none) {
+                    log_info(
+                        "config",
+                        "passwords are stored under password.encoder.secret now; the old secret can go");
+                } else {
+                    log_warning("config", "passwords still need password.encoder.old.secret: {}",
+                                why);
+                }
+            });
+    }
 }
 
 void Node::throttle_replicas(const std::optional<std::string>& only) {

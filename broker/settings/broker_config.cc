@@ -4,8 +4,10 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <cctype>
 
 #include "broker/settings/listener_limits.h"
+#include "broker/settings/password_encoder.h"
 #include "lib/base/check.h"
 
 namespace millrace::broker::settings {
@@ -27,7 +29,34 @@ Status refuse_all(std::string_view why, const std::vector<std::string_view>& key
     return fail(Errc::invalid_argument, fmt::format("{}: Set({})", why, fmt::join(keys, ", ")));
 }
 
+// The TLS settings of one listener, which its next connection takes.
+bool is_reloaded(std::string_view name) {
+    const ConfigKey* const key = find_listener_key(name);
+    return key != nullptr && key->name.contains("ssl.") &&
+           change_of(key->name) == Change::for_one_broker;
+}
+
 }  // namespace
+
+std::string listener_prefix(std::string_view listener) {
+    std::string prefix = fmt::format("listener.name.{}.", listener);
+    std::ranges::transform(prefix, prefix.begin(),
+                           [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
+    return prefix;
+}
+
+const ConfigKey* find_listener_key(std::string_view name) {
+    constexpr std::string_view kPrefix = "listener.name.";
+    const std::size_t dot = name.find('.', kPrefix.size());
+    return name.starts_with(kPrefix) && dot != std::string_view::npos
+               ? find_key(name.substr(dot + 1))
+               : nullptr;
+}
+
+bool is_dynamic(const ConfigValue& value) {
+    return value.origin == origin_of(ConfigLayer::broker) ||
+           value.origin == origin_of(ConfigLayer::all_brokers);
+}
 
 Status check_retention(const Config& config) {
     const auto names = names_of("log.retention.ms");
@@ -59,6 +88,14 @@ Status check_dynamic(const ConfigMap& settings, bool all_brokers) {
     if (all_brokers && !personal.empty()) {
         return refuse_all(
             "Cannot update these configs at default cluster level, broker id must be specified",
+            personal);
+    }
+    std::erase_if(personal, is_reloaded);
+    if (!personal.empty() && std::ranges::all_of(personal, [](std::string_view key) {
+            return key.starts_with("ssl.");
+        })) {
+        return refuse_all(
+            "These security configs can be dynamically updated only per-listener using the listener prefix",
             personal);
     }
     if (!personal.empty()) {
@@ -95,8 +132,14 @@ std::vector<std::string> BrokerConfig::set_dynamic(ConfigMap for_all, ConfigMap 
 
 void BrokerConfig::overlay(const ConfigMap& settings, ConfigLayer layer,
                            std::vector<std::string>& remarks) {
-    for (const auto& [key, value] : settings) {
-        const Status passes = check_dynamic({{key, value}}, layer == ConfigLayer::all_brokers);
+    for (const auto& [key, stored] : settings) {
+        std::string value = stored;
+        Status passes = check_dynamic({{key, stored}}, layer == ConfigLayer::all_brokers);
+        if (passes && is_password(key)) {
+            const auto decoded = decode_password(x_file, stored);
+            passes = decoded ? Status() : fail(decoded.error());
+            value = decoded ? decoded->password : "";
+        }
         if (!passes) {
             remarks.push_back(fmt::format("{}: {} is left out: {}", origin_of(layer), key,
                                           passes.error().message));

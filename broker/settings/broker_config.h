@@ -28,6 +28,13 @@ Status check_retention(const Config& config);
 // Errors: invalid_argument, unsupported.
 Status check_dynamic(const ConfigMap& settings, bool all_brokers);
 
+// "listener.name.internal." for INTERNAL: what stands before the settings of one listener.
+std::string listener_prefix(std::string_view listener);
+// The declaration of the setting that stands behind such a prefix; nullptr for any other name.
+const ConfigKey* find_listener_key(std::string_view name);
+// Whether a value in force comes from the coordinators.
+bool is_dynamic(const ConfigValue& value);
+
 struct LayeredValue {
     std::string name;  // the key, or an older spelling of it
     std::string value;

@@ -14,6 +14,9 @@ std::vector<Setting> group_settings();     // topics, groups and transactions
 std::vector<Setting> security_settings();  // TLS, SASL, plug-ins
 std::vector<Setting> kraft_settings();     // what only KRaft nodes and groups of the new kinds have
 
+// Part of the security settings: TLS, and the encryption of passwords in the coordinators.
+std::vector<Setting> tls_settings();
+
 // Settings that change nothing in this broker, and why. Their values need the right type only.
 struct Unused {
     std::string_view name;

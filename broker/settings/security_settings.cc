@@ -10,54 +10,6 @@ using enum Change;
 constexpr std::string_view kNoSecurity =
     "no listener uses it: TLS and SASL are not offered by this release";
 
-std::vector<Setting> tls_settings() {
-    return without_effect(
-        kNoSecurity,
-        {
-            {"ssl.allow.dn.changes", T::boolean, "false",
-             "Whether a new certificate may have another name"},
-            {"ssl.allow.san.changes", T::boolean, "false",
-             "Whether it may have other alternative names"},
-            {"ssl.cipher.suites", T::list, "", "Ciphers", for_one_broker},
-            {"ssl.client.auth", T::text, "none", "Whether clients need certificates",
-             for_one_broker},
-            {"ssl.enabled.protocols", T::list, "TLSv1.2,TLSv1.3", "Versions of TLS",
-             for_one_broker},
-            {"ssl.endpoint.identification.algorithm", T::text, "https",
-             "Whether names of hosts are checked", for_one_broker},
-            {"ssl.engine.factory.class", T::class_name, {}, "Java class", for_one_broker},
-            {"ssl.key.password", T::password, {}, "Password of the key", for_one_broker},
-            {"ssl.keymanager.algorithm", T::text, "SunX509", "Java algorithm", for_one_broker},
-            {"ssl.keystore.certificate.chain",
-             T::password,
-             {},
-             "Certificate as PEM",
-             for_one_broker},
-            {"ssl.keystore.key", T::password, {}, "Key as PEM", for_one_broker},
-            {"ssl.keystore.location", T::text, {}, "File of key and certificate", for_one_broker},
-            {"ssl.keystore.password", T::password, {}, "Password of that file", for_one_broker},
-            {"ssl.keystore.type", T::text, "JKS", "Format of that file", for_one_broker},
-            {"ssl.principal.mapping.rules", T::text, "DEFAULT",
-             "How names of certificates become users"},
-            {"ssl.protocol", T::text, "TLSv1.3", "Version of TLS", for_one_broker},
-            {"ssl.provider", T::text, {}, "Java provider", for_one_broker},
-            {"ssl.secure.random.implementation", T::text, {}, "Java algorithm", for_one_broker},
-            {"ssl.trustmanager.algorithm", T::text, "PKIX", "Java algorithm", for_one_broker},
-            {"ssl.truststore.certificates",
-             T::password,
-             {},
-             "Trusted certificates as PEM",
-             for_one_broker},
-            {"ssl.truststore.location",
-             T::text,
-             {},
-             "File of trusted certificates",
-             for_one_broker},
-            {"ssl.truststore.password", T::password, {}, "Password of that file", for_one_broker},
-            {"ssl.truststore.type", T::text, "JKS", "Format of that file", for_one_broker},
-        });
-}
-
 std::vector<Setting> login_settings() {
     return without_effect(
         kNoSecurity,
@@ -76,13 +28,6 @@ std::vector<Setting> login_settings() {
             {"delegation.token.max.lifetime.ms", T::int64, "604800000",
              "How long a token counts at most"},
             {"delegation.token.secret.key", T::password, {}, "Key that signs delegation tokens"},
-            {"password.encoder.cipher.algorithm", T::text, "AES/CBC/PKCS5Padding",
-             "Cipher of passwords in the coordinators"},
-            {"password.encoder.iterations", T::int32, "4096", "Rounds of the key of that cipher"},
-            {"password.encoder.key.length", T::int32, "128", "Length of that key"},
-            {"password.encoder.keyfactory.algorithm", T::text, {}, "How that key is made"},
-            {"password.encoder.old.secret", T::password, {}, "The secret before"},
-            {"password.encoder.secret", T::password, {}, "Secret that the key is made from"},
             {"principal.builder.class", T::class_name,
              "org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder",
              "How users get their names", for_one_broker},

@@ -17,6 +17,7 @@ constexpr std::string_view kRemoved =
 const std::vector<ConfigFamily>& families() {
     using enum KeyEffect;
     static const std::vector<ConfigFamily> kFamilies{
+        {.prefix = "listener.name.*.ssl.", .doc = "TLS of one listener"},
         {.prefix = "listener.name.*.max.connections",
          .doc = "Connections of one listener at a time"},
         {.prefix = "listener.name.*.max.connection.creation.rate",

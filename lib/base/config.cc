@@ -142,13 +142,16 @@ std::string origin_of(const ConfigSource& source, const Property& entry) {
     return source.origin.empty() ? fmt::format("{}:{}", source.name, entry.line) : source.origin;
 }
 
-// The first family that has the name. A prefix with a * is a pattern of whole names: "listener.name.*.max.connections".
+// The first family that has the name. A prefix with a * is a pattern of whole names: "listener.name.*.max.connections". One
+// that ends in a dot leaves the end open: "listener.name.*.ssl.".
 const ConfigFamily* family_of(const ConfigSchema& schema, std::string_view name) {
     const auto matches = [&](const ConfigFamily& family) {
         const std::size_t star = family.prefix.find('*');
         return name.starts_with(family.prefix.substr(0, star)) &&
                (star == std::string_view::npos ||
-                name.substr(star).ends_with(family.prefix.substr(star + 1)));
+                name.substr(star).ends_with(family.prefix.substr(star + 1)) ||
+                (family.prefix.ends_with('.') &&
+                 name.substr(star).contains(family.prefix.substr(star + 1))));
     };
     const auto found = std::ranges::find_if(schema.families, matches);
     return found == schema.families.end() ? nullptr : &*found;
@@ -156,7 +159,8 @@ const ConfigFamily* family_of(const ConfigSchema& schema, std::string_view name)
 
 bool is_secret(const ConfigKey* key, std::string_view name) {
     return (key != nullptr && key->type == KeyType::password) || name.ends_with("password") ||
-           name.ends_with("secret") || name.ends_with("jaas.config");
+           name.ends_with("secret") || name.ends_with("jaas.config") ||
+           name.ends_with("keystore.key");
 }
 
 std::string unknown_key_warning(const ConfigSchema& schema, std::string_view where,

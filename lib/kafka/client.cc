@@ -8,6 +8,7 @@
 #include "lib/kafka/error_code.h"
 #include "lib/kafka/unwritable.h"
 #include "lib/sasl/mechanism.h"
+#include "lib/tls/network.h"
 
 namespace millrace::kafka {
 
@@ -124,7 +125,9 @@ void Client::connect() {
             x_connection->stream->set_limits(limits);
             greet();
         };
-    x_network.connect(x_endpoint, x_options.connect_timeout, take_stream);
+    const auto secured =
+        x_options.tls ? tls::make_network(x_loop, x_network, x_options.tls) : nullptr;
+    (secured ? *secured : x_network).connect(x_endpoint, x_options.connect_timeout, take_stream);
 }
 
 void Client::greet() {

@@ -22,6 +22,10 @@ class ClientExchange;
 class Login;
 }  // namespace millrace::sasl
 
+namespace millrace::tls {
+class ReloadingContext;
+}  // namespace millrace::tls
+
 namespace millrace::kafka {
 
 // The versions of an API that a caller can put up with, both included.
@@ -36,7 +40,8 @@ struct ClientOptions {
     Duration connect_timeout = 10s;
     Duration request_timeout = 30s;  // from send() to the answer
     std::size_t in_flight_max = 5;
-    std::size_t queued_max = 1024;  // requests that wait to be sent
+    std::size_t queued_max = 1024;                     // requests that wait to be sent
+    std::shared_ptr<const tls::ReloadingContext> tls;  // null: plain text
     std::size_t response_bytes_max = 128 * 1024 * 1024;
     // Ask for the broker's versions first. Without, the greatest version of each range is sent
     // blindly, as the controller and replica fetchers do, whose versions

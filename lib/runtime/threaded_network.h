@@ -24,4 +24,10 @@ struct ThreadedNetworkOptions {
 std::unique_ptr<Network> make_threaded_network(Loop& loop, Network& network,
                                                ThreadedNetworkOptions options);
 
+// Makes a stream that lies over another one, such as TLS.
+using MakeLayer = std::function<std::unique_ptr<Stream>(Loop&, std::unique_ptr<Stream>)>;
+// Puts a layer over a stream that has just been accepted, by any network, and has no handler yet. make runs where the socket is
+// served: on its network thread, later, or else at once on this loop.
+std::unique_ptr<Stream> add_layer(Loop& loop, std::unique_ptr<Stream> accepted, MakeLayer make);
+
 }  // namespace millrace::runtime

@@ -30,7 +30,7 @@ ReloadingContext::ReloadingContext(std::string name, std::shared_ptr<const Conte
 void ReloadingContext::replace(std::shared_ptr<const Context> next) {
     x_current = std::move(next);
     const auto& own = x_current->certificates();
-    log_info("tls", "{}: stores reloaded{}", x_name,
+    log_info("tls", "{}: stores loaded{}", x_name,
              own.empty() ? ""
                          : fmt::format("; the certificate '{}' is valid until {}",
                                        own.front().subject, to_iso8601(own.front().not_after)));

@@ -16,7 +16,8 @@ class ReloadingContext {
     // Says whether a context read from changed files may follow the present one.
     using Check = std::function<Status(const Context& present, const Context& next)>;
 
-    // name says in log lines what the context is for, such as "listener SSL".
+    // name says in log lines what the context is for, such as "listener SSL". first may be null when replace() comes
+    // before any other use.
     ReloadingContext(std::string name, std::shared_ptr<const Context> first);
 
     const std::shared_ptr<const Context>& current() const { return x_current; }

@@ -78,11 +78,12 @@ TEST_CASE("what cannot be is refused with the place and the way out") {
         return text.find(part) != std::string::npos;
     };
     REQUIRE(told({{"listeners", "CLIENT://:9092", 1}}, "add CLIENT:PLAINTEXT there"));
-    REQUIRE(told({{"listeners", "SSL://:9092", 1}}, "s:1: listeners: 'SSL': it has the protocol"));
+    REQUIRE(
+        told({{"listener.security.protocol.map", "PLAINTEXT:TLS", 1}}, "allowed: PLAINTEXT, SSL"));
     REQUIRE(told({{"advertised.listeners", "PLAINTEXT://0.0.0.0:9092", 1}}, "name a host"));
     REQUIRE(told({{"advertised.listeners", "OTHER://h:9092", 1}}, "add it to listeners"));
     REQUIRE(told({{"inter.broker.listener.name", "X", 1}}, "no such listener"));
-    REQUIRE(told({{"security.inter.broker.protocol", "SSL", 1}}, "allowed: PLAINTEXT"));
+    REQUIRE(told({{"security.inter.broker.protocol", "SSL", 1}}, "no listener of this name"));
     REQUIRE(told({{"listeners", "PLAINTEXT://a:1,plaintext://a:2", 1}}, "a name of its own"));
 }
 

@@ -82,7 +82,9 @@ struct Lagging : Measured {
 
     std::optional<kafka::ListOffsetsResponse> answer;
     millrace::testing::FakeBrokers leader{loop};
-    server::GroupLag lag{loop, leader, [](std::int32_t) { return runtime::Endpoint{"leader", 1}; }};
+    kafka::ClientOptions client;
+    server::GroupLag lag{loop, leader, [](std::int32_t) { return runtime::Endpoint{"leader", 1}; },
+                         client};
 };
 
 }  // namespace

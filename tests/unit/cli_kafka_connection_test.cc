@@ -42,7 +42,7 @@ TEST_CASE("a bootstrap address needs a port") {
 TEST_CASE("properties of the client are honoured") {
     const auto config = producer_properties({"client.id=me", "request.timeout.ms=1500"});
     REQUIRE(config);
-    const auto options = cluster_options(*config);
+    const auto options = *cluster_options(*config);
     REQUIRE(options.connection.client_id == "me");
     REQUIRE(options.connection.request_timeout == 1500ms);
 }
@@ -83,7 +83,7 @@ TEST_CASE("settings of Kafka's clients without a visible effect are accepted wit
         INFO((config ? "" : config.error().message));
         REQUIRE(config);
         REQUIRE(config->warnings().empty());
-        REQUIRE(cluster_options(*config).connection.request_timeout == 30s);
+        REQUIRE(cluster_options(*config)->connection.request_timeout == 30s);
     }
 }
 
@@ -103,7 +103,7 @@ TEST_CASE("a group takes the range assignor and the classic protocol") {
 }
 
 TEST_CASE("a property that would change what is not offered is refused") {
-    REQUIRE(producer_properties({"security.protocol=SSL"}).error().code == Errc::unsupported);
+    REQUIRE(producer_properties({"security.protocol=TLS"}).error().code == Errc::invalid_argument);
     REQUIRE(producer_properties({"transactional.id=a"}).error().code == Errc::unsupported);
     REQUIRE(producer_properties({"acks=7"}).error().code == Errc::invalid_argument);
     REQUIRE(producer_properties({"security.protocol=PLAINTEXT"}));

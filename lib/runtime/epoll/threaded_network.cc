@@ -79,12 +79,14 @@ struct NetworkThread {
 class Relay final : public HalfCloseHandler {
  public:
     Relay(NetworkThread& thread, std::uint64_t id, std::unique_ptr<Stream> stream)
-        : x_thread(thread), x_id(id), x_stream(std::move(stream)) {
-        set_limits({});
-        x_stream->pause_reading();  // until the proxy has a handler that reads
-        x_stream->set_handler(this);
+        : x_thread(thread), x_id(id) {
+        serve(std::move(stream));
     }
 
+    void add_layer(const MakeLayer& make) {
+        x_stream->resume_reading();
+        serve(make(x_thread.loop, std::move(x_stream)));
+    }
     Stream& stream() { return *x_stream; }
     // Most of the output that may wait is accounted for by the proxy.
     void set_limits(StreamLimits limits) {
@@ -110,6 +112,12 @@ class Relay final : public HalfCloseHandler {
     }
 
  private:
+    void serve(std::unique_ptr<Stream> stream) {
+        x_stream = std::move(stream);
+        set_limits({});
+        x_stream->pause_reading();  // until the proxy has a handler that reads
+        x_stream->set_handler(this);
+    }
     std::size_t on_bytes(BytesView bytes) override;
     void on_end_of_input() override;
     void on_closed(const Status& why) override;
@@ -171,6 +179,10 @@ class ProxyStream final : public Stream {
     }
     Endpoint peer() const override { return x_peer; }
     Endpoint local() const override { return x_local; }
+
+    void add_layer(MakeLayer make) {
+        send([make = std::move(make)](Relay& relay) { relay.add_layer(make); });
+    }
 
     // Messages of the relay. The handler may destroy the stream in each.
     void receive(Bytes frames);
@@ -378,6 +390,14 @@ class ThreadedNetwork final : public Network {
 };
 
 }  // namespace
+
+std::unique_ptr<Stream> add_layer(Loop& loop, std::unique_ptr<Stream> accepted, MakeLayer make) {
+    if (auto* const proxy = dynamic_cast<ProxyStream*>(accepted.get())) {
+        proxy->add_layer(std::move(make));
+        return accepted;
+    }
+    return make(loop, std::move(accepted));
+}
 
 std::unique_ptr<Network> make_threaded_network(Loop& loop, Network& network,
                                                ThreadedNetworkOptions options) {
