@@ -44,8 +44,9 @@ class Coordinators:
         return {f"{name}/s": rate, f"{name}, cpu us": spent * 1e6 / rate}
 
     def one_by_one(self, server):
-        _, median, p99, _ = self.load([server], "set", 1, 1, self.seconds, 100)
-        return {"one set at a time, p50 us": median, "one set at a time, p99 us": p99}
+        """The longest one shows how long the machine stalls without any snapshot."""
+        _, median, p99, longest = self.load([server], "set", 1, 1, self.seconds, 100)
+        return {"one set at a time, p50 us": median, "one set at a time, p99 us": p99, "one set at a time, longest ms": longest / 1000}
 
     def alone(self, ours):
         with One(self, ours) as server:
@@ -57,6 +58,7 @@ class Coordinators:
             if not ours:
                 self.load([server], "set", 32, 16, JAVA_WARM_UP_SECONDS, 100)
             figures |= self.work("get", [server], "get") | self.work("set", [server], "set") | self.one_by_one(server)
+            figures["RSS after load MiB"] = rss_mib(server.process.pid)
             return figures | self.work("create", [server], "create")
 
     def many_znodes(self, ours):
@@ -66,9 +68,17 @@ class Coordinators:
             self.load([server], "fill", 32, 16, ZNODES, 100)
             figures = {"RSS, bytes per znode": (rss_mib(server.process.pid) - before) * (1 << 20) / ZNODES}
             # So many sets that snapshots are taken meanwhile.
-            figures["longest set ms"] = self.load([server], "set", 32, 16, self.seconds, 100)[3] / 1000
+            figures["longest set at full load ms"] = self.longest_set(server, 32, 16)
             server.stop()
-            return figures | {"restart ms": start(server)}
+            figures["restart ms"] = start(server)
+            server.stop()
+            with open(server.config, "a") as config:
+                config.write("snapSizeLimitInKb=64\n")  # one snapshot follows the other
+            start(server)
+            return figures | {"longest set beside snapshots ms": self.longest_set(server, 1, 1)}
+
+    def longest_set(self, server, connections, outstanding):
+        return self.load([server], "set", connections, outstanding, self.seconds, 100)[3] / 1000
 
     def three(self, ours):
         with Ensemble(["ours"] * 3, self.ours[0], DEFAULTS) as ensemble:
@@ -83,10 +93,11 @@ class Coordinators:
             figures = self.work("set", members, "set") | self.one_by_one(followers[0])
             figures[f"{CLIENTS} clients come, sessions/s"] = self.load(members, "connect", CLIENTS, CLIENTS_SECONDS)[0]
             figures[f"{WATCHERS} watchers, last event ms"] = self.load(members, "watch", WATCHERS)[0] / 1000
-            began = time.monotonic()
+            before, began = epoch(leader), time.monotonic()
             leader.kill()
             first_write(followers)
-            return figures | {"leader killed, next write ms": (time.monotonic() - began) * 1000}
+            figures["leader killed, next write ms"] = (time.monotonic() - began) * 1000
+            return figures | {"leader killed, elections": epoch(ensemble.settle()) - before}
 
 
 class One:
@@ -103,6 +114,10 @@ class One:
     def __exit__(self, *_):
         self.server.kill()
         shutil.rmtree(self.folder)
+
+
+def epoch(leader):
+    return int(leader.tells("Zxid"), 16) >> 32
 
 
 def start(server):
