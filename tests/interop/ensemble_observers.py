@@ -41,25 +41,29 @@ def serves(leader, observer, checks):
     return f"{path}-lives"
 
 
+def voters(ensemble):
+    return [member for member in ensemble if not member.observes]
+
+
 def under_each_leader(ensemble, observers, checks):
-    """Leaders are killed until one of each kind has led."""
-    kinds, seen = {member.kind for member in ensemble if not member.observes}, set()
+    """Leaders are killed until one of each kind has led that can win an election among equal logs: the last two voters."""
+    kinds, seen = {member.kind for member in voters(ensemble)[-2:]}, set()
     for _ in range(ELECTIONS_MAX):
         leader = ensemble.settle()
         if leader.kind not in seen:
             for observer in observers:
                 serves(leader, observer, checks)
             seen.add(leader.kind)
-        if seen == kinds:
+        if seen >= kinds:
             break
         leader.kill()
         ensemble.settle()
         leader.spawn()
-    checks.equal("servers of each kind have led", seen, kinds)
+    checks.equal("kinds of servers that have not led", kinds - seen, set())
 
 
 def kills(ensemble, observers, checks):
-    """Each observer, while clients write through all servers. The sessions of its own clients end."""
+    """Each observer, each follower and the leader, while clients write through all servers. The sessions of an observer's own clients end."""
     with Workload(ensemble.ports()) as load:
         for observer in observers:
             alive = serves(ensemble.settle(), observer, checks)
@@ -67,9 +71,13 @@ def kills(ensemble, observers, checks):
             load.wait_for(100)
             checks.check("which ends with the session when the observer is killed", eventually(lambda: is_gone(ensemble, alive)))
             observer.spawn()
-        ensemble.settle()
+        leader = ensemble.settle()
+        for voter in sorted(voters(ensemble), key=lambda member: member is leader):
+            voter.kill()
+            load.wait_for(100)
+            ensemble.start(voter)
         load.wait_for(50)
-    checks.equal("what clients saw while observers were killed is as promised", load.check()[:5], [])
+    checks.equal("what clients saw while servers were killed is as promised", load.check()[:5], [])
     load.close()
 
 
@@ -80,7 +88,7 @@ def is_gone(ensemble, path):
 
 def no_quorum(ensemble, checks):
     """One voter and all observers are none."""
-    first, *others = [member for member in ensemble if not member.observes]
+    first, *others = voters(ensemble)
     for member in others:
         member.kill()
     checks.check("without a quorum of the voters nobody serves",
