@@ -99,8 +99,8 @@ int run_lying(const Arguments& arguments) {
     return 1;
 }
 
-bool run_one(const ScenarioOptions& options, bool twice) {
-    const Outcome outcome = run_seed(options);
+// Runs the seed once more if asked to, and compares.
+bool passes(const ScenarioOptions& options, const Outcome& outcome, bool twice) {
     bool passed = report(options, outcome);
     if (twice) {
         const Outcome again = run_seed(options);
@@ -131,6 +131,7 @@ int run_all(const Arguments& arguments) {
     }
     std::uint64_t run = 0;
     std::uint64_t failed = 0;
+    std::size_t power_losses = 0;
     for (const std::uint64_t seed : seeds) {
         // A slow machine runs fewer seeds, and at least one.
         if (arguments.cpu_seconds > 0 && run > 0 && cpu_seconds() > arguments.cpu_seconds) {
@@ -141,10 +142,13 @@ int run_all(const Arguments& arguments) {
                                       .brokers = arguments.brokers,
                                       .replicas = arguments.replicas,
                                       .verbose = arguments.verbose};
-        failed += run_one(options, run < arguments.repeated) ? 0 : 1;
+        const Outcome outcome = run_seed(options);
+        failed += passes(options, outcome, run < arguments.repeated) ? 0 : 1;
+        power_losses += outcome.power_losses;
         ++run;
     }
-    fmt::print("{} of {} seeds passed, {:.1f} s of CPU\n", run - failed, run, cpu_seconds());
+    fmt::print("{} of {} seeds passed, through {} power losses of servers, {:.1f} s of CPU\n",
+               run - failed, run, power_losses, cpu_seconds());
     return failed == 0 ? 0 : 1;
 }
 

@@ -73,6 +73,10 @@ class Scenario {
     Outcome outcome(std::size_t faults) {
         const auto made = std::ranges::count_if(
             x_kafka.topics, [](const auto& topic) { return topic.second.is_made; });
+        std::size_t power_losses = 0;
+        for (const std::string& server : x_servers) {
+            power_losses += x_world.power_losses(server);
+        }
         return {.violations = x_world.violations(),
                 .trace_hash = x_world.trace_hash(),
                 .events = x_world.trace().events(),
@@ -89,6 +93,7 @@ class Scenario {
                 .sessions_expired = x_zk.expirations,
                 .reconfigurations = x_zk.reconfigurations,
                 .faults = faults,
+                .power_losses = power_losses,
                 .virtual_seconds = static_cast<double>(x_world.now().since_start.count()) * 1e-9};
     }
 

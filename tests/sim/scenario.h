@@ -34,6 +34,7 @@ struct Outcome {
     std::size_t sessions_expired = 0;
     std::size_t reconfigurations = 0;
     std::size_t faults = 0;
+    std::size_t power_losses = 0;  // of servers that ran
     double virtual_seconds = 0;
 };
 

@@ -165,11 +165,16 @@ void World::crash(const std::string& name, CrashKind kind) {
     ++machine.lives;
 }
 
+std::size_t World::power_losses(const std::string& name) const {
+    return x_machines.at(name).power_losses;
+}
+
 void World::end_life(const std::string& name, Machine& machine, CrashKind kind) {
     const std::unique_ptr<Life> life = std::move(machine.life);
     machine.services.back().until = now();
     machine.disk->crash(kind);
     if (kind == CrashKind::power) {
+        ++machine.power_losses;
         life->network.go_silent();
         x_fabric.unplug(name);
     } else {

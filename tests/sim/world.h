@@ -88,6 +88,8 @@ class World {
 
     Instant now() const { return x_events.now(); }
     EventQueue& events() { return x_events; }
+    // How often the machine has lost its power while its program ran.
+    std::size_t power_losses(const std::string& name) const;
     Random& random() { return x_random; }
     Trace& trace() { return x_trace; }
     std::uint64_t trace_hash() const { return x_trace.hash(); }
@@ -109,6 +111,7 @@ class World {
         std::int64_t wall_offset_millis = 0;
         std::unique_ptr<Life> life;
         std::uint64_t lives = 0;  // counts crashes too: what was planned before one is void
+        std::size_t power_losses = 0;
         struct Service {
             Instant from;  // when the start was over
             std::optional<Instant> until;
