@@ -41,6 +41,16 @@ bool Access::may_on_any(AclOperation operation, ResourceType type) const {
     return is_allowed;
 }
 
+kafka::ErrorCode Access::check_configs(AclOperation operation, std::int8_t resource_type,
+                                       std::string_view name) const {
+    using enum kafka::ErrorCode;
+    constexpr std::int8_t kTopicResource = 2;
+    if (resource_type == kTopicResource) {
+        return may_on_topic(operation, name) ? none : topic_authorization_failed;
+    }
+    return may_on_cluster(operation) ? none : cluster_authorization_failed;
+}
+
 kafka::AclOperations Access::operations(ResourceType type, std::string_view name) const {
     const kafka::AclOperations all = kafka::operations_of(type);
     if (!is_checked()) {

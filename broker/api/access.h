@@ -32,6 +32,9 @@ class Access {
     bool may_on_cluster(AclOperation operation) const {
         return may(operation, ResourceType::cluster, kafka::kClusterResource);
     }
+    bool may_on_topic(AclOperation operation, std::string_view topic) const {
+        return may(operation, ResourceType::topic, topic);
+    }
     // For filtering a listing, and for a right that another one can stand in for: a denial is not logged.
     bool has(AclOperation operation, ResourceType type, std::string_view name) const {
         return !is_checked() || decide(operation, type, name, false);
@@ -39,8 +42,16 @@ class Access {
     bool has_on_cluster(AclOperation operation) const {
         return has(operation, ResourceType::cluster, kafka::kClusterResource);
     }
+    // CREATE on the cluster stands for CREATE on every topic.
+    bool may_create_topic(std::string_view topic) const {
+        return has_on_cluster(AclOperation::create) || may_on_topic(AclOperation::create, topic);
+    }
     // Whether it may do this with some resource of the type.
     bool may_on_any(AclOperation operation, ResourceType type) const;
+    // For the settings of a resource of DescribeConfigs and AlterConfigs: none, or the error to answer. Those of a topic need the
+    // right on the topic, all others the right on the cluster.
+    kafka::ErrorCode check_configs(AclOperation operation, std::int8_t resource_type,
+                                   std::string_view name) const;
     // The authorized operations of Metadata, DescribeCluster and DescribeGroups (KIP-430).
     kafka::AclOperations operations(ResourceType type, std::string_view name) const;
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <memory>
 
+#include "broker/api/access.h"
 #include "broker/api/config_entries.h"
 #include "broker/api/handlers.h"
 #include "broker/controller/zk_paths.h"
@@ -286,9 +287,13 @@ void alter(Services& services, const Request& request, const Call<Request>& call
     }
     for (std::size_t i = 0; i < request.resources.size(); ++i) {
         const auto& resource = request.resources[i];
-        Planned plan;
+        Planned plan{.error = Access(services, call)
+                                  .check_configs(AclOperation::alter_configs,
+                                                 resource.resource_type, resource.resource_name)};
         const auto subject =
-            find_subject(services, resource.resource_type, resource.resource_name, plan);
+            plan.error != ErrorCode::none
+                ? nullptr
+                : find_subject(services, resource.resource_type, resource.resource_name, plan);
         for (const auto& config : resource.configs) {
             if (plan.error == ErrorCode::none) {
                 plan_one(*subject, config, plan);

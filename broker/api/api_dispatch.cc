@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "broker/api/gate.h"
 #include "broker/api/handlers.h"
 #include "lib/runtime/processors.h"
 
@@ -17,8 +18,24 @@ struct Served {
     Run run = nullptr;
 };
 
+// Answers a request that does not pass its gate.
+template <class Request>
+bool is_refused(const Services& services, const Request& request, const Call<Request>& call) {
+    if constexpr (HasGate<Request>) {
+        if (const Access access(services, call); access.is_checked()) {
+            if (auto response = refusal(access, request, call.version())) {
+                call.respond(*response);
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
 template <class Request, Handler<Request>* handle>
 constexpr Served serve() {
+    static_assert(HasGate<Request> || CheckedByHandler<Request> || OpenToAll<Request>,
+                  "gate.h must say who may make this request");
     return {Request::kApiKey,
             [](Services& services, std::shared_ptr<Exchange> exchange, wire::Reader& body) {
                 auto request = Request::decode(body, exchange->header.version);
@@ -26,7 +43,10 @@ constexpr Served serve() {
                     exchange->refuse(request.error());
                     return;
                 }
-                handle(services, std::move(*request), Call<Request>(std::move(exchange)));
+                Call<Request> call(std::move(exchange));
+                if (!is_refused(services, *request, call)) {
+                    handle(services, std::move(*request), std::move(call));
+                }
             }};
 }
 

@@ -33,8 +33,14 @@ std::int8_t type_of(KeyType type) {
     return 0;
 }
 
+// Kafka leaves these to its authorizer, and shows them like all keys that it does not know.
+bool is_of_authorizer(std::string_view name) {
+    return name == "super.users" || name == "allow.everyone.if.no.acl.found" ||
+           name == "authorizer.zookeeper.url";
+}
+
 void describe_key(ConfigEntry& entry) {
-    const ConfigKey* key = settings::find_key(entry.name);
+    const ConfigKey* key = is_of_authorizer(entry.name) ? nullptr : settings::find_key(entry.name);
     if (key == nullptr) {
         key = settings::find_listener_key(entry.name);
     }
@@ -54,7 +60,8 @@ void describe_key(ConfigEntry& entry) {
 // Tools look at throttles only while they are set, and one setting is Kafka's own affair.
 bool is_shown_unset(const ConfigKey& key) {
     return !key.name.ends_with(".throttled.rate") && key.name != "log.initial.task.delay.ms" &&
-           key.name != "replica.alter.log.dirs.io.max.bytes.per.second";
+           key.name != "replica.alter.log.dirs.io.max.bytes.per.second" &&
+           !is_of_authorizer(key.name);
 }
 
 std::vector<ConfigSynonym> synonyms_of(const settings::BrokerConfig& broker, std::string_view key) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "broker/api/access.h"
 #include "broker/api/config_entries.h"
 #include "broker/api/handlers.h"
 #include "broker/controller/zk_paths.h"
@@ -86,8 +87,7 @@ Entries entries_of(Services& services, const DescribeConfigsRequest::Resource& r
 
 // What is known when everything that is asked for has been read again.
 void describe_configs(Services& services, const DescribeConfigsRequest& request,
-                      const Call<DescribeConfigsRequest>& call) {
-    DescribeConfigsResponse response;
+                      const Call<DescribeConfigsRequest>& call, DescribeConfigsResponse& response) {
     for (const auto& resource : request.resources) {
         auto& result = response.results.emplace_back();
         result.resource_type = resource.resource_type;
@@ -115,6 +115,20 @@ void handle_describe_configs(Services& services, DescribeConfigsRequest request,
     std::erase_if(request.resources, [&](const auto& resource) {
         return !seen.emplace(resource.resource_type, resource.resource_name).second;
     });
+    const auto response = std::make_shared<DescribeConfigsResponse>();
+    const Access access(services, call);
+    std::erase_if(request.resources, [&](const auto& resource) {
+        const ErrorCode error = access.check_configs(
+            AclOperation::describe_configs, resource.resource_type, resource.resource_name);
+        if (error != ErrorCode::none) {
+            response->results.push_back({wire_code(error),
+                                         std::string(message_of(error)),
+                                         resource.resource_type,
+                                         resource.resource_name,
+                                         {}});
+        }
+        return error != ErrorCode::none;
+    });
     std::set<std::string> entities;
     for (const auto& resource : request.resources) {
         if (resource.resource_type == kBrokerResource) {
@@ -128,9 +142,9 @@ void handle_describe_configs(Services& services, DescribeConfigsRequest request,
     auto open = std::make_shared<std::size_t>(entities.size() + 1);
     // Shared: each of thousands of topics gets a copy of what is captured.
     const auto asked = std::make_shared<const DescribeConfigsRequest>(std::move(request));
-    const auto finish = [&services, open, asked, call] {
+    const auto finish = [&services, open, asked, call, response] {
         if (--*open == 0) {
-            describe_configs(services, *asked, call);
+            describe_configs(services, *asked, call, *response);
         }
     };
     for (const std::string& entity : entities) {

@@ -2,6 +2,7 @@
 #include <map>
 #include <set>
 
+#include "broker/api/access.h"
 #include "broker/api/handlers.h"
 #include "broker/api/message_sets.h"
 #include "broker/log/batch_header.h"
@@ -426,6 +427,9 @@ replica::Partition* Fetch::read_partition(const std::string& topic, const AskedP
         attempt.is_final = true;
         return nullptr;
     };
+    if (!is_follower() && !Access(x_services, x_call).may_on_topic(AclOperation::read, topic)) {
+        return refuse(ErrorCode::topic_authorization_failed);
+    }
     const auto find = may_read_followers() ? find_replica : find_led;
     const ServedPartition served =
         find(x_services, topic, asked.partition, asked.current_leader_epoch);

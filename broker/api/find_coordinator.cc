@@ -1,5 +1,6 @@
 #include <algorithm>
 
+#include "broker/api/access.h"
 #include "broker/api/group_service.h"
 #include "broker/api/handlers.h"
 #include "broker/api/transaction_service.h"
@@ -15,6 +16,7 @@ using kafka::FindCoordinatorRequest;
 constexpr std::int8_t kGroup = 0;
 constexpr std::int8_t kTransaction = 1;
 constexpr std::int8_t kShare = 2;
+constexpr std::int16_t kShareFrom = 6;
 constexpr Duration kRefusalPause = 60s;  // between two log lines about one cause
 
 using Answer = kafka::FindCoordinatorResponse::Coordinator;
@@ -91,11 +93,31 @@ void create(Services& services, const InternalTopic& topic) {
                                    });
 }
 
+ErrorCode authorize(const Access& access, std::int16_t version, std::int8_t type,
+                    const std::string& key) {
+    if (type == kGroup && !access.may(AclOperation::describe, ResourceType::group, key)) {
+        return ErrorCode::group_authorization_failed;
+    }
+    if (type == kTransaction &&
+        !access.may(AclOperation::describe, ResourceType::transactional_id, key)) {
+        return ErrorCode::transactional_id_authorization_failed;
+    }
+    if (type == kShare && version >= kShareFrom &&
+        !access.may_on_cluster(AclOperation::cluster_action)) {
+        return ErrorCode::cluster_authorization_failed;
+    }
+    return ErrorCode::none;
+}
+
 Answer find(Services& services, const Call<FindCoordinatorRequest>& call, std::int8_t type,
             const std::string& key) {
+    if (const ErrorCode error = authorize(Access(services, call), call.version(), type, key);
+        error != ErrorCode::none) {
+        return unavailable(key, error, std::string(message_of(error)));
+    }
     if (type != kGroup && type != kTransaction) {
         // Kafka 3.9 knows share groups from version 6 on and has no coordinator for them in ZooKeeper mode.
-        const bool is_known = type == kShare && call.version() >= 6;
+        const bool is_known = type == kShare && call.version() >= kShareFrom;
         return unavailable(
             key, is_known ? ErrorCode::coordinator_not_available : ErrorCode::invalid_request,
             "share groups are not served");

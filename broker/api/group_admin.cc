@@ -1,7 +1,7 @@
+#include "broker/api/access.h"
 #include "broker/api/distinct.h"
 #include "broker/api/group_service.h"
 #include "broker/api/handlers.h"
-#include "broker/api/permissions.h"
 
 namespace millrace::broker::api {
 
@@ -9,7 +9,14 @@ void handle_describe_groups(Services& services, kafka::DescribeGroupsRequest req
                             Call<kafka::DescribeGroupsRequest> call) {
     kafka::DescribeGroupsResponse response;
     keep_distinct(request.groups);
+    const Access access(services, call);
     for (const std::string& group_id : request.groups) {
+        if (!access.may(AclOperation::describe, ResourceType::group, group_id)) {
+            response.groups.push_back(
+                {.error_code = wire_code(kafka::ErrorCode::group_authorization_failed),
+                 .group_id = group_id});
+            continue;
+        }
         const group::DescribeResponse found = services.groups.core().describe(group_id);
         auto& answer = response.groups.emplace_back();
         answer.error_code = wire_code(found.error);
@@ -18,7 +25,7 @@ void handle_describe_groups(Services& services, kafka::DescribeGroupsRequest req
         answer.protocol_type = found.protocol_type;
         answer.protocol_data = found.protocol_name;
         if (request.include_authorized_operations && found.error == kafka::ErrorCode::none) {
-            answer.authorized_operations = kGroupOperations;
+            answer.authorized_operations = access.operations(ResourceType::group, group_id);
         }
         for (const group::DescribedMember& member : found.members) {
             answer.members.push_back({.member_id = member.member_id,
@@ -39,8 +46,13 @@ void handle_list_groups(Services& services, kafka::ListGroupsRequest request,
                                     {request.types_filter.begin(), request.types_filter.end()});
     kafka::ListGroupsResponse response;
     response.error_code = wire_code(found.error);
+    const Access access(services, call);
+    const bool sees_all = access.has_on_cluster(AclOperation::describe);
     for (const group::ListedGroup& group : found.groups) {
-        response.groups.push_back({group.group_id, group.protocol_type, group.state, "classic"});
+        if (sees_all || access.has(AclOperation::describe, ResourceType::group, group.group_id)) {
+            response.groups.push_back(
+                {group.group_id, group.protocol_type, group.state, "classic"});
+        }
     }
     call.respond(response);
 }
@@ -50,29 +62,34 @@ void handle_delete_groups(Services& services, kafka::DeleteGroupsRequest request
     struct Pending {
         Call<kafka::DeleteGroupsRequest> call;
         kafka::DeleteGroupsResponse response;
-        std::size_t open = 0;
+        std::size_t open = 1;  // deletions under way, and one for the loop that starts them
+
+        void finish_one() {
+            if (--open == 0) {
+                call.respond(response);
+            }
+        }
     };
     auto pending = std::make_shared<Pending>(Pending{.call = call});
     keep_distinct(request.groups_names);
-    if (request.groups_names.empty()) {
-        call.respond(pending->response);
-        return;
-    }
     GroupService& groups = services.groups;
-    pending->open = request.groups_names.size();
+    const Access access(services, call);
     for (const std::string& group_id : request.groups_names) {
-        pending->response.results.push_back({group_id, 0});
-    }
-    for (std::size_t i = 0; i < request.groups_names.size(); ++i) {
-        const group::Token token = groups.expect([pending, i](const group::Response& response) {
-            pending->response.results[i].error_code =
+        const std::size_t at = pending->response.results.size();
+        pending->response.results.push_back(
+            {group_id, wire_code(kafka::ErrorCode::group_authorization_failed)});
+        if (!access.may(AclOperation::remove, ResourceType::group, group_id)) {
+            continue;
+        }
+        ++pending->open;
+        const group::Token token = groups.expect([pending, at](const group::Response& response) {
+            pending->response.results[at].error_code =
                 wire_code(std::get<group::DeleteGroupResponse>(response).error);
-            if (--pending->open == 0) {
-                pending->call.respond(pending->response);
-            }
+            pending->finish_one();
         });
-        groups.perform(groups.core().delete_group(token, request.groups_names[i], groups.moment()));
+        groups.perform(groups.core().delete_group(token, group_id, groups.moment()));
     }
+    pending->finish_one();
 }
 
 }  // namespace millrace::broker::api

@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <set>
 
+#include "broker/api/access.h"
 #include "broker/api/group_service.h"
 #include "broker/api/handlers.h"
 #include "broker/api/transaction_service.h"
@@ -30,14 +31,16 @@ Response commit_answer(const Topics& topics, const std::vector<ErrorCode>& error
     return response;
 }
 
-// The partitions of a request that a group is asked about; those of unknown topics are answered without it.
+// The partitions of a request that a group is asked about; those of forbidden and unknown topics are answered without it.
 struct Split {
     std::vector<ErrorCode> errors;   // for each partition of the request in its order
     std::vector<std::size_t> asked;  // places in errors of those that the group decides
 
-    void add(bool known) {
-        errors.push_back(known ? ErrorCode::none : ErrorCode::unknown_topic_or_partition);
-        if (known) {
+    void add(bool is_allowed, bool known) {
+        errors.push_back(!is_allowed ? ErrorCode::topic_authorization_failed
+                         : known     ? ErrorCode::none
+                                     : ErrorCode::unknown_topic_or_partition);
+        if (is_allowed && known) {
             asked.push_back(errors.size() - 1);
         }
     }
@@ -51,15 +54,16 @@ struct Split {
     }
 };
 
-// Adds the offsets of partitions that exist to the commit.
+// Adds the offsets of partitions that the client may read, and that exist, to the commit.
 template <class Topics>
-Split collect_offsets(const Services& services, const Topics& topics,
+Split collect_offsets(const Services& services, const Access& access, const Topics& topics,
                       group::CommitRequest& commit) {
     Split split;
     for (const auto& topic : topics) {
+        const bool is_allowed = access.may_on_topic(AclOperation::read, topic.name);
         for (const auto& partition : topic.partitions) {
-            split.add(services.metadata.partition(topic.name, partition.partition_index) !=
-                      nullptr);
+            split.add(is_allowed, services.metadata.partition(
+                                      topic.name, partition.partition_index) != nullptr);
             if (split.errors.back() != ErrorCode::none) {
                 continue;
             }
@@ -89,7 +93,7 @@ void commit_verified(Services& services, const kafka::TxnOffsetCommitRequest& re
     commit.generation = request.generation_id;
     commit.member_id = request.member_id;
     commit.group_instance_id = request.group_instance_id;
-    const Split split = collect_offsets(services, request.topics, commit);
+    const Split split = collect_offsets(services, Access(services, call), request.topics, commit);
     const auto respond = [call, topics = request.topics, split](std::vector<ErrorCode> outcomes) {
         if (call.version() < kRetriesLoadingFrom) {
             std::ranges::replace(outcomes, ErrorCode::coordinator_load_in_progress,
@@ -117,12 +121,36 @@ void commit_verified(Services& services, const kafka::TxnOffsetCommitRequest& re
 using AskedGroup = kafka::OffsetFetchRequest::Group;
 using AnsweredGroup = kafka::OffsetFetchResponse::Group;
 
-AnsweredGroup fetch_group(Services& services, const AskedGroup& asked, bool require_stable) {
+AnsweredGroup::GroupTopic without_offsets(const AskedGroup::GroupTopic& topic,
+                                          std::int16_t error_code) {
+    AnsweredGroup::GroupTopic answers{.name = topic.name};
+    for (const std::int32_t partition : topic.partition_indexes) {
+        answers.partitions.push_back({.partition_index = partition,
+                                      .committed_offset = -1,
+                                      .committed_leader_epoch = -1,
+                                      .metadata = "",
+                                      .error_code = error_code});
+    }
+    return answers;
+}
+
+AnsweredGroup fetch_group(Services& services, const Access& access, const AskedGroup& asked,
+                          bool require_stable) {
+    if (!access.may(AclOperation::describe, ResourceType::group, asked.group_id)) {
+        return {.group_id = asked.group_id,
+                .error_code = wire_code(ErrorCode::group_authorization_failed)};
+    }
     group::FetchRequest fetch{
         .group_id = asked.group_id, .partitions = std::nullopt, .require_stable = require_stable};
+    std::vector<AnsweredGroup::GroupTopic> forbidden;
     if (asked.topics) {
         fetch.partitions.emplace();
         for (const auto& topic : *asked.topics) {
+            if (!access.may_on_topic(AclOperation::describe, topic.name)) {
+                forbidden.push_back(
+                    without_offsets(topic, wire_code(ErrorCode::topic_authorization_failed)));
+                continue;
+            }
             for (const std::int32_t partition : topic.partition_indexes) {
                 fetch.partitions->push_back({topic.name, kafka::PartitionId(partition)});
             }
@@ -142,6 +170,13 @@ AnsweredGroup fetch_group(Services& services, const AskedGroup& asked, bool requ
                                                    .metadata = offset.metadata,
                                                    .error_code = wire_code(offset.error)});
     }
+    if (!asked.topics) {
+        std::erase_if(answer.topics, [&](const auto& topic) {
+            return !access.has(AclOperation::describe, ResourceType::topic, topic.name);
+        });
+    } else if (found.error == ErrorCode::none) {
+        std::ranges::move(forbidden, std::back_inserter(answer.topics));
+    }
     return answer;
 }
 
@@ -151,15 +186,7 @@ void spread_error(const AskedGroup& asked, AnsweredGroup& answer) {
         return;
     }
     for (const auto& topic : *asked.topics) {
-        auto& answers = answer.topics.emplace_back();
-        answers.name = topic.name;
-        for (const std::int32_t partition : topic.partition_indexes) {
-            answers.partitions.push_back({.partition_index = partition,
-                                          .committed_offset = -1,
-                                          .committed_leader_epoch = -1,
-                                          .metadata = "",
-                                          .error_code = answer.error_code});
-        }
+        answer.topics.push_back(without_offsets(topic, answer.error_code));
     }
 }
 
@@ -176,7 +203,7 @@ void handle_offset_commit(Services& services, kafka::OffsetCommitRequest request
     if (request.retention_time_ms >= 0) {
         commit.retention_ms = std::min(request.retention_time_ms, settings::kCenturyMs);
     }
-    const Split split = collect_offsets(services, request.topics, commit);
+    const Split split = collect_offsets(services, Access(services, call), request.topics, commit);
     if (split.asked.empty() && !split.errors.empty()) {
         call.respond(commit_answer<kafka::OffsetCommitResponse>(request.topics, split.errors));
         return;
@@ -205,13 +232,14 @@ void handle_txn_offset_commit(Services& services, kafka::TxnOffsetCommitRequest 
 void handle_offset_fetch(Services& services, kafka::OffsetFetchRequest request,
                          Call<kafka::OffsetFetchRequest> call) {
     kafka::OffsetFetchResponse response;
+    const Access access(services, call);
     if (call.version() >= 8) {
         std::set<std::string_view> whole;  // groups whose offsets are all in the answer
         for (const AskedGroup& asked : request.groups) {
             if (!asked.topics && !whole.insert(asked.group_id).second) {
                 continue;
             }
-            response.groups.push_back(fetch_group(services, asked, request.require_stable));
+            response.groups.push_back(fetch_group(services, access, asked, request.require_stable));
         }
         call.respond(response);
         return;
@@ -225,7 +253,7 @@ void handle_offset_fetch(Services& services, kafka::OffsetFetchRequest request,
             asked.topics->push_back({topic.name, topic.partition_indexes});
         }
     }
-    AnsweredGroup answer = fetch_group(services, asked, request.require_stable);
+    AnsweredGroup answer = fetch_group(services, access, asked, request.require_stable);
     if (call.version() < 2) {
         spread_error(asked, answer);
     }
@@ -248,8 +276,9 @@ void handle_offset_delete(Services& services, kafka::OffsetDeleteRequest request
     group::DeleteOffsetsRequest remove{.group_id = request.group_id, .partitions = {}};
     Split split;
     for (const auto& topic : request.topics) {
+        const bool is_allowed = Access(services, call).may_on_topic(AclOperation::read, topic.name);
         for (const auto& partition : topic.partitions) {
-            split.add(services.metadata.topic(topic.name) != nullptr);
+            split.add(is_allowed, services.metadata.topic(topic.name) != nullptr);
             if (split.errors.back() == ErrorCode::none) {
                 remove.partitions.push_back(
                     {topic.name, kafka::PartitionId(partition.partition_index)});

@@ -1,5 +1,6 @@
 #include <set>
 
+#include "broker/api/access.h"
 #include "broker/api/handlers.h"
 #include "lib/kafka/topic_name.h"
 
@@ -126,12 +127,18 @@ void handle_list_offsets(Services& services, ListOffsetsRequest request,
     kafka::ListOffsetsResponse response;
     const std::set<NamedPartition> repeated = repeated_in(request);
     const auto find = request.replica_id == kDebuggingConsumer ? find_replica : find_led;
+    const Access access(services, call);
     for (const auto& topic : request.topics) {
+        const bool is_allowed = access.may_on_topic(AclOperation::describe, topic.name);
         auto& answers = response.topics.emplace_back();
         answers.name = topic.name;
         for (const auto& asked : topic.partitions) {
             auto& answer = answers.partitions.emplace_back();
             answer.partition_index = asked.partition_index;
+            if (!is_allowed) {
+                answer.error_code = wire_code(ErrorCode::topic_authorization_failed);
+                continue;
+            }
             if (repeated.contains({topic.name, asked.partition_index})) {
                 answer.error_code = wire_code(ErrorCode::invalid_request);
                 continue;
@@ -162,12 +169,20 @@ void handle_list_offsets(Services& services, ListOffsetsRequest request,
 void handle_offset_for_leader_epoch(Services& services, kafka::OffsetForLeaderEpochRequest request,
                                     Call<kafka::OffsetForLeaderEpochRequest> call) {
     kafka::OffsetForLeaderEpochResponse response;
+    const Access access(services, call);
+    const bool is_broker = access.has_on_cluster(AclOperation::cluster_action);
     for (const auto& topic : request.topics) {
+        const bool is_allowed =
+            is_broker || access.may_on_topic(AclOperation::describe, topic.topic);
         auto& answers = response.topics.emplace_back();
         answers.topic = topic.topic;
         for (const auto& asked : topic.partitions) {
             auto& answer = answers.partitions.emplace_back();
             answer.partition = asked.partition;
+            if (!is_allowed) {
+                answer.error_code = wire_code(ErrorCode::topic_authorization_failed);
+                continue;
+            }
             // Before version 3 every request has the id of the debugging consumer.
             if (call.version() >= 3 && request.replica_id == kDebuggingConsumer) {
                 if (const auto end = end_without_leader(services, topic.topic, asked)) {
@@ -193,13 +208,19 @@ void handle_offset_for_leader_epoch(Services& services, kafka::OffsetForLeaderEp
 void handle_delete_records(Services& services, kafka::DeleteRecordsRequest request,
                            Call<kafka::DeleteRecordsRequest> call) {
     kafka::DeleteRecordsResponse response;
+    const Access access(services, call);
     for (const auto& topic : request.topics) {
+        const bool is_allowed = access.may_on_topic(AclOperation::remove, topic.name);
         auto& answers = response.topics.emplace_back();
         answers.name = topic.name;
         for (const auto& asked : topic.partitions) {
             auto& answer = answers.partitions.emplace_back();
             answer.partition_index = asked.partition_index;
             answer.low_watermark = -1;
+            if (!is_allowed) {
+                answer.error_code = wire_code(ErrorCode::topic_authorization_failed);
+                continue;
+            }
             if (kafka::is_internal_topic(topic.name)) {
                 answer.error_code = wire_code(ErrorCode::invalid_topic_exception);
                 continue;

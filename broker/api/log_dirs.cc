@@ -2,6 +2,7 @@
 #include <map>
 #include <set>
 
+#include "broker/api/access.h"
 #include "broker/api/distinct.h"
 #include "broker/api/handlers.h"
 #include "broker/log/file_names.h"
@@ -153,9 +154,14 @@ void handle_describe_producers(Services& services, kafka::DescribeProducersReque
         auto& answers = response.topics.emplace_back();
         answers.name = topic.name;
         keep_distinct(topic.partition_indexes);
+        const bool is_allowed = Access(services, call).may_on_topic(AclOperation::read, topic.name);
         for (const std::int32_t index : topic.partition_indexes) {
             auto& answer = answers.partitions.emplace_back();
             answer.partition_index = index;
+            if (!is_allowed) {
+                answer.error_code = wire_code(ErrorCode::topic_authorization_failed);
+                continue;
+            }
             const ServedPartition held = find_replica(services, topic.name, index, -1);
             answer.error_code = wire_code(held.error);
             if (held.partition == nullptr) {

@@ -1,8 +1,8 @@
 #include <set>
 #include <utility>
 
+#include "broker/api/access.h"
 #include "broker/api/handlers.h"
-#include "broker/api/permissions.h"
 #include "lib/kafka/topic_name.h"
 
 namespace millrace::broker::api {
@@ -44,6 +44,26 @@ MetadataResponse::Topic missing(std::optional<std::string> name, const kafka::Uu
     return answer;
 }
 
+// The same for a topic that exists and for one that does not.
+MetadataResponse::Topic refused(std::optional<std::string> name, const kafka::Uuid& id) {
+    MetadataResponse::Topic answer =
+        missing(std::move(name), id, ErrorCode::topic_authorization_failed);
+    answer.is_internal = false;
+    return answer;
+}
+
+MetadataResponse::Topic describe_by_id(Services& services, const Call<MetadataRequest>& call,
+                                       const kafka::Uuid& id) {
+    const std::string* name = services.metadata.topic_name(id);
+    if (name == nullptr) {
+        return missing(std::nullopt, id, ErrorCode::unknown_topic_id);
+    }
+    if (!Access(services, call).may_on_topic(AclOperation::describe, *name)) {
+        return refused(std::nullopt, id);
+    }
+    return describe(services, call, *name, *services.metadata.topic(*name));
+}
+
 // Topics by name; those that are not there are put up for creation when the client and the broker allow it.
 void describe_asked(Services& services, const MetadataRequest& request,
                     const Call<MetadataRequest>& call, MetadataResponse& response) {
@@ -54,6 +74,7 @@ void describe_asked(Services& services, const MetadataRequest& request,
     const bool has_brokers =
         brokers == 0 ||
         std::cmp_greater_equal(brokers, services.config.values().replication_factor);
+    const Access access(services, call);
     std::vector<controller::TopicSpec> to_create;
     std::set<std::pair<std::string_view, std::string_view>> seen;  // names and ids
     for (const auto& asked : *request.topics) {
@@ -63,15 +84,16 @@ void describe_asked(Services& services, const MetadataRequest& request,
         }
         const bool by_id = !asked.name.has_value() || !asked.topic_id.is_zero();
         if (by_id) {
-            const std::string* name = services.metadata.topic_name(asked.topic_id);
-            response.topics.push_back(
-                name == nullptr ? missing(std::nullopt, asked.topic_id, ErrorCode::unknown_topic_id)
-                                : describe(services, call, *name, *services.metadata.topic(*name)));
+            response.topics.push_back(describe_by_id(services, call, asked.topic_id));
             continue;
         }
         const std::string& name = *asked.name;
-        if (const controller::CachedTopic* topic = services.metadata.topic(name)) {
+        if (!access.may_on_topic(AclOperation::describe, name)) {
+            response.topics.push_back(refused(name, {}));
+        } else if (const controller::CachedTopic* topic = services.metadata.topic(name)) {
             response.topics.push_back(describe(services, call, name, *topic));
+        } else if (creates && !access.may_create_topic(name)) {
+            response.topics.push_back(missing(name, {}, ErrorCode::topic_authorization_failed));
         } else if (!kafka::check_topic_name(name)) {
             response.topics.push_back(missing(name, {}, ErrorCode::invalid_topic_exception));
         } else if (creates && !kafka::is_internal_topic(name) && !has_brokers) {
@@ -89,16 +111,23 @@ void describe_asked(Services& services, const MetadataRequest& request,
     }
 }
 
-void grant(const MetadataRequest& request, MetadataResponse& response) {
+kafka::AclOperations cluster_operations(const Access& access) {
+    return access.may_on_cluster(AclOperation::describe)
+               ? access.operations(ResourceType::cluster, kafka::kClusterResource)
+               : 0;
+}
+
+void add_authorized_operations(const Access& access, const MetadataRequest& request,
+                               MetadataResponse& response) {
     if (request.include_cluster_authorized_operations) {
-        response.cluster_authorized_operations = kClusterOperations;
+        response.cluster_authorized_operations = cluster_operations(access);
     }
     if (!request.include_topic_authorized_operations) {
         return;
     }
     for (MetadataResponse::Topic& topic : response.topics) {
-        if (topic.error_code == wire_code(ErrorCode::none)) {
-            topic.topic_authorized_operations = kTopicOperations;
+        if (topic.name && topic.error_code != wire_code(ErrorCode::topic_authorization_failed)) {
+            topic.topic_authorized_operations = access.operations(ResourceType::topic, *topic.name);
         }
     }
 }
@@ -113,19 +142,22 @@ void handle_metadata(Services& services, MetadataRequest request, Call<MetadataR
     response.cluster_id = services.cluster_id;
     response.controller_id = services.metadata.controller_id();
     const bool all = !request.topics || (call.version() == 0 && request.topics->empty());
+    const Access access(services, call);
     if (all) {
         for (const auto& [name, topic] : services.metadata.topics()) {
-            response.topics.push_back(describe(services, call, name, topic));
+            if (access.has(AclOperation::describe, ResourceType::topic, name)) {
+                response.topics.push_back(describe(services, call, name, topic));
+            }
         }
     } else {
         describe_asked(services, request, call, response);
     }
+    add_authorized_operations(access, request, response);
     if (call.version() < 12) {
         for (MetadataResponse::Topic& topic : response.topics) {
             topic.name = topic.name.value_or("");
         }
     }
-    grant(request, response);
     call.respond(response);
 }
 
@@ -147,7 +179,7 @@ void handle_describe_cluster(Services& services, kafka::DescribeClusterRequest r
     response.cluster_id = services.cluster_id;
     response.controller_id = services.metadata.controller_id();
     if (request.include_cluster_authorized_operations) {
-        response.cluster_authorized_operations = kClusterOperations;
+        response.cluster_authorized_operations = cluster_operations(Access(services, call));
     }
     call.respond(response);
 }

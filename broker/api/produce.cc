@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "broker/api/access.h"
 #include "broker/api/handlers.h"
 #include "broker/api/transaction_service.h"
 #include "lib/kafka/message_set.h"
@@ -179,6 +180,21 @@ void check_partition(Services& services, const ProduceRequest& request, std::int
     check_version(request, version, incoming);
 }
 
+// A request with a transactional batch is refused as a whole unless its client may use the transactional id.
+bool may_use_transactional_id(const Access& access, const ProduceRequest& request) {
+    const auto is_transactional = [](const auto& partition) {
+        const auto batch = kafka::BatchView::parse(partition.records.bytes);
+        return batch && batch->is_transactional();
+    };
+    const auto has_transactional = [&](const auto& topic) {
+        return std::ranges::any_of(topic.partitions, is_transactional);
+    };
+    return !access.is_checked() || std::ranges::none_of(request.topics, has_transactional) ||
+           (request.transactional_id &&
+            access.may(AclOperation::write, ResourceType::transactional_id,
+                       *request.transactional_id));
+}
+
 bool needs_verification(Services& services, const Incoming& incoming) {
     return incoming.transactional &&
            services.transactions.verifier().is_needed(*incoming.transactional);
@@ -321,9 +337,12 @@ void handle_produce(Services& services, ProduceRequest request, Call<ProduceRequ
                 .acks = request.acks,
                 .timeout = std::chrono::milliseconds(std::max(request.timeout_ms, 0))});
     const bool acks_known = request.acks >= -1 && request.acks <= 1;
+    const Access access(services, call);
+    const bool may_use_id = may_use_transactional_id(access, request);
     std::vector<Incoming> accepted;
     bool is_slow = false;
     for (const auto& topic : request.topics) {
+        const bool may_write = may_use_id && access.may_on_topic(AclOperation::write, topic.name);
         auto& answers = produce->response.topics.emplace_back();
         answers.name = topic.name;
         answers.partitions.resize(topic.partitions.size());
@@ -335,7 +354,11 @@ void handle_produce(Services& services, ProduceRequest request, Call<ProduceRequ
             Incoming incoming{.topic = produce->response.topics.size() - 1,
                               .partition = i,
                               .records = part.records.bytes};
-            if (acks_known) {
+            if (!may_write) {
+                incoming.refuse(may_use_id ? ErrorCode::topic_authorization_failed
+                                           : ErrorCode::transactional_id_authorization_failed,
+                                "");
+            } else if (acks_known) {
                 check_partition(services, request, call.version(), {topic.name, part.index},
                                 incoming);
             } else {

@@ -1,6 +1,7 @@
 #include <map>
 #include <set>
 
+#include "broker/api/access.h"
 #include "broker/api/config_entries.h"
 #include "broker/api/handlers.h"
 
@@ -38,13 +39,24 @@ std::set<std::string> repeated_names(const Topics& topics) {
     return repeated;
 }
 
+TopicOutcome forbidden(std::string topic, const kafka::Uuid& id = {}) {
+    return {.topic = std::move(topic),
+            .error = ErrorCode::topic_authorization_failed,
+            .message = "Authorization failed.",
+            .topic_id = id};
+}
+
 // Why a topic of a CreateTopics request is refused before anything is planned; nothing when it is not.
-std::optional<TopicOutcome> refuse_topic(const std::set<std::string>& repeated,
+std::optional<TopicOutcome> refuse_topic(const Access& access,
+                                         const std::set<std::string>& repeated,
                                          const kafka::CreateTopicsRequest::Topic& topic) {
     if (repeated.contains(topic.name)) {
         return TopicOutcome{.topic = topic.name,
                             .error = ErrorCode::invalid_request,
                             .message = "Found multiple entries for this topic."};
+    }
+    if (!access.may_create_topic(topic.name)) {
+        return forbidden(topic.name);
     }
     for (const auto& config : topic.configs) {
         if (!config.value) {
@@ -102,19 +114,28 @@ class NewTopicConfigs {
     std::map<controller::ConfigMap, WireConfigs> x_shown;
 };
 
-kafka::CreateTopicsResponse creation_answer(Services& services, std::int16_t version,
+kafka::CreateTopicsResponse creation_answer(Services& services,
+                                            const Call<kafka::CreateTopicsRequest>& call,
                                             const std::vector<controller::TopicSpec>& specs,
                                             const std::vector<TopicOutcome>& outcomes) {
     constexpr std::int16_t kConfigsFrom = 5;
     kafka::CreateTopicsResponse response;
     NewTopicConfigs configs(services, specs);
+    const Access access(services, call);
     for (const TopicOutcome& outcome : outcomes) {
         auto& answer = response.topics.emplace_back();
         answer.name = outcome.topic;
-        answer.topic_id = outcome.topic_id;
         answer.error_code = wire_code(outcome.error);
         answer.error_message = text_or_null(outcome.message);
-        if (outcome.error != ErrorCode::none || version < kConfigsFrom) {
+        if (!access.has(AclOperation::describe_configs, ResourceType::topic, outcome.topic)) {
+            if (outcome.error == ErrorCode::none ||
+                outcome.error == ErrorCode::topic_authorization_failed) {
+                answer.topic_config_error_code = wire_code(ErrorCode::topic_authorization_failed);
+            }
+            continue;
+        }
+        answer.topic_id = outcome.topic_id;
+        if (outcome.error != ErrorCode::none || call.version() < kConfigsFrom) {
             continue;
         }
         answer.num_partitions = outcome.partitions;
@@ -134,24 +155,47 @@ Response partitions_answer(const std::vector<TopicOutcome>& outcomes) {
     return response;
 }
 
-// Topics of a DeleteTopics request by name, with those that cannot be named.
+// The topics of a DeleteTopics request: those that may go, by name, and the others.
 struct ToDelete {
     std::vector<std::string> names;
     std::vector<TopicOutcome> refused;
 };
 
-ToDelete names_to_delete(Services& services, const kafka::DeleteTopicsRequest& request) {
-    ToDelete result{.names = request.topic_names, .refused = {}};
+// Why this broker deletes no topic at all; none when it does.
+ErrorCode blanket_refusal(const Services& services, std::int16_t version) {
+    if (!services.cluster.is_controller()) {
+        return ErrorCode::not_controller;
+    }
+    if (!services.config.values().delete_topics) {
+        return version < 3 ? ErrorCode::invalid_request : ErrorCode::topic_deletion_disabled;
+    }
+    return ErrorCode::none;
+}
+
+// The name behind a topic id is told only to a client that may describe the topic.
+ToDelete names_to_delete(const Services& services, const Access& access,
+                         kafka::DeleteTopicsRequest request, ErrorCode blanket) {
+    for (std::string& name : request.topic_names) {
+        request.topics.push_back({.name = std::move(name)});
+    }
+    ToDelete result;
     for (const auto& topic : request.topics) {
-        if (topic.name) {
-            result.names.push_back(*topic.name);
-        } else if (const std::string* name = services.metadata.topic_name(topic.topic_id)) {
-            result.names.push_back(*name);
-        } else {
+        const std::string* name =
+            topic.name ? &*topic.name : services.metadata.topic_name(topic.topic_id);
+        if (blanket != ErrorCode::none) {
+            result.refused.push_back(
+                {.topic = topic.name.value_or(""), .error = blanket, .topic_id = topic.topic_id});
+        } else if (name == nullptr) {
             result.refused.push_back({.topic = "",
                                       .error = ErrorCode::unknown_topic_id,
                                       .message = "no topic has this id",
                                       .topic_id = topic.topic_id});
+        } else if (!topic.name && !access.may_on_topic(AclOperation::describe, *name)) {
+            result.refused.push_back(forbidden("", topic.topic_id));
+        } else if (!access.may_on_topic(AclOperation::remove, *name)) {
+            result.refused.push_back(forbidden(*name, topic.topic_id));
+        } else {
+            result.names.push_back(*name);
         }
     }
     return result;
@@ -163,14 +207,6 @@ void handle_create_topics(Services& services, kafka::CreateTopicsRequest request
                           Call<kafka::CreateTopicsRequest> call) {
     std::vector<controller::TopicSpec> specs;
     std::vector<TopicOutcome> refused;
-    const std::set<std::string> repeated = repeated_names(request.topics);
-    for (const auto& topic : request.topics) {
-        if (auto refusal = refuse_topic(repeated, topic)) {
-            refused.push_back(*std::move(refusal));
-        } else {
-            specs.push_back(to_spec(topic));
-        }
-    }
     if (!services.cluster.is_controller()) {
         std::vector<TopicOutcome> outcomes;
         outcomes.reserve(request.topics.size());
@@ -179,8 +215,16 @@ void handle_create_topics(Services& services, kafka::CreateTopicsRequest request
                                 .error = ErrorCode::not_controller,
                                 .message = "this broker is not the controller"});
         }
-        call.respond(creation_answer(services, call.version(), specs, outcomes));
+        call.respond(creation_answer(services, call, specs, outcomes));
         return;
+    }
+    const std::set<std::string> repeated = repeated_names(request.topics);
+    for (const auto& topic : request.topics) {
+        if (auto refusal = refuse_topic(Access(services, call), repeated, topic)) {
+            refused.push_back(*std::move(refusal));
+        } else {
+            specs.push_back(to_spec(topic));
+        }
     }
     const CreateOptions options{.validate_only = request.validate_only,
                                 .timeout_ms = request.timeout_ms,
@@ -189,23 +233,35 @@ void handle_create_topics(Services& services, kafka::CreateTopicsRequest request
         specs, options,
         [&services, call, specs, refused = std::move(refused)](std::vector<TopicOutcome> outcomes) {
             outcomes.insert(outcomes.end(), refused.begin(), refused.end());
-            call.respond(creation_answer(services, call.version(), specs, outcomes));
+            call.respond(creation_answer(services, call, specs, outcomes));
         });
 }
 
 void handle_create_partitions(Services& services, kafka::CreatePartitionsRequest request,
                               Call<kafka::CreatePartitionsRequest> call) {
-    std::vector<controller::MorePartitions> wanted;
     std::vector<TopicOutcome> refused;
-    std::vector<TopicOutcome> repeated;
-    const std::set<std::string> repeated_topics = repeated_names(request.topics);
-    for (const std::string& name : repeated_topics) {
-        repeated.push_back({.topic = name,
-                            .error = ErrorCode::invalid_request,
-                            .message = "Duplicate topic in request."});
+    if (!services.cluster.is_controller()) {
+        for (const auto& topic : request.topics) {
+            refused.push_back({.topic = topic.name,
+                               .error = ErrorCode::not_controller,
+                               .message = "this broker is not the controller"});
+        }
+        call.respond(partitions_answer<kafka::CreatePartitionsResponse>(refused));
+        return;
+    }
+    std::vector<controller::MorePartitions> wanted;
+    const std::set<std::string> repeated = repeated_names(request.topics);
+    for (const std::string& name : repeated) {
+        refused.push_back({.topic = name,
+                           .error = ErrorCode::invalid_request,
+                           .message = "Duplicate topic in request."});
     }
     for (const auto& topic : request.topics) {
-        if (repeated_topics.contains(topic.name)) {
+        if (repeated.contains(topic.name)) {
+            continue;
+        }
+        if (!Access(services, call).may_on_topic(AclOperation::alter, topic.name)) {
+            refused.push_back(forbidden(topic.name));
             continue;
         }
         controller::MorePartitions more{.topic = topic.name, .count = topic.count};
@@ -216,28 +272,23 @@ void handle_create_partitions(Services& services, kafka::CreatePartitionsRequest
             }
         }
         wanted.push_back(std::move(more));
-        refused.push_back({.topic = topic.name,
-                           .error = ErrorCode::not_controller,
-                           .message = "this broker is not the controller"});
-    }
-    if (!services.cluster.is_controller()) {
-        call.respond(partitions_answer<kafka::CreatePartitionsResponse>(refused));
-        return;
     }
     services.cluster.add_partitions(
         std::move(wanted),
         {.validate_only = request.validate_only,
          .timeout_ms = request.timeout_ms,
          .admit = mutation_quota(services, call, 3)},
-        [call, repeated = std::move(repeated)](std::vector<TopicOutcome> outcomes) {
-            outcomes.insert(outcomes.end(), repeated.begin(), repeated.end());
+        [call, refused = std::move(refused)](std::vector<TopicOutcome> outcomes) {
+            outcomes.insert(outcomes.end(), refused.begin(), refused.end());
             call.respond(partitions_answer<kafka::CreatePartitionsResponse>(outcomes));
         });
 }
 
 void handle_delete_topics(Services& services, kafka::DeleteTopicsRequest request,
                           Call<kafka::DeleteTopicsRequest> call) {
-    ToDelete wanted = names_to_delete(services, request);
+    const std::int32_t timeout_ms = request.timeout_ms;
+    ToDelete wanted = names_to_delete(services, Access(services, call), std::move(request),
+                                      blanket_refusal(services, call.version()));
     const auto answer = [call,
                          refused = std::move(wanted.refused)](std::vector<TopicOutcome> outcomes) {
         outcomes.insert(outcomes.end(), refused.begin(), refused.end());
@@ -252,20 +303,8 @@ void handle_delete_topics(Services& services, kafka::DeleteTopicsRequest request
         }
         call.respond(response);
     };
-    ErrorCode blanket = ErrorCode::none;
-    if (!services.cluster.is_controller()) {
-        blanket = ErrorCode::not_controller;
-    } else if (!services.config.values().delete_topics) {
-        blanket =
-            call.version() < 3 ? ErrorCode::invalid_request : ErrorCode::topic_deletion_disabled;
-    }
-    if (blanket != ErrorCode::none) {
-        std::vector<TopicOutcome> outcomes;
-        outcomes.reserve(wanted.names.size());
-        for (const std::string& name : wanted.names) {
-            outcomes.push_back({.topic = name, .error = blanket});
-        }
-        answer(std::move(outcomes));
+    if (wanted.names.empty()) {
+        answer({});
         return;
     }
     const auto admit = mutation_quota(services, call, 5);
@@ -282,12 +321,11 @@ void handle_delete_topics(Services& services, kafka::DeleteTopicsRequest request
                                  .topic_id = topic->id});
         }
     }
-    services.cluster.delete_topics(std::move(admitted), request.timeout_ms,
-                                   [answer, throttled](std::vector<TopicOutcome> outcomes) {
-                                       outcomes.insert(outcomes.end(), throttled.begin(),
-                                                       throttled.end());
-                                       answer(std::move(outcomes));
-                                   });
+    services.cluster.delete_topics(
+        std::move(admitted), timeout_ms, [answer, throttled](std::vector<TopicOutcome> outcomes) {
+            outcomes.insert(outcomes.end(), throttled.begin(), throttled.end());
+            answer(std::move(outcomes));
+        });
 }
 
 }  // namespace millrace::broker::api

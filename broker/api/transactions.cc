@@ -2,9 +2,11 @@
 // group_offsets.cc.
 #include <set>
 
+#include "broker/api/access.h"
 #include "broker/api/group_service.h"
 #include "broker/api/handlers.h"
 #include "broker/api/transaction_service.h"
+#include "lib/kafka/topic_name.h"
 
 namespace millrace::broker::api {
 namespace {
@@ -74,6 +76,21 @@ TopicResults results_of(
     return results;
 }
 
+using TopicNames = std::set<std::string, std::less<>>;
+
+// The topics that a client may not add to its transaction. It never may add an internal one.
+TopicNames forbidden_topics(const Access& access,
+                            const std::vector<kafka::AddPartitionsToTxnTopic>& topics) {
+    TopicNames forbidden;
+    for (const auto& topic : topics) {
+        if (kafka::is_internal_topic(topic.name) ||
+            !access.may_on_topic(AclOperation::write, topic.name)) {
+            forbidden.insert(topic.name);
+        }
+    }
+    return forbidden;
+}
+
 // Nothing when one of them does not exist.
 std::optional<txn::Partitions> existing(const Services& services,
                                         const std::vector<kafka::AddPartitionsToTxnTopic>& topics) {
@@ -90,11 +107,15 @@ std::optional<txn::Partitions> existing(const Services& services,
 }
 
 void add_or_verify(Services& services, const AddPartitionsToTxnRequest::Transaction& asked,
-                   std::int16_t version, std::function<void(TopicResults)> then) {
+                   const TopicNames& forbidden, std::int16_t version,
+                   std::function<void(TopicResults)> then) {
     const txn::Sender sender = sender_of(asked);
     std::optional<txn::Partitions> partitions = existing(services, asked.topics);
-    if (!partitions) {
+    if (!partitions || !forbidden.empty()) {
         then(results_of(asked.topics, [&](const std::string& topic, std::int32_t partition) {
+            if (forbidden.contains(topic)) {
+                return ErrorCode::topic_authorization_failed;
+            }
             return services.metadata.partition(topic, partition) == nullptr
                        ? ErrorCode::unknown_topic_or_partition
                        : ErrorCode::operation_not_attempted;
@@ -149,12 +170,14 @@ void write_markers(Services& services, const txn::Marker& marker,
 void handle_add_partitions_to_txn(Services& services, AddPartitionsToTxnRequest request,
                                   Call<AddPartitionsToTxnRequest> call) {
     if (call.version() < kBatchedFrom) {
+        const TopicNames forbidden =
+            forbidden_topics(Access(services, call), request.v3_and_below_topics);
         add_or_verify(services,
                       {.transactional_id = std::move(request.v3_and_below_transactional_id),
                        .producer_id = request.v3_and_below_producer_id,
                        .producer_epoch = request.v3_and_below_producer_epoch,
                        .topics = std::move(request.v3_and_below_topics)},
-                      call.version(), [call](TopicResults results) {
+                      forbidden, call.version(), [call](TopicResults results) {
                           call.respond({.results_by_topic_v3_and_below = std::move(results)});
                       });
         return;
@@ -163,7 +186,7 @@ void handle_add_partitions_to_txn(Services& services, AddPartitionsToTxnRequest 
     for (const auto& asked : request.transactions) {
         ++gathered->open;
         add_or_verify(
-            services, asked, call.version(),
+            services, asked, {}, call.version(),
             [gathered, id = asked.transactional_id](TopicResults results) {
                 gathered->response.results_by_transaction.push_back({id, std::move(results)});
                 gathered->finish_one();
@@ -211,10 +234,15 @@ void handle_write_txn_markers(Services& services, kafka::WriteTxnMarkersRequest 
 void handle_describe_transactions(Services& services, kafka::DescribeTransactionsRequest request,
                                   Call<kafka::DescribeTransactionsRequest> call) {
     kafka::DescribeTransactionsResponse response;
+    const Access access(services, call);
     for (const std::string& id :
          std::set(request.transactional_ids.begin(), request.transactional_ids.end())) {
         auto& answer = response.transaction_states.emplace_back();
         answer.transactional_id = id;
+        if (!access.may(AclOperation::describe, ResourceType::transactional_id, id)) {
+            answer.error_code = wire_code(ErrorCode::transactional_id_authorization_failed);
+            continue;
+        }
         const auto found = services.transactions.core().describe(id);
         if (!found) {
             answer.error_code = wire_code(found.error());
@@ -227,6 +255,9 @@ void handle_describe_transactions(Services& services, kafka::DescribeTransaction
         answer.producer_id = transaction.producer.id;
         answer.producer_epoch = transaction.producer.epoch;
         txn::group_by_topic(transaction.partitions, answer.topics);
+        std::erase_if(answer.topics, [&](const auto& topic) {
+            return !access.has(AclOperation::describe, ResourceType::topic, topic.topic);
+        });
     }
     call.respond(response);
 }
@@ -250,11 +281,13 @@ void handle_list_transactions(Services& services, kafka::ListTransactionsRequest
     const std::set producers(request.producer_id_filters.begin(),
                              request.producer_id_filters.end());
     const std::int64_t now = services.loop.wall_now().millis;
+    const Access access(services, call);
     core.for_each([&](const std::string& id, const txn::Transaction& transaction) {
         if ((request.state_filters.empty() || states.contains(transaction.state)) &&
             (producers.empty() || producers.contains(transaction.producer.id)) &&
             (request.duration_filter < 0 ||
-             transaction.started_ms < now - request.duration_filter)) {
+             transaction.started_ms < now - request.duration_filter) &&
+            access.has(AclOperation::describe, ResourceType::transactional_id, id)) {
             response.transaction_states.push_back(
                 {id, transaction.producer.id, std::string(name_of(transaction.state))});
         }

@@ -6,6 +6,7 @@
 #include <map>
 
 #include "broker/controller/zk_paths.h"
+#include "broker/server/acl_link.h"
 #include "lib/base/log.h"
 #include "lib/kafka/topic_name.h"
 #include "lib/runtime/host_name.h"
@@ -254,6 +255,9 @@ void Node::on_session(zk::SessionEvent event) {
             x_registration.reset();
             x_reads.reset();
             x_configs.detach();
+            if (x_acls != nullptr) {
+                x_acls->detach();
+            }
             if (x_cluster != nullptr) {
                 x_cluster->detach();
                 x_controller->session_expired();
@@ -369,8 +373,24 @@ void Node::registered(const controller::Registered& result) {
     x_reads = std::make_unique<CoordinatorReads>(x_runtime.loop, *x_client);
     x_cluster->attach(*x_client);
     learn_transaction_topic();
-    x_configs.attach(*x_client, x_broker_id,
-                     [this] { learn_group_topic([this] { settings_loaded(); }); });
+    x_configs.attach(*x_client, x_broker_id, [this] {
+        load_acls([this] { learn_group_topic([this] { settings_loaded(); }); });
+    });
+}
+
+void Node::load_acls(std::function<void()> then) {
+    if (x_acls == nullptr) {
+        then();
+        return;
+    }
+    x_acls->attach(*x_client, [this, then = std::move(then)](const Status& loaded) {
+        if (!loaded) {
+            log_error("broker", "cannot start: {}", loaded.error().message);
+            end(kExitStart);
+            return;
+        }
+        then();
+    });
 }
 
 // The number of partitions is fixed when the topic is made, by whichever broker; every group has its place by it.

@@ -19,6 +19,8 @@
 
 namespace millrace::broker::server {
 
+class AclLink;
+
 // The states of Kafka's BrokerState metric.
 enum class BrokerState : std::int8_t {
     not_running = 0,
@@ -101,6 +103,8 @@ class Node {
     void registered(const controller::Registered& result);
     void make_services();
     void make_replicas();
+    // then runs when the ACLs are known, if the broker has an authorizer.
+    void load_acls(std::function<void()> then);
     // Reads how many partitions __consumer_offsets has.
     void learn_group_topic(std::function<void()> then);
     // The same for __transaction_state, once the metadata show it.
@@ -146,6 +150,7 @@ class Node {
     std::unique_ptr<api::TransactionService> x_transactions;
     api::Offload x_offload;
     bool x_knows_group_topic = false;
+    std::unique_ptr<AclLink> x_acls;  // null without an authorizer
     std::unique_ptr<api::Services> x_services;
     // Connections and partitions that go tell waiting fetches, and these need the services: they are the first to go.
     std::unique_ptr<replica::ReplicaSet> x_replicas;

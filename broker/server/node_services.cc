@@ -1,5 +1,6 @@
 // What a broker consists of once it is registered: its partitions, its part in the cluster, and what the API handlers work on.
 #include "broker/controller/zk_paths.h"
+#include "broker/server/acl_link.h"
 #include "broker/server/node.h"
 #include "broker/settings/password_encoder.h"
 #include "broker/settings/protocol_version.h"
@@ -84,6 +85,9 @@ void Node::make_services() {
         api::Peers{x_runtime, x_broker_id, [this](std::int32_t id) { return address_of(id); },
                    x_peer_client},
         x_config, *x_replicas, x_metadata, *x_groups);
+    if (!settings().authorizer.empty()) {
+        x_acls = std::make_unique<AclLink>(x_runtime.loop, settings());
+    }
     x_services = std::make_unique<api::Services>(
         api::Services{.loop = x_runtime.loop,
                       .config = x_config,
@@ -97,6 +101,7 @@ void Node::make_services() {
                       .transactions = *x_transactions,
                       .cluster = *x_cluster,
                       .offload = x_offload,
+                      .authorization = x_acls == nullptr ? nullptr : &x_acls->authorization(),
                       .fetch_sessions = {settings().fetch_sessions_max, x_runtime.loop.random()},
                       .on_metadata = [this] { metadata_changed(); }});
     x_services->check_settings = [this](const Config& next) { return x_tls.check_change(next); };

@@ -7,12 +7,13 @@
 
 namespace millrace::broker::settings {
 
-std::vector<Setting> cluster_settings();   // identity, coordinators, other brokers
-std::vector<Setting> network_settings();   // listeners and connections
-std::vector<Setting> log_settings();       // logs, and all that topics can have of their own
-std::vector<Setting> group_settings();     // topics, groups and transactions
-std::vector<Setting> security_settings();  // TLS, SASL, plug-ins
-std::vector<Setting> kraft_settings();     // what only KRaft nodes and groups of the new kinds have
+std::vector<Setting> cluster_settings();     // identity, coordinators, other brokers
+std::vector<Setting> network_settings();     // listeners and connections
+std::vector<Setting> log_settings();         // logs, and all that topics can have of their own
+std::vector<Setting> group_settings();       // topics, groups and transactions
+std::vector<Setting> security_settings();    // TLS, SASL, plug-ins
+std::vector<Setting> authorizer_settings();  // ACLs
+std::vector<Setting> kraft_settings();  // what only KRaft nodes and groups of the new kinds have
 
 // Part of the security settings: TLS, and the encryption of passwords in the coordinators.
 std::vector<Setting> tls_settings();

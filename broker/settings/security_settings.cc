@@ -115,13 +115,7 @@ std::vector<Setting> coordinator_tls_settings() {
 }  // namespace
 
 std::vector<Setting> security_settings() {
-    std::vector<Setting> all{
-        {.name = "authorizer.class.name",
-         .fallback = "",
-         .doc = "Who may do what",
-         .effect = KeyEffect::refused,
-         .note = "not offered by this release, and without it everything would be allowed"},
-    };
+    std::vector<Setting> all = authorizer_settings();
     append(all, tls_settings());
     append(all, login_settings());
     append(all, sasl_settings());

@@ -140,4 +140,20 @@ std::optional<Principal> parse_principal(std::string_view text) {
     return Principal{std::string(text.substr(0, colon)), std::string(text.substr(colon + 1))};
 }
 
+std::optional<std::vector<Principal>> parse_principals(std::string_view text) {
+    std::vector<Principal> principals;
+    while (!text.empty()) {
+        const std::size_t end = std::min(text.find(';'), text.size());
+        if (const std::string_view part = java::trim(text.substr(0, end)); !part.empty()) {
+            auto principal = parse_principal(part);
+            if (!principal) {
+                return std::nullopt;
+            }
+            principals.push_back(std::move(*principal));
+        }
+        text.remove_prefix(std::min(end + 1, text.size()));
+    }
+    return principals;
+}
+
 }  // namespace millrace::kafka

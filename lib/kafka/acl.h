@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "lib/kafka/principal.h"
 
@@ -125,5 +126,7 @@ std::string constant_name(Word word);
 
 // Splits "User:alice" at the first colon. Nothing: there is no colon.
 std::optional<Principal> parse_principal(std::string_view text);
+// Principals between semicolons, as super.users has them. Nothing: one of them has no colon.
+std::optional<std::vector<Principal>> parse_principals(std::string_view text);
 
 }  // namespace millrace::kafka

@@ -87,6 +87,15 @@ def zk_texts():
             | numbered(2, ["localhost:2181", "a,b:1,c:65535/kafka", "[::1]:2181,h/x/y", "h:0/", "/only"]))
 
 
+def acl_nodes():
+    entry = '{{"principal":"{}","permissionType":"{}","operation":"{}","host":"{}"}}'.format
+    acls = '{{"version":1,"acls":[{}]}}'.format
+    return (numbered(0, [acls(entry("User:a", "Allow", "Read", "*") + "," + entry("User:*", "DENY", "all", "10.0.0.1")), acls(""),
+                         acls(entry("User:a", "Allow", "Fly", "*")), acls(entry("a", "Any", "Read", "*")), acls("1"), "[]", "{"])
+            | numbered(1, ["TOPIC:a", "TransactionalId:a:b", "GROUP:", "ANY:a", "TOPIC:a/b"])
+            | numbered(2, ['{"version":1,"resourceType":"GROUP","name":"a","patternType":"PREFIXED"}', '{"name":1}', "null"]))
+
+
 def http_request():
     get = "GET /v1/status?a=b%20c&d HTTP/1.1\r\nHost: h\r\n\r\n"
     post = "POST /x HTTP/1.1\r\nHost: h\r\nContent-Length: 5\r\nExpect: 100-continue\r\n\r\nhello"
@@ -481,7 +490,7 @@ def snapshot_stream():
 def main():
     folder = pathlib.Path(sys.argv[1])
     from text_corpus import TEXTS
-    makers = [kafka_records, kafka_client, kafka_frames, zk_texts, http_request, config_files, coordinator_files, coordinator_client,
+    makers = [kafka_records, kafka_client, kafka_frames, zk_texts, acl_nodes, http_request, config_files, coordinator_files, coordinator_client,
               snapshot_stream, zab_messages, coordinator_leader, coordinator_learner, observer_master, broker_client, broker_files, broker_records]
     corpora = {maker.__name__: maker() for maker in makers} | TEXTS
     for target, seeds in corpora.items():

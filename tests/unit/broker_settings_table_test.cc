@@ -70,7 +70,8 @@ BrokerSettings filled(std::vector<Property> file) {
 bool is_beyond_golden(std::string_view name) {
     return name.starts_with("millrace.") || name.ends_with(".throttled.rate") ||
            name == "replica.alter.log.dirs.io.max.bytes.per.second" ||
-           name == "log.initial.task.delay.ms";
+           name == "log.initial.task.delay.ms" || name == "super.users" ||
+           name == "allow.everyone.if.no.acl.found" || name == "authorizer.zookeeper.url";
 }
 
 }  // namespace
