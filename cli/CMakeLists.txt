@@ -1,7 +1,7 @@
 add_subdirectory(output)
 
 millrace_module(LINK lib_base lib_kafka lib_rebalance lib_zk lib_runtime coordinator_zab coordinator_tree
-  coordinator_storage cli_output
+  coordinator_storage broker_acl cli_output
   PRIVATE_LINK PkgConfig::pcre2 nlohmann_json::nlohmann_json)
 # These commands wait for servers and for people, and the image counts every byte: functions are inlined as for -Oz.
 foreach(module cli cli_output)
@@ -11,7 +11,7 @@ millrace_binary(millrace LINK cli)
 
 # The names of the Java tools, beside the binary.
 set(millrace_names kafka-topics.sh kafka-console-producer.sh kafka-console-consumer.sh
-  kafka-consumer-groups.sh kafka-get-offsets.sh kafka-configs.sh kafka-log-dirs.sh
+  kafka-consumer-groups.sh kafka-get-offsets.sh kafka-configs.sh kafka-log-dirs.sh kafka-acls.sh
   kafka-delete-records.sh kafka-leader-election.sh kafka-reassign-partitions.sh kafka-broker-api-versions.sh kafka-dump-log.sh
   kafka-cluster.sh kafka-producer-perf-test.sh kafka-consumer-perf-test.sh kafka-e2e-latency.sh
   kafka-verifiable-producer.sh kafka-verifiable-consumer.sh kafka-transactions.sh

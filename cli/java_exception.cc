@@ -18,6 +18,8 @@ std::string java_exception(kafka::ErrorCode code) {
         Row{ErrorCode::unknown_server_error, "UnknownServer"},
         Row{ErrorCode::request_timed_out, "Timeout"},
         Row{ErrorCode::invalid_topic_exception, "InvalidTopic"},
+        Row{ErrorCode::topic_authorization_failed, "TopicAuthorization"},
+        Row{ErrorCode::transactional_id_authorization_failed, "TransactionalIdAuthorization"},
         Row{ErrorCode::group_authorization_failed, "GroupAuthorization"},
         Row{ErrorCode::cluster_authorization_failed, "ClusterAuthorization"},
         Row{ErrorCode::message_too_large, "RecordTooLarge"},

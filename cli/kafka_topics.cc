@@ -67,6 +67,14 @@ Result<kafka::ResponseOf<Request>> ask_controller(Target& target, Request reques
     return ask(target, kafka::TheController{}, std::move(request), std::move(plan));
 }
 
+// Brokers leave such a topic out of the list of all.
+bool is_forbidden(Target& target, const std::string& name) {
+    const auto response = fetch_metadata(target.runner, target.cluster, std::vector{name});
+    return response && !response->topics.empty() &&
+           response->topics.front().error_code ==
+               kafka::to_wire(kafka::ErrorCode::topic_authorization_failed);
+}
+
 // The topics whose whole name the expression of --topic matches; all without one.
 Result<std::vector<kafka::MetadataResponse::Topic>> matching_topics(Target& target) {
     const kafka::MetadataResponse response = TRY(fetch_metadata(target.runner, target.cluster, {}));
@@ -84,8 +92,12 @@ Result<std::vector<kafka::MetadataResponse::Topic>> matching_topics(Target& targ
     std::ranges::sort(topics, {}, [](const auto& topic) { return topic.name.value_or(""); });
     const bool may_be_none = target.options.has("if-exists") || target.options.has("list");
     if (topics.empty() && target.options.has("topic") && !may_be_none) {
-        return fail(Errc::not_found, fmt::format("Topic '{}' does not exist as expected",
-                                                 *target.options.text("topic")));
+        const std::string name = *target.options.text("topic");
+        return fail(
+            Errc::not_found,
+            fmt::format(
+                "Topic '{}' does not exist as expected{}", name,
+                is_forbidden(target, name) ? ", or is hidden: not authorized to describe it" : ""));
     }
     return topics;
 }

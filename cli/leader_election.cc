@@ -210,6 +210,10 @@ Status elect(AdminSession& session, const Options& options) {
         }
         return fail(response.error());
     }
+    if (kafka::top_error(*response) == kafka::ErrorCode::cluster_authorization_failed) {
+        fmt::print("Not authorized to perform leader election\n");
+        return wrong("Not authorized to perform leader election");
+    }
     const std::size_t failed = report(*response, type);
     return failed == 0 ? Status{}
                        : Status(wrong(fmt::format("{} replica(s) could not be elected", failed)));

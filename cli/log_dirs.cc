@@ -93,6 +93,11 @@ Status describe(AdminSession& session, const Options& options) {
         kafka::DescribeLogDirsRequest request;
         request.topics.reset();
         const auto response = TRY(session.ask(kafka::BrokerId(broker), std::move(request)));
+        if (response.error_code != 0) {
+            return fail(Errc::invalid_argument,
+                        fmt::format("broker {}: {}", broker,
+                                    kafka::message_of(kafka::top_error(response))));
+        }
         rows.push_back(
             {{"broker", broker}, {"logDirs", directories_of(response, java::parse_list(topics))}});
     }

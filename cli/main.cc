@@ -8,6 +8,7 @@
 #include <filesystem>
 
 #include "cli/command.h"
+#include "cli/kafka_acls.h"
 #include "cli/kafka_cluster.h"
 #include "cli/load_tools.h"
 #include "cli/rebalance.h"
@@ -39,6 +40,7 @@ constexpr std::array kCommands{
         consumer_groups},
     Row{"kafka-configs", "configs", "Show and change settings of topics, brokers and clients.",
         kafka_configs},
+    Row{"kafka-acls", "acls", "List, add and remove access control lists.", kafka_acls},
     Row{"kafka-get-offsets", "offsets", "Print the offsets of partitions.", get_offsets},
     Row{"kafka-log-dirs", "", "Show how much of the disks the partitions take.", log_dirs},
     Row{"kafka-delete-records", "", "Delete the messages of partitions below an offset.",
