@@ -9,6 +9,7 @@ CLASSES = {"kafka-topics.sh": "org.apache.kafka.tools.TopicCommand", "kafka-cons
            "kafka-console-consumer.sh": "org.apache.kafka.tools.consumer.ConsoleConsumer",
            "kafka-consumer-groups.sh": "org.apache.kafka.tools.consumer.group.ConsumerGroupCommand",
            "kafka-configs.sh": "kafka.admin.ConfigCommand", "kafka-get-offsets.sh": "org.apache.kafka.tools.GetOffsetShell",
+           "kafka-acls.sh": "kafka.admin.AclCommand",
            "kafka-dump-log.sh": "kafka.tools.DumpLogSegments",
            "kafka-log-dirs.sh": "org.apache.kafka.tools.LogDirsCommand",
            "kafka-leader-election.sh": "org.apache.kafka.tools.LeaderElectionCommand",
