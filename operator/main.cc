@@ -6,6 +6,7 @@
 #include <cstdio>
 #include <exception>
 #include <filesystem>
+#include <fstream>
 #include <nlohmann/json.hpp>
 
 #include "lib/base/log.h"
@@ -19,6 +20,7 @@
 #include "operator/server/manifest_files.h"
 #include "operator/server/node.h"
 #include "operator/server/yaml_stream.h"
+#include "operator/strimzi/import.h"
 
 extern char** environ;
 
@@ -34,6 +36,7 @@ namespace {
 
 constexpr std::string_view kBinary = "millrace-operator";
 constexpr const char* kDefaultNamespace = "default";
+constexpr std::size_t kNamespacesMax = 32;  // each has a watch, with a thread, for each kind
 
 enum ExitCode : int {
     exit_ok = 0,
@@ -69,11 +72,13 @@ struct Arguments {
     std::vector<std::string> forwarded;
     std::string image;
     std::string admin;
-    std::string name_space;
+    std::vector<std::string> namespaces;
     std::string lease{kBinary};
     std::string definitions;
+    bool no_secrets = false;
     bool print_crds = false;
     std::string probe;
+    std::vector<std::string> strimzi_files;
 
     bool is_local() const { return !local_directory.empty(); }
 };
@@ -234,15 +239,22 @@ class Process {
 
     void make_node() {
         server::NodeOptions options;
-        options.name_space = x_arguments.name_space;
+        options.namespaces = {x_arguments.namespaces.begin(), x_arguments.namespaces.end()};
+        options.namespaces.erase("");
+        options.watches_secrets = !x_arguments.no_secrets;
+        if (x_local) {
+            options.pod_address = [this](const auto& pod) { return x_local->pod_address(pod); };
+        }
         options.addressing =
             x_arguments.is_local() ? reconcile::Addressing::pod_ip : reconcile::Addressing::dns;
         options.default_image = x_arguments.image;
         // Beside another operator, an older one would take fields away from the definitions.
         const bool applies = x_arguments.definitions.empty() ? x_arguments.is_local()
                                                              : x_arguments.definitions == "apply";
-        options.definitions =
-            applies ? server::DefinitionPolicy::apply : server::DefinitionPolicy::expect;
+        options.definitions = applies ? server::DefinitionPolicy::apply
+                              : x_arguments.definitions == "assume"
+                                  ? server::DefinitionPolicy::assume
+                                  : server::DefinitionPolicy::expect;
         options.config_check = x_config_check.get();
         options.key = own_name();
         options.may_act = [this] { return !x_election || x_election->leading(); };
@@ -344,6 +356,43 @@ int print_crds() {
     return exit_ok;
 }
 
+// Files may be pipes.
+Result<std::vector<nlohmann::json>> read_documents(const std::string& path) {
+    constexpr std::size_t kBytesMax = 64 << 20;
+    std::ifstream file(path == "-" ? "/dev/stdin" : path, std::ios::binary);
+    std::string text;
+    std::array<char, 4096> block{};
+    while (file && text.size() <= kBytesMax) {
+        file.read(block.data(), block.size());
+        text.append(block.data(), static_cast<std::size_t>(file.gcount()));
+    }
+    if (!file.eof()) {
+        return fail(Errc::io_error, file ? "it is larger than 64 MiB" : std::strerror(errno));
+    }
+    return server::read_yaml_stream(text);
+}
+
+int import_strimzi(const std::vector<std::string>& paths) {
+    std::vector<nlohmann::json> documents;
+    for (const std::string& path : paths) {
+        Result<std::vector<nlohmann::json>> read = read_documents(path);
+        if (!read) {
+            return report({read.error().code, path + ": " + read.error().message}, exit_usage);
+        }
+        std::ranges::move(*read, std::back_inserter(documents));
+    }
+    std::vector<std::string> notes;
+    const std::vector<nlohmann::json> made = strimzi::import_resources(documents, notes);
+    for (const nlohmann::json& resource : made) {
+        fmt::print("---\n{}", server::to_yaml(resource));
+    }
+    for (const std::string& note : notes) {
+        fmt::print(stderr, "{}\n", note);
+    }
+    return made.empty() ? report({Errc::not_found, "there is nothing to import"}, exit_usage)
+                        : exit_ok;
+}
+
 // For images without a shell: asks an admin port whether its process is ready, and prints what it says.
 int probe(const std::string& address) {
     const auto posix = runtime::make_posix_runtime({});
@@ -386,17 +435,26 @@ void declare(CLI::App& app, Arguments& arguments) {
     app.add_option("--admin", arguments.admin,
                    "HOST:PORT of /livez /readyz /metrics /version; default 0.0.0.0:8081, with "
                    "--local 127.0.0.1:0");
-    app.add_option("--namespace", arguments.name_space, "look after one namespace; default: all");
+    app.add_option("--namespace", arguments.namespaces,
+                   "namespace to look after; repeatable; default: all")
+        ->allow_extra_args(false);
     app.add_option("--crds", arguments.definitions,
                    "apply: put the CustomResourceDefinitions into the API (default with --local); "
-                   "expect: wait for them (default otherwise)")
-        ->check(CLI::IsMember({"apply", "expect"}));
+                   "expect: wait for them (default otherwise); assume: do not read them, which "
+                   "needs no cluster-wide right")
+        ->check(CLI::IsMember({"apply", "expect", "assume"}));
     app.add_option("--lease", arguments.lease,
                    "name of the Lease that operators of one installation compete for, and of the "
                    "Secret with their key")
         ->capture_default_str();
+    app.add_flag("--no-secrets", arguments.no_secrets,
+                 "start without the right to list Secrets, which TLS and logins need");
     app.add_flag("--print-crds", arguments.print_crds,
                  "print the CustomResourceDefinitions as YAML and end");
+    app.add_option(
+           "--import-strimzi", arguments.strimzi_files,
+           "print resources of Strimzi as ours and end; what `millrace import strimzi` runs")
+        ->type_name("FILE");
     app.add_option("--probe", arguments.probe,
                    "ask the operator, broker or coordinator at HOST:PORT whether it is ready, and "
                    "end with 0 when it is, 3 otherwise")
@@ -414,8 +472,17 @@ int parse_and_run(int argc, char** argv) {
     } catch (const CLI::ParseError& error) {
         return app.exit(error) == 0 ? exit_ok : exit_usage;
     }
+    if (arguments.namespaces.size() > kNamespacesMax) {
+        return report(
+            {Errc::invalid_argument,
+             fmt::format("--namespace: at most {}; for more, look after all", kNamespacesMax)},
+            exit_usage);
+    }
     if (arguments.print_crds) {
         return print_crds();
+    }
+    if (!arguments.strimzi_files.empty()) {
+        return import_strimzi(arguments.strimzi_files);
     }
     if (!arguments.probe.empty()) {
         return probe(arguments.probe);

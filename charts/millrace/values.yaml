@@ -13,14 +13,16 @@ fullnameOverride: ""
 # Operators beside the first stand by and take over when it ends.
 replicas: 1
 
-# The namespace to look after; empty: all. With a name the operator gets a Role there instead of a ClusterRole.
-watchNamespace: ""
+# The namespaces to look after; empty: all. With names the operator gets a Role in each, and no cluster-wide right.
+watchNamespaces: []
+watchNamespace: ""   # one more of them
 
 crds:
   install: true      # the definitions stay when the release is removed: with them would go every cluster
 
 rbac:
   aggregate: true    # the built-in roles view, edit and admin cover the custom resources
+  secrets: true      # false: the operator reads no Secret but its own; clusters cannot have TLS or logins
 
 # The first two need the definitions of the Prometheus Operator. labels: those by which Prometheus or Grafana selects such objects.
 monitoring:

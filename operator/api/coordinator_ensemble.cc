@@ -20,6 +20,9 @@ void describe(FieldVisitor& v, CoordinatorEnsembleSpec& spec) {
     describe(v, spec.rollout);
     describe_resources(v, spec.resources);
     describe(v, spec.pod);
+    v.passthrough("networkPolicyPeers", spec.peers, "array",
+                  "Who may connect as a client beside the operator and the brokers of the "
+                  "namespace, as in the from of a NetworkPolicy; []: nobody; absent: everybody.");
     describe_paused(v, spec.paused);
 }
 

@@ -19,6 +19,7 @@ struct CoordinatorEnsembleSpec {
     Rollout rollout;
     std::string resources;  // JSON of the container's resources
     PodTemplate pod;
+    std::string peers;  // JSON list of NetworkPolicyPeer; empty: everybody may connect
     bool paused = false;
 };
 

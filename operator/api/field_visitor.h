@@ -74,6 +74,9 @@ class FieldVisitor {
                           const MapField& field) = 0;
     virtual void integer_list(std::string_view name, std::vector<std::int64_t>& value,
                               const ListField& field) = 0;
+    // item: the limits of each text; its `required` asks for a list of at least one.
+    virtual void text_list(std::string_view name, std::vector<std::string>& value,
+                           const ListField& field, const TextField& item) = 0;
     // Kept as JSON text and passed on as it is (resource requirements, affinity, …); empty: absent. type: of JSON Schema; an array has objects.
     virtual void passthrough(std::string_view name, std::string& json, std::string_view type,
                              std::string_view doc) = 0;

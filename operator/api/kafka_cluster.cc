@@ -19,35 +19,14 @@ void describe_sources(FieldVisitor& v, KafkaClusterSpec& spec) {
             .length_max = 256});
 }
 
-void describe_listeners(FieldVisitor& v, KafkaClusterSpec& spec) {
-    const ListField field{.doc = "Where clients connect; absent: one internal listener on 9092.",
-                          .items_max = 16,
-                          .map_keys = {"name"},
-                          .rules = {{"self.all(l, self.exists_one(m, m.port == l.port))",
-                                     "each listener needs a port of its own"},
-                                    {"self.all(l, l.port != 9404 && l.name != 'admin')",
-                                     "port 9404 and the name admin belong to the brokers' "
-                                     "admin listener"}}};
-    v.objects("listeners", spec.listeners, field, [](FieldVisitor& item, ListenerSpec& listener) {
-        item.text(
-            "name", listener.name,
-            {.doc = "Name of the listener.", .pattern = "^[a-z][a-z0-9]{0,10}$", .length_max = 11});
-        item.integer("port", listener.port,
-                     {.doc = "Port.", .default_value = 9092, .min = 9092, .max = 65535});
-        item.text("type", listener.type,
-                  {.doc = "internal: reachable inside the cluster.",
-                   .default_value = "internal",
-                   .allowed = {"internal"}});
-    });
-}
-
 }  // namespace
 
 void describe(FieldVisitor& v, KafkaClusterSpec& spec) {
     describe_sources(v, spec);
     describe_image(v, spec.image);
     v.text_map("config", spec.config, {.doc = "Keys of server.properties for every broker."});
-    describe_listeners(v, spec);
+    describe(v, spec.listeners);
+    describe(v, spec.security);
     if (v.begin_object("topics", {.doc = "How KafkaTopic resources are treated."})) {
         v.text("deletionPolicy", spec.topic_deletion_policy,
                {.doc = "Delete removes the topic with its resource; Retain keeps it.",
@@ -81,13 +60,7 @@ void describe(FieldVisitor& v, KafkaClusterStatus& status) {
               {.doc = "Partitions without leader."});
     v.integer("underReplicated", status.under_replicated,
               {.doc = "Partitions with fewer in-sync replicas than replicas."});
-    v.objects("listeners", status.listeners,
-              {.doc = "Bootstrap addresses by listener.", .items_max = 16, .map_keys = {"name"}},
-              [](FieldVisitor& item, ListenerStatus& listener) {
-                  item.text("name", listener.name, {.doc = "Name of the listener."});
-                  item.text("bootstrap", listener.bootstrap,
-                            {.doc = "Addresses to start from.", .length_max = 4096});
-              });
+    describe(v, status.listeners);
     v.integer_list("usedIds", status.used_ids,
                    {.doc = "Every broker.id that was ever given.", .items_max = 1024});
     v.integer("internalTopicReplicas", status.internal_topic_replicas,

@@ -1,21 +1,11 @@
 // KafkaCluster (kcl): what the brokers of all pools have in common. The brokers themselves come from BrokerPools.
 #pragma once
 
+#include "operator/api/listener.h"
 #include "operator/api/metadata.h"
 #include "operator/api/shared_fields.h"
 
 namespace millrace::kube_operator::api {
-
-struct ListenerSpec {
-    std::string name;
-    std::int64_t port = 9092;
-    std::string type;  // internal
-};
-
-struct ListenerStatus {
-    std::string name;
-    std::string bootstrap;  // "host:port,host:port"
-};
 
 struct KafkaClusterSpec {
     std::string ensemble;  // name of a CoordinatorEnsemble; or
@@ -24,6 +14,7 @@ struct KafkaClusterSpec {
     std::string image;
     std::map<std::string, std::string> config;  // keys of server.properties
     std::vector<ListenerSpec> listeners;
+    ClusterSecurity security;
     std::string topic_deletion_policy;  // Delete or Retain
     std::string topic_drift_policy;     // Revert or Report
     Rollout rollout;

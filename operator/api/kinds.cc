@@ -7,6 +7,7 @@
 #include "operator/api/coordinator_ensemble.h"
 #include "operator/api/kafka_cluster.h"
 #include "operator/api/kafka_topic.h"
+#include "operator/api/kafka_user.h"
 #include "operator/api/rebalance.h"
 #include "operator/api/schema_writer.h"
 
@@ -48,10 +49,6 @@ constexpr std::string_view kNoReservedBrokerKeys =
 constexpr std::string_view kSameEnsemble =
     "has(self.ensembleRef) == has(oldSelf.ensembleRef) && (!has(self.ensembleRef) || "
     "self.ensembleRef.name == oldSelf.ensembleRef.name)";
-constexpr std::string_view kSameFirstListener =
-    "(has(self.listeners) && size(self.listeners) > 0 ? self.listeners[0].name : 'plaintext') == "
-    "(has(oldSelf.listeners) && size(oldSelf.listeners) > 0 ? oldSelf.listeners[0].name : "
-    "'plaintext')";
 
 template <class T>
 void describe_fresh(FieldVisitor& visitor) {
@@ -109,9 +106,6 @@ Kind cluster_kind() {
                        {"has(self.ensembleRef) != has(self.coordinator)",
                         "name exactly one of ensembleRef and coordinator"},
                        {kSameEnsemble, "ensembleRef cannot change: the cluster's state lies there"},
-                       {kSameFirstListener,
-                        "the first listener cannot change its name (absent: plaintext): "
-                        "brokers speak to each other over it"},
                        {"!has(self.chroot) || !(self.chroot == '/zookeeper' || "
                         "self.chroot.startsWith('/zookeeper/'))",
                         "chroot must not be /zookeeper: it belongs to the coordinators"},
@@ -203,6 +197,28 @@ Kind topic_kind() {
         .describe_status = describe_fresh<KafkaTopicStatus>};
 }
 
+Kind user_kind() {
+    return {.kind = "KafkaUser",
+            .plural = "kafkausers",
+            .singular = "kafkauser",
+            .short_name = "kus",
+            .doc = "A user of a KafkaCluster: credentials, ACLs and quotas.",
+            .columns = {{"Cluster", "string", ".spec.clusterRef.name"},
+                        {"Authentication", "string", ".spec.authentication.type"},
+                        {"Ready", "string", kReady},
+                        {"Status", "string", kReadyMessage},
+                        {"Expires", "string", ".status.expires", 1},
+                        kAge},
+            .scale = std::nullopt,
+            .rules = {{"size(self.metadata.name) <= 64 || !has(self.spec.authentication) || "
+                       "self.spec.authentication.type != 'tls'",
+                       "metadata.name must be at most 64 characters: it goes into a certificate"}},
+            .spec_rules = {{"self.clusterRef.name == oldSelf.clusterRef.name",
+                            "clusterRef cannot change"}},
+            .describe_spec = describe_fresh<KafkaUserSpec>,
+            .describe_status = describe_fresh<KafkaUserStatus>};
+}
+
 Kind rebalance_kind() {
     return {
         .kind = "Rebalance",
@@ -280,7 +296,8 @@ json version_json(const Kind& kind) {
 
 std::span<const Kind> all_kinds() {
     static const std::vector<Kind> kinds{ensemble_kind(), cluster_kind(), pool_kind(),
-                                         node_kind(),     topic_kind(),   rebalance_kind()};
+                                         node_kind(),     topic_kind(),   rebalance_kind(),
+                                         user_kind()};
     return kinds;
 }
 

@@ -62,6 +62,15 @@ class FieldReader : public FieldVisitor {
             }
         }
     }
+    void text_list(std::string_view name, std::vector<std::string>& value, const ListField&,
+                   const TextField&) override {
+        value.clear();
+        const json* found = find(name, "a list", &json::is_array);
+        for (std::size_t i = 0; found != nullptr && i < found->size(); ++i) {
+            const json& item = (*found)[i];
+            value.push_back(item.is_string() ? item.get<std::string>() : item.dump());
+        }
+    }
     void passthrough(std::string_view name, std::string& text, std::string_view type,
                      std::string_view) override {
         const json* found = type == "object"  ? find(name, "an object", &json::is_object)
@@ -144,6 +153,12 @@ class FieldWriter : public FieldVisitor {
     }
     void integer_list(std::string_view name, std::vector<std::int64_t>& value,
                       const ListField&) override {
+        if (!value.empty()) {
+            slot(name) = value;
+        }
+    }
+    void text_list(std::string_view name, std::vector<std::string>& value, const ListField&,
+                   const TextField&) override {
         if (!value.empty()) {
             slot(name) = value;
         }

@@ -33,6 +33,23 @@ void add_rules(json& schema, std::span<const Rule> rules) {
     }
 }
 
+json text_schema(const TextField& field) {
+    json schema = {{"type", "string"}, {"maxLength", field.length_max}};
+    if (field.default_value) {
+        schema["default"] = *field.default_value;
+    }
+    if (!field.pattern.empty()) {
+        schema["pattern"] = field.pattern;
+    }
+    if (!field.allowed.empty()) {
+        schema["enum"] = field.allowed;
+    }
+    if (field.date_time) {
+        schema["format"] = "date-time";
+    }
+    return schema;
+}
+
 json integer_schema(const IntegerField& field) {
     json schema = {{"type", "integer"}, {"format", "int64"}, {"description", field.doc}};
     if (field.min > INT32_MIN) {
@@ -60,19 +77,8 @@ std::string SchemaWriter::schema(std::string_view doc, std::span<const Rule> rul
 }
 
 void SchemaWriter::text(std::string_view name, std::string&, const TextField& field) {
-    json schema = {{"type", "string"}, {"description", field.doc}, {"maxLength", field.length_max}};
-    if (field.default_value) {
-        schema["default"] = *field.default_value;
-    }
-    if (!field.pattern.empty()) {
-        schema["pattern"] = field.pattern;
-    }
-    if (!field.allowed.empty()) {
-        schema["enum"] = field.allowed;
-    }
-    if (field.date_time) {
-        schema["format"] = "date-time";
-    }
+    json schema = text_schema(field);
+    schema["description"] = field.doc;
     x_state->add(name, std::move(schema), field.required);
 }
 
@@ -114,6 +120,18 @@ void SchemaWriter::integer_list(std::string_view name, std::vector<std::int64_t>
                   {"maxItems", field.items_max},
                   {"items", {{"type", "integer"}, {"format", "int64"}}}},
                  false);
+}
+
+void SchemaWriter::text_list(std::string_view name, std::vector<std::string>&,
+                             const ListField& field, const TextField& item) {
+    json schema = {{"type", "array"},
+                   {"description", field.doc},
+                   {"maxItems", field.items_max},
+                   {"items", text_schema(item)}};
+    if (item.required) {
+        schema["minItems"] = 1;
+    }
+    x_state->add(name, std::move(schema), item.required);
 }
 
 void SchemaWriter::passthrough(std::string_view name, std::string&, std::string_view type,

@@ -26,6 +26,8 @@ class SchemaWriter : public FieldVisitor {
                   const MapField& field) override;
     void integer_list(std::string_view name, std::vector<std::int64_t>& value,
                       const ListField& field) override;
+    void text_list(std::string_view name, std::vector<std::string>& value, const ListField& field,
+                   const TextField& item) override;
     void passthrough(std::string_view name, std::string& json, std::string_view type,
                      std::string_view doc) override;
     bool begin_object(std::string_view name, const ObjectField& field) override;

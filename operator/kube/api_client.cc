@@ -9,6 +9,8 @@
 namespace millrace::kube_operator::kube {
 namespace {
 
+constexpr unsigned kWatchesMax = 512;  // one for each kind in each namespace
+
 using Json = nlohmann::json;
 using runtime::HttpRequest;
 using runtime::HttpResponse;
@@ -110,6 +112,7 @@ class ApiClient final : public Client {
         http.ca_file = server.ca_file;
         http.token_file = server.token_file;
         http.read_timeout = x_options.request_timeout;
+        http.streams_max = kWatchesMax;
         http.stream_silence = x_options.watch_silence;
         x_http = runtime::make_http_client(runtime.loop, std::move(http));
     }

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <set>
 
+#include "operator/reconcile/listeners.h"
 #include "operator/reconcile/nodes.h"
 
 namespace millrace::kube_operator::reconcile {
@@ -14,22 +15,6 @@ using resources::Node;
 using resources::Role;
 
 constexpr std::int64_t kInternalReplicasMax = 3;
-
-std::string upper_case(std::string text) {
-    for (char& c : text) {
-        c = c >= 'a' && c <= 'z' ? static_cast<char>(c - 32) : c;
-    }
-    return text;
-}
-
-// "A://HOST:9092,B://…"
-std::string listener_list(const std::vector<api::ListenerSpec>& listeners, std::string_view host) {
-    std::vector<std::string> parts;
-    for (const api::ListenerSpec& listener : listeners) {
-        parts.push_back(fmt::format("{}://{}:{}", listener.name, host, listener.port));
-    }
-    return fmt::format("{}", fmt::join(parts, ","));
-}
 
 std::map<std::string, std::string> settings(const ClusterInput& input, const api::BrokerPool& pool,
                                             std::int64_t id, const std::string& connect) {
@@ -45,25 +30,18 @@ std::map<std::string, std::string> settings(const ClusterInput& input, const api
     for (const auto& [key, value] : pool.spec.config) {
         entries[key] = value;
     }
-    const std::vector<api::ListenerSpec> listeners = listeners_of(input.cluster.spec);
-    std::vector<std::string> protocols;
-    for (const api::ListenerSpec& listener : listeners) {
-        protocols.push_back(listener.name + ":PLAINTEXT");
-    }
     entries["broker.id"] = std::to_string(id);
     // Ids come from the operator, also those above reserved.broker.max.id.
     entries["broker.id.generation.enable"] = "false";
     entries["log.dirs"] = fmt::format("{}/kafka", resources::kDataPath);
     entries["zookeeper.connect"] = connect;
-    entries["listener.security.protocol.map"] = fmt::format("{}", fmt::join(protocols, ","));
-    entries["inter.broker.listener.name"] = listeners.front().name;
     return entries;
 }
 
+// missing: what its listeners wait for.
 Node wanted_node(const ClusterInput& input, const api::BrokerPool& pool, std::int64_t id,
-                 const std::string& connect) {
+                 const std::string& connect, std::string& missing) {
     const api::KafkaCluster& cluster = input.cluster;
-    const std::vector<api::ListenerSpec> listeners = listeners_of(cluster.spec);
     Node node;
     node.role = Role::broker;
     node.id = id;
@@ -75,24 +53,22 @@ Node wanted_node(const ClusterInput& input, const api::BrokerPool& pool, std::in
     node.storage = pool.spec.storage;
     node.resources = pool.spec.resources;
     node.pod = pool.spec.pod;
-    node.files = {
-        {"server.properties", resources::properties_text(settings(input, pool, id, connect))}};
-    node.arguments = {
-        fmt::format("{}/server.properties", resources::kConfigPath),
-        "--override",
-        "listeners=" + listener_list(listeners, resources::kAnyAddress),
-        "--override",
-        "advertised.listeners=" + listener_list(listeners, resources::node_host(node)),
-        "--override",
-        fmt::format("millrace.admin.listener={}:{}", resources::kAnyAddress,
-                    resources::kBrokerAdminPort)};
-    for (const api::ListenerSpec& listener : listeners) {
-        std::string name = listener.name;
-        std::ranges::transform(name, name.begin(), [](char c) {
-            return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c;
-        });
-        node.ports.push_back({std::move(name), listener.port});
+    const ListenerLayout layout = listener_layout(input);
+    std::map<std::string, std::string> entries = settings(input, pool, id, connect);
+    node.arguments = {fmt::format("{}/server.properties", resources::kConfigPath)};
+    missing = give_listeners(input, layout, node);
+    for (const auto& [key, value] : listener_settings(cluster, layout)) {
+        // As arguments they change with the pod and its ports only. A shared listener has them in the file: moving them would restart brokers.
+        if (layout.has_own_listener) {
+            node.arguments.insert(node.arguments.end(), {"--override", key + "=" + value});
+        } else {
+            entries[key] = value;
+        }
     }
+    node.files = {{"server.properties", resources::properties_text(entries)}};
+    node.arguments.emplace_back("--override");
+    node.arguments.push_back(fmt::format("millrace.admin.listener={}:{}", resources::kAnyAddress,
+                                         resources::kBrokerAdminPort));
     return node;
 }
 
@@ -161,17 +137,6 @@ std::set<std::int64_t> ids_of_pool(const ClusterInput& input, const std::string&
 }
 
 }  // namespace
-
-std::vector<api::ListenerSpec> listeners_of(const api::KafkaClusterSpec& spec) {
-    if (spec.listeners.empty()) {
-        return {{.name = "PLAINTEXT", .port = 9092, .type = "internal"}};
-    }
-    std::vector<api::ListenerSpec> listeners = spec.listeners;
-    for (api::ListenerSpec& listener : listeners) {
-        listener.name = upper_case(listener.name);
-    }
-    return listeners;
-}
 
 std::int64_t internal_topic_replicas(const ClusterInput& input) {
     const api::KafkaClusterStatus& status = input.cluster.status;
@@ -267,13 +232,22 @@ std::vector<PoolNodes> wanted_brokers(const ClusterInput& input, const std::stri
             wanted.frozen = true;
             report(wanted, "ConfigRefused", refused->second);
         }
-        std::set<std::int64_t> ids = ids_of_pool(input, pool.metadata.name);
+        const std::set<std::int64_t> existing = ids_of_pool(input, pool.metadata.name);
+        std::set<std::int64_t> ids = existing;
         choose_ids(input, taken, ids, wanted);
         for (const std::int64_t id : ids) {
-            Node node = wanted_node(input, pool, id, connect);
-            if (settle(input, node, wanted)) {
-                wanted.nodes.push_back(std::move(node));
+            std::string missing;
+            Node node = wanted_node(input, pool, id, connect, missing);
+            if (!settle(input, node, wanted)) {
+                continue;
             }
+            if (!missing.empty()) {
+                report(wanted, "WaitingForListener", missing);
+                wanted.listeners_wait_for = missing;
+            }
+            // A broker that has data runs with the listeners that it can have; a new one waits for all.
+            const bool waits = !missing.empty() && !existing.contains(id);
+            (waits ? wanted.unborn : wanted.nodes).push_back(std::move(node));
         }
         wanted.warning = larger_claims(wanted.nodes, input.known);
         pools.push_back(std::move(wanted));

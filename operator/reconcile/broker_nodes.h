@@ -10,8 +10,10 @@ namespace millrace::kube_operator::reconcile {
 // nothing uses now.
 struct PoolNodes {
     const api::BrokerPool* pool = nullptr;
-    std::vector<resources::Node> nodes;  // by id
-    std::set<std::int64_t> leaving;      // those of them that are more than spec.replicas
+    std::vector<resources::Node> nodes;   // by id
+    std::set<std::int64_t> leaving;       // those of them that are more than spec.replicas
+    std::vector<resources::Node> unborn;  // new ones, which wait for their listeners
+    std::string listeners_wait_for;       // an address or a certificate; empty: nothing
     // Why the pool cannot be as wanted: a reason for programs and a sentence; empty: it can.
     std::string problem_reason;
     std::string problem;
@@ -19,9 +21,6 @@ struct PoolNodes {
     std::string warning;
     bool frozen = false;  // nothing that runs is restarted: the settings are refused
 };
-
-// Names of listeners as Kafka spells them, with ports. Without a declared listener: PLAINTEXT on 9092.
-std::vector<api::ListenerSpec> listeners_of(const api::KafkaClusterSpec& spec);
 
 // Replicas of the topics that brokers create for themselves. Brokers read it once, when such a topic is made: it is chosen with the first
 // brokers and never follows their number.

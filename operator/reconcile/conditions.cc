@@ -11,7 +11,7 @@ namespace {
 bool is_passing(const std::string& reason) {
     return reason == "Creating" || reason == "Starting" || reason == "Altering" ||
            reason == "MembersChange" || reason == "WaitingForEnsemble" ||
-           reason == "NoController" || reason == "Draining";
+           reason == "WaitingForListener" || reason == "NoController" || reason == "Draining";
 }
 
 std::optional<Announce> change_of(const api::Condition* before, const api::Condition& after) {

@@ -16,6 +16,7 @@
 #include "operator/api/kafka_cluster.h"
 #include "operator/api/kafka_topic.h"
 #include "operator/api/rebalance.h"
+#include "operator/reconcile/listener_values.h"
 #include "operator/reconcile/reports.h"
 #include "operator/resources/objects.h"
 
@@ -28,6 +29,7 @@ struct Environment {
     Addressing addressing = Addressing::dns;
     std::string default_image;
     WallTime now;
+    std::string operator_namespace{};
 };
 
 // A pod as far as decisions need it.
@@ -44,6 +46,8 @@ struct PodView {
     bool deleting = false;
     std::optional<WallTime> gone_by{};  // while it is deleted: the end of its grace period
     std::string ip;
+    std::string host_ip{};                 // of its machine
+    std::vector<resources::Port> ports{};  // as in its Node
     std::string settings_hash;
     std::int64_t restarts = 0;
     std::string waiting_reason;  // CrashLoopBackOff, ImagePullBackOff, Unschedulable, Evicted, …
@@ -158,9 +162,12 @@ struct ClusterInput {
     std::vector<api::Rebalance> rebalances;            // those that the cluster owns
     // What the controller has said just now, by the brokers asked about; none: its image lacks the call.
     std::optional<std::map<NodeIds, RestartRisk>> risks;
+    std::map<std::string, ServiceView> services;  // by name
+    std::string certificates_problem;             // why none can be issued; empty: they can
     Environment environment;
 };
 struct ClusterPlan {
+    std::vector<WantedCertificate> certificates;  // to be in their Secrets before the actions
     // What ClusterInput::risks lacks. The plan is safe as it is; made again with the answers it gets further.
     std::vector<NodeIds> risk_questions;
     std::vector<Action> actions;

@@ -5,6 +5,7 @@
 
 #include "operator/reconcile/broker_nodes.h"
 #include "operator/reconcile/conditions.h"
+#include "operator/reconcile/listeners.h"
 #include "operator/reconcile/members.h"
 #include "operator/reconcile/nodes.h"
 #include "operator/reconcile/restart_gate.h"
@@ -53,23 +54,6 @@ Coordinators find_coordinators(const ClusterInput& input) {
     return {members + chroot, {}};
 }
 
-resources::ServiceSpec bootstrap_service(const api::KafkaCluster& cluster) {
-    std::vector<resources::Port> ports;
-    for (const api::ListenerSpec& listener : listeners_of(cluster.spec)) {
-        std::string name = listener.name;
-        std::ranges::transform(name, name.begin(), [](char c) {
-            return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c;
-        });
-        ports.push_back({std::move(name), listener.port});
-    }
-    return {.name = cluster.metadata.name + "-bootstrap",
-            .namespace_name = cluster.metadata.namespace_name,
-            .cluster = cluster.metadata.name,
-            .role = Role::broker,
-            .owner = {"KafkaCluster", cluster.metadata.name, cluster.metadata.uid},
-            .ports = std::move(ports)};
-}
-
 const BrokerReport* report_of(const ClusterInput& input, std::int64_t id) {
     const auto found = std::ranges::find(input.reports, id, &BrokerReport::broker_id);
     return found == input.reports.end() ? nullptr : &*found;
@@ -113,28 +97,6 @@ void fill_view(const ClusterInput& input, api::KafkaClusterStatus& status) {
     status.version = view->version;
     status.offline_partitions = view->offline_partitions;
     status.under_replicated = view->under_replicated;
-}
-
-void fill_listeners(const ClusterInput& input, const std::vector<PoolNodes>& pools,
-                    api::KafkaClusterStatus& status) {
-    status.listeners.clear();
-    const resources::ServiceSpec service = bootstrap_service(input.cluster);
-    for (const api::ListenerSpec& listener : listeners_of(input.cluster.spec)) {
-        std::vector<std::string> addresses;
-        for (const PoolNodes& pool : pools) {
-            for (const Node& node : pool.nodes) {
-                const PodView* pod = find_pod(input.pods, node.name());
-                if (pod != nullptr && serves(*pod)) {
-                    addresses.push_back(fmt::format("{}:{}", pod->ip, listener.port));
-                }
-            }
-        }
-        status.listeners.push_back(
-            {listener.name,
-             input.environment.addressing == Addressing::dns
-                 ? fmt::format("{}:{}", resources::service_host(service), listener.port)
-                 : fmt::format("{}", fmt::join(addresses, ","))});
-    }
 }
 
 api::BrokerPoolStatus pool_status(const ClusterInput& input, const PoolNodes& wanted) {
@@ -235,7 +197,7 @@ void build_broker(const ClusterInput& input, const Node& node, bool leaves, Clus
     plan.nodes.emplace_back(node.name(), std::move(status));
 }
 
-// kept: the brokers of pools whose settings are refused.
+// kept: the brokers of pools whose settings are refused, or whose listeners wait.
 void roll_brokers(const ClusterInput& input, std::vector<Node> nodes, std::vector<Node> kept,
                   ClusterPlan& plan) {
     const api::RolloutStatus& before = input.cluster.status.rollout;
@@ -281,7 +243,7 @@ void build_brokers(const ClusterInput& input, const std::vector<PoolNodes>& pool
             const PodView* pod = find_pod(input.pods, node.name());
             serving += pod != nullptr && serves(*pod);
             used.insert(node.id);
-            (pool.frozen ? kept : rolled).push_back(node);
+            (pool.frozen || !pool.listeners_wait_for.empty() ? kept : rolled).push_back(node);
         }
         plan.pools.emplace_back(pool.pool->metadata.name, pool_status(input, pool));
     }
@@ -316,19 +278,14 @@ void hold(const ClusterInput& input, const api::Condition& why, ClusterPlan& pla
     stamp(plan.status.conditions, why, input.cluster.metadata.generation, input.environment.now);
 }
 
-void plan_services(const api::KafkaCluster& cluster, const std::vector<PoolNodes>& pools,
-                   ClusterPlan& plan) {
-    const resources::ServiceSpec service = bootstrap_service(cluster);
-    resources::ServiceSpec nodes = service;
-    nodes.name = resources::nodes_service(cluster.metadata.name, Role::broker);
-    nodes.headless = true;
+void plan_budget(const api::KafkaCluster& cluster, const std::vector<PoolNodes>& pools,
+                 ClusterPlan& plan) {
     std::int64_t brokers = 0;
     for (const PoolNodes& pool : pools) {
         brokers += static_cast<std::int64_t>(pool.nodes.size());
     }
-    plan.actions.emplace_back(ApplyObject{resources::service(service)});
-    plan.actions.emplace_back(ApplyObject{resources::service(nodes)});
-    plan.actions.emplace_back(ApplyObject{resources::pod_disruption_budget(service, brokers)});
+    plan.actions.emplace_back(
+        ApplyObject{resources::pod_disruption_budget(bootstrap_service(cluster), brokers)});
 }
 
 }  // namespace
@@ -405,11 +362,11 @@ ClusterPlan plan_cluster(const ClusterInput& input) {
             hold(input, coordinators.missing, plan);
         } else {
             const std::vector<PoolNodes> pools = wanted_brokers(input, coordinators.connect);
-            plan_services(cluster, pools, plan);
+            plan_listeners(input, pools, plan);
+            plan_budget(cluster, pools, plan);
             fill_view(input, plan.status);
             build_brokers(input, pools, plan);
             plan_scaling(input, pools, plan);
-            fill_listeners(input, pools, plan.status);
             stamp(plan.status.conditions, readiness(input, plan), cluster.metadata.generation,
                   input.environment.now);
         }

@@ -357,20 +357,33 @@ void end_former(const EnsembleInput& input, EnsemblePlan& plan) {
     }
 }
 
-void plan_services(const api::CoordinatorEnsemble& ensemble, std::size_t members,
-                   EnsemblePlan& plan) {
+std::vector<resources::Ingress> ingress_rules(const EnsembleInput& input) {
+    resources::Ingress clients{.ports = client_ports(input.ensemble.spec)};
+    const resources::Ingress members{.ports = peer_ports(), .from_own_nodes = true};
+    if (input.ensemble.spec.peers.empty()) {
+        return {clients, members};
+    }
+    // The ports with metrics stay open.
+    const resources::Ingress named{.ports = {clients.ports.front()},
+                                   .peers = input.ensemble.spec.peers,
+                                   .from_brokers = true,
+                                   .operator_namespace = input.environment.operator_namespace};
+    clients.ports.erase(clients.ports.begin());
+    return {named, clients, members};
+}
+
+void plan_services(const EnsembleInput& input, std::size_t members, EnsemblePlan& plan) {
+    const api::CoordinatorEnsemble& ensemble = input.ensemble;
     const resources::ServiceSpec service = client_service(ensemble);
     resources::ServiceSpec nodes = service;
     nodes.name = resources::nodes_service(ensemble.metadata.name, Role::coordinator);
     nodes.headless = true;
     std::ranges::copy(peer_ports(), std::back_inserter(nodes.ports));
-    resources::ServiceSpec policy = nodes;
-    policy.ports = client_ports(ensemble.spec);
     plan.actions.emplace_back(ApplyObject{resources::service(service)});
     plan.actions.emplace_back(ApplyObject{resources::service(nodes)});
     plan.actions.emplace_back(
         ApplyObject{resources::pod_disruption_budget(service, static_cast<std::int64_t>(members))});
-    plan.actions.emplace_back(ApplyObject{resources::network_policy(policy, peer_ports())});
+    plan.actions.emplace_back(ApplyObject{resources::network_policy(nodes, ingress_rules(input))});
 }
 
 void build_ensemble(const EnsembleInput& input, std::vector<Node> nodes, EnsemblePlan& plan) {
@@ -384,7 +397,7 @@ void build_ensemble(const EnsembleInput& input, std::vector<Node> nodes, Ensembl
     plan.status.member_ids = members.voters.all;
     plan.status.observer_ids = members.observers.all;
     plan.status.client_endpoint = clients;
-    plan_services(input.ensemble, voters, plan);
+    plan_services(input, voters, plan);
     build_members(input, nodes, plan);
     end_former(input, plan);
     if (std::optional<MembersStep> step = next_step(input, nodes);

@@ -155,6 +155,10 @@ std::string claim_name(const Node& node) {
     return node.name() + "-data";
 }
 
+std::string certificates_name(const Node& node) {
+    return node.name() + "-tls";
+}
+
 std::string nodes_service(std::string_view cluster, Role role) {
     return fmt::format("{}-{}s", cluster, name_of(role));
 }

@@ -14,6 +14,8 @@ namespace millrace::kube_operator::resources {
 struct Port {
     std::string name;
     std::int64_t number = 0;
+
+    bool operator==(const Port&) const = default;
 };
 
 enum class Role { coordinator, broker };
@@ -32,6 +34,7 @@ inline constexpr std::string_view kLabelPool = "millrace.dev/pool";
 inline constexpr std::string_view kLabelRole = "millrace.dev/role";
 inline constexpr std::string_view kLabelNodeId = "millrace.dev/node-id";
 inline constexpr std::string_view kLabelObserver = "millrace.dev/observer";  // only those have it
+inline constexpr std::string_view kLabelListener = "millrace.dev/listener";  // of its Services
 inline constexpr std::string_view kAnnotationHash = "millrace.dev/settings-hash";
 inline constexpr std::string_view kAnnotationDataSince = "millrace.dev/data-since";  // of a claim
 inline constexpr std::string_view kAnnotationMembers = "millrace.dev/members";       // the same
@@ -42,6 +45,8 @@ inline constexpr std::string_view kServerKeys = "server.";
 
 // Where servers listen: kubectl port-forward comes in over loopback. The local mode reads it as the pod's own address.
 inline constexpr std::string_view kAnyAddress = "0.0.0.0";
+// In the arguments of a node: Kubernetes puts the address of its machine there.
+inline constexpr std::string_view kHostAddress = "$(HOST_IP)";
 inline constexpr std::int64_t kClientPort = 2181;
 inline constexpr std::int64_t kQuorumPort = 2888;
 inline constexpr std::int64_t kElectionPort = 3888;
@@ -68,6 +73,7 @@ struct Node {
     std::map<std::string, std::string> variables;
     std::vector<std::string> arguments;  // of the binary
     std::vector<Port> ports;
+    bool mounts_certificates = false;  // its Secret, at kCertificatesPath
 
     // "<cluster>-<pool>-<id>" or "<cluster>-coordinator-<id>": name of the pod, the claim and the ClusterNode.
     std::string name() const;
@@ -77,6 +83,7 @@ struct Node {
 };
 
 inline constexpr std::string_view kConfigPath = "/etc/millrace";
+inline constexpr std::string_view kCertificatesPath = "/etc/millrace-tls";
 inline constexpr std::string_view kDataPath = "/var/lib/millrace";
 
 // Labels that select all nodes of a role in a cluster, as "a=b,c=d".
@@ -84,6 +91,9 @@ std::string node_selector(std::string_view cluster, Role role, std::string_view 
 
 // Name of the PersistentVolumeClaim with a node's data.
 std::string claim_name(const Node& node);
+
+// Name of the Secret with a node's key and certificates.
+std::string certificates_name(const Node& node);
 
 // Name of the headless Service that gives the nodes of a role their DNS names. A cluster and an ensemble may share a name.
 std::string nodes_service(std::string_view cluster, Role role);

@@ -41,6 +41,10 @@ json field_variable(std::string_view name, std::string_view path) {
 
 json environment(const Node& node) {
     json variables = json::array({field_variable("POD_NAME", "metadata.name")});
+    if (std::ranges::any_of(node.arguments,
+                            [](const std::string& word) { return word.contains(kHostAddress); })) {
+        variables.push_back(field_variable("HOST_IP", "status.hostIP"));
+    }
     for (const auto& [name, value] : node.variables) {
         const json key = {{"name", config_map_name(node)}, {"key", name}};
         variables.push_back({{"name", name}, {"valueFrom", {{"configMapKeyRef", key}}}});
@@ -132,6 +136,60 @@ json service_metadata(const ServiceSpec& spec) {
             {"ownerReferences", owner_references(spec.owner)}};
 }
 
+void expose(const Exposure& exposure, json& meta, json& body) {
+    meta["labels"][kLabelListener] = exposure.listener;
+    if (!exposure.annotations.empty()) {
+        meta["annotations"] = exposure.annotations;
+    }
+    body["type"] = exposure.type;
+    if (exposure.node_id) {
+        meta["labels"][kLabelNodeId] = std::to_string(*exposure.node_id);
+        body["selector"][kLabelNodeId] = std::to_string(*exposure.node_id);
+        // Clients are told of a broker before its pod counts as ready.
+        body["publishNotReadyAddresses"] = true;
+    }
+    if (exposure.node_port > 0) {
+        body["ports"][0]["nodePort"] = exposure.node_port;
+    }
+    if (!exposure.traffic_policy.empty()) {
+        body["externalTrafficPolicy"] = exposure.traffic_policy;
+    }
+    if (!exposure.load_balancer_class.empty()) {
+        body["loadBalancerClass"] = exposure.load_balancer_class;
+    }
+    if (!exposure.source_ranges.empty()) {
+        body["loadBalancerSourceRanges"] = exposure.source_ranges;
+    }
+}
+
+json selector_of(json labels) {
+    return {{"matchLabels", std::move(labels)}};
+}
+
+json ingress_rule(const Ingress& rule, const json& own_nodes) {
+    json from = rule.peers.empty() ? json::array() : json::parse(rule.peers, nullptr, false);
+    if (rule.from_own_nodes) {
+        from.push_back({{"podSelector", own_nodes}});
+    }
+    if (rule.from_brokers) {
+        from.push_back({{"podSelector", selector_of({{kLabelRole, name_of(Role::broker)}})}});
+    }
+    if (!rule.operator_namespace.empty()) {
+        from.push_back(
+            {{"podSelector", selector_of({{"app.kubernetes.io/name", "millrace-operator"}})},
+             {"namespaceSelector",
+              selector_of({{"kubernetes.io/metadata.name", rule.operator_namespace}})}});
+    }
+    json ingress = json::object();
+    if (!from.empty()) {
+        ingress["from"] = std::move(from);
+    }
+    for (const Port& port : rule.ports) {
+        ingress["ports"].push_back({{"protocol", "TCP"}, {"port", port.number}});
+    }
+    return ingress;
+}
+
 }  // namespace
 
 std::string config_map_name(const Node& node) {
@@ -187,6 +245,12 @@ std::string pod(const Node& node) {
                  {"volumes",
                   {{{"name", "config"}, {"configMap", {{"name", config_map_name(node)}}}},
                    data_volume(node)}}};
+    if (node.mounts_certificates) {
+        spec["volumes"].push_back(
+            {{"name", "tls"}, {"secret", {{"secretName", certificates_name(node)}}}});
+        spec["containers"][0]["volumeMounts"].push_back(
+            {{"name", "tls"}, {"mountPath", kCertificatesPath}, {"readOnly", true}});
+    }
     for (const auto& [name, text] : node.pod.spec) {
         if (text.empty()) {
             continue;
@@ -249,9 +313,13 @@ std::string service(const ServiceSpec& spec) {
         body["clusterIP"] = "None";
         body["publishNotReadyAddresses"] = true;
     }
+    json meta = service_metadata(spec);
+    if (spec.exposure) {
+        expose(*spec.exposure, meta, body);
+    }
     return json{{"apiVersion", "v1"},
                 {"kind", "Service"},
-                {"metadata", service_metadata(spec)},
+                {"metadata", std::move(meta)},
                 {"spec", std::move(body)}}
         .dump();
 }
@@ -272,24 +340,19 @@ std::string pod_disruption_budget(const ServiceSpec& spec, std::int64_t nodes) {
         .dump();
 }
 
-std::string network_policy(const ServiceSpec& spec, const std::vector<Port>& for_peers) {
-    const auto numbers = [](const std::vector<Port>& ports) {
-        json list = json::array();
-        for (const Port& port : ports) {
-            list.push_back({{"protocol", "TCP"}, {"port", port.number}});
-        }
-        return list;
-    };
-    const json nodes = {
-        {"matchLabels", {{kLabelCluster, spec.cluster}, {kLabelRole, name_of(spec.role)}}}};
-    const json peers = {{"from", {{{"podSelector", nodes}}}}, {"ports", numbers(for_peers)}};
-    return json{{"apiVersion", "networking.k8s.io/v1"},
-                {"kind", "NetworkPolicy"},
-                {"metadata", service_metadata(spec)},
-                {"spec",
-                 {{"podSelector", nodes},
-                  {"policyTypes", {"Ingress"}},
-                  {"ingress", {{{"ports", numbers(spec.ports)}}, peers}}}}}
+std::string network_policy(const ServiceSpec& spec, const std::vector<Ingress>& rules) {
+    const json nodes =
+        selector_of({{kLabelCluster, spec.cluster}, {kLabelRole, name_of(spec.role)}});
+    json ingress = json::array();
+    for (const Ingress& rule : rules) {
+        ingress.push_back(ingress_rule(rule, nodes));
+    }
+    return json{
+        {"apiVersion", "networking.k8s.io/v1"},
+        {"kind", "NetworkPolicy"},
+        {"metadata", service_metadata(spec)},
+        {"spec",
+         {{"podSelector", nodes}, {"policyTypes", {"Ingress"}}, {"ingress", std::move(ingress)}}}}
         .dump();
 }
 

@@ -22,6 +22,18 @@ std::string cluster_node(const Node& node);
 std::string rebalance(const api::KafkaCluster& cluster, const std::string& name,
                       std::string_view mode, const std::vector<std::int64_t>& brokers);
 
+// What the Service of one listener has beside the others.
+struct Exposure {
+    std::string listener;
+    std::string type;                       // ClusterIP, NodePort or LoadBalancer
+    std::optional<std::int64_t> node_id{};  // the one broker behind it; none: all
+    std::int64_t node_port = 0;             // 0: Kubernetes chooses
+    std::map<std::string, std::string> annotations;
+    std::string traffic_policy;
+    std::string load_balancer_class;
+    std::vector<std::string> source_ranges;
+};
+
 struct ServiceSpec {
     std::string name;
     std::string namespace_name;
@@ -30,6 +42,7 @@ struct ServiceSpec {
     Owner owner;
     std::vector<Port> ports;
     bool headless = false;
+    std::optional<Exposure> exposure{};
 };
 std::string service(const ServiceSpec& spec);
 
@@ -37,8 +50,16 @@ std::string service(const ServiceSpec& spec);
 // wanted, which may be lower.) Observers do not count: no quorum needs them.
 std::string pod_disruption_budget(const ServiceSpec& spec, std::int64_t nodes);
 
-// Whoever may reach a port of the nodes: everybody those of spec, other nodes of the role also those for peers. All else is closed.
-std::string network_policy(const ServiceSpec& spec, const std::vector<Port>& for_peers);
+// Who may reach some ports of the nodes. A rule that names nobody admits everybody.
+struct Ingress {
+    std::vector<Port> ports;
+    std::string peers{};               // JSON list of NetworkPolicyPeer
+    bool from_own_nodes = false;       // those of the same cluster and role
+    bool from_brokers = false;         // those of any cluster in the namespace
+    std::string operator_namespace{};  // the operators that run there
+};
+// Ports without a rule are closed.
+std::string network_policy(const ServiceSpec& spec, const std::vector<Ingress>& rules);
 
 // The address clients inside the cluster use: "<service>.<namespace>.svc".
 std::string service_host(const ServiceSpec& spec);

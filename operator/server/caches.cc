@@ -19,13 +19,19 @@ constexpr Duration kAssumedFor = 30s;
 
 }  // namespace
 
-Caches::Caches(runtime::Loop& loop, kube::Client& client, const std::string& name_space)
+Caches::Caches(runtime::Loop& loop, kube::Client& client, std::set<std::string> namespaces,
+               bool with_secrets)
     : x_loop(loop) {
+    if (namespaces.empty()) {
+        namespaces.emplace();
+    }
     const auto add = [&](std::string_view kind, std::string_view selector) {
-        x_informers.emplace(kind,
-                            std::make_unique<kube::Informer>(
-                                loop, client, type_of(kind),
-                                kube::ListScope{name_space, std::string(selector), std::string()}));
+        for (const std::string& name_space : namespaces) {
+            x_informers.emplace(
+                kind, std::make_unique<kube::Informer>(
+                          loop, client, type_of(kind),
+                          kube::ListScope{name_space, std::string(selector), std::string()}));
+        }
     };
     for (const api::Kind& kind : api::all_kinds()) {
         add(kind.kind, "");
@@ -33,6 +39,9 @@ Caches::Caches(runtime::Loop& loop, kube::Client& client, const std::string& nam
     for (const std::string_view kind : {"Pod", "Service", "ConfigMap", "PersistentVolumeClaim",
                                         "PodDisruptionBudget", "NetworkPolicy"}) {
         add(kind, kManagedSelector);
+    }
+    if (with_secrets) {
+        add("Secret", kManagedSelector);
     }
 }
 
@@ -64,18 +73,20 @@ bool Caches::synced() const {
 }
 
 std::string Caches::unsynced() const {
-    std::vector<std::string> kinds;
+    std::set<std::string> kinds;
     for (const auto& [kind, informer] : x_informers) {
         if (!informer->synced()) {
-            kinds.push_back(kind);
+            kinds.insert(kind);
         }
     }
     return fmt::format("{}", fmt::join(kinds, ", "));
 }
 
 kube::JsonPtr Caches::find(std::string_view kind, const kube::ObjectName& name) const {
-    const auto found = x_informers.find(kind);
-    kube::JsonPtr object = found == x_informers.end() ? nullptr : found->second->find(name);
+    kube::JsonPtr object;
+    for (auto [at, end] = x_informers.equal_range(kind); at != end && !object; ++at) {
+        object = at->second->find(name);
+    }
     if (!object && kind == kNodeKind) {
         const Assumed* made = assumed(name);
         object = made == nullptr ? nullptr : made->object;
@@ -97,7 +108,10 @@ const Caches::Assumed* Caches::assumed(const kube::ObjectName& name) const {
 }
 
 std::vector<kube::JsonPtr> Caches::all(std::string_view kind, const std::string& name_space) const {
-    std::vector<kube::JsonPtr> objects = x_informers.find(kind)->second->all();
+    std::vector<kube::JsonPtr> objects;
+    for (auto [at, end] = x_informers.equal_range(kind); at != end; ++at) {
+        std::ranges::move(at->second->all(), std::back_inserter(objects));
+    }
     for (const auto& [name, made] : x_assumed) {
         if (kind == kNodeKind && assumed(name) != nullptr) {
             objects.push_back(made.object);

@@ -22,8 +22,9 @@ class Caches {
  public:
     using OnChange = std::function<void(const kube::JsonPtr& before, const kube::JsonPtr& after)>;
 
-    // name_space: empty for all. Loop and client outlive the caches.
-    Caches(runtime::Loop& loop, kube::Client& client, const std::string& name_space);
+    // namespaces: empty for all. Loop and client outlive the caches.
+    Caches(runtime::Loop& loop, kube::Client& client, std::set<std::string> namespaces,
+           bool with_secrets = true);
 
     void start(OnChange on_change, std::function<void()> on_synced);
     bool synced() const;
@@ -63,7 +64,8 @@ class Caches {
     runtime::Loop& x_loop;
     std::map<kube::ObjectName, Assumed> x_assumed;
     std::map<TopicKey, std::set<kube::ObjectName>> x_topics;  // names of their resources
-    std::map<std::string, std::unique_ptr<kube::Informer>, std::less<>> x_informers;
+    // By kind, one for each namespace.
+    std::multimap<std::string, std::unique_ptr<kube::Informer>, std::less<>> x_informers;
     std::set<std::string> x_deleted_pods;  // by uid, until the watch reports them removed
 };
 

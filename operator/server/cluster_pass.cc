@@ -1,9 +1,9 @@
 #include <nlohmann/json.hpp>
 
 #include "operator/kube/json_text.h"
-#include "operator/reconcile/broker_nodes.h"
+#include "operator/reconcile/listeners.h"
 #include "operator/reconcile/nodes.h"
-#include "operator/server/pass.h"
+#include "operator/server/cluster_certificates.h"
 #include "operator/server/resource_types.h"
 
 namespace millrace::kube_operator::server {
@@ -11,8 +11,12 @@ namespace {
 
 using kube::ObjectName;
 using reconcile::BrokerReport;
-using reconcile::ClusterInput;
 using reconcile::ClusterPlan;
+
+// What a pass has gathered. Keys are kept out of the plan.
+struct ClusterInput : reconcile::ClusterInput {
+    std::optional<ClusterCertificates> certificates;
+};
 
 std::int64_t integer_at(const nlohmann::json& object, std::string_view name) {
     const nlohmann::json& value = kube::value_at(object, {name});
@@ -56,6 +60,20 @@ std::vector<api::Rebalance> own_rebalances(const Caches& caches, const api::Meta
     return own;
 }
 
+std::map<std::string, reconcile::ServiceView> listener_services(const Caches& caches,
+                                                                const ObjectName& cluster) {
+    std::map<std::string, reconcile::ServiceView> services;
+    for (const kube::JsonPtr& object : caches.all("Service", cluster.name_space)) {
+        reconcile::ServiceView view = read_service(*object);
+        if (!view.listener.empty() &&
+            kube::text_at(*object, {"metadata", "labels", resources::kLabelCluster}) ==
+                cluster.name) {
+            services[kube::name_of(*object).name] = std::move(view);
+        }
+    }
+    return services;
+}
+
 Duration pause_after(const ClusterPlan& plan) {
     const api::Condition* ready = api::find_condition(plan.status.conditions, "Ready");
     const bool settled = ready != nullptr && ready->status == "True" &&
@@ -82,6 +100,11 @@ void act(World& world, const kube::JsonPtr& object, const std::shared_ptr<Cluste
     world.rolls.update(key, input->cluster.spec.paused ? "" : plan.status.rollout.phase);
     const Duration again = pause_after(plan);
     std::vector<reconcile::Action> actions = std::move(plan.actions);
+    if (input->certificates && !plan.certificates.empty()) {
+        const auto first =
+            certificate_actions(world, input->cluster, *input->certificates, plan.certificates);
+        actions.insert(actions.begin(), first.begin(), first.end());
+    }
     auto report = [&world, object, input, plan = std::move(plan)](const auto& refusals) mutable {
         record_event(world, *object, report_refusals(*input, refusals, plan));
         const ObjectName name = kube::name_of(*object);
@@ -270,6 +293,26 @@ void ask_brokers(World& world, const kube::JsonPtr& object,
         });
 }
 
+void gather_certificates(World& world, const kube::JsonPtr& object,
+                         const std::shared_ptr<ClusterInput>& input, PassDone done) {
+    const api::KafkaCluster& cluster = input->cluster;
+    if (cluster.spec.paused || cluster.metadata.deleting() ||
+        !reconcile::listener_layout(*input).needs_certificates) {
+        ask_brokers(world, object, input, std::move(done));
+        return;
+    }
+    load_certificates(world, cluster,
+                      [&world, object, input,
+                       done = std::move(done)](Result<ClusterCertificates> loaded) mutable {
+                          if (loaded) {
+                              input->certificates = std::move(*loaded);
+                          } else {
+                              input->certificates_problem = loaded.error().message;
+                          }
+                          ask_brokers(world, object, input, std::move(done));
+                      });
+}
+
 }  // namespace
 
 void run_cluster_pass(World& world, const ObjectName& name, PassDone done) {
@@ -290,6 +333,7 @@ void run_cluster_pass(World& world, const ObjectName& name, PassDone done) {
     input->known = knowledge_of(world.caches, name, resources::Role::broker, "server.properties");
     input->pods = world.caches.pods(name, resources::Role::broker);
     input->rebalances = own_rebalances(world.caches, input->cluster.metadata);
+    input->services = listener_services(world.caches, name);
     input->risks.emplace();
     input->environment = world.environment();
     input->state_owner = state_owner(world.caches, object, input->cluster);
@@ -311,7 +355,7 @@ void run_cluster_pass(World& world, const ObjectName& name, PassDone done) {
         [&world, object, input,
          done = std::move(done)](std::map<std::string, std::string> refused) mutable {
             input->known.refused_settings = std::move(refused);
-            ask_brokers(world, object, input, std::move(done));
+            gather_certificates(world, object, input, std::move(done));
         });
 }
 

@@ -79,7 +79,9 @@ void Definitions::start(std::function<void()> on_established) {
 }
 
 void Definitions::next() {
-    if (x_at == api::all_kinds().size()) {
+    if (x_policy == DefinitionPolicy::assume) {
+        x_on_established();
+    } else if (x_at == api::all_kinds().size()) {
         log_info("operator", "the API serves all {} kinds of {}", x_at, api::kGroup);
         x_on_established();
     } else if (x_policy == DefinitionPolicy::apply && !x_applied) {

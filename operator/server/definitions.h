@@ -11,6 +11,7 @@ namespace millrace::kube_operator::server {
 enum class DefinitionPolicy {
     apply,  // put there by the operator, in the version it knows
     expect,  // installed by others (the chart); waited for, until they have all fields that this operator writes
+    assume,  // the same, but not read: that takes a cluster-wide right
 };
 
 // Tries again until all are served: a missing permission or a missing definition is logged and may be mended meanwhile.

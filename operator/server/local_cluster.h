@@ -34,6 +34,10 @@ class LocalCluster {
     // Errors: busy (another operator uses the directory), address_in_use, io_error, malformed.
     Status start();
     kube::ApiServerAddress address() const;
+    // The address of a pod, also before it exists.
+    std::string pod_address(const kube::ObjectName& pod) {
+        return x_pods->address_of(pod.name_space, pod.name);
+    }
     // Ends brokers, then coordinators, then whatever else runs; writes what is not written yet. The pods stay in the API and run
     // again at the next start.
     void stop(std::move_only_function<void(Status)> then);

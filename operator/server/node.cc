@@ -36,11 +36,11 @@ Node::Node(runtime::Runtime runtime, kube::Client& client, runtime::Metrics& met
       x_options(std::move(options)),
       x_client(make_acting_client(runtime.loop, client, metrics, x_options.may_act)),
       x_definitions(runtime.loop, *x_client, x_options.definitions),
-      x_caches(runtime.loop, *x_client, x_options.name_space),
+      x_caches(runtime.loop, *x_client, x_options.namespaces, x_options.watches_secrets),
       x_events(runtime.loop, *x_client, kComponent),
       x_applier(*x_client, x_caches, x_events),
       x_probe(runtime.loop),
-      x_links(runtime.loop, runtime.network),
+      x_links(runtime),
       x_ensembles(runtime.loop, runtime.network),
       x_key(runtime.loop, *x_client, x_options.key),
       x_world{runtime.loop,
@@ -56,7 +56,9 @@ Node::Node(runtime::Runtime runtime, kube::Client& client, runtime::Metrics& met
               x_options.addressing,
               x_options.default_image,
               x_options.config_check,
-              x_options.may_act},
+              x_options.may_act,
+              x_options.key.name_space,
+              x_options.pod_address},
       x_alive(std::make_shared<int>(0)) {
     register_metrics();
 }
@@ -155,8 +157,8 @@ void Node::pump() {
 }
 
 kube::WorkQueue& Node::queue_of(const WorkKey& key) {
-    return key.subject == Subject::topic || key.subject == Subject::rebalance ? x_topic_queue
-                                                                              : x_queue;
+    return key.subject == Subject::ensemble || key.subject == Subject::cluster ? x_queue
+                                                                               : x_topic_queue;
 }
 
 void Node::set_timer() {
@@ -192,6 +194,9 @@ void Node::run(const std::string& text) {
             break;
         case Subject::rebalance:
             run_rebalance_pass(x_world, key->name, std::move(done));
+            break;
+        case Subject::user:
+            run_user_pass(x_world, key->name, std::move(done));
             break;
         case Subject::topic:
             run_topic_pass(x_world, key->name, std::move(done));

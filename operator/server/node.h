@@ -14,12 +14,14 @@
 namespace millrace::kube_operator::server {
 
 struct NodeOptions {
-    std::string name_space;  // empty: all
+    std::set<std::string> namespaces;  // empty: all
+    bool watches_secrets = true;
     reconcile::Addressing addressing = reconcile::Addressing::dns;
     std::string default_image;
     DefinitionPolicy definitions = DefinitionPolicy::apply;
     ConfigCheck* config_check = nullptr;  // outlives the node; null: settings are not checked
     kube::ObjectName key;                 // the Secret with the operator's key
+    PodAddress pod_address;               // in the local mode only
     // Whether this process is still the one that acts; asked before each change.
     std::function<bool()> may_act = [] { return true; };
 };

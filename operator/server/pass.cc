@@ -3,8 +3,9 @@
 #include <nlohmann/json.hpp>
 
 #include "operator/kube/json_text.h"
-#include "operator/reconcile/broker_nodes.h"
+#include "operator/reconcile/listeners.h"
 #include "operator/reconcile/nodes.h"
+#include "operator/server/cluster_certificates.h"
 #include "operator/server/resource_types.h"
 
 namespace millrace::kube_operator::server {
@@ -12,15 +13,29 @@ namespace millrace::kube_operator::server {
 using nlohmann::json;
 
 std::shared_ptr<TopicLink> link_to(World& world, const api::KafkaCluster& cluster) {
-    const std::int64_t port = reconcile::listeners_of(cluster.spec).front().port;
-    std::vector<runtime::Endpoint> endpoints;
     const kube::ObjectName name{cluster.metadata.namespace_name, cluster.metadata.name};
-    for (const reconcile::PodView& pod : world.caches.pods(name, resources::Role::broker)) {
-        if (reconcile::serves(pod) && !pod.ip.empty()) {
-            endpoints.push_back({pod.ip, static_cast<std::uint16_t>(port)});
-        }
+    std::vector<reconcile::PodView> pods = world.caches.pods(name, resources::Role::broker);
+    std::erase_if(pods, [](const reconcile::PodView& pod) {
+        return !reconcile::serves(pod) || pod.ip.empty() || pod.ports.empty();
+    });
+    if (pods.empty()) {
+        return nullptr;
     }
-    return endpoints.empty() ? nullptr : world.links.find(name, endpoints);
+    // What one broker uses, all of them offer.
+    const resources::Port port = pods.front().ports.front();
+    const bool is_tls = port.name == reconcile::kInterTls;
+    std::vector<runtime::Endpoint> endpoints;
+    for (const reconcile::PodView& pod : pods) {
+        const resources::Node node{.id = pod.node_id,
+                                   .namespace_name = name.name_space,
+                                   .cluster = name.name,
+                                   .pool = pod.pool};
+        // Certificates hold the names of pods, and their addresses only in the local mode.
+        endpoints.push_back({is_tls && !world.pod_address ? resources::node_host(node) : pod.ip,
+                             static_cast<std::uint16_t>(port.number)});
+    }
+    const auto credentials = is_tls ? operator_credentials(world.caches, name) : LinkCredentials();
+    return credentials ? world.links.find(name, endpoints, *credentials) : nullptr;
 }
 
 void set_finalizer(World& world, std::string_view kind, const api::Metadata& resource,

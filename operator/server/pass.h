@@ -16,6 +16,9 @@
 
 namespace millrace::kube_operator::server {
 
+// The address that a pod has, or will have.
+using PodAddress = std::function<std::string(const kube::ObjectName&)>;
+
 struct World {
     runtime::Loop& loop;
     kube::Client& client;
@@ -31,9 +34,11 @@ struct World {
     std::string default_image;
     ConfigCheck* config_check = nullptr;  // null: settings are not checked beforehand
     std::function<bool()> may_act;        // as the client asks before it changes anything
+    std::string own_namespace{};
+    PodAddress pod_address{};  // empty: brokers are reached by the names of their pods
 
     reconcile::Environment environment() const {
-        return {addressing, default_image, loop.wall_now()};
+        return {addressing, default_image, loop.wall_now(), own_namespace};
     }
 };
 
@@ -52,9 +57,10 @@ inline constexpr Duration kTopicDriftCheck = 30s;
 void run_ensemble_pass(World& world, const kube::ObjectName& name, PassDone done);
 void run_cluster_pass(World& world, const kube::ObjectName& name, PassDone done);
 void run_topic_pass(World& world, const kube::ObjectName& name, PassDone done);
+void run_user_pass(World& world, const kube::ObjectName& name, PassDone done);
 void run_rebalance_pass(World& world, const kube::ObjectName& cluster, PassDone done);
 
-// A client of the brokers that serve, at their first listener; null when none does.
+// A client of the brokers that serve, at the listener that they use among themselves; null when none does.
 std::shared_ptr<TopicLink> link_to(World& world, const api::KafkaCluster& cluster);
 
 struct Finalizer {

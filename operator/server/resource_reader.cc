@@ -79,6 +79,21 @@ void read_refusal(const json& pod, reconcile::PodView& view) {
     }
 }
 
+// Without the admin port.
+std::vector<resources::Port> ports_of(const json& pod, resources::Role role) {
+    std::vector<resources::Port> ports;
+    for (const json& container : value_at(pod, {"spec", "containers"})) {
+        for (const json& port : value_at(container, {"ports"})) {
+            if (text_at(container, {"name"}) == name_of(role) &&
+                text_at(port, {"name"}) != "admin") {
+                ports.push_back(
+                    {text_at(port, {"name"}), kube::number_at(port, {"containerPort"})});
+            }
+        }
+    }
+    return ports;
+}
+
 }  // namespace
 
 template <class Resource>
@@ -104,6 +119,7 @@ template Result<api::KafkaCluster> read_resource(const kube::JsonPtr&);
 template Result<api::BrokerPool> read_resource(const kube::JsonPtr&);
 template Result<api::ClusterNode> read_resource(const kube::JsonPtr&);
 template Result<api::KafkaTopic> read_resource(const kube::JsonPtr&);
+template Result<api::KafkaUser> read_resource(const kube::JsonPtr&);
 template Result<api::Rebalance> read_resource(const kube::JsonPtr&);
 
 const json& controller_of(const json& object) {
@@ -134,6 +150,8 @@ reconcile::PodView read_pod(const json& pod) {
     view.deleting = !gone_by.empty();
     view.gone_by = api::parse_time(gone_by);
     view.ip = text_at(pod, {"status", "podIP"});
+    view.host_ip = text_at(pod, {"status", "hostIP"});
+    view.ports = ports_of(pod, view.role);
     view.settings_hash = text_at(pod, {"metadata", "annotations", resources::kAnnotationHash});
     // Others may add containers to every pod, such as the proxy of a service mesh.
     for (const json& container : value_at(pod, {"status", "containerStatuses"})) {
@@ -160,6 +178,25 @@ reconcile::ClaimView read_claim(const json& claim) {
                           : std::nullopt,
         .is_drained =
             text_at(claim, {"metadata", "annotations", resources::kAnnotationDrained}) == "true"};
+}
+
+reconcile::ServiceView read_service(const json& service) {
+    reconcile::ServiceView view;
+    view.uid = text_at(service, {"metadata", "uid"});
+    view.listener = label(service, resources::kLabelListener);
+    if (const std::int64_t id = integer_in(label(service, resources::kLabelNodeId)); id >= 0) {
+        view.node_id = id;
+    }
+    for (const json& port : value_at(service, {"spec", "ports"})) {
+        view.node_port = kube::number_at(port, {"nodePort"});
+    }
+    for (const json& ingress : value_at(service, {"status", "loadBalancer", "ingress"})) {
+        const std::string name = text_at(ingress, {"hostname"});
+        if (view.ingress.empty()) {
+            view.ingress = name.empty() ? text_at(ingress, {"ip"}) : name;
+        }
+    }
+    return view;
 }
 
 std::optional<reconcile::RestartRisk> read_restart_risk(const json& answer) {

@@ -6,6 +6,7 @@
 #include "operator/api/coordinator_ensemble.h"
 #include "operator/api/kafka_cluster.h"
 #include "operator/api/kafka_topic.h"
+#include "operator/api/kafka_user.h"
 #include "operator/api/object_json.h"
 #include "operator/kube/client.h"
 #include "operator/reconcile/plan.h"
@@ -21,6 +22,7 @@ extern template Result<api::KafkaCluster> read_resource(const kube::JsonPtr&);
 extern template Result<api::BrokerPool> read_resource(const kube::JsonPtr&);
 extern template Result<api::ClusterNode> read_resource(const kube::JsonPtr&);
 extern template Result<api::KafkaTopic> read_resource(const kube::JsonPtr&);
+extern template Result<api::KafkaUser> read_resource(const kube::JsonPtr&);
 extern template Result<api::Rebalance> read_resource(const kube::JsonPtr&);
 
 // The JSON text of a spec or a status; equal values give equal texts.
@@ -35,6 +37,7 @@ const nlohmann::json& controller_of(const nlohmann::json& object);
 // Tolerates whatever is absent: a pod that was just made has no status.
 reconcile::PodView read_pod(const nlohmann::json& pod);
 reconcile::ClaimView read_claim(const nlohmann::json& claim);
+reconcile::ServiceView read_service(const nlohmann::json& service);
 // None when a count is missing: an incomplete answer must not pass for a harmless one.
 std::optional<reconcile::RestartRisk> read_restart_risk(const nlohmann::json& answer);
 

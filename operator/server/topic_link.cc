@@ -2,10 +2,12 @@
 
 #include <algorithm>
 
+#include "lib/base/log.h"
 #include "lib/kafka/configs.h"
 #include "lib/kafka/metadata.h"
 #include "lib/kafka/topics.h"
 #include "lib/runtime/version.h"
+#include "lib/tls/network.h"
 
 namespace millrace::kube_operator::server {
 namespace {
@@ -103,8 +105,10 @@ std::string reason_of(ErrorCode code) {
 }
 
 TopicLink::TopicLink(runtime::Loop& loop, runtime::Network& network,
-                     const std::vector<runtime::Endpoint>& bootstrap)
-    : x_client(loop, network, bootstrap, client_options()) {}
+                     const std::vector<runtime::Endpoint>& bootstrap,
+                     std::unique_ptr<runtime::Network> secure)
+    : x_secure(std::move(secure)),
+      x_client(loop, x_secure ? *x_secure : network, bootstrap, client_options()) {}
 
 void TopicLink::observe(const std::string& topic, Callback<std::optional<ObservedTopic>> then) {
     kafka::MetadataRequest request;
@@ -229,12 +233,31 @@ void TopicLink::remove(const reconcile::DeleteTopic& topic, Callback<void> then)
 }
 
 std::shared_ptr<TopicLink> TopicLinks::find(const kube::ObjectName& cluster,
-                                            const std::vector<runtime::Endpoint>& bootstrap) {
+                                            const std::vector<runtime::Endpoint>& bootstrap,
+                                            const LinkCredentials& credentials) {
     Entry& entry = x_links[cluster];
-    if (!entry.link || entry.bootstrap != bootstrap) {
-        entry.link = std::make_shared<TopicLink>(x_loop, x_network, bootstrap);
-        entry.bootstrap = bootstrap;
+    if (entry.bootstrap == bootstrap && entry.credentials == credentials) {
+        return entry.link;
     }
+    entry = {bootstrap, credentials, nullptr};
+    std::unique_ptr<runtime::Network> secure;
+    if (credentials != LinkCredentials()) {
+        tls::Settings settings;
+        settings.key_store.text = credentials.key_store;
+        settings.trust_store.text = credentials.trusted;
+        auto context = tls::Context::load(x_runtime.files, settings);
+        if (!context) {
+            log_warning("operator",
+                        "KafkaCluster {}: the operator's certificate cannot be used: {}",
+                        cluster.to_string(), context.error().message);
+            return nullptr;
+        }
+        secure = tls::make_network(
+            x_runtime.loop, x_runtime.network,
+            std::make_shared<tls::ReloadingContext>(cluster.to_string(), std::move(*context)));
+    }
+    entry.link = std::make_shared<TopicLink>(x_runtime.loop, x_runtime.network, bootstrap,
+                                             std::move(secure));
     return entry.link;
 }
 

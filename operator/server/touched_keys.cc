@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include "operator/kube/json_text.h"
+#include "operator/server/secrets.h"
 
 namespace millrace::kube_operator::server {
 namespace {
@@ -51,11 +52,12 @@ void add_clusters_of_ensemble(const Caches& caches, const kube::ObjectName& ense
     }
 }
 
-void add_topics_of_cluster(const Caches& caches, const kube::ObjectName& cluster,
-                           std::vector<WorkKey>& keys) {
-    for (const JsonPtr& topic : caches.all("KafkaTopic", cluster.name_space)) {
-        if (cluster_of(*topic) == cluster.name) {
-            keys.push_back({Subject::topic, kube::name_of(*topic)});
+// Its topics or its users.
+void add_of_cluster(const Caches& caches, Subject subject, const kube::ObjectName& cluster,
+                    std::vector<WorkKey>& keys) {
+    for (const JsonPtr& one : caches.all(kind_of(subject), cluster.name_space)) {
+        if (cluster_of(*one) == cluster.name) {
+            keys.push_back({subject, kube::name_of(*one)});
         }
     }
 }
@@ -74,7 +76,8 @@ std::vector<WorkKey> touched_keys(const Caches& caches, const JsonPtr& before,
     } else if (kind == "KafkaCluster") {
         keys.push_back({Subject::cluster, name});
         if (concerns_topics(before, after)) {
-            add_topics_of_cluster(caches, name, keys);
+            add_of_cluster(caches, Subject::topic, name, keys);
+            add_of_cluster(caches, Subject::user, name, keys);
         }
     } else if (kind == "KafkaTopic") {
         keys.push_back({Subject::topic, name});
@@ -84,6 +87,9 @@ std::vector<WorkKey> touched_keys(const Caches& caches, const JsonPtr& before,
                 keys.push_back({Subject::topic, kube::name_of(*other)});
             }
         }
+    } else if (kind == "KafkaUser" ||
+               text_at(object, {"metadata", "labels", resources::kLabelRole}) == kUserRole) {
+        keys.push_back({Subject::user, name});  // its Secret has its name
     } else if (kind == "Rebalance") {
         if (concerns_rebalances(before, after)) {
             const kube::ObjectName cluster{name.name_space, cluster_of(object)};

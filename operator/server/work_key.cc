@@ -14,6 +14,8 @@ std::string_view name_of(Subject subject) {
             return "cluster";
         case Subject::topic:
             return "topic";
+        case Subject::user:
+            return "user";
         case Subject::rebalance:
             return "rebalance";
     }
@@ -28,6 +30,8 @@ std::string_view kind_of(Subject subject) {
             return "KafkaCluster";
         case Subject::topic:
             return "KafkaTopic";
+        case Subject::user:
+            return "KafkaUser";
         case Subject::rebalance:
             return "Rebalance";
     }
@@ -45,7 +49,7 @@ std::optional<WorkKey> WorkKey::parse(std::string_view text) {
         return std::nullopt;
     }
     for (const Subject subject :
-         {Subject::ensemble, Subject::cluster, Subject::topic, Subject::rebalance}) {
+         {Subject::ensemble, Subject::cluster, Subject::topic, Subject::user, Subject::rebalance}) {
         if (text.substr(0, first) == server::name_of(subject)) {
             return WorkKey{subject,
                            {std::string(text.substr(first + 1, second - first - 1)),

@@ -10,7 +10,7 @@
 namespace millrace::kube_operator::server {
 
 // A pass over rebalances is about all those of one cluster, and has the name of that.
-enum class Subject { ensemble, cluster, topic, rebalance };
+enum class Subject { ensemble, cluster, topic, user, rebalance };
 std::string_view name_of(Subject subject);
 // The kind of the resource a pass is about.
 std::string_view kind_of(Subject subject);

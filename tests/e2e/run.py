@@ -145,7 +145,7 @@ class Run:
         self.kubectl("label", "namespace", OPERATORS, RESTRICTED)
         repository, tag = IMAGE.split(":")
         run(self.helm, "install", "millrace", ROOT / "charts" / "millrace", "--namespace", OPERATORS, "--wait", "--timeout",
-            "90s", "--set", f"image.repository={repository},image.tag={tag}")
+            "90s", "--set", f"image.repository={repository},image.tag={tag},rbac.secrets=false")
 
     def apply(self):
         self.kubectl("create", "namespace", SHOP)
@@ -267,7 +267,7 @@ class Run:
                               "--selector", "app.kubernetes.io/part-of=millrace", "-o", "name").stdout
         assert not listed, f"left behind: {listed}"
         kinds = self.kubectl("get", "crds", "-o", "name").stdout
-        assert kinds.count("millrace.dev") == 6, f"the definitions went with the release: {kinds}"
+        assert kinds.count("millrace.dev") == 7, f"the definitions went with the release: {kinds}"
 
     # --- the end ---
 

@@ -14,6 +14,7 @@
 #include "operator/local/wall_clock.h"
 #include "operator/server/resource_reader.h"
 #include "operator/server/yaml_stream.h"
+#include "operator/strimzi/import.h"
 #include "tests/fuzz/fuzz_input.h"
 #include "tests/fuzz/memory_meter.h"
 
@@ -54,6 +55,10 @@ void check_yaml(std::string_view text) {
         const auto again = server::read_yaml_stream(server::to_yaml(document));
         CHECK(again && again->size() <= 1);
         (void)kube::to_text(document);
+    }
+    std::vector<std::string> notes;
+    for (const Json& made : strimzi::import_resources(*documents, notes)) {
+        CHECK(kube::text_at(made, {"apiVersion"}).starts_with("millrace.dev/"));
     }
 }
 
@@ -125,6 +130,8 @@ void check_resources(std::string_view text) {
     check_resource<api::ClusterNode>(object);
     check_resource<api::KafkaTopic>(object);
     check_resource<api::Rebalance>(object);
+    check_resource<api::KafkaUser>(object);
+    (void)server::read_service(*object);
     (void)server::read_restart_risk(*object);
     (void)server::read_pod(*object);
 }

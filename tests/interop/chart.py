@@ -91,15 +91,32 @@ def check_combinations(helm):
         assert done.returncode == 0, done.stderr
         rendered = documents(done.stdout)
         kinds = [field(document, "kind") for document in rendered]
-        assert kinds.count("CustomResourceDefinition") == (6 if install == "true" else 0)
+        assert kinds.count("CustomResourceDefinition") == (7 if install == "true" else 0)
         assert kinds.count("ServiceAccount") == (1 if account == "true" else 0) and kinds.count("Deployment") == 1
         scoped = [d for d in rendered if "resources: [pods]" in d]
         assert len(scoped) == 1 and field(scoped[0], "kind") == ("Role" if space else "ClusterRole")
-        assert not space or field(scoped[0], "namespace") == space
+        assert not space or field(scoped[0], "namespace") == f'"{space}"'
         deployment = rendered[kinds.index("Deployment")]
         assert ("--namespace=kafka" in deployment) == bool(space) and "serviceAccountName: op" in deployment
         assert not extra or all(text in deployment for text in ("name: pull", "team: x", "note: \"y\"", "disk: ssd", ":1.2.3",
                                                                 "operator: Exists", "replicas: 2", "cpu: 1"))
+
+
+def check_named_namespaces(helm):
+    """Each named namespace gets a Role, and nothing of the release is cluster-wide."""
+    found = by_kind(helm, "watchNamespaces={kafka,shop,kafka}", "watchNamespace=more", "rbac.aggregate=false", *MONITORING)
+    watched = ["kafka", "shop", "more"]
+    assert all(one["metadata"].get("namespace") for kind in found.values() for one in kind), list(found)
+    for kind in ("Role", "RoleBinding"):
+        assert [one["metadata"]["namespace"] for one in found[kind]] == [*watched, "ops"]
+    arguments = found["Deployment"][0]["spec"]["template"]["spec"]["containers"][0]["args"]
+    assert "--crds=assume" in arguments and arguments[-3:] == [f"--namespace={name}" for name in watched], arguments
+    assert found["PodMonitor"][0]["spec"]["namespaceSelector"]["matchNames"] == watched
+    for value, allowed in (("rbac.secrets=false", False), ("rbac=null", True)):
+        found = by_kind(helm, value)
+        assert ("'secrets'" in str(found["ClusterRole"])) == allowed == ("--no-secrets" not in str(found["Deployment"])), value
+    assert "ClusterRoleBinding" in by_kind(helm, "watchNamespaces=null"), "values of an earlier release"
+    assert template(helm, "watchNamespaces[0]=").returncode != 0, "an empty name would mean all namespaces"
 
 
 def check_side_by_side(helm):
@@ -162,6 +179,7 @@ def main(operator):
     run(helm, "lint", "--strict", CHART)
     check_values(helm)
     check_combinations(helm)
+    check_named_namespaces(helm)
     check_side_by_side(helm)
     check_names_and_roles(helm)
     check_monitoring(helm)

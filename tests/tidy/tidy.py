@@ -45,6 +45,7 @@ LAYERS = {
     "operator/api": ["lib/base"],
     "operator/resources": ["lib/base", "operator/api"],
     "operator/reconcile": ["lib/base", "lib/rebalance", "operator/api", "operator/resources"],
+    "operator/strimzi": ["lib/base", "operator/api"],
     "operator/kube": ["lib/"],
     "operator/local": ["lib/", "operator/kube", "operator/api"],
     "operator/server": ["lib/", "operator/"],

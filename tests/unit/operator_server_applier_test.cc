@@ -21,7 +21,7 @@ struct Fixture {
     bool leads = true;
     std::unique_ptr<kube::Client> client =
         make_acting_client(loop, api, metrics, [this] { return leads; });
-    Caches caches{loop, *client, ""};
+    Caches caches{loop, *client, {}};
     kube::EventRecorder events{loop, *client, "test"};
     Applier applier{*client, caches, events};
     kube::JsonPtr about = shared({{"apiVersion", "millrace.dev/v1alpha1"},

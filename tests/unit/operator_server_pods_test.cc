@@ -20,7 +20,7 @@ json pod(const std::string& name, const std::string& ip, json status = json::obj
 struct Fixture {
     testing::ManualLoop loop;
     FakeApi api{loop};
-    Caches caches{loop, api, ""};
+    Caches caches{loop, api, {}};
 
     Fixture() {
         caches.start([](const auto&, const auto&) {}, [] {});

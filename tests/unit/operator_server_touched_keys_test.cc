@@ -19,7 +19,7 @@ json topic(const std::string& name, const std::string& topic_name) {
 struct Fixture {
     testing::ManualLoop loop;
     FakeApi api{loop};
-    Caches caches{loop, api, ""};
+    Caches caches{loop, api, {}};
 
     explicit Fixture(const std::vector<json>& objects) {
         for (const json& object : objects) {

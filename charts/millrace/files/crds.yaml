@@ -76,6 +76,13 @@ spec:
                 maximum: 7
                 minimum: 1
                 type: integer
+              networkPolicyPeers:
+                description: "Who may connect as a client beside the operator and the brokers of the namespace, as in the from of a NetworkPolicy; []: nobody; absent: everybody."
+                items:
+                  type: object
+                  x-kubernetes-preserve-unknown-fields: true
+                maxItems: 64
+                type: array
               observers:
                 default: 0
                 description: "Servers that follow without a vote. They answer clients like members, and writes do not wait for them."
@@ -151,6 +158,32 @@ spec:
               rollout:
                 description: "How nodes are restarted when a setting changes."
                 properties:
+                  maintenanceWindows:
+                    description: "When a roll may restart nodes that serve; absent: at any time."
+                    items:
+                      properties:
+                        days:
+                          description: "Days on which it opens, such as Sat,Sun; absent: every day."
+                          maxLength: 27
+                          pattern: "^(Mon|Tue|Wed|Thu|Fri|Sat|Sun)(,(Mon|Tue|Wed|Thu|Fri|Sat|Sun))*$"
+                          type: string
+                        durationMinutes:
+                          description: "How long it stays open."
+                          format: int64
+                          maximum: 10080
+                          minimum: 1
+                          type: integer
+                        start:
+                          description: "When it opens, in UTC, such as 02:30."
+                          maxLength: 5
+                          pattern: "^([01][0-9]|2[0-3]):[0-5][0-9]$"
+                          type: string
+                      required:
+                      - start
+                      - durationMinutes
+                      type: object
+                    maxItems: 16
+                    type: array
                   stallTimeoutSeconds:
                     default: 600
                     description: "Seconds without progress after which a roll is reported as stalled."
@@ -160,9 +193,10 @@ spec:
                     type: integer
                   strategy:
                     default: Auto
-                    description: "Auto restarts one node after the other; OnDelete waits until somebody deletes the pod."
+                    description: "Auto restarts one node after the other. Supervised leaves the controller or leader, and OnDelete every node, until its pod is deleted or annotated millrace.dev/restart."
                     enum:
                     - Auto
+                    - Supervised
                     - OnDelete
                     maxLength: 253
                     type: string
@@ -311,7 +345,7 @@ spec:
                     maxLength: 253
                     type: string
                   phase:
-                    description: "Idle, Rolling, Waiting or Stalled."
+                    description: "Idle, Rolling, Waiting, Deferred (for a person or a window) or Stalled."
                     maxLength: 32
                     type: string
                   reason:
@@ -406,6 +440,26 @@ spec:
           spec:
             description: "What is wanted."
             properties:
+              authorization:
+                description: "Who may do what; absent: everybody, all."
+                properties:
+                  superUsers:
+                    description: "Users who need no ACLs: alice, or CN=bob for a certificate."
+                    items:
+                      maxLength: 253
+                      pattern: "^[^;]+$"
+                      type: string
+                    maxItems: 64
+                    type: array
+                  type:
+                    description: "simple: what no ACL allows is refused."
+                    enum:
+                    - simple
+                    maxLength: 253
+                    type: string
+                required:
+                - type
+                type: object
               balancing:
                 description: "How partitions move when a pool is scaled."
                 properties:
@@ -427,6 +481,43 @@ spec:
                     minimum: 0
                     type: integer
                 type: object
+              certificates:
+                description: "The certificates that the operator issues."
+                properties:
+                  clientsCa:
+                    description: "Issues the certificates of users: the Secrets <cluster>-clients-ca (ca.key) and <cluster>-clients-ca-cert (ca.crt)."
+                    properties:
+                      generate:
+                        default: true
+                        description: "False: the operator waits for your Secrets."
+                        type: boolean
+                    type: object
+                  clusterCa:
+                    description: "Issues the certificates of brokers: the Secrets <cluster>-cluster-ca (ca.key) and <cluster>-cluster-ca-cert (ca.crt)."
+                    properties:
+                      generate:
+                        default: true
+                        description: "False: the operator waits for your Secrets."
+                        type: boolean
+                    type: object
+                  renewBeforeDays:
+                    default: 30
+                    description: "How long before their end they are renewed."
+                    format: int64
+                    maximum: 3650
+                    minimum: 1
+                    type: integer
+                  validityDays:
+                    default: 365
+                    description: "How long those of brokers and users hold."
+                    format: int64
+                    maximum: 3650
+                    minimum: 2
+                    type: integer
+                type: object
+                x-kubernetes-validations:
+                - message: "renewBeforeDays must be less than validityDays"
+                  rule: "self.renewBeforeDays < self.validityDays"
               chroot:
                 description: "Path under which the cluster keeps its state; absent: /<namespace>-<name>."
                 maxLength: 256
@@ -470,11 +561,113 @@ spec:
                 description: "Where clients connect; absent: one internal listener on 9092."
                 items:
                   properties:
+                    advertised:
+                      description: "What clients are told of each broker; absent: the address that follows from the type."
+                      properties:
+                        hostTemplate:
+                          description: "Host, with {nodeId} or {nodePodName}: kafka-{nodeId}.example.org."
+                          maxLength: 253
+                          pattern: "^([A-Za-z0-9._:-]|\\{nodeId\\}|\\{nodePodName\\})+$"
+                          type: string
+                        portTemplate:
+                          description: "Port: \"443\", or \"9100 + {nodeId}\"."
+                          maxLength: 20
+                          pattern: "^[1-9][0-9]{0,4}( ?\\+ ?\\{nodeId\\})?$"
+                          type: string
+                      type: object
+                    alternativeNames:
+                      description: "More names and addresses in the certificates of the brokers."
+                      items:
+                        maxLength: 253
+                        pattern: "^(\\*\\.)?[A-Za-z0-9._:-]+$"
+                        type: string
+                      maxItems: 64
+                      type: array
+                    authentication:
+                      description: "How clients log in; absent: they do not."
+                      properties:
+                        type:
+                          description: "tls: by a certificate of the clients CA; scram-sha-512: by a password."
+                          enum:
+                          - tls
+                          - scram-sha-512
+                          maxLength: 16
+                          type: string
+                      required:
+                      - type
+                      type: object
+                    brokers:
+                      description: "Brokers that differ from the templates."
+                      items:
+                        properties:
+                          annotations:
+                            additionalProperties:
+                              maxLength: 4096
+                              type: string
+                            description: "More annotations of its Service."
+                            maxProperties: 256
+                            type: object
+                          host:
+                            description: "Host that clients are told."
+                            maxLength: 253
+                            pattern: "^[A-Za-z0-9._:-]+$"
+                            type: string
+                          id:
+                            description: broker.id.
+                            format: int64
+                            minimum: 0
+                            type: integer
+                          nodePort:
+                            description: "Node port of its Service."
+                            format: int64
+                            maximum: 65535
+                            minimum: 1
+                            type: integer
+                          port:
+                            description: "Port that clients are told."
+                            format: int64
+                            maximum: 65535
+                            minimum: 1
+                            type: integer
+                        required:
+                        - id
+                        type: object
+                      maxItems: 256
+                      type: array
+                      x-kubernetes-list-map-keys:
+                      - id
+                      x-kubernetes-list-type: map
+                    certificate:
+                      description: "A certificate of your own for all brokers; absent: the cluster CA issues one for each."
+                      properties:
+                        certificate:
+                          description: "Its entry with the chain, as PEM; absent: tls.crt."
+                          maxLength: 253
+                          type: string
+                        key:
+                          description: "Its entry with the private key, as PEM; absent: tls.key."
+                          maxLength: 253
+                          type: string
+                        secretName:
+                          description: "Secret in the same namespace."
+                          maxLength: 253
+                          pattern: "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"
+                          type: string
+                      required:
+                      - secretName
+                      type: object
                     name:
                       description: "Name of the listener."
                       maxLength: 11
                       pattern: "^[a-z][a-z0-9]{0,10}$"
                       type: string
+                    networkPolicyPeers:
+                      description: "Who may connect, as in the from of a NetworkPolicy; absent: everybody."
+                      items:
+                        type: object
+                        x-kubernetes-preserve-unknown-fields: true
+                      maxItems: 64
+                      type: array
                     port:
                       default: 9092
                       description: Port.
@@ -482,12 +675,65 @@ spec:
                       maximum: 65535
                       minimum: 9092
                       type: integer
+                    services:
+                      description: "The Services of a listener that is not internal."
+                      properties:
+                        annotations:
+                          additionalProperties:
+                            maxLength: 4096
+                            type: string
+                          description: "Of each broker's Service; values may hold {nodeId} and {nodePodName}."
+                          maxProperties: 256
+                          type: object
+                        bootstrapAnnotations:
+                          additionalProperties:
+                            maxLength: 4096
+                            type: string
+                          description: "Of the Service that clients start from."
+                          maxProperties: 256
+                          type: object
+                        bootstrapNodePort:
+                          description: "Its node port; absent: Kubernetes chooses."
+                          format: int64
+                          maximum: 65535
+                          minimum: 1
+                          type: integer
+                        externalTrafficPolicy:
+                          description: "Local keeps the addresses of clients."
+                          enum:
+                          - Cluster
+                          - Local
+                          maxLength: 253
+                          type: string
+                        loadBalancerClass:
+                          description: "Which controller makes the load balancers."
+                          maxLength: 253
+                          type: string
+                        loadBalancerSourceRanges:
+                          description: "Networks that may reach the load balancers: 10.0.0.0/8."
+                          items:
+                            maxLength: 253
+                            type: string
+                          maxItems: 64
+                          type: array
+                        nodePortTemplate:
+                          description: "Node port of each broker: \"32100 + {nodeId}\"; absent: Kubernetes chooses."
+                          maxLength: 20
+                          pattern: "^[1-9][0-9]{0,4} ?\\+ ?\\{nodeId\\}$"
+                          type: string
+                      type: object
+                    tls:
+                      description: "True: connections are encrypted."
+                      type: boolean
                     type:
                       default: internal
-                      description: "internal: reachable inside the cluster."
+                      description: "internal: by the names of the pods; cluster-ip, nodeport, loadbalancer: by a Service of that type for each broker."
                       enum:
                       - internal
-                      maxLength: 253
+                      - cluster-ip
+                      - nodeport
+                      - loadbalancer
+                      maxLength: 16
                       type: string
                   required:
                   - name
@@ -502,12 +748,46 @@ spec:
                   rule: "self.all(l, self.exists_one(m, m.port == l.port))"
                 - message: "port 9404 and the name admin belong to the brokers' admin listener"
                   rule: "self.all(l, l.port != 9404 && l.name != 'admin')"
+                - message: "a listener with a certificate, or with authentication of type tls, needs tls: true"
+                  rule: "self.all(l, (has(l.tls) && l.tls) || !(has(l.certificate) || (has(l.authentication) && l.authentication.type == 'tls')))"
+                - message: "a listener of type internal has no Services of its own"
+                  rule: "self.all(l, l.type != 'internal' || !has(l.services))"
+                - message: "loadBalancerClass and loadBalancerSourceRanges need type loadbalancer"
+                  rule: "self.all(l, !has(l.services) || l.type == 'loadbalancer' || !(has(l.services.loadBalancerClass) || has(l.services.loadBalancerSourceRanges)))"
+                - message: "node ports and externalTrafficPolicy need type nodeport or loadbalancer"
+                  rule: "self.all(l, !has(l.services) || l.type != 'cluster-ip' || !(has(l.services.bootstrapNodePort) || has(l.services.nodePortTemplate) || has(l.services.externalTrafficPolicy)))"
               paused:
                 description: "True: the operator watches and changes nothing."
                 type: boolean
               rollout:
                 description: "How nodes are restarted when a setting changes."
                 properties:
+                  maintenanceWindows:
+                    description: "When a roll may restart nodes that serve; absent: at any time."
+                    items:
+                      properties:
+                        days:
+                          description: "Days on which it opens, such as Sat,Sun; absent: every day."
+                          maxLength: 27
+                          pattern: "^(Mon|Tue|Wed|Thu|Fri|Sat|Sun)(,(Mon|Tue|Wed|Thu|Fri|Sat|Sun))*$"
+                          type: string
+                        durationMinutes:
+                          description: "How long it stays open."
+                          format: int64
+                          maximum: 10080
+                          minimum: 1
+                          type: integer
+                        start:
+                          description: "When it opens, in UTC, such as 02:30."
+                          maxLength: 5
+                          pattern: "^([01][0-9]|2[0-3]):[0-5][0-9]$"
+                          type: string
+                      required:
+                      - start
+                      - durationMinutes
+                      type: object
+                    maxItems: 16
+                    type: array
                   stallTimeoutSeconds:
                     default: 600
                     description: "Seconds without progress after which a roll is reported as stalled."
@@ -517,9 +797,10 @@ spec:
                     type: integer
                   strategy:
                     default: Auto
-                    description: "Auto restarts one node after the other; OnDelete waits until somebody deletes the pod."
+                    description: "Auto restarts one node after the other. Supervised leaves the controller or leader, and OnDelete every node, until its pod is deleted or annotated millrace.dev/restart."
                     enum:
                     - Auto
+                    - Supervised
                     - OnDelete
                     maxLength: 253
                     type: string
@@ -552,8 +833,6 @@ spec:
               rule: "has(self.ensembleRef) != has(self.coordinator)"
             - message: "ensembleRef cannot change: the cluster's state lies there"
               rule: "has(self.ensembleRef) == has(oldSelf.ensembleRef) && (!has(self.ensembleRef) || self.ensembleRef.name == oldSelf.ensembleRef.name)"
-            - message: "the first listener cannot change its name (absent: plaintext): brokers speak to each other over it"
-              rule: "(has(self.listeners) && size(self.listeners) > 0 ? self.listeners[0].name : 'plaintext') == (has(oldSelf.listeners) && size(oldSelf.listeners) > 0 ? oldSelf.listeners[0].name : 'plaintext')"
             - message: "chroot must not be /zookeeper: it belongs to the coordinators"
               rule: "!has(self.chroot) || !(self.chroot == '/zookeeper' || self.chroot.startsWith('/zookeeper/'))"
             - message: "chroot cannot change: the cluster would lose its state"
@@ -672,7 +951,7 @@ spec:
                     maxLength: 253
                     type: string
                   phase:
-                    description: "Idle, Rolling, Waiting or Stalled."
+                    description: "Idle, Rolling, Waiting, Deferred (for a person or a window) or Stalled."
                     maxLength: 32
                     type: string
                   reason:
@@ -792,6 +1071,13 @@ spec:
                 description: "Keys of server.properties for this pool."
                 maxProperties: 256
                 type: object
+              drainNodeIds:
+                description: "Brokers that are emptied and get no new partitions, but keep running."
+                items:
+                  format: int64
+                  type: integer
+                maxItems: 100
+                type: array
               nodeIdRange:
                 description: "broker.id values that this pool takes from."
                 properties:
@@ -923,6 +1209,35 @@ spec:
                   rule: "self.type == oldSelf.type"
                 - message: "storage.storageClass cannot change: claims keep theirs"
                   rule: "has(self.storageClass) == has(oldSelf.storageClass) && (!has(self.storageClass) || self.storageClass == oldSelf.storageClass)"
+              volumes:
+                description: "Further disks of each broker. One that is taken out is drained first."
+                items:
+                  properties:
+                    id:
+                      description: "Number of the volume."
+                      format: int64
+                      maximum: 9
+                      minimum: 1
+                      type: integer
+                    size:
+                      description: "Size of its claims. They grow like those of storage."
+                      maxLength: 20
+                      pattern: "^[1-9][0-9]*(Ki|Mi|Gi|Ti|Pi|k|M|G|T|P)?$"
+                      type: string
+                    storageClass:
+                      description: "Storage class of new claims; absent: that of storage."
+                      maxLength: 253
+                      pattern: "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"
+                      type: string
+                  required:
+                  - id
+                  - size
+                  type: object
+                maxItems: 9
+                type: array
+                x-kubernetes-list-map-keys:
+                - id
+                x-kubernetes-list-type: map
             required:
             - clusterRef
             type: object
@@ -931,6 +1246,8 @@ spec:
               rule: "!has(self.config) || !('' in self.config)"
             - message: "clusterRef cannot change: the brokers hold the data of their cluster"
               rule: "self.clusterRef.name == oldSelf.clusterRef.name"
+            - message: "volumes need storage.type PersistentClaim"
+              rule: "!has(self.volumes) || size(self.volumes) == 0 || self.storage.type != 'Ephemeral'"
             - message: "config holds a key that the operator sets"
               rule: "!has(self.config) || !self.config.exists(k, k.startsWith('listener') || k.startsWith('advertised.') || k.startsWith('millrace.admin.') || k in ['broker.id', 'broker.id.generation.enable', 'log.dir', 'log.dirs', 'zookeeper.connect', 'inter.broker.listener.name', 'control.plane.listener.name'])"
           status:
@@ -981,8 +1298,12 @@ spec:
                 description: "Bytes still to copy from the brokers that leave the cluster."
                 format: int64
                 type: integer
+              drainSecondsLeft:
+                description: "How long that will take at the speed so far."
+                format: int64
+                type: integer
               draining:
-                description: "Brokers that are leaving."
+                description: "Brokers that are leaving, or are named in drainNodeIds."
                 items:
                   format: int64
                   type: integer
@@ -1181,6 +1502,14 @@ spec:
                 description: "Partitions that it leads."
                 format: int64
                 type: integer
+              liveHash:
+                description: "Settings that it has taken without a restart."
+                maxLength: 64
+                type: string
+              liveKeys:
+                description: "Settings that the operator sets on the running broker."
+                maxLength: 65536
+                type: string
               observedGeneration:
                 description: "Generation of the spec that this status belongs to."
                 format: int64
@@ -1196,6 +1525,10 @@ spec:
               pod:
                 description: "Pod that runs it."
                 maxLength: 253
+                type: string
+              restartHash:
+                description: "Settings that it takes only with a restart."
+                maxLength: 64
                 type: string
               restarts:
                 description: "Restarts of its container."
@@ -1282,12 +1615,10 @@ spec:
                 - name
                 type: object
               config:
-                additionalProperties:
-                  maxLength: 4096
-                  type: string
-                description: "Settings of the topic, as Kafka names them."
+                description: "Settings of the topic, as Kafka names them: texts, numbers or booleans."
                 maxProperties: 256
                 type: object
+                x-kubernetes-preserve-unknown-fields: true
               deletionPolicy:
                 description: "What becomes of the topic when this resource goes; absent: as the cluster says."
                 enum:
@@ -1332,8 +1663,6 @@ spec:
             - clusterRef
             type: object
             x-kubernetes-validations:
-            - message: "config holds an empty key"
-              rule: "!has(self.config) || !('' in self.config)"
             - message: "clusterRef cannot change"
               rule: "self.clusterRef.name == oldSelf.clusterRef.name"
             - message: "topicName cannot change"
@@ -1550,26 +1879,42 @@ spec:
                 type: integer
               mode:
                 default: Full
-                description: "Full moves any replica; AddBrokers fills spec.brokers; RemoveBrokers empties them; Leaders moves no data."
+                description: "Full moves any replica; AddBrokers fills spec.brokers; RemoveBrokers empties them; Leaders moves no data; Replicas gives spec.topic another replication factor."
                 enum:
                 - Full
                 - AddBrokers
                 - RemoveBrokers
                 - Leaders
+                - Replicas
                 maxLength: 253
                 type: string
+              replicas:
+                description: "The replication factor that it is to have."
+                format: int64
+                maximum: 32767
+                minimum: 1
+                type: integer
               throttleBytesPerSecond:
                 default: 100000000
                 description: "What each broker may send, and fetch, for moves; 0: no limit. May change at any time."
                 format: int64
                 minimum: 0
                 type: integer
+              topic:
+                description: "The topic of the mode Replicas."
+                maxLength: 249
+                pattern: "^[a-zA-Z0-9._-]{1,249}$"
+                type: string
             required:
             - clusterRef
             type: object
             x-kubernetes-validations:
             - message: "brokers is needed for the modes AddBrokers and RemoveBrokers, and only for them"
               rule: "(self.mode in ['AddBrokers', 'RemoveBrokers']) == (has(self.brokers) && size(self.brokers) > 0)"
+            - message: "topic and replicas are needed for the mode Replicas, and only for it"
+              rule: "(self.mode == 'Replicas') == has(self.topic) && has(self.topic) == has(self.replicas)"
+            - message: "topic and replicas cannot change: create another Rebalance"
+              rule: "!has(self.topic) || !has(oldSelf.topic) || !has(self.replicas) || (self.topic == oldSelf.topic && self.replicas == oldSelf.replicas)"
             - message: "clusterRef, mode and brokers cannot change: create another Rebalance"
               rule: "self.clusterRef.name == oldSelf.clusterRef.name && self.mode == oldSelf.mode && (!has(self.brokers) || !has(oldSelf.brokers) || self.brokers == oldSelf.brokers)"
           status:
@@ -1631,10 +1976,23 @@ spec:
                     description: "Bytes still to copy."
                     format: int64
                     type: integer
+                  measuredFrom:
+                    description: "bytesLeft at that time."
+                    format: int64
+                    type: integer
+                  measuredSince:
+                    description: "When the measurement of the speed began."
+                    format: date-time
+                    maxLength: 253
+                    type: string
                   moves:
                     description: "Finished moves of all."
                     maxLength: 32
                     type: string
+                  secondsLeft:
+                    description: "How long that will take at the speed so far."
+                    format: int64
+                    type: integer
                   throttleBytesPerSecond:
                     description: "The throttle that is set on the brokers; 0: none."
                     format: int64
@@ -1700,6 +2058,306 @@ spec:
         required:
         - spec
         type: object
+    served: true
+    storage: true
+    subresources:
+      status: {}
+---
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
+  annotations:
+    helm.sh/resource-policy: keep
+  name: kafkausers.millrace.dev
+spec:
+  group: millrace.dev
+  names:
+    categories:
+    - millrace
+    kind: KafkaUser
+    listKind: KafkaUserList
+    plural: kafkausers
+    shortNames:
+    - kus
+    singular: kafkauser
+  scope: Namespaced
+  versions:
+  - additionalPrinterColumns:
+    - jsonPath: ".spec.clusterRef.name"
+      name: Cluster
+      type: string
+    - jsonPath: ".spec.authentication.type"
+      name: Authentication
+      type: string
+    - jsonPath: ".status.conditions[?(@.type==\"Ready\")].status"
+      name: Ready
+      type: string
+    - jsonPath: ".status.conditions[?(@.type==\"Ready\")].message"
+      name: Status
+      type: string
+    - jsonPath: ".status.expires"
+      name: Expires
+      priority: 1
+      type: string
+    - jsonPath: ".metadata.creationTimestamp"
+      name: Age
+      type: date
+    name: v1alpha1
+    schema:
+      openAPIV3Schema:
+        description: "A user of a KafkaCluster: credentials, ACLs and quotas."
+        properties:
+          apiVersion:
+            type: string
+          kind:
+            type: string
+          metadata:
+            type: object
+          spec:
+            description: "What is wanted."
+            properties:
+              authentication:
+                description: "How the user logs in; absent: no credentials are made."
+                properties:
+                  password:
+                    description: "A password of your own; absent: a random one."
+                    properties:
+                      valueFrom:
+                        description: "Where it is."
+                        properties:
+                          secretKeyRef:
+                            description: "An entry of a Secret."
+                            properties:
+                              key:
+                                description: "Name of the entry."
+                                maxLength: 253
+                                type: string
+                              name:
+                                description: "Secret in the same namespace."
+                                maxLength: 253
+                                pattern: "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"
+                                type: string
+                            required:
+                            - name
+                            - key
+                            type: object
+                        required:
+                        - secretKeyRef
+                        type: object
+                    required:
+                    - valueFrom
+                    type: object
+                  type:
+                    description: "tls: by a certificate that the operator issues; tls-external: by one that others issue; scram-sha-512: by a password."
+                    enum:
+                    - tls
+                    - tls-external
+                    - scram-sha-512
+                    maxLength: 253
+                    type: string
+                required:
+                - type
+                type: object
+                x-kubernetes-validations:
+                - message: "a password needs type scram-sha-512"
+                  rule: "!has(self.password) || self.type == 'scram-sha-512'"
+              authorization:
+                description: "What the user may do."
+                properties:
+                  acls:
+                    description: "All ACLs of the user."
+                    items:
+                      properties:
+                        host:
+                          default: "*"
+                          description: "Address of the client."
+                          maxLength: 253
+                          type: string
+                        operations:
+                          description: "What is allowed, or denied."
+                          items:
+                            enum:
+                            - Read
+                            - Write
+                            - Create
+                            - Delete
+                            - Alter
+                            - Describe
+                            - ClusterAction
+                            - AlterConfigs
+                            - DescribeConfigs
+                            - IdempotentWrite
+                            - All
+                            maxLength: 253
+                            type: string
+                          maxItems: 64
+                          minItems: 1
+                          type: array
+                        resource:
+                          description: "What the rule is about."
+                          properties:
+                            name:
+                              description: "Its name; the literal * means every one."
+                              maxLength: 253
+                              type: string
+                            patternType:
+                              default: literal
+                              description: "prefix: every name that begins so."
+                              enum:
+                              - literal
+                              - prefix
+                              maxLength: 253
+                              type: string
+                            type:
+                              description: "Kind of the resource."
+                              enum:
+                              - topic
+                              - group
+                              - cluster
+                              - transactionalId
+                              maxLength: 16
+                              type: string
+                          required:
+                          - type
+                          type: object
+                          x-kubernetes-validations:
+                          - message: "a resource needs a name unless it is the cluster"
+                            rule: "self.type == 'cluster' || (has(self.name) && self.name != '')"
+                        type:
+                          default: allow
+                          description: "deny wins over allow."
+                          enum:
+                          - allow
+                          - deny
+                          maxLength: 253
+                          type: string
+                      required:
+                      - resource
+                      - operations
+                      type: object
+                    maxItems: 1024
+                    type: array
+                  type:
+                    default: simple
+                    description: "simple: by the ACLs of Kafka."
+                    enum:
+                    - simple
+                    maxLength: 253
+                    type: string
+                type: object
+              clusterRef:
+                description: "The KafkaCluster of the user."
+                properties:
+                  name:
+                    description: "Name, in the same namespace."
+                    maxLength: 63
+                    pattern: "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"
+                    type: string
+                required:
+                - name
+                type: object
+              quotas:
+                description: "Limits of all clients of the user, on each broker."
+                properties:
+                  consumerByteRate:
+                    description: "Bytes read in a second."
+                    format: int64
+                    minimum: 1
+                    type: integer
+                  controllerMutationRate:
+                    description: "Partitions created or deleted in a second."
+                    format: int64
+                    minimum: 1
+                    type: integer
+                  producerByteRate:
+                    description: "Bytes written in a second."
+                    format: int64
+                    minimum: 1
+                    type: integer
+                  requestPercentage:
+                    description: "Share of the time of one thread."
+                    format: int64
+                    minimum: 1
+                    type: integer
+                type: object
+            required:
+            - clusterRef
+            type: object
+            x-kubernetes-validations:
+            - message: "clusterRef cannot change"
+              rule: "self.clusterRef.name == oldSelf.clusterRef.name"
+          status:
+            description: "What is so."
+            properties:
+              conditions:
+                description: "What is true of the resource now."
+                items:
+                  properties:
+                    lastTransitionTime:
+                      description: "When the status changed last."
+                      format: date-time
+                      maxLength: 253
+                      type: string
+                    message:
+                      description: "A sentence for people."
+                      maxLength: 4096
+                      type: string
+                    observedGeneration:
+                      description: "The generation of the spec this was concluded from."
+                      format: int64
+                      type: integer
+                    reason:
+                      description: "One word for programs."
+                      maxLength: 256
+                      type: string
+                    status:
+                      description: "Whether it holds."
+                      enum:
+                      - "True"
+                      - "False"
+                      - Unknown
+                      maxLength: 253
+                      type: string
+                    type:
+                      description: "Name of the condition."
+                      maxLength: 64
+                      type: string
+                  required:
+                  - type
+                  type: object
+                maxItems: 16
+                type: array
+                x-kubernetes-list-map-keys:
+                - type
+                x-kubernetes-list-type: map
+              expires:
+                description: "End of the certificate."
+                format: date-time
+                maxLength: 253
+                type: string
+              observedGeneration:
+                description: "Generation of the spec that this status belongs to."
+                format: int64
+                type: integer
+              passwordVersion:
+                description: "Version of the Secret whose password the brokers have."
+                maxLength: 253
+                type: string
+              secret:
+                description: "Secret with the credentials."
+                maxLength: 253
+                type: string
+              username:
+                description: "Name by which the brokers know the user."
+                maxLength: 256
+                type: string
+            type: object
+        required:
+        - spec
+        type: object
+        x-kubernetes-validations:
+        - message: "metadata.name must be at most 64 characters: it goes into a certificate"
+          rule: "size(self.metadata.name) <= 64 || !has(self.spec.authentication) || self.spec.authentication.type != 'tls'"
     served: true
     storage: true
     subresources:

@@ -9,6 +9,16 @@
 {{ include "millrace.name" . }}-{{ .Release.Namespace }}
 {{- end }}
 
+{{/* The namespaces that are looked after, with blanks between them; empty: all. */}}
+{{- define "millrace.watched" -}}
+{{ append (.Values.watchNamespaces | default list) .Values.watchNamespace | compact | uniq | join " " }}
+{{- end }}
+
+{{/* Not empty when the operator may use Secrets. Values of an earlier release do not say. */}}
+{{- define "millrace.secrets" -}}
+{{ if ne (toString (.Values.rbac).secrets) "false" }}true{{ end }}
+{{- end }}
+
 {{- define "millrace.serviceAccount" -}}
 {{- if .Values.serviceAccount.create }}{{ default (include "millrace.name" .) .Values.serviceAccount.name }}{{ else }}{{ required "serviceAccount.name is needed when create is false" .Values.serviceAccount.name }}{{ end }}
 {{- end }}
@@ -60,17 +70,17 @@ app.kubernetes.io/part-of: millrace
 {{/* What the operator may do with the resources of the namespaces it looks after. */}}
 {{- define "millrace.rules" -}}
 - apiGroups: [millrace.dev]
-  resources: [coordinatorensembles, kafkaclusters, brokerpools, kafkatopics]
+  resources: [coordinatorensembles, kafkaclusters, brokerpools, kafkatopics, kafkausers]
   verbs: [get, list, watch]
-# Finalizers of topics.
+# Finalizers of topics and users.
 - apiGroups: [millrace.dev]
-  resources: [kafkatopics]
+  resources: [kafkatopics, kafkausers]
   verbs: [patch]
 - apiGroups: [millrace.dev]
   resources: [clusternodes, rebalances]
   verbs: [get, list, watch, create, patch, delete]
 - apiGroups: [millrace.dev]
-  resources: [coordinatorensembles/status, kafkaclusters/status, brokerpools/status, kafkatopics/status, clusternodes/status, rebalances/status]
+  resources: [coordinatorensembles/status, kafkaclusters/status, brokerpools/status, kafkatopics/status, kafkausers/status, clusternodes/status, rebalances/status]
   verbs: [patch]
 # Objects of the nodes name their resource as owner and block its foreground deletion.
 - apiGroups: [millrace.dev]
@@ -85,10 +95,16 @@ app.kubernetes.io/part-of: millrace
 - apiGroups: [""]
   resources: [services, configmaps, persistentvolumeclaims]
   verbs: [get, list, watch, create, patch]
-# The settings of a broker that was removed. Claims are never deleted.
+# What a removed broker or listener leaves behind. Claims are never deleted.
 - apiGroups: [""]
-  resources: [configmaps]
+  resources: [services, configmaps]
   verbs: [delete]
+{{- if include "millrace.secrets" . }}
+# Certificates and passwords.
+- apiGroups: [""]
+  resources: [secrets]
+  verbs: [get, list, watch, create, patch, delete]
+{{- end }}
 - apiGroups: [policy]
   resources: [poddisruptionbudgets]
   verbs: [get, list, watch, create, patch]

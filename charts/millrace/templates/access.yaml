@@ -1,35 +1,39 @@
-{{- $scope := ternary "ClusterRole" "Role" (empty .Values.watchNamespace) }}
-# What is looked after: everywhere, or in one namespace.
+{{- $watched := include "millrace.watched" . }}
+{{- $scope := ternary "ClusterRole" "Role" (empty $watched) }}
+{{- range $namespace := splitList " " $watched }}
+# What is looked after: everywhere, or in each of the named namespaces.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: {{ $scope }}
 metadata:
-  name: {{ include "millrace.wideName" . }}
-  {{- with .Values.watchNamespace }}
-  namespace: {{ . }}
+  name: {{ include "millrace.wideName" $ }}
+  {{- with $namespace }}
+  namespace: {{ quote . }}
   {{- end }}
   labels:
-    {{- include "millrace.labels" . | nindent 4 }}
+    {{- include "millrace.labels" $ | nindent 4 }}
 rules:
-{{ include "millrace.rules" . }}
+{{ include "millrace.rules" $ }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: {{ $scope }}Binding
 metadata:
-  name: {{ include "millrace.wideName" . }}
-  {{- with .Values.watchNamespace }}
-  namespace: {{ . }}
+  name: {{ include "millrace.wideName" $ }}
+  {{- with $namespace }}
+  namespace: {{ quote . }}
   {{- end }}
   labels:
-    {{- include "millrace.labels" . | nindent 4 }}
+    {{- include "millrace.labels" $ | nindent 4 }}
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: {{ $scope }}
-  name: {{ include "millrace.wideName" . }}
+  name: {{ include "millrace.wideName" $ }}
 subjects:
 - kind: ServiceAccount
-  name: {{ include "millrace.serviceAccount" . }}
-  namespace: {{ .Release.Namespace }}
+  name: {{ include "millrace.serviceAccount" $ }}
+  namespace: {{ $.Release.Namespace }}
 ---
+{{- end }}
+{{- if not $watched }}
 # The definitions are installed by the chart; the operator waits until they are served.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
@@ -47,6 +51,7 @@ rules:
   - clusternodes.millrace.dev
   - kafkatopics.millrace.dev
   - rebalances.millrace.dev
+  - kafkausers.millrace.dev
   verbs: [get]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -64,6 +69,7 @@ subjects:
   name: {{ include "millrace.serviceAccount" . }}
   namespace: {{ .Release.Namespace }}
 ---
+{{- end }}
 # The operator fills it at its first start. What it holds opens every ensemble: it stays for the next release.
 apiVersion: v1
 kind: Secret

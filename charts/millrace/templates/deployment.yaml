@@ -31,10 +31,13 @@ spec:
         imagePullPolicy: {{ .Values.image.pullPolicy }}
         command: [millrace-operator]
         args:
-        - --crds=expect
+        - --crds={{ ternary "expect" "assume" (empty (include "millrace.watched" .)) }}
         - --admin=0.0.0.0:8081
         - --lease={{ include "millrace.name" . }}-operator
-        {{- with .Values.watchNamespace }}
+        {{- if not (include "millrace.secrets" .) }}
+        - --no-secrets
+        {{- end }}
+        {{- range include "millrace.watched" . | splitList " " | compact }}
         - --namespace={{ . }}
         {{- end }}
         env:

@@ -9,8 +9,8 @@ metadata:
     {{- include "millrace.labelsWith" (list . $values.labels) | nindent 4 }}
 spec:
   namespaceSelector:
-    {{- with .Values.watchNamespace }}
-    matchNames: [{{ quote . }}]
+    {{- with include "millrace.watched" . }}
+    matchNames: {{ splitList " " . | toJson }}
     {{- else }}
     any: true
     {{- end }}

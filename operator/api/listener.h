@@ -1,0 +1,69 @@
+// The part of a KafkaCluster that says where clients connect, and who they have to be.
+#pragma once
+
+#include "operator/api/field_visitor.h"
+
+namespace millrace::kube_operator::api {
+
+// What one broker has in place of the templates of its listener. Empty or absent: as the templates say.
+struct BrokerAddress {
+    std::int64_t id = 0;
+    std::string host;
+    std::optional<std::int64_t> port;
+    std::optional<std::int64_t> node_port;
+    std::map<std::string, std::string> annotations;  // of its Service
+};
+
+// The Services of a listener that is not internal: one to start from, and one for each broker.
+struct ListenerServices {
+    std::map<std::string, std::string> annotations;  // of the brokers'; values are templates
+    std::map<std::string, std::string> bootstrap_annotations;
+    std::optional<std::int64_t> bootstrap_node_port;
+    std::string node_port_template;
+    std::string traffic_policy;  // Cluster or Local; empty: the default of Kubernetes
+    std::string load_balancer_class;
+    std::vector<std::string> source_ranges;  // CIDR
+};
+
+// A certificate and its key in a Secret of the user.
+struct ListenerCertificate {
+    std::string secret;  // empty: the cluster CA issues one for each broker
+    std::string certificate_key;
+    std::string private_key_key;
+};
+
+struct ListenerSpec {
+    std::string name;
+    std::int64_t port = 9092;
+    std::string type;  // internal, cluster-ip, nodeport or loadbalancer
+    bool tls = false;
+    std::string authentication{};  // tls or scram-sha-512; empty: none
+    std::string host_template{};
+    std::string port_template{};
+    std::vector<BrokerAddress> brokers{};
+    ListenerServices services{};
+    ListenerCertificate certificate{};
+    std::vector<std::string> alternative_names{};  // more names in the brokers' certificates
+    std::string peers{};  // JSON list of NetworkPolicyPeer; empty: everybody
+};
+
+struct ListenerStatus {
+    std::string name;
+    std::string bootstrap;  // "host:port,host:port"; empty while the address is not known
+};
+
+struct ClusterSecurity {
+    std::string authorization;  // simple; empty: everybody may do everything
+    std::vector<std::string> super_users;
+    std::int64_t validity_days = 365;  // of the certificates of brokers and users
+    std::int64_t renew_before_days = 30;
+    bool generates_cluster_ca = true;
+    bool generates_clients_ca = true;
+};
+
+void describe(FieldVisitor& visitor, std::vector<ListenerSpec>& listeners);
+void describe(FieldVisitor& visitor, std::vector<ListenerStatus>& listeners);
+// Its fields go into the object that is open.
+void describe(FieldVisitor& visitor, ClusterSecurity& security);
+
+}  // namespace millrace::kube_operator::api

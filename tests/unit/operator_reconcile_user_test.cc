@@ -1,0 +1,60 @@
+// What changes in the brokers for a KafkaUser.
+#include "operator/reconcile/plan_user.h"
+
+namespace millrace::kube_operator::reconcile {
+namespace {
+
+const UserAcl kRead{"TransactionalId", "pay-", "Prefixed", "*", "Describe", "Allow"};
+const UserAcl kCluster{"Cluster", "kafka-cluster", "Literal", "*", "Alter", "Deny"};
+
+api::KafkaUser alice() {
+    api::KafkaUser user;
+    user.metadata.name = "alice";
+    user.spec.authentication = "scram-sha-512";
+    user.spec.acls = {{"transactionalId", "pay-", "prefix", {"Describe"}, "*", "allow"},
+                      {"cluster", "", "literal", {"Alter"}, "*", "deny"}};
+    user.spec.producer_byte_rate = 1000;
+    user.status.username = "alice";
+    user.status.password_version = "v1";
+    return user;
+}
+
+ObservedUser as_wanted() {
+    return {std::set{kRead, kCluster}, {{"producer_byte_rate", 1000}}, true};
+}
+
+TEST_CASE("a user that is as wanted changes only with its password") {
+    const UserChanges changes = plan_user(alice(), as_wanted(), "v1");
+    REQUIRE((changes.added.empty() && changes.removed.empty() && changes.quotas.empty()));
+    REQUIRE((!changes.sets_password && !changes.removes_password));
+    REQUIRE(plan_user(alice(), as_wanted(), "v2").sets_password);
+}
+
+TEST_CASE("what others changed of a user is undone") {
+    const UserAcl foreign{"Topic", "*", "Literal", "*", "All", "Allow"};
+    const UserChanges changes =
+        plan_user(alice(), {std::set{kRead, foreign}, {{"consumer_byte_rate", 5}}, false}, "v1");
+    REQUIRE(changes.added == std::vector{kCluster});
+    REQUIRE(changes.removed == std::vector{foreign});
+    REQUIRE(changes.quotas == decltype(changes.quotas){{"consumer_byte_rate", std::nullopt},
+                                                       {"producer_byte_rate", 1000}});
+    REQUIRE(changes.sets_password);
+    REQUIRE(plan_user(alice(), {}, "v1").lacks_authorizer);
+}
+
+TEST_CASE("nothing stays of a user that is deleted or has another name") {
+    api::KafkaUser user = alice();
+    SECTION("deleted") {
+        user.metadata.deletion_timestamp = "2026-01-01T00:00:00Z";
+    }
+    SECTION("renamed") {
+        user.spec.authentication = "tls";
+    }
+    const UserChanges changes = plan_user(user, as_wanted(), "");
+    REQUIRE((changes.removes_password && !changes.sets_password && changes.added.empty()));
+    REQUIRE(changes.removed.size() == 2);
+    REQUIRE(!changes.quotas.at("producer_byte_rate"));
+}
+
+}  // namespace
+}  // namespace millrace::kube_operator::reconcile
