@@ -18,6 +18,7 @@ set(millrace_names kafka-topics.sh kafka-console-producer.sh kafka-console-consu
   kafka-server-start.sh kafka-server-stop.sh zookeeper-server-start.sh zookeeper-server-stop.sh
   zookeeper-shell.sh zkServer.sh zkServer-initialize.sh zkCli.sh zkCleanup.sh zkTxnLogToolkit.sh
   zkSnapShotToolkit.sh zkSnapshotComparer.sh zkSnapshotRecursiveSummaryToolkit.sh)
+list(APPEND millrace_names kubectl-millrace)  # kubectl finds its plugins by such names
 set(make_links)
 foreach(name ${millrace_names})
   list(APPEND make_links COMMAND ${CMAKE_COMMAND} -E create_symlink millrace ${CMAKE_BINARY_DIR}/bin/${name})

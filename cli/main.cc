@@ -10,6 +10,7 @@
 #include "cli/command.h"
 #include "cli/kafka_acls.h"
 #include "cli/kafka_cluster.h"
+#include "cli/kubernetes.h"
 #include "cli/load_tools.h"
 #include "cli/rebalance.h"
 #include "cli/zoo_settings.h"
@@ -33,6 +34,9 @@ constexpr std::array kCommands{
     Row{"status", "", "Show what `up` started.", local_status},
     Row{"down", "", "Stop what `up` started.", local_down},
     Row{"rebalance", "", "Even out partitions; fill or empty brokers.", rebalance_cluster},
+    Row{"kubectl-millrace", "", "Show and steer clusters on Kubernetes: `kubectl millrace`.",
+        kubectl_plugin},
+    Row{"import", "", "Turn resources of Strimzi into those of Millrace.", import_resources},
     Row{"kafka-topics", "topics", "Create, list, describe, alter and delete topics.", kafka_topics},
     Row{"kafka-console-producer", "produce", "Send lines as messages.", console_producer},
     Row{"kafka-console-consumer", "consume", "Print messages.", console_consumer},

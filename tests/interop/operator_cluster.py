@@ -13,6 +13,7 @@ import urllib.request
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "support"))
 from cluster_life import is_ready, wait_until  # noqa: E402
+from page_shell import PageShell  # noqa: E402
 
 SKIPPED = 77
 
@@ -212,6 +213,18 @@ class PodWatch:
 def delete_topic(bootstrap, topic):
     """As another tool would, behind the operator's back."""
     subprocess.run([sys.executable, "-c", DELETE_TOPIC, bootstrap.split(",")[0], topic], check=True, timeout=30)
+
+
+def type_page(page, binaries, cluster):
+    """Types the shell blocks of a page against the cluster, and returns what was shown."""
+    with tempfile.TemporaryDirectory(prefix="page-") as folder:
+        with PageShell(page, folder, 240, KUBECONFIG=str(cluster.kubeconfig), PATH=f"{binaries}:{os.environ['PATH']}") as shell:
+            try:
+                list(shell)
+            except RuntimeError:
+                print(shell.shown()[-4000:])
+                raise
+            return shell.shown()
 
 
 def run_steps(binary, arguments, make_steps):

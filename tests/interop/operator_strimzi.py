@@ -1,0 +1,65 @@
+#!/usr/bin/env python3
+"""millrace import strimzi: the API server takes what it prints, and it names what it leaves out.
+
+Usage: operator_strimzi.py BIN PAGE. The shell blocks of PAGE are one of the steps.
+"""
+import pathlib
+import subprocess
+import sys
+
+import yaml
+
+from operator_cluster import run_steps, type_page, wait_until
+
+BIN = pathlib.Path(sys.argv[1]).resolve()
+SOURCE = (pathlib.Path(__file__).parent / "data" / "strimzi.yaml").read_text()
+NOTED = {"Kafka bank": {"spec.zookeeper", "spec.zookeeper.replicas", "spec.kafka.listeners", "spec.kafka.listeners[2].type",
+                        "spec.kafka.listeners[3]", "spec.kafka.listeners[1].configuration.preferredNodePortAddressType",
+                        "spec.kafka.config.advertised.listeners", "spec.kafka.authorization.type", "spec.kafka.authorization.url",
+                        "spec.kafka.version", "spec.kafka.rack"},
+         "KafkaNodePool data": {"spec.template.pod.terminationGracePeriodSeconds"},
+         "KafkaNodePool votes": {"it has no brokers; the CoordinatorEnsemble of its Kafka takes its place"},
+         "KafkaUser teller": {"spec.quotas.controllerMutationRate"}, "KafkaTopic stray": {"left out"}, "KafkaConnect feeds": {"left out"}}
+
+
+def imported(text, *files):
+    return subprocess.run([BIN / "millrace", "import", "strimzi", *(files or ["-"])], input=text, text=True, capture_output=True, timeout=60)
+
+
+def decisions(cluster):
+    done = imported(SOURCE)
+    noted = {}
+    for line in done.stderr.splitlines():
+        title, path = line.split(": ")[:2]
+        noted.setdefault(title, set()).add(path)
+    assert done.returncode == 0 and noted == NOTED, done.stderr
+    cluster.kubectl("apply", "--dry-run=server", "--validate=strict", "-f", "-", text_in=done.stdout)
+    ensemble, kafka, pool, user = (one["spec"] for one in yaml.safe_load_all(done.stdout))
+    assert ensemble["members"] == 3 and ensemble["storage"]["size"] == "5Gi" and ensemble["networkPolicyPeers"] == []
+    inside, ports, web = kafka["listeners"]
+    assert inside["authentication"] == {"type": "tls"} and inside["networkPolicyPeers"]
+    assert ports["brokers"] == [{"id": 0, "host": "b0.example.org", "nodePort": 31001}] and ports["certificate"]["key"] == "key.pem"
+    assert web["type"] == "cluster-ip" and web["advertised"] == {"hostTemplate": "web-{nodeId}.example.org", "portTemplate": "443"}
+    assert kafka["authorization"] == {"type": "simple", "superUsers": ["CN=root"]} and kafka["paused"]
+    assert kafka["config"] == {"auto.create.topics.enable": "false", "num.partitions": "6"}
+    assert kafka["certificates"] == {"clientsCa": {"generate": False}, "validityDays": 90}
+    assert pool["replicas"] == 4 and pool["storage"]["size"] == "1536Gi" and pool["volumes"] == [{"id": 1, "size": "200Gi"}]
+    assert pool["resources"] == {"requests": {"memory": "2Gi"}} and pool["podTemplate"] == {"priorityClassName": "high"}
+    assert [acl["operations"] for acl in user["authorization"]["acls"]] == [["Read"], ["IdempotentWrite"]]
+    assert user["authorization"]["acls"][1]["type"] == "deny" and user["quotas"] == {"producerByteRate": 1000, "controllerMutationRate": 1}
+
+
+def bad_input():
+    for done, says in ((imported("a: [1"), "document 1"), (imported("kind: Pod"), "nothing to import"), (imported("", "/none"), "/none")):
+        assert done.returncode == 2 and says in done.stderr and not done.stdout, done
+
+
+def page(cluster):
+    wait_until("the kinds are served", lambda: cluster.kubectl("get", "kafkausers", check=False).returncode == 0)
+    assert "Kafka shop: spec.kafka.jvmOptions: left out" in type_page(sys.argv[2], BIN, cluster)
+    assert '"carts" with 3 partitions' in cluster.kcat("-L", bootstrap=cluster.bootstrap("shop"))
+
+
+if __name__ == "__main__":
+    run_steps(BIN / "millrace-operator", [],
+              lambda _, cluster: [("bad input", bad_input), ("page", lambda: page(cluster)), ("decisions", lambda: decisions(cluster))])
