@@ -529,6 +529,7 @@ void Node::stop() {
     options.attempts = x_client->connected() ? settings().controlled_shutdown_attempts : 1;
     options.backoff = settings().controlled_shutdown_backoff;
     options.controller = [this] { return address_of(x_metadata.controller_id()); };
+    options.client = x_peer_client;
     x_shutdown = std::make_unique<ControlledShutdown>(x_runtime, std::move(options),
                                                       [this] { finish_stop(); });
 }
