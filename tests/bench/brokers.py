@@ -13,7 +13,7 @@ import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "support"))
 from kafka_servers import Broker, JavaBroker, Server, kafka_logging  # noqa: E402
-from kafka_wire import (MESSAGE_BYTES, SECONDS, Connection, Group, create_topics, metadata, produce, produce_frame,  # noqa: E402
+from kafka_load import (MESSAGE_BYTES, SECONDS, Connection, Group, create_topics, metadata, produce, produce_frame,  # noqa: E402
                         record_batch, serves, wait_for)
 from processes import cpu_seconds, rss_mib, thread_cpu_seconds  # noqa: E402
 from zk_client import EXISTS, NO_NODE, Client, read  # noqa: E402
@@ -25,7 +25,6 @@ SETTINGS = ["zookeeper.session.timeout.ms=6000", "auto.create.topics.enable=fals
 JVM = ["java", "-Xms1g", "-Xmx1g", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", "-XX:InitiatingHeapOccupancyPercent=35"]
 WIDTH = 100  # partitions of one topic, where there are many
 CONNECTIONS = 5
-LEADER = 1  # the broker that is lost; 0 is the controller
 
 
 def percentile(ordered, share):
@@ -35,7 +34,7 @@ def percentile(ordered, share):
 class Cluster:
     """Running brokers, of which 0 is the controller. They end with the ExitStack."""
 
-    def __init__(self, stack, binaries, jars, size, sync):
+    def __init__(self, stack, binaries, jars, size, sync, settings):
         """jars: of Apache Kafka, or None for our brokers."""
         self.folder = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="millrace-bench-")))
         self.zookeeper = Server([binaries / "millrace-coordinator"], self.folder / "coordinator", self.folder / "coordinator/data")
@@ -44,7 +43,7 @@ class Cluster:
         self.brokers = []
         for number in range(size):
             broker = Broker([binaries / "millrace-broker"], self.folder / f"broker-{number}", self.zookeeper.address, number,
-                            [*SETTINGS, f"offsets.topic.replication.factor={size}"])
+                            [*SETTINGS, f"offsets.topic.replication.factor={size}", *settings])
             if jars:
                 broker = JavaBroker(jars, broker)
                 broker.command = [*JVM, kafka_logging(broker.folder), "-cp", jars + "/*", "kafka.Kafka"]
@@ -90,8 +89,16 @@ class Cluster:
                 create_topics(controller, topics[at:at + 10], replicas)
         self.wait_all(self.is_served, topics)
         produce(self.streams(topics, 1, WIDTH))
-        os.sync()
+        self.settle()
         return topics
+
+    def settle(self, seconds=20):
+        """Waits until the brokers have finished what they do in the background, at most so long, and their files are on the disk."""
+        deadline, before = time.monotonic() + seconds, -1
+        while time.monotonic() < deadline and (now := self.cpu_seconds()) - before > 0.05 * len(self.brokers):
+            before = now
+            time.sleep(0.25)
+        os.sync()
 
     def wide(self, name, partitions):
         """Topics of broker 0 alone."""
@@ -144,13 +151,12 @@ class Brokers:
     def rows(self):
         return {"brokers, 3 replicas": self.replicated, "brokers, small batches": self.small_batches, "brokers, memory": self.memory,
                 "brokers, many partitions": self.many_partitions, "brokers, 500 busy, sync": self.busy, "brokers, recovery": self.recovery,
-                "brokers, failover": self.failover, "brokers, controlled shutdown": self.controlled_shutdown,
-                "brokers, topics and groups": self.topics_and_groups, "brokers, idle replicas": self.idle_replicas}
+                "brokers, a leader goes": self.leader_goes, "brokers, topics and groups": self.topics_and_groups}
 
     @contextlib.contextmanager
-    def cluster(self, ours, size, sync=False):
+    def cluster(self, ours, size, sync=False, settings=()):
         with contextlib.ExitStack() as stack:
-            yield Cluster(stack, self.binaries, None if ours else self.jars, size, sync)
+            yield Cluster(stack, self.binaries, None if ours else self.jars, size, sync, settings)
 
     def warm_up(self, ours, cluster, topics):
         """For the JIT: many requests and few bytes."""
@@ -158,7 +164,8 @@ class Brokers:
         os.sync()
 
     def replicated(self, ours):
-        """Twelve partitions, each with a connection that has two batches of 128 messages in flight."""
+        """Twelve partitions, each with a connection that has two batches of 128 messages in flight. At the end the followers also
+        fetch many partitions that nobody writes to."""
         figures = {}
         for sync, name in ((False, ""), (True, "sync, ")):
             with self.cluster(ours, 3, sync) as cluster:
@@ -172,27 +179,28 @@ class Brokers:
                             f"{name}loaded RSS MiB": max(rss_mib(broker.process.pid) for broker in cluster.brokers),
                             f"{name}one in flight, p50 us": percentile(single, 0.5) * 1e6,
                             f"{name}one in flight, p99 us": percentile(single, 0.99) * 1e6}
+                if not sync:
+                    idle = cluster.create("idle", max(self.many // 10 // WIDTH, 1), [[0, 1, 2]] * WIDTH)
+                    _, single = produce(cluster.streams(topics, 1, 1)[:1], self.seconds)
+                    figures[f"the same beside {len(idle) * WIDTH} idle, p50 us"] = percentile(single, 0.5) * 1e6
         return figures | {"msg/s with sync / without": figures["sync, msg/s"] / figures["msg/s"]}
 
-    def idle_replicas(self, ours):
-        """One write in flight to three replicas, while the followers also fetch many partitions that nobody writes to."""
-        with self.cluster(ours, 3) as cluster:
-            topics = cluster.create("load", 1, [[0, 1, 2]])
-            self.warm_up(ours, cluster, topics)
-            idle = cluster.create("idle", max(self.many // 10 // WIDTH, 1), [[0, 1, 2]] * WIDTH)
-            _, single = produce(cluster.streams(topics, 1, 1), self.seconds)
-            return {f"one in flight beside {len(idle) * WIDTH}, p50 us": percentile(single, 0.5) * 1e6}
-
     def small_batches(self, ours):
-        """Requests of ten batches of one message. No thread, the state loop included, spends more than the busiest."""
-        with self.cluster(ours, 1) as cluster:
-            topics = cluster.wide("load", WIDTH)
-            self.warm_up(ours, cluster, topics)
-            before = thread_cpu_seconds(cluster.first.process.pid)
-            rate, requests = produce(cluster.streams(topics, 1, 10), self.seconds, 5)
-            spent = [(seconds - before.get(thread, 0)) / (len(requests) * 10) * 1e6
-                     for thread, seconds in thread_cpu_seconds(cluster.first.process.pid).items()]
-            return {"batches/s": rate * 10, "cpu us a batch, busiest thread": max(spent), "cpu us a batch, all threads": sum(spent)}
+        """Requests of ten batches of one message, with the sockets on other threads. The state loop is our first thread. With many
+        partitions nearly every batch costs it a write to a file; with few, those of one turn share it."""
+        figures = {}
+        with self.cluster(ours, 1, settings=["num.network.threads=1"] if ours else []) as cluster:
+            pid, wide = cluster.first.process.pid, cluster.wide("wide", WIDTH)
+            self.warm_up(ours, cluster, wide)
+            for partitions, topics in ((WIDTH, wide), (10, cluster.create("narrow", 1, [[0]] * 10))):
+                streams = cluster.streams(topics, 1, 10)
+                before, loop_before = cpu_seconds(pid), thread_cpu_seconds(pid)[str(pid)]
+                rate, requests = produce(streams * (CONNECTIONS // len(streams)), self.seconds, 5)
+                micros = 1e6 / (len(requests) * 10)
+                figures |= {f"to {partitions}, batches/s": rate * 10, f"to {partitions}, cpu us a batch": (cpu_seconds(pid) - before) * micros}
+                if ours:
+                    figures[f"to {partitions}, us of the state loop"] = (thread_cpu_seconds(pid)[str(pid)] - loop_before) * micros
+        return figures
 
     def messages_per_second(self, cluster, topics):
         """In requests of ten batches of 16 messages."""
@@ -243,37 +251,36 @@ class Brokers:
             cluster.kill(cluster.first)
             return {f"start after kill -9, {self.gigabytes} GB, ms": cluster.start_millis(topics)}
 
-    def led_by_one(self, cluster):
-        """Many partitions that LEADER leads, each with one follower."""
-        return cluster.create("load", self.many // WIDTH, [[LEADER, 0], [LEADER, 2]] * (WIDTH // 2))
-
-    def failover(self, ours):
-        """Times count from the end of the killed broker's session."""
+    def leader_goes(self, ours):
+        """Broker 1 leads all partitions and is stopped; broker 2 leads them then and is killed. Times of the failover count from the end
+        of its session."""
         with self.cluster(ours, 3) as cluster:
-            topics = self.led_by_one(cluster)
-            detected = cluster.kill(cluster.brokers[LEADER])
-            return {f"{self.many} have a new leader, ms": (cluster.wait_all(cluster.has_leaders, topics) - detected) * 1000,
-                    f"{self.many} are served, ms": (cluster.wait_all(cluster.is_served, topics) - detected) * 1000}
+            topics = cluster.create("load", self.many // WIDTH, [[1, 2, 0]] * WIDTH)
+            figures = self.controlled_shutdown(cluster, topics)
+            if metadata(cluster.first.port, topics)[1].keys() != {2}:
+                raise RuntimeError("broker 2 has not taken over all partitions")
+            cluster.settle()
+            detected = cluster.kill(cluster.brokers[2])
+            return figures | {f"kill, {self.many} have a leader, ms": (cluster.wait_all(cluster.has_leaders, topics) - detected) * 1000,
+                              f"kill, {self.many} are served, ms": (cluster.wait_all(cluster.is_served, topics) - detected) * 1000}
 
-    def controlled_shutdown(self, ours):
-        """Beside a producer that retries, as clients do by default."""
-        with self.cluster(ours, 3) as cluster:
-            topics = self.led_by_one(cluster)
-            settings, log = cluster.folder / "producer.properties", cluster.folder / "events"
-            settings.write_text("retries=2147483647\n")
-            with open(log, "wb") as output:
-                producer = subprocess.Popen([self.binaries / "kafka-verifiable-producer.sh", "--bootstrap-server", cluster.first.address,
-                                             "--topic", topics[0], "--throughput", "100", "--producer.config", settings], stdout=output)
-            try:
-                cluster.wait_for("the producer writes", lambda: "producer_send_success" in log.read_text())
-                seconds = cluster.stop(cluster.brokers[LEADER])
-                cluster.wait_all(cluster.is_served, topics)
-                producer.terminate()
-                producer.wait(SECONDS)
-            finally:
-                producer.kill()
-            counts = json.loads(log.read_text().splitlines()[-1])
-            return {f"with {self.many} leaders, ms": seconds * 1000, "failed messages": counts["sent"] - counts["acked"]}
+    def controlled_shutdown(self, cluster, topics):
+        """Of broker 1, beside a producer that retries, as clients do by default."""
+        settings, log = cluster.folder / "producer.properties", cluster.folder / "events"
+        settings.write_text("retries=2147483647\n")
+        with open(log, "wb") as output:
+            producer = subprocess.Popen([self.binaries / "kafka-verifiable-producer.sh", "--bootstrap-server", cluster.first.address,
+                                         "--topic", topics[0], "--throughput", "100", "--producer.config", settings], stdout=output)
+        try:
+            cluster.wait_for("the producer writes", lambda: "producer_send_success" in log.read_text())
+            seconds = cluster.stop(cluster.brokers[1])
+            cluster.wait_all(cluster.is_served, topics)
+            producer.terminate()
+            producer.wait(SECONDS)
+        finally:
+            producer.kill()
+        counts = json.loads(log.read_text().splitlines()[-1])
+        return {f"stop with {self.many} leaders, ms": seconds * 1000, "stop, failed messages": counts["sent"] - counts["acked"]}
 
     def topics_and_groups(self, ours):
         """Topics have one partition with three replicas, and count when they are served. Each figure is that of a second round."""

@@ -2,7 +2,7 @@
 """Measures our servers and the Java servers in one run, in turn (ours, Java, ours, Java, …), and prints medians and the median
 of the ratios of the pairs. CPU is user plus system time of the server process, from /proc.
 
-Usage: run.py --bin DIR --zookeeper JARS --kafka JARS [--pairs N] [--quick] [--only TITLE]. Exit 1 when a row failed.
+Usage: run.py --bin DIR --zookeeper JARS --kafka JARS [--pairs N] [--quick] [--only TITLE] [--ours]. Exit 1 when a row failed.
 """
 import argparse
 import pathlib
@@ -93,6 +93,7 @@ class Bench:
         self.jars = {"zookeeper": arguments.zookeeper, "kafka": arguments.kafka}
         self.pairs = arguments.pairs
         self.only = arguments.only
+        self.with_java = not arguments.ours
         self.quick = arguments.quick
         self.failed = False
         self.seconds = 2 if arguments.quick else 3
@@ -212,7 +213,8 @@ class Bench:
     def compare(self, title, measure):
         if self.only not in title:
             return
-        pairs = [(self.attempt(title, measure, True), self.attempt(title, measure, False)) for _ in range(self.pairs)]
+        pairs = [(self.attempt(title, measure, True), self.attempt(title, measure, False) if self.with_java else {})
+                 for _ in range(self.pairs)]
         for key in dict.fromkeys(key for pair in pairs for side in pair for key in side):
             ours, java = (median([pair[side][key] for pair in pairs if key in pair[side]], 2) for side in (0, 1))
             ratio = median([one[key] / other[key] for one, other in pairs if key in one and other.get(key, 0) > 0], 3)
@@ -247,6 +249,7 @@ def main():
     arguments.add_argument("--pairs", type=int, default=5)
     arguments.add_argument("--quick", action="store_true")
     arguments.add_argument("--only", default="", help="rows whose title holds this")
+    arguments.add_argument("--ours", action="store_true", help="leave the Java servers out")
     return Bench(arguments.parse_args()).run()
 
 
