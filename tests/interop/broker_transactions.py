@@ -3,10 +3,12 @@
 copiers consume, produce and commit their offsets in transactions while they and every broker, so every coordinator and leader, are
 killed. Each input is copied exactly once.
 
-Usage: broker_transactions.py BIN [java]. java: broker 0 is Apache Kafka, so that coordinators move between both kinds, and one copier is
-Java's TransactionalMessageCopier. Exit 77 (skipped) without kcat, or Java's broker.
+Usage: broker_transactions.py BIN [KIND [ROUNDS]]. KIND java: broker 0 is Apache Kafka, so that coordinators move between both kinds, and
+one copier is Java's TransactionalMessageCopier; java-copiers: all copiers are, on our brokers. Each round kills a broker and a copier.
+Exit 77 (skipped) without kcat, or Java's broker.
 """
 import contextlib
+import math
 import pathlib
 import re
 import struct
@@ -25,7 +27,7 @@ SECONDS = 90
 SETTINGS = [f"transaction.state.log.num.partitions={PARTITIONS}", f"offsets.topic.num.partitions={PARTITIONS}",
             "transaction.abort.timed.out.transaction.cleanup.interval.ms=200"]
 TOPICS = ["plain", "input", "output"]
-INPUTS = 100_000  # for each copier: more than it can copy
+INPUTS = 100_000  # for each copier and every three rounds: more than it can copy
 STRAY = 999_999  # a producer id that nobody was given
 INVALID_PRODUCER_ID_MAPPING = 49
 FENCED = {"_FENCED", "PRODUCER_FENCED", "INVALID_PRODUCER_EPOCH"}
@@ -125,10 +127,10 @@ class Copier:
     """A process that copies one partition of the input and prints a line for each commit. Its name is its id and its group; consecutive
     names have different coordinators."""
 
-    def __init__(self, cluster, partition, jars):
+    def __init__(self, cluster, partition, jars, inputs):
         self.name = f"copier-{partition}"
         self.partition = partition
-        self.numbers = range(partition * INPUTS, (partition + 1) * INPUTS)
+        self.numbers = range(partition * inputs, (partition + 1) * inputs)
         self.output = cluster.folder / self.name
         self.errors = cluster.folder / f"{self.name}.errors"
         self.words = [sys.executable, rdkafka.__file__, cluster.addresses, self.name, "input", str(partition), "output", str(PARTITIONS)]
@@ -168,14 +170,16 @@ def all_in_sync(cluster):
         raise RuntimeError(f"not all replicas are in sync: {cluster.topics('--describe').stdout}")
 
 
-def copy_under_kills(cluster, checks, jars):
+def copy_under_kills(cluster, checks, jars, java_copiers, rounds):
     copiers = []
     with contextlib.ExitStack() as running:
         for partition in range(PARTITIONS):
-            copiers.append(Copier(cluster, partition, jars if partition == 0 else None))
+            copiers.append(Copier(cluster, partition, jars if partition < java_copiers else None, INPUTS * math.ceil(rounds / 3)))
             running.callback(copiers[-1].kill)
         copying_goes_on(copiers, "at first")
-        for broker, copier in zip(cluster.brokers, copiers):
+        for number in range(rounds):
+            broker = cluster.brokers[number % len(cluster.brokers)]
+            copier = copiers[(number + number // len(copiers)) % len(copiers)]
             all_in_sync(cluster)
             broker.kill()
             copier.kill()
@@ -203,15 +207,16 @@ def copy_under_kills(cluster, checks, jars):
     checks.check("aborted copies are in the log too", eventually(lambda: len(read(cluster, "output", "read_uncommitted")) > len(copied), SECONDS))
 
 
-def main(binaries, kind="ours"):
+def main(binaries, kind="ours", rounds=3):
     require("kcat")
-    jars = kafka_jars() if kind == "java" else ""
+    jars = kafka_jars() if kind != "ours" else ""
+    java_brokers = [0] if kind == "java" else []
     if jars is None:
         print("skipped: Java's broker cannot be had here")
         return SKIPPED
     checks = Checks("broker_transactions")
     with tempfile.TemporaryDirectory(prefix="broker-transactions-") as folder, \
-            Cluster(binaries, folder, [*SETTINGS, f"zookeeper.session.timeout.ms={6000 if jars else 2500}"], [0] if jars else [], jars) as cluster:
+            Cluster(binaries, folder, [*SETTINGS, f"zookeeper.session.timeout.ms={6000 if jars else 2500}"], java_brokers, jars) as cluster:
         try:
             cluster.start()
             for topic in TOPICS:
@@ -220,7 +225,7 @@ def main(binaries, kind="ours"):
                 checks.check(f"the topic {topic} is made", made and cluster.in_sync(topic, cluster.all))
             single_transactions(cluster, checks)
             hanging_transaction(cluster, checks)
-            copy_under_kills(cluster, checks, jars)
+            copy_under_kills(cluster, checks, jars, PARTITIONS if kind == "java-copiers" else 1, int(rounds))
         except (RuntimeError, subprocess.SubprocessError) as error:
             checks.check("the test comes to its end", False, error)
         if checks.failures:
