@@ -22,7 +22,6 @@ struct Arguments {
     std::optional<std::uint64_t> seed;
     std::uint64_t first = 1;
     std::uint64_t count = 20;
-    double cpu_seconds = 0;
     std::uint64_t repeated = 1;
     bool ensemble = false;
     int brokers = -1;
@@ -133,10 +132,6 @@ int run_all(const Arguments& arguments) {
     std::uint64_t failed = 0;
     std::size_t power_losses = 0;
     for (const std::uint64_t seed : seeds) {
-        // A slow machine runs fewer seeds, and at least one.
-        if (arguments.cpu_seconds > 0 && run > 0 && cpu_seconds() > arguments.cpu_seconds) {
-            break;
-        }
         const ScenarioOptions options{.seed = seed,
                                       .ensemble = arguments.ensemble,
                                       .brokers = arguments.brokers,
@@ -162,8 +157,6 @@ int main(int argc, char** argv) {
     app.add_option("--seed", arguments.seed, "run this seed alone, once");
     app.add_option("--first", arguments.first, "the first seed of a series");
     app.add_option("--seeds", arguments.count, "how many seeds");
-    app.add_option("--cpu-seconds", arguments.cpu_seconds,
-                   "begin no further seed after so much CPU; 0: no limit");
     app.add_option("--repeated", arguments.repeated, "run so many of them twice and compare");
     app.add_flag("--ensemble", arguments.ensemble, "several coordinators instead of one");
     app.add_option("--brokers", arguments.brokers, "how many brokers; -1: drawn from the seed");

@@ -23,7 +23,7 @@ TEST_SECONDS = 240  # some mutants never end
 TEST_BYTES = 8 << 30
 SIMULATOR = "sim_test"
 WORLDS = {"coordinator": ["--ensemble"], "broker": ["--brokers", "3", "--replicas", "3"]}
-SEEDS = ["--first", "1", "--seeds", "60", "--cpu-seconds", "60"]
+SEEDS = ["--first", "1", "--seeds", "60"]
 
 
 def mutated(mutant):
