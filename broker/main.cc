@@ -219,7 +219,8 @@ int serve(runtime::PosixRuntime& posix, const Config& config) {
         return report_start(opened.error(), exit_start);
     }
     const Status started =
-        node.start([&surface](std::string progress) { surface.set_progress(std::move(progress)); });
+        node.start([&surface](std::string progress) { surface.set_progress(std::move(progress)); },
+                   runtime::available_processors());
     if (!started) {
         return report_start(started.error(), exit_code_of(started.error()));
     }

@@ -57,10 +57,38 @@ ErrorCode code_of(const Error& error) {
                                                 : ErrorCode::kafka_storage_error;
 }
 
+// A member of the ISR that has no log has lost it, as with a replaced disk. True: it gets none before a live broker leads, so that it
+// can tell the controller so, also after another restart (controller/log_comparison.h).
+bool stays_without_log(Services& services, const log::TopicPartition& id,
+                       const LeaderAndIsrPartition& state) {
+    if (state.is_new || state.replicas.size() < 2 ||
+        std::ranges::count(state.isr, services.broker_id) == 0 || !services.replicas.lacks(id)) {
+        return false;
+    }
+    if (state.leader == services.broker_id) {
+        log_error("replica",
+                  "{}: this broker was made leader and has no log of it; whatever the other "
+                  "replicas hold is lost",
+                  id.to_string());
+        return false;
+    }
+    if (services.metadata.is_alive(state.leader)) {
+        return false;
+    }
+    log_warning("replica",
+                "{}: this broker is in the ISR and has no log of it; start the other replicas "
+                "({}), or give up their records by an unclean election",
+                id.to_string(), fmt::join(state.replicas, ", "));
+    return true;
+}
+
 ErrorCode apply(Services& services, const std::string& topic, const kafka::Uuid& id,
                 const LeaderAndIsrPartition& state) {
     if (std::ranges::find(state.replicas, services.broker_id) == state.replicas.end()) {
         return ErrorCode::unknown_topic_or_partition;
+    }
+    if (stays_without_log(services, {topic, state.partition_index}, state)) {
+        return ErrorCode::none;
     }
     const auto partition =
         services.replicas.obtain({topic, state.partition_index}, id, state.is_new);

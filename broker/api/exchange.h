@@ -73,6 +73,7 @@ class Call {
     quota::Client client() const { return x_exchange->client(); }
     std::size_t request_bytes() const { return x_exchange->request_bytes; }
 
+    Duration throttle_time() const { return x_exchange->throttle; }
     // Before the answer. Of several quotas the longest throttle time counts.
     void throttle(Duration time) const {
         x_exchange->throttle = std::max(x_exchange->throttle, time);
@@ -91,7 +92,7 @@ class Call {
         }
         if (const auto& meter = x_exchange->meter) {
             meter->count_errors(response);
-            meter->finish();
+            meter->finish(x_exchange->throttle);
         }
         wire::Writer frame = kafka::response_frame(x_exchange->header, response);
         if (const Status written = kafka::check_written(frame); !written) {
@@ -104,7 +105,7 @@ class Call {
     void hold_requests(bool hold) const { x_exchange->hold_requests(hold); }
     void respond_nothing() const {
         if (const auto& meter = x_exchange->meter) {
-            meter->finish();
+            meter->finish(x_exchange->throttle);
         }
         x_exchange->send_nothing();
     }

@@ -1,12 +1,12 @@
 #include <algorithm>
+#include <list>
 #include <map>
 #include <set>
 
 #include "broker/api/access.h"
+#include "broker/api/empty_stretches.h"
 #include "broker/api/handlers.h"
 #include "broker/api/message_sets.h"
-#include "broker/log/batch_header.h"
-#include "lib/kafka/record_batch.h"
 
 namespace millrace::broker::api {
 namespace {
@@ -22,17 +22,13 @@ constexpr std::int16_t kLimitsAreHardBelow = 3;
 constexpr std::int16_t kFollowersServeFrom = 11;  // versions whose consumers know what that means
 constexpr std::int16_t kTopicIdsFrom = 13;
 constexpr std::uint64_t kConvertedBytesMax = 8 << 20;  // of records that one old answer converts
-constexpr int kEmptySegmentsMax = 1000;                // that one read passes
-constexpr std::size_t kHeadersWindow = 4096;
+// A partition that rests in a session is read at least this often, and ten times within replica.lag.time.max.ms. That keeps its
+// follower caught up, and passes on what no watcher is told of: a new log start, a nearer replica.
+constexpr Duration kRestMax = 1s;
+constexpr int kTurnsWithinLag = 10;
 
 using AskedTopic = FetchRequest::Topic;
 using AskedPartition = FetchRequest::Topic::Partition;
-
-// Whole batches that were read for one partition.
-struct Stretch {
-    FilePiece piece;
-    std::int64_t end_offset = 0;
-};
 
 // One attempt to answer: what there is now, without waiting.
 struct Attempt {
@@ -42,8 +38,20 @@ struct Attempt {
     std::map<const AskedPartition*, Stretch> stretches;  // what they were made of
     std::uint64_t bytes = 0;
     std::vector<std::pair<log::TopicPartition, std::uint64_t>> copied;  // by a follower
+    // For each partition of the request: itself when the client has read all of it, or null.
+    std::vector<replica::Partition*> at_end;
     bool has_gaps = false;  // partitions of an old client have to be read further on
     bool is_final = false;  // an error, or more records behind those: to wait would bring nothing
+};
+
+// Wakes a partition that rests in a session.
+struct Rest {
+    Rest(replica::Partition& partition, const std::function<void()>& wake)
+        : log_end(partition, replica::News::log_end, wake),
+          high_watermark(partition, replica::News::high_watermark, wake) {}
+
+    replica::Partition::Watcher log_end;
+    replica::Partition::Watcher high_watermark;
 };
 
 // The broker that sends the request; below 0 for a consumer.
@@ -74,62 +82,6 @@ void drop_repeated(FetchRequest& request) {
     }
 }
 
-// Whether a message set has a message at or above an offset. One that is cut short counts: its client asks for more bytes.
-bool reaches(BytesView set, std::int64_t offset) {
-    while (!set.empty()) {
-        const auto message = kafka::peek_batch(set);
-        if (!message || message->size > set.size() || message->base_offset >= offset) {
-            return true;
-        }
-        set = set.subspan(message->size);
-    }
-    return false;
-}
-
-// The offset up to which a stretch has no records for a client that got this set of earlier ones, or an empty one.
-std::int64_t end_of_gap(const Stretch& stretch, BytesView set) {
-    if (set.empty()) {
-        return stretch.end_offset;
-    }
-    // They are of the first batch, and the set may have ended behind it.
-    const FilePiece& piece = stretch.piece;
-    log::BatchCursor walk(piece.file, piece.position, piece.position + piece.size);
-    const auto first = walk.next();
-    return first && *first ? (*first)->next_offset() : 0;
-}
-
-// Whether a stretch consists of batches without records. Nearly every other one is told by its size.
-bool has_no_records(const log::ReadResult& read) {
-    if (read.size == 0 || read.size % log::kBatchHeaderBytes != 0) {
-        return false;
-    }
-    log::BatchCursor walk(read.file, read.position, read.position + read.size, kHeadersWindow);
-    while (!walk.at_end()) {
-        const auto header = walk.next();
-        if (!header || !*header || (*header)->magic < 2 || (*header)->record_count > 0) {
-            return false;
-        }
-    }
-    return true;
-}
-
-// Compaction leaves an empty batch at the end of a segment. librdkafka takes an answer of nothing else for a record that is too large,
-// and after ten of them it fails. So a consumer gets what follows, where anything does.
-Result<log::ReadResult> read_past_empty_batches(log::PartitionLog& log, log::ReadRequest request) {
-    log::ReadResult read = TRY(log.read(request));
-    for (int passed = 0; passed < kEmptySegmentsMax && read.end_offset < request.upper_bound &&
-                         has_no_records(read);
-         ++passed) {
-        request.offset = read.end_offset;
-        log::ReadResult next = TRY(log.read(request));
-        if (next.size == 0) {
-            break;
-        }
-        read = std::move(next);
-    }
-    return read;
-}
-
 // A fetch, possibly waiting for more bytes. While it waits it keeps itself alive.
 class Fetch : public std::enable_shared_from_this<Fetch> {
  public:
@@ -158,7 +110,7 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
         Attempt attempt = read_all();
         x_is_noted = true;
         if (attempt.is_final || attempt.bytes >= bytes_wanted() || x_request.max_wait_ms <= 0 ||
-            x_waited.empty()) {
+            (!watch_resting() && x_waited.empty())) {
             respond(std::move(attempt));
             return;
         }
@@ -169,11 +121,8 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
                 fetch->stop_waiting();
             }
         });
-        const replica::News news =
-            is_follower() ? replica::News::log_end : replica::News::high_watermark;
         for (std::size_t i = 0; i < x_waited.size(); ++i) {
-            x_waited[i].watcher = std::make_unique<replica::Partition::Watcher>(
-                *x_waited[i].partition, news, [this, i] { note_change(i); });
+            watch(i, *x_waited[i].partition);
         }
         x_timer =
             x_services.loop.run_after(std::chrono::milliseconds(x_request.max_wait_ms), [this] {
@@ -189,7 +138,7 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
         const AskedTopic* topic = nullptr;
         const AskedPartition* asked = nullptr;
         std::uint64_t bytes = 0;
-        std::unique_ptr<replica::Partition::Watcher> watcher;
+        std::unique_ptr<replica::Partition::Watcher> watcher = nullptr;
     };
 
     bool is_follower() const { return x_follower >= 0; }
@@ -198,6 +147,31 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
     }
     std::uint64_t bytes_wanted() const {
         return static_cast<std::uint64_t>(std::max(x_request.min_bytes, 0));
+    }
+
+    // Up to where this client may read.
+    std::int64_t bound_of(const replica::Partition& partition) const {
+        return is_follower()                                 ? partition.log().log_end_offset()
+               : x_request.isolation_level == kReadCommitted ? partition.last_stable_offset()
+                                                             : partition.high_watermark();
+    }
+
+    void watch(std::size_t waited, replica::Partition& partition) {
+        x_waited[waited].watcher = std::make_unique<replica::Partition::Watcher>(
+            partition, is_follower() ? replica::News::log_end : replica::News::high_watermark,
+            [this, waited] { note_change(waited); });
+    }
+
+    // The partitions that rest in the session join the wait when they wake. False: there are none.
+    bool watch_resting() {
+        return replica::FetchSessions::when_woken(
+            x_session, [self = weak_from_this()](AskedTopic woken) {
+                if (const auto fetch = self.lock(); fetch && fetch->x_waiting != nullptr) {
+                    const AskedTopic& topic = fetch->x_woken.emplace_back(std::move(woken));
+                    fetch->x_waited.push_back({.topic = &topic, .asked = topic.partitions.data()});
+                    fetch->note_change(fetch->x_waited.size() - 1);
+                }
+            });
     }
 
     // Several partitions may grow in one turn: look once, at its end, and at those alone.
@@ -224,7 +198,10 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
             if (name == nullptr) {
                 return true;
             }
-            read_partition(*name, *waited.asked, now, answers);
+            replica::Partition* partition = read_partition(*name, *waited.asked, now, answers);
+            if (partition != nullptr && waited.watcher == nullptr) {
+                watch(i, *partition);
+            }
             x_bytes_seen += now.bytes - waited.bytes;
             waited.bytes = now.bytes;
             if (now.is_final || x_bytes_seen >= bytes_wanted()) {
@@ -243,6 +220,7 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
     void answer() {
         const std::shared_ptr<Fetch> keep = shared_from_this();
         stop_waiting();
+        replica::FetchSessions::name_woken(x_session, x_request);
         respond(read_all());
     }
 
@@ -261,8 +239,10 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
     }
 
     void respond(Attempt attempt) {
-        x_meter.finish();
-        if (!is_follower() && !x_is_charged && respond_if_throttled(attempt.bytes)) {
+        const bool is_throttled =
+            !is_follower() && !x_is_charged && respond_if_throttled(attempt.bytes);
+        x_meter.finish(x_call.throttle_time());
+        if (is_throttled) {
             x_waited.clear();
             return;
         }
@@ -276,8 +256,12 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
         for (const auto& [partition, bytes] : attempt.copied) {
             x_throttle.record(partition, bytes, x_services.loop.now());
         }
-        x_services.fetch_sessions.answer(x_session, x_request, attempt.response,
-                                         x_services.loop.now());
+        x_services.fetch_sessions.answer(
+            x_session, x_request, attempt.response, x_services.loop.now(),
+            [&](std::size_t place, const std::function<void()>& wake) -> std::shared_ptr<void> {
+                replica::Partition* partition = attempt.at_end[place];
+                return partition == nullptr ? nullptr : std::make_shared<Rest>(*partition, wake);
+            });
         if (x_call.version() >= kMessageSetsBelow || attempt.pieces.empty()) {
             x_call.respond(attempt.response, std::move(attempt.pieces));
             return;
@@ -360,6 +344,7 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
     bool x_is_charged = false;  // to the quota, by an attempt that found only gaps
     std::uint64_t x_limit = 0;
     std::vector<Waited> x_waited;
+    std::list<AskedTopic> x_woken;    // what x_waited has beyond the request
     std::set<std::size_t> x_changed;  // places in x_waited
     std::uint64_t x_bytes_seen = 0;   // of all partitions
     runtime::TimerId x_timer = runtime::TimerId::none;
@@ -374,6 +359,7 @@ Attempt Fetch::read_all() {
         answers.topic_id = topic.topic_id;
         const std::string* name = name_of(topic);
         for (const AskedPartition& asked : topic.partitions) {
+            attempt.at_end.push_back(nullptr);
             if (name == nullptr) {
                 auto& answer = answers.partitions.emplace_back();
                 answer.partition_index = asked.partition;
@@ -385,6 +371,11 @@ Attempt Fetch::read_all() {
             const std::uint64_t before = attempt.bytes;
             if (replica::Partition* partition = read_partition(*name, asked, attempt, answers)) {
                 x_waited.push_back({partition, &topic, &asked, attempt.bytes - before, nullptr});
+                // A follower outside the ISR is taken in when it is seen to ask.
+                if (asked.fetch_offset >= bound_of(*partition) &&
+                    (!is_follower() || partition->is_in_sync(x_follower))) {
+                    attempt.at_end.back() = partition;
+                }
             }
         }
     }
@@ -412,8 +403,13 @@ ErrorCode Fetch::check_position(const replica::Partition& partition, const Asked
             return ErrorCode::none;
         }
     }
-    return asked.fetch_offset > log.log_end_offset() ? ErrorCode::offset_out_of_range
-                                                     : ErrorCode::none;
+    if (asked.fetch_offset <= log.log_end_offset()) {
+        return ErrorCode::none;
+    }
+    // A follower that is catching up does not know the range. A consumer that takes it for the leader would reset its position.
+    const bool is_behind = partition.follows() && std::ranges::count(partition.leadership().isr,
+                                                                     x_services.broker_id) == 0;
+    return is_behind ? ErrorCode::not_leader_or_follower : ErrorCode::offset_out_of_range;
 }
 
 replica::Partition* Fetch::read_partition(const std::string& topic, const AskedPartition& asked,
@@ -482,9 +478,7 @@ void Fetch::read_records(replica::Partition& partition, const AskedPartition& as
     if (left == 0 && !whole_batch) {
         return;
     }
-    const std::int64_t bound = is_follower()    ? partition.log().log_end_offset()
-                               : committed_only ? partition.last_stable_offset()
-                                                : partition.high_watermark();
+    const std::int64_t bound = bound_of(partition);
     const log::ReadRequest request{
         .offset = asked.fetch_offset,
         .upper_bound = bound,
@@ -553,8 +547,9 @@ void handle_fetch(Services& services, FetchRequest request, Call<FetchRequest> c
     if (follower_of(request, call.version()) >= 0) {
         call.exempt_from_request_quota();
     }
-    replica::FetchSessions::Use session =
-        services.fetch_sessions.open(request, call.version(), services.loop.now());
+    replica::FetchSessions::Use session = services.fetch_sessions.open(
+        request, call.version(), services.loop.now(),
+        std::min(kRestMax, services.config.values().replica_lag_max / kTurnsWithinLag));
     if (session.error != ErrorCode::none) {
         FetchResponse response;
         response.error_code = wire_code(session.error);

@@ -120,6 +120,13 @@ std::optional<log::EpochEnd> end_without_leader(Services& services, std::string_
     return asked.leader_epoch >= last.epoch ? last : log.end_of_epoch(asked.leader_epoch);
 }
 
+// Whether this broker is in the ISR of a partition without a leader, and has no log of it.
+bool has_lost_log(const Services& services, const log::TopicPartition& id) {
+    const controller::CachedPartition* known = services.metadata.partition(id.topic, id.partition);
+    return known != nullptr && known->leader < 0 &&
+           std::ranges::count(known->isr, services.broker_id) > 0 && services.replicas.lacks(id);
+}
+
 }  // namespace
 
 void handle_list_offsets(Services& services, ListOffsetsRequest request,
@@ -189,6 +196,10 @@ void handle_offset_for_leader_epoch(Services& services, kafka::OffsetForLeaderEp
                     call.exempt_from_request_quota();
                     answer.leader_epoch = end->epoch;
                     answer.end_offset = end->end_offset;
+                    continue;
+                }
+                if (has_lost_log(services, {topic.topic, asked.partition})) {
+                    answer.error_code = wire_code(ErrorCode::replica_not_available);
                     continue;
                 }
             }

@@ -2,9 +2,10 @@
 
 namespace millrace::broker::api {
 
-void RequestMeter::finish() const {
+void RequestMeter::finish(Duration throttle_time) const {
     const Instant now = x_loop->now();
     x_api->time.add(now - x_began, now);
+    x_api->throttle_time.add(throttle_time, now);
 }
 
 void RequestMeter::count_error(std::int16_t code) const {

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <map>
+#include <memory>
 
 #include "lib/runtime/loop.h"
 #include "lib/runtime/recent_latency.h"
@@ -14,6 +15,11 @@ struct ApiStatistics {
     std::map<std::int16_t, std::uint64_t> by_version;
     std::map<std::int16_t, std::uint64_t> by_error;  // each code of each response, also "none"
     runtime::RecentLatency time;
+    runtime::RecentLatency throttle_time;
+    // Each request holds it until its response has left or its client has gone.
+    std::shared_ptr<int> token = std::make_shared<int>();
+
+    std::int64_t under_way() const { return token.use_count() - 1; }
 };
 
 struct RequestStatistics {
@@ -28,11 +34,11 @@ class RequestMeter {
  public:
     // Both references outlive the request.
     RequestMeter(ApiStatistics& api, std::int16_t version, const runtime::Loop& loop)
-        : x_api(&api), x_loop(&loop), x_began(loop.now()) {
+        : x_api(&api), x_loop(&loop), x_began(loop.now()), x_token(api.token) {
         ++api.by_version[version];
     }
 
-    void finish() const;
+    void finish(Duration throttle_time) const;
     // Counts the error codes of a response, and of the lists of results in it.
     template <class Part>
     void count_errors(const Part& part) const;
@@ -43,6 +49,7 @@ class RequestMeter {
     ApiStatistics* x_api;
     const runtime::Loop* x_loop;
     Instant x_began;
+    std::shared_ptr<int> x_token;
 };
 
 template <class Part>

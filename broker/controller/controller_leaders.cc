@@ -87,7 +87,9 @@ std::optional<PartitionOutcome> Controller::elect_leader(const kafka::TopicParti
     if (!next || next->leader == kNoLeader) {
         return no_candidate(at, kind);
     }
-    if (!is_preferred && std::ranges::count(state.isr, next->leader) > 0) {
+    const bool is_stuck = partition->comparison && partition->comparison->awaits_return() &&
+                          partition->comparison->leader_epoch() == state.leader_epoch;
+    if (!is_preferred && !is_stuck && std::ranges::count(state.isr, next->leader) > 0) {
         // A member of the ISR is back: the comparison of logs that is under way elects.
         is_written = true;
         return std::nullopt;

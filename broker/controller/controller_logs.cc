@@ -8,17 +8,25 @@ namespace {
 
 using Response = kafka::OffsetForLeaderEpochResponse;
 
+// What a replica says of its log.
+struct Told {
+    std::optional<LogEnd> end;
+    bool is_lost = false;
+};
+
 // A replica whose disk has failed is left out: it is no candidate, like one that is silent.
-std::map<kafka::TopicPartition, std::optional<LogEnd>> ends_in(const Response& response) {
-    std::map<kafka::TopicPartition, std::optional<LogEnd>> ends;
+std::map<kafka::TopicPartition, Told> ends_in(const Response& response) {
+    std::map<kafka::TopicPartition, Told> ends;
     for (const auto& topic : response.topics) {
         for (const auto& answer : topic.partitions) {
             if (answer.error_code == kafka::to_wire(kafka::ErrorCode::kafka_storage_error)) {
                 continue;
             }
-            auto& end = ends[{topic.topic, kafka::PartitionId(answer.partition)}];
+            Told& told = ends[{topic.topic, kafka::PartitionId(answer.partition)}];
+            told.is_lost =
+                answer.error_code == kafka::to_wire(kafka::ErrorCode::replica_not_available);
             if (answer.error_code == 0 && answer.end_offset >= 0) {
-                end = {answer.leader_epoch, answer.end_offset};
+                told.end = {answer.leader_epoch, answer.end_offset};
             }
         }
     }
@@ -35,13 +43,14 @@ std::optional<PartitionState> Controller::compare_logs(const kafka::TopicPartiti
     std::erase_if(live, [&](std::int32_t id) { return !input.is_online(id); });
     const bool is_clean = partition.state && std::ranges::count(live, next.leader) > 0 &&
                           std::ranges::count(partition.state->isr, next.leader) > 0;
-    if (!is_clean || live.size() < 2) {
+    if (!is_clean || partition.assignment.replicas.size() < 2) {
         return next;
     }
     if (partition.state->leader != kNoLeader) {
-        // Logs are compared in a leader epoch without a leader.
+        // Logs are compared in a leader epoch without a leader. Members that are down may turn out to be needed.
         if (x_state.has_restarted(next.leader, partition)) {
             next.leader = kNoLeader;
+            next.isr = partition.state->isr;
         }
         return next;
     }
@@ -49,7 +58,12 @@ std::optional<PartitionState> Controller::compare_logs(const kafka::TopicPartiti
     if (!partition.comparison || partition.comparison->leader_epoch() != leader_epoch) {
         partition.comparison.emplace(leader_epoch);
     }
-    LogComparison::Decision decision = partition.comparison->decide(live, next.isr);
+    LogComparison::Down down;
+    if (!input.unclean_allowed) {
+        down = {.members = next.isr.size() < partition.state->isr.size(),
+                .replicas = live.size() < partition.assignment.replicas.size()};
+    }
+    LogComparison::Decision decision = partition.comparison->decide(live, next.isr, down);
     for (const LogComparison::Query& query : decision.queries) {
         x_requests.log_end(at, leader_epoch, query);
     }
@@ -79,8 +93,10 @@ ControlEffects Controller::log_ends_answered(std::int32_t broker_id,
             const LogComparison::Query query{broker_id, asked.leader_epoch};
             if (!ends.contains(at)) {
                 comparison->timed_out(query);
+            } else if (ends.at(at).is_lost) {
+                comparison->lost(query);
             } else {
-                comparison->answered(query, ends.at(at));
+                comparison->answered(query, ends.at(at).end);
             }
             x_dirty.insert(at.topic);
         }

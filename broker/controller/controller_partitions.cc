@@ -86,12 +86,15 @@ void Controller::add_fresh_brokers() {
         connect(id);
         x_requests.update_brokers(id);
         for (const auto& [name, topic] : x_state.topics()) {
-            // The others are told that it goes, and nobody would tell the newcomer.
-            if (x_deletions.contains(name)) {
-                continue;
-            }
+            const auto deletion = x_deletions.find(name);
             for (const auto& [number, partition] : topic.partitions) {
-                if (partition.state) {
+                if (deletion != x_deletions.end()) {
+                    // The newcomer may remember the topic from its last session.
+                    if (deletion->second.step != Deletion::Step::waiting &&
+                        deletion->second.topic_id == topic.record.id) {
+                        x_requests.announce_deletion({name, kafka::PartitionId(number)});
+                    }
+                } else if (partition.state) {
                     x_requests.update_metadata(id, {name, kafka::PartitionId(number)});
                 }
             }

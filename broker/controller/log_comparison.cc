@@ -28,6 +28,12 @@ void LogComparison::answered(const Query& query, std::optional<LogEnd> end) {
     }
 }
 
+void LogComparison::lost(const Query& query) {
+    if (Reply* reply = find(query)) {
+        *reply = {Reply::State::answered, LogEnd{}, true};
+    }
+}
+
 void LogComparison::timed_out(const Query& query) {
     if (Reply* reply = find(query); reply != nullptr && reply->state == Reply::State::awaited) {
         reply->state = Reply::State::timed_out;
@@ -53,7 +59,7 @@ std::optional<bool> LogComparison::extends(std::int32_t broker_id, const LogEnd&
 }
 
 LogComparison::Decision LogComparison::decide(const std::vector<std::int32_t>& live,
-                                              const std::vector<std::int32_t>& isr) {
+                                              const std::vector<std::int32_t>& isr, Down down) {
     Decision decision;
     std::map<std::int32_t, std::optional<LogEnd>> ends;
     std::vector<std::int32_t> members;
@@ -67,7 +73,16 @@ LogComparison::Decision LogComparison::decide(const std::vector<std::int32_t>& l
             (std::ranges::count(isr, id) > 0 ? members : others).push_back(id);
         }
     }
+    x_awaits_return = false;
     if (waits || members.empty()) {
+        return decision;
+    }
+    const bool all_lost = std::ranges::all_of(
+        members, [&](std::int32_t id) { return find({id, x_leader_epoch})->is_lost; });
+    const bool has_records = std::ranges::any_of(
+        ends, [](const auto& one) { return one.second && one.second->offset > 0; });
+    x_awaits_return = all_lost && (down.members || (down.replicas && !has_records));
+    if (x_awaits_return) {
         return decision;
     }
     const auto end_of = [&ends](std::int32_t id) { return ends.at(id); };

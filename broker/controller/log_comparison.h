@@ -4,6 +4,7 @@
 // with the power. As leader it would make every other replica truncate them too (the "last replica standing" of KIP-966). So:
 // - of the ISR, the member with the latest leader epoch and then the longest log leads;
 // - a replica outside the ISR leads only if that member's log is a proper prefix of its own, which loses nothing;
+// - when no running member of the ISR has a log at all, nobody leads while a replica that may have the records is down;
 // - a broker that does not tell, as Apache Kafka's, is elected as Kafka would.
 #pragma once
 
@@ -40,11 +41,21 @@ class LogComparison {
     explicit LogComparison(std::int32_t leader_epoch) : x_leader_epoch(leader_epoch) {}
     std::int32_t leader_epoch() const { return x_leader_epoch; }
 
+    // Whether there are replicas that are down, and may be waited for.
+    struct Down {
+        bool members = false;  // of the ISR
+        bool replicas = false;
+    };
     // live: the live replicas in the order of the assignment. isr: those of them that are in the ISR.
-    Decision decide(const std::vector<std::int32_t>& live, const std::vector<std::int32_t>& isr);
+    Decision decide(const std::vector<std::int32_t>& live, const std::vector<std::int32_t>& isr,
+                    Down down);
+    // The last decision waits for a replica that is down. Only an unclean election goes on without it.
+    bool awaits_return() const { return x_awaits_return; }
 
     // nullopt: the broker answered with an error.
     void answered(const Query& query, std::optional<LogEnd> end);
+    // The broker has no log of the partition.
+    void lost(const Query& query);
     // The election goes on without this broker, provided that a member of the ISR has answered.
     void timed_out(const Query& query);
     // The broker has died: what it said does not hold after its restart.
@@ -55,6 +66,7 @@ class LogComparison {
         enum class State { awaited, timed_out, answered };
         State state = State::awaited;
         std::optional<LogEnd> end;
+        bool is_lost = false;
     };
     // The reply so far; the first call adds the query to the decision.
     const Reply& ask(const Query& query, Decision& decision);
@@ -63,6 +75,7 @@ class LogComparison {
     std::optional<bool> extends(std::int32_t broker_id, const LogEnd& shorter, Decision& decision);
 
     std::int32_t x_leader_epoch;
+    bool x_awaits_return = false;
     std::map<std::int32_t, std::map<std::int32_t, Reply>> x_replies;  // by broker and epoch
 };
 

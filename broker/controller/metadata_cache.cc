@@ -30,6 +30,13 @@ MetadataCache::Change MetadataCache::apply(const kafka::UpdateMetadataRequest& r
         merge(state.topic_name, state);
     }
     for (const auto& topic : request.topic_states) {
+        const CachedTopic* known = this->topic(topic.topic_name);
+        if (known != nullptr && !known->id.is_zero() && !topic.topic_id.is_zero() &&
+            known->id != topic.topic_id &&
+            std::ranges::count(topic.partition_states, kLeaderDuringDelete,
+                               &kafka::UpdateMetadataPartition::leader) == 0) {
+            forget(topic.topic_name, known->id);
+        }
         for (const auto& state : topic.partition_states) {
             merge(topic.topic_name, state);
         }
@@ -40,6 +47,16 @@ MetadataCache::Change MetadataCache::apply(const kafka::UpdateMetadataRequest& r
         }
     }
     return change;
+}
+
+bool MetadataCache::forget(const std::string& name, const kafka::Uuid& id) {
+    const auto entry = x_topics.find(name);
+    if (entry == x_topics.end() || entry->second.id != id) {
+        return false;
+    }
+    x_names.erase(id);
+    x_topics.erase(entry);
+    return true;
 }
 
 void MetadataCache::put(const std::string& topic, const kafka::UpdateMetadataPartition& state) {

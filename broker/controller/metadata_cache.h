@@ -65,7 +65,10 @@ class MetadataCache {
         std::set<std::string> removed_topics;
     };
     // Any version of the request. Brokers and controller are replaced as a whole, partitions are merged in.
+    // What is known of an earlier topic of the same name goes.
     Change apply(const kafka::UpdateMetadataRequest& request);
+    // Drops a topic whose deletion this broker has missed. False when the name stands for no topic with this id.
+    bool forget(const std::string& name, const kafka::Uuid& id);
 
     // -1: none known.
     std::int32_t controller_id() const { return x_controller_id; }

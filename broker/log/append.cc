@@ -169,6 +169,7 @@ Status store(LogState& state, std::span<Incoming> batches) {
                           batch.bytes.subspan(patched_bytes)});
         bytes += batch.header.size;
     }
+    TRY(state.active().ensure_indexes(state.config.index_interval_bytes));
     if (TRY(must_roll(state, batches, bytes))) {
         // It begins where the one before ends, whatever compaction has taken out behind: what is missing between two segments was lost.
         if (!has_room(state.log_end, batches)) {
@@ -182,7 +183,8 @@ Status store(LogState& state, std::span<Incoming> batches) {
     if (state.recovery_point >= state.log_end) {
         state.unsynced_since = state.context.loop.now();
     }
-    bool new_epoch = false;
+    const std::vector<EpochStart>& epochs = state.epochs.entries();
+    bool new_epoch = !epochs.empty() && epochs.back().start_offset >= state.log_end;
     for (const Incoming& batch : batches) {
         new_epoch |= state.epochs.assign(batch.header.leader_epoch, batch.header.base_offset);
         const auto ended = state.producers.apply(batch.header, batch.marker);
@@ -195,9 +197,7 @@ Status store(LogState& state, std::span<Incoming> batches) {
     }
     state.log_end = batches.back().header.next_offset();
     state.positions.note({state.log_end, active.base_offset(), position});
-    if (new_epoch) {
-        save_epochs(state);
-    }
+    state.flushing.epochs_dirty |= new_epoch;
     want_write(state);
     const std::int64_t unsynced = state.log_end - state.recovery_point;
     if (unsynced >= state.config.flush_messages) {

@@ -42,10 +42,13 @@ Status LogDirectory::State::take_clean_marker() {
     return runtime.files.sync_directory(options.path);
 }
 
-Result<std::vector<LogDirectory::State::Folder>> LogDirectory::State::find_folders() {
+std::vector<LogDirectory::State::Folder> LogDirectory::State::find_folders(
+    const std::vector<runtime::DirectoryEntry>& entries) {
+    const auto marker =
+        std::ranges::find(entries, kCleanShutdownFile, &runtime::DirectoryEntry::name);
     std::vector<Folder> folders;
     std::set<TopicPartition> seen;
-    for (const auto& entry : TRY(runtime.files.list(options.path))) {
+    for (const auto& entry : entries) {
         if (!entry.is_directory) {
             continue;
         }
@@ -54,6 +57,8 @@ Result<std::vector<LogDirectory::State::Folder>> LogDirectory::State::find_folde
         // The checkpoints have one entry for a partition. Its current log is listed before any future log.
         if (partition && seen.insert(*partition).second) {
             folders.push_back({*partition, path_of(entry.name), future.has_value()});
+            folders.back().hints.is_untouched =
+                marker != entries.end() && entry.modified_millis <= marker->modified_millis;
         } else if (future || is_deleted_folder(entry.name)) {
             folders_to_remove.push_back(path_of(entry.name));
         } else {
@@ -95,6 +100,7 @@ Status LogDirectory::State::open_logs(std::vector<Folder>& folders) {
 
 Status LogDirectory::State::load() {
     TRY(read_meta());
+    const auto entries = TRY(runtime.files.list(options.path));
     TRY(take_clean_marker());
     const auto recovery_points = read_offset_checkpoint(runtime.files, path_of(kRecoveryPointFile));
     const auto starts = read_offset_checkpoint(runtime.files, path_of(kLogStartFile));
@@ -104,11 +110,13 @@ Status LogDirectory::State::load() {
         const auto found = offsets.find(partition);
         return found == offsets.end() ? 0 : std::max<std::int64_t>(found->second, 0);
     };
-    std::vector<Folder> folders = TRY(find_folders());
+    std::vector<Folder> folders = find_folders(entries);
     for (Folder& folder : folders) {
         const TopicPartition& partition = folder.partition;
-        folder.hints = {clean, known(recovery_points, partition), known(starts, partition),
-                        known(watermarks, partition)};
+        folder.hints.clean = clean;
+        folder.hints.recovery_point = known(recovery_points, partition);
+        folder.hints.log_start_offset = known(starts, partition);
+        folder.hints.high_watermark = known(watermarks, partition);
         if (cleaned.contains(partition) && !folder.is_future) {
             folder.hints.cleaned_to = known(cleaned, partition);
         }

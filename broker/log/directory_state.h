@@ -30,8 +30,9 @@ struct LogDirectory::State {
     std::vector<std::string> folders_to_remove;  // …-delete, found at the start
     // By file name, to write only what changed.
     std::map<std::string, std::string> last_checkpoints;
-    std::vector<runtime::Task> cuts;  // wait for the recovery points to be durable
-    bool saves_checkpoints = false;   // at the end of this turn
+    std::vector<runtime::Task> cuts;                // wait for the recovery points to be durable
+    bool saves_checkpoints = false;                 // at the end of this turn
+    std::uint64_t size_at_checkpoint = UINT64_MAX;  // bytes of all logs; the least since then
     bool clean = false;
     bool offline = false;
     bool closed = false;  // or about to be: no more work is begun
@@ -46,7 +47,7 @@ struct LogDirectory::State {
     Status load();
     Status read_meta();
     Status take_clean_marker();
-    Result<std::vector<Folder>> find_folders();
+    std::vector<Folder> find_folders(const std::vector<runtime::DirectoryEntry>& entries);
     Status open_logs(std::vector<Folder>& folders);
 
     Status create(Logs& into, const TopicPartition& partition, const std::string& name,
@@ -59,11 +60,12 @@ struct LogDirectory::State {
     void remove_folder_later(const std::string& folder, std::int64_t delay_ms);
     void every(std::int64_t delay_ms, std::int64_t interval_ms, std::function<void(State&)> work);
     void retain(const TopicPartition& from);
-    std::map<std::string, std::string> checkpoints() const;
+    std::string checkpoint(std::string_view name) const;  // the text of that file
     void save_checkpoints(std::span<const std::string_view> names);
     void save_checkpoints_soon();
     Status write_checkpoints();
     void save_recovery_points(runtime::Task then);
+    void save_recovery_points_when_grown();
     Status close();
 };
 

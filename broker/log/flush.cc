@@ -99,6 +99,15 @@ void note_synced(LogState& state, const SyncJob& job) {
 
 void start_sync(LogState& state);
 
+// A sync takes the leader epochs along.
+void start_next(LogState& state) {
+    if (state.flushing.sync_wanted) {
+        start_sync(state);
+    } else if (state.flushing.epochs_dirty) {
+        save_epochs(state);
+    }
+}
+
 void finish_sync(LogState& state, const std::optional<SyncJob>& job, const Status& status) {
     state.flushing.sync_running = false;
     if (!status) {
@@ -109,11 +118,7 @@ void finish_sync(LogState& state, const std::optional<SyncJob>& job, const Statu
         note_synced(state, *job);
         tell_progress(state);
     }
-    if (state.flushing.sync_wanted) {
-        start_sync(state);
-    } else if (state.flushing.epochs_dirty) {
-        save_epochs(state);
-    }
+    start_next(state);
 }
 
 bool can_submit(const LogState& state) {
@@ -155,9 +160,7 @@ void end_turn(LogState& state) {
     }
     state.written_end = state.log_end;
     tell_progress(state);
-    if (state.flushing.sync_wanted) {
-        start_sync(state);
-    }
+    start_next(state);
 }
 
 }  // namespace

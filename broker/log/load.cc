@@ -12,6 +12,7 @@ namespace millrace::broker::log {
 namespace {
 
 constexpr std::uint64_t kSmallFileBytesMax = 16 << 20;
+constexpr std::uint64_t kEmptySnapshotBytes = 10;  // version, checksum, count
 
 // Epochs that cannot be read are found again from the batches that recovery scans; a clean folder keeps none.
 void load_epochs(LogState& state) {
@@ -79,10 +80,21 @@ Status set_bounds(LogState& state, const LoadHints& hints) {
     return changed || state.flushing.epochs_dirty ? save_epochs_now(state) : Status{};
 }
 
-Status load_segments(LogState& state, const LoadHints& hints,
-                     const std::set<std::int64_t>& compacted) {
+// An orderly end leaves a snapshot at the log end, after the last write. Where the checkpoint agrees and nobody has touched the folder
+// since, the segment and its indexes need not be opened.
+bool ends_at_snapshot(const LogState& state, const LoadHints& hints, const FolderContent& content) {
+    return hints.is_untouched && !state.snapshots.empty() &&
+           state.snapshots.rbegin()->first == hints.recovery_point &&
+           state.active().base_offset() <= hints.recovery_point &&
+           state.active().modified_millis() <= content.newest_snapshot.modified_millis;
+}
+
+Status load_segments(LogState& state, const LoadHints& hints, const FolderContent& content) {
     bool clean = hints.clean;
-    if (clean) {
+    const bool is_known = ends_at_snapshot(state, hints, content);
+    if (is_known) {
+        state.log_end = hints.recovery_point;
+    } else if (clean) {
         clean = TRY(find_end(state));
         if (!clean) {
             log_warning("log", "{}: the end is not in order in spite of the clean shutdown marker",
@@ -93,7 +105,7 @@ Status load_segments(LogState& state, const LoadHints& hints,
         const std::int64_t point =
             hints.clean ? state.active().base_offset() : hints.recovery_point;
         const std::vector<EpochStart> known = state.epochs.entries();
-        TRY(recover_segments(state, point, compacted));
+        TRY(recover_segments(state, point, content.compacted));
         if (state.epochs.entries() != known) {
             TRY(save_epochs_now(state));
             state.flushing.epochs_dirty = hints.sync_by == SyncBy::log;
@@ -101,7 +113,8 @@ Status load_segments(LogState& state, const LoadHints& hints,
     }
     TRY(set_bounds(state, hints));
     TRY(remove_snapshots(state, [&](std::int64_t offset) { return offset > state.log_end; }));
-    if (clean && !state.snapshots.empty()) {
+    const bool has_no_producers = is_known && content.newest_snapshot.size == kEmptySnapshotBytes;
+    if (clean && !state.snapshots.empty() && !has_no_producers) {
         TRY(rebuild_producers(state, state.log_end));
         if (state.high_watermark < state.log_end) {  // producers may wait for an answer
             TRY(recall_batches(state, state.log_end));
@@ -125,7 +138,7 @@ Status load_log(LogState& state, const LoadHints& hints) {
     state.segment_jitter_seed = hints.jitter_seed;
     state.unsynced_since = state.context.loop.now();
     state.cleaned_to = hints.cleaned_to;
-    if (!state.context.files.exists(state.directory)) {
+    if (!hints.is_untouched && !state.context.files.exists(state.directory)) {
         TRY(state.context.files.make_directories(state.directory));
         state.flushing.parent_dirty = true;
     }
@@ -142,7 +155,7 @@ Status load_log(LogState& state, const LoadHints& hints) {
         TRY(load_topic_id(state));
     }
     if (!state.segments.empty()) {
-        return load_segments(state, hints, content.compacted);
+        return load_segments(state, hints, content);
     }
     TRY(start_segment(state, hints.log_start_offset));
     state.log_start = hints.log_start_offset;

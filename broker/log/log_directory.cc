@@ -19,6 +19,23 @@ constexpr std::size_t kRetainedPerTurn = 8;
 constexpr std::array kCheckpointFiles{kRecoveryPointFile, kLogStartFile, kHighWatermarkFile,
                                       kCleanerFile};
 
+// What a checkpoint file says of a log.
+std::optional<std::int64_t> offset_in(std::string_view file, const PartitionLog& log) {
+    if (file == kRecoveryPointFile) {
+        return log.recovery_point();
+    }
+    if (file == kHighWatermarkFile) {
+        return log.high_watermark();
+    }
+    if (file == kCleanerFile) {
+        return log.cleaned_to();
+    }
+    // A start that is the first segment's base says itself.
+    return log.log_start_offset() > log.first_segment_base_offset()
+               ? std::optional(log.log_start_offset())
+               : std::nullopt;
+}
+
 }  // namespace
 
 std::string LogDirectory::State::deleted_path_of(const TopicPartition& partition) {
@@ -107,45 +124,32 @@ Status LogDirectory::State::remove(Logs& from, const TopicPartition& partition) 
 }
 
 Status LogDirectory::State::write_checkpoints() {
-    for (const auto& [name, text] : checkpoints()) {
+    for (const std::string_view name : kCheckpointFiles) {
+        std::string text = checkpoint(name);
         TRY(runtime.files.replace_file(path_of(name), as_bytes(text)));
-        last_checkpoints[name] = text;
+        last_checkpoints[std::string(name)] = std::move(text);
     }
     return {};
 }
 
-std::map<std::string, std::string> LogDirectory::State::checkpoints() const {
-    OffsetCheckpoint recovery_points;
-    OffsetCheckpoint starts;
-    OffsetCheckpoint watermarks;
-    OffsetCheckpoint cleaned;
+std::string LogDirectory::State::checkpoint(std::string_view name) const {
+    OffsetCheckpoint offsets;
     for (const PartitionLog* log : logs_and_futures()) {
-        const TopicPartition& partition = log->partition();
-        recovery_points[partition] = log->recovery_point();
-        watermarks[partition] = log->high_watermark();
-        // A start that is the first segment's base says itself.
-        if (log->log_start_offset() > log->first_segment_base_offset()) {
-            starts[partition] = log->log_start_offset();
-        }
-        if (log->cleaned_to()) {
-            cleaned[partition] = *log->cleaned_to();
+        if (const auto offset = offset_in(name, *log)) {
+            offsets.insert_or_assign(offsets.end(), log->partition(), *offset);
         }
     }
-    return {{std::string(kRecoveryPointFile), encode_offset_checkpoint(recovery_points)},
-            {std::string(kLogStartFile), encode_offset_checkpoint(starts)},
-            {std::string(kHighWatermarkFile), encode_offset_checkpoint(watermarks)},
-            {std::string(kCleanerFile), encode_offset_checkpoint(cleaned)}};
+    return encode_offset_checkpoint(offsets);
 }
 
 void LogDirectory::State::save_checkpoints(std::span<const std::string_view> names) {
-    auto texts = checkpoints();
     for (const std::string_view name : names) {
-        const std::string key(name);
-        std::string& last = last_checkpoints[key];
-        if (last == texts[key]) {
+        std::string current = checkpoint(name);
+        std::string& last = last_checkpoints[std::string(name)];
+        if (last == current) {
             continue;
         }
-        last = texts[key];
+        last = std::move(current);
         const auto status = std::make_shared<Status>();
         runtime.disk.submit(
             checkpoint_lane,
@@ -199,6 +203,18 @@ void LogDirectory::State::save_recovery_points(runtime::Task then) {
                 }
             });
     });
+}
+
+void LogDirectory::State::save_recovery_points_when_grown() {
+    std::uint64_t size = 0;
+    for (const auto& [partition, log] : logs) {
+        size += log->size_bytes();
+    }
+    size_at_checkpoint = std::min(size_at_checkpoint, size);
+    if (size - size_at_checkpoint >= options.checkpoint_bytes) {
+        size_at_checkpoint = size;
+        save_checkpoints(std::array{kRecoveryPointFile});
+    }
 }
 
 void LogDirectory::State::every(std::int64_t delay_ms, std::int64_t interval_ms,
@@ -280,8 +296,8 @@ Result<std::unique_ptr<LogDirectory>> LogDirectory::open(runtime::Runtime& runti
     if (auto* volumes = dynamic_cast<runtime::Volumes*>(&runtime.files)) {
         state->volume = TRY(volumes->open_volume(state->options.path));
     }
-    state->syncs =
-        std::make_shared<SyncQueue>(runtime.loop, runtime.files, runtime.disk, state->volume);
+    state->syncs = std::make_shared<SyncQueue>(runtime.loop, runtime.files, runtime.disk,
+                                               state->volume, state->options.sync_times);
     const auto threads = static_cast<std::size_t>(
         std::clamp(state->options.recovery_threads, 1, kRecoveryThreadsMax));
     for (std::size_t i = 0; i < threads; ++i) {
@@ -429,6 +445,7 @@ void LogDirectory::start() {
         for (const auto& [partition, log] : at.logs) {
             log->flush_when_due();
         }
+        at.save_recovery_points_when_grown();
     });
 }
 

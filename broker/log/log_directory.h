@@ -13,6 +13,7 @@
 #include "broker/log/checkpoints.h"
 #include "broker/log/partition_log.h"
 #include "lib/base/result.h"
+#include "lib/runtime/recent_latency.h"
 #include "lib/runtime/runtime.h"
 
 namespace millrace::broker::log {
@@ -26,8 +27,12 @@ struct LogDirectoryOptions {
     std::int64_t high_watermark_checkpoint_ms = 5'000;
     std::int64_t initial_task_delay_ms = 30'000;
     std::int64_t producer_id_expiration_ms = 86'400'000;
+    // Recovery points are also written when the logs have grown by so many bytes: a start after a crash checks what came since.
+    std::uint64_t checkpoint_bytes = 64 << 20;
     std::size_t open_files_max = 4096;
     std::int32_t recovery_threads = 1;  // that load partitions side by side; taken as 1 to 64
+    // Gets the time of each sync of a log. May be null; outlives the directory.
+    runtime::RecentLatency* sync_times = nullptr;
     // Told once, on the loop, when the directory goes offline.
     std::function<void(const Error&)> on_offline;
     // Told during open, at first and after each partition, by one thread at a time: how many are loaded, and how many there are.

@@ -181,10 +181,9 @@ void PartitionLog::set_on_progress(std::function<void()> tell) {
     x_state->on_progress = std::move(tell);
 }
 
+// The file gets the epoch with its first records: a start drops one that has none. So an election writes nothing.
 void PartitionLog::begin_leader_epoch(std::int32_t epoch) {
-    if (x_state->epochs.assign(epoch, x_state->log_end)) {
-        save_epochs(*x_state);
-    }
+    (void)x_state->epochs.assign(epoch, x_state->log_end);
 }
 
 std::int32_t PartitionLog::latest_epoch() const {

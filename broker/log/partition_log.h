@@ -55,6 +55,7 @@ struct LoadHints {
     std::optional<std::int64_t> cleaned_to = std::nullopt;
     SyncBy sync_by = SyncBy::log;
     std::uint64_t jitter_seed = 0;  // random, for segment.jitter.ms
+    bool is_untouched = false;  // no file has come or gone since the directory was closed in order
 };
 
 struct ReadRequest {

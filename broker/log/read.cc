@@ -96,25 +96,7 @@ Result<std::optional<TimestampAndOffset>> find_in_segment(LogState& state, Segme
     return std::nullopt;
 }
 
-}  // namespace
-
-void RecentPositions::note(const Place& place) {
-    x_places[x_next] = place;
-    x_next = (x_next + 1) % x_places.size();
-}
-
-std::optional<std::uint64_t> RecentPositions::find(std::int64_t segment_base,
-                                                   std::int64_t offset) const {
-    for (const Place& place : x_places) {
-        if (place.offset == offset && place.segment_base == segment_base) {
-            return place.position;
-        }
-    }
-    return std::nullopt;
-}
-
-Result<ReadResult> PartitionLog::read(const ReadRequest& request) {
-    LogState& state = *x_state;
+Result<ReadResult> read_batches(LogState& state, const ReadRequest& request) {
     if (request.offset < state.log_start || request.offset > state.log_end) {
         return fail(Errc::not_found, fmt::format("offset {} is outside of [{}, {}]", request.offset,
                                                  state.log_start, state.log_end));
@@ -159,9 +141,8 @@ Result<ReadResult> PartitionLog::read(const ReadRequest& request) {
     return result;
 }
 
-Result<std::vector<AbortedTransaction>> PartitionLog::aborted_transactions(
-    std::int64_t first_offset, std::int64_t end_offset) {
-    LogState& state = *x_state;
+Result<std::vector<AbortedTransaction>> find_aborted(LogState& state, std::int64_t first_offset,
+                                                     std::int64_t end_offset) {
     std::vector<AbortedTransaction> found;
     for (auto at = state.floor_segment(first_offset); at != state.segments.end(); ++at) {
         for (const AbortedEntry& entry : TRY(at->second->txn_index().all())) {
@@ -176,9 +157,8 @@ Result<std::vector<AbortedTransaction>> PartitionLog::aborted_transactions(
     return found;
 }
 
-Result<std::optional<TimestampAndOffset>> PartitionLog::offset_for_timestamp(
-    std::int64_t timestamp, std::int64_t upper_bound) {
-    LogState& state = *x_state;
+Result<std::optional<TimestampAndOffset>> find_timestamp(LogState& state, std::int64_t timestamp,
+                                                         std::int64_t upper_bound) {
     for (auto& [base_offset, segment] : state.segments) {
         TRY(segment->ensure_indexes(state.config.index_interval_bytes));
         if (segment->largest_timestamp().timestamp < timestamp) {
@@ -192,8 +172,7 @@ Result<std::optional<TimestampAndOffset>> PartitionLog::offset_for_timestamp(
     return std::nullopt;
 }
 
-Result<std::optional<TimestampAndOffset>> PartitionLog::offset_of_max_timestamp() {
-    LogState& state = *x_state;
+Result<std::optional<TimestampAndOffset>> find_max_timestamp(LogState& state) {
     Segment* newest = nullptr;
     TimestampOffset largest;
     for (auto& [base_offset, segment] : state.segments) {
@@ -218,6 +197,50 @@ Result<std::optional<TimestampAndOffset>> PartitionLog::offset_of_max_timestamp(
     }
     return find_record(walk, *header,
                        [&](std::int64_t time, std::int64_t) { return time >= largest.timestamp; });
+}
+
+// A disk that cannot be read takes its directory offline, as in Kafka: another replica leads then.
+template <class T>
+Result<T> offline_on_io_error(LogState& state, Result<T> result) {
+    if (!result && result.error().code == Errc::io_error) {
+        return fail_log(state, result.error());
+    }
+    return result;
+}
+
+}  // namespace
+
+void RecentPositions::note(const Place& place) {
+    x_places[x_next] = place;
+    x_next = (x_next + 1) % x_places.size();
+}
+
+std::optional<std::uint64_t> RecentPositions::find(std::int64_t segment_base,
+                                                   std::int64_t offset) const {
+    for (const Place& place : x_places) {
+        if (place.offset == offset && place.segment_base == segment_base) {
+            return place.position;
+        }
+    }
+    return std::nullopt;
+}
+
+Result<ReadResult> PartitionLog::read(const ReadRequest& request) {
+    return offline_on_io_error(*x_state, read_batches(*x_state, request));
+}
+
+Result<std::vector<AbortedTransaction>> PartitionLog::aborted_transactions(
+    std::int64_t first_offset, std::int64_t end_offset) {
+    return offline_on_io_error(*x_state, find_aborted(*x_state, first_offset, end_offset));
+}
+
+Result<std::optional<TimestampAndOffset>> PartitionLog::offset_for_timestamp(
+    std::int64_t timestamp, std::int64_t upper_bound) {
+    return offline_on_io_error(*x_state, find_timestamp(*x_state, timestamp, upper_bound));
+}
+
+Result<std::optional<TimestampAndOffset>> PartitionLog::offset_of_max_timestamp() {
+    return offline_on_io_error(*x_state, find_max_timestamp(*x_state));
 }
 
 }  // namespace millrace::broker::log

@@ -15,6 +15,8 @@ namespace millrace::broker::log {
 namespace {
 
 constexpr std::size_t kRecoveryWindowBytes = 1 << 20;
+// For headers alone. Small batches share a read; of large ones most is never read.
+constexpr std::size_t kHeadersWindowBytes = 8 << 10;
 
 // One segment under recovery: how far it is good, and why no further.
 struct Scan {
@@ -28,35 +30,47 @@ struct SegmentScan {
     Segment& segment;
     std::int64_t next_offset;  // the least offset that may follow
     std::int64_t offset_max;   // of this segment, so that its relative offsets fit
+    // Batches that end before this offset were synced: only their headers are read.
+    std::int64_t checked_from;
 
     Result<Scan> run() {
         TRY(segment.reset_indexes());
         TRY(segment.txn_index().reset());
-        BatchCursor walk = TRY(segment.cursor(0, kRecoveryWindowBytes));
         Scan scan{0, next_offset, {}};
+        if (next_offset < checked_from) {
+            TRY(walk_on(scan, false));
+        }
+        TRY(walk_on(scan, true));
+        return scan;
+    }
+
+    // Without checksums the walk ends where they are needed, or before whatever looks wrong.
+    Status walk_on(Scan& scan, bool with_checksums) {
+        BatchCursor walk = TRY(segment.cursor(
+            scan.good_bytes, with_checksums ? kRecoveryWindowBytes : kHeadersWindowBytes));
+        scan.fault.clear();
         while (const auto header = TRY(walk.next())) {
-            scan.fault = fault_of(*header, TRY(walk.batch()));
-            if (!scan.fault.empty()) {
-                return scan;
+            if (header->last_offset() < scan.next_offset || header->last_offset() > offset_max) {
+                scan.fault = fmt::format("offset {} does not fit", header->last_offset());
+                return {};
+            }
+            if (!with_checksums && header->next_offset() >= checked_from) {
+                return {};
+            }
+            if (with_checksums && !batch_checksum_ok(TRY(walk.batch()))) {
+                scan.fault = "wrong checksum";
+                return {};
             }
             TRY(segment.index_batch({*header, walk.batch_position()},
                                     state.config.index_interval_bytes));
             TRY(note(walk, *header));
-            next_offset = header->next_offset();
-            scan.next_offset = next_offset;
+            scan.next_offset = header->next_offset();
             scan.good_bytes = walk.position();
         }
         if (!walk.at_end()) {
             scan.fault = "no whole batch follows";
         }
-        return scan;
-    }
-
-    std::string fault_of(const BatchHeader& header, BytesView batch) const {
-        if (header.last_offset() < next_offset || header.last_offset() > offset_max) {
-            return fmt::format("offset {} does not fit", header.last_offset());
-        }
-        return batch_checksum_ok(batch) ? "" : "wrong checksum";
+        return {};
     }
 
     Status note(BatchCursor& walk, const BatchHeader& header) {
@@ -159,6 +173,7 @@ void note_file(FolderContent& content, const SegmentFileName& file,
                const runtime::DirectoryEntry& entry) {
     if (file.suffix == kSnapshotSuffix) {
         content.snapshots[file.base_offset] = true;
+        content.newest_snapshot = entry;  // they come sorted
         return;
     }
     SegmentFiles& segment = content.segments[file.base_offset];
@@ -327,7 +342,8 @@ Status recover_segments(LogState& state, std::int64_t recovery_point,
         Segment& segment = *at->second;
         next_offset = std::max(next_offset, at->first);
         const std::int64_t offset_max = at->first + std::numeric_limits<std::int32_t>::max();
-        const Scan scan = TRY(SegmentScan{state, segment, next_offset, offset_max}.run());
+        const Scan scan =
+            TRY(SegmentScan{state, segment, next_offset, offset_max, recovery_point}.run());
         next_offset = scan.next_offset;
         if (!scan.fault.empty()) {
             log_warning("log", "{}: {} at position {}: {} bytes and all later segments are cut off",

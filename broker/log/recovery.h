@@ -12,6 +12,7 @@ namespace millrace::broker::log {
 struct FolderContent {
     std::map<std::int64_t, SegmentFiles> segments;
     std::map<std::int64_t, bool> snapshots;  // offset -> durable
+    runtime::DirectoryEntry newest_snapshot;
     bool has_epochs = false;
     bool has_metadata = false;
     std::set<std::int64_t> compacted;  // segments that have lately taken the place of others

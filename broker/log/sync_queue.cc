@@ -82,8 +82,8 @@ struct SyncQueue::Batch {
 };
 
 SyncQueue::SyncQueue(runtime::Loop& loop, runtime::FileSystem& files, runtime::DiskPool& disk,
-                     std::shared_ptr<runtime::Volume> volume)
-    : x_loop(loop), x_files(files), x_disk(disk), x_volume(std::move(volume)) {
+                     std::shared_ptr<runtime::Volume> volume, runtime::RecentLatency* times)
+    : x_loop(loop), x_files(files), x_disk(disk), x_volume(std::move(volume)), x_times(times) {
     for (std::size_t i = 0; i < kLanes; ++i) {
         x_free_lanes.push_back(disk.new_lane());
     }
@@ -162,6 +162,9 @@ void SyncQueue::finish(const Batch& batch) {
     }
     // The batch still counts as running, so that what these calls submit is collected.
     for (const auto& [request, status] : batch.entries) {
+        if (x_times != nullptr) {
+            x_times->add(took, now);
+        }
         if (const auto owner = request.owner.lock()) {
             request.then(batch.volume_status ? status : batch.volume_status);
         }

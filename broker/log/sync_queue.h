@@ -10,6 +10,7 @@
 
 #include "lib/runtime/disk_pool.h"
 #include "lib/runtime/file_system.h"
+#include "lib/runtime/recent_latency.h"
 #include "lib/runtime/volume.h"
 
 namespace millrace::broker::log {
@@ -39,9 +40,9 @@ class SyncQueue : public std::enable_shared_from_this<SyncQueue> {
         std::function<void(const Status&)> then;  // on the loop, in a later turn
     };
 
-    // The volume is null where there is none. It was opened before anything was written.
+    // The volume is null where there is none. It was opened before anything was written. times gets the time of each request.
     SyncQueue(runtime::Loop& loop, runtime::FileSystem& files, runtime::DiskPool& disk,
-              std::shared_ptr<runtime::Volume> volume);
+              std::shared_ptr<runtime::Volume> volume, runtime::RecentLatency* times = nullptr);
 
     // Each log has at most one request here, which bounds the queue.
     void submit(Request request);
@@ -60,6 +61,7 @@ class SyncQueue : public std::enable_shared_from_this<SyncQueue> {
     runtime::FileSystem& x_files;
     runtime::DiskPool& x_disk;
     std::shared_ptr<runtime::Volume> x_volume;
+    runtime::RecentLatency* x_times;
     std::vector<runtime::DiskLane> x_free_lanes;
     std::deque<Request> x_waiting;
     std::size_t x_running = 0;  // requests

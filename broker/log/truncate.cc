@@ -174,6 +174,7 @@ Result<bool> retain(LogState& state) {
         save_epochs(state);
     }
     TRY(remove_snapshots(state, [&](std::int64_t offset) { return offset < start; }));
+    want_write(state);  // tells the owner: a follower names its log start to its leader
     return true;
 }
 

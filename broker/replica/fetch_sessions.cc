@@ -5,6 +5,7 @@
 #include <list>
 #include <set>
 #include <tuple>
+#include <utility>
 
 #include "lib/base/log.h"
 #include "lib/kafka/topic_name.h"
@@ -23,7 +24,7 @@ constexpr std::int16_t kTopicIdsFrom = 13;
 constexpr std::int16_t kReplicaStateFrom = 15;
 constexpr Duration kStaleAfter = 120s;
 constexpr Duration kRefusalPause = 60s;          // between two words about it in the log
-constexpr std::size_t kPartitionsMax = 200'000;  // of all sessions, some 200 bytes and a name each
+constexpr std::size_t kPartitionsMax = 200'000;  // of all sessions, some 500 bytes and a name each
 
 std::int32_t epoch_after(std::int32_t epoch) {
     return epoch == std::numeric_limits<std::int32_t>::max() ? 1 : epoch + 1;
@@ -36,6 +37,9 @@ struct Known {
     FetchRequest::Topic::Partition asked;
     std::int64_t high_watermark = -1;
     std::int64_t log_start = -1;
+    bool rests = false;
+    std::int32_t woken_in = 0;  // the epoch of the session when a change woke it last
+    std::shared_ptr<void> watch = nullptr;
 
     // Takes note of an answer. Whether the client has to get it.
     bool is_news(const FetchResponse::Topic::Partition& answer) {
@@ -88,8 +92,48 @@ struct FetchSessions::Session {
     bool names_ids = false;
     Instant begun;
     Instant used;
-    KnownList partitions;  // in the order in which they are read
-    std::set<KnownList::iterator, ByName> by_name;
+    KnownList awake;                                // in the order in which they are read
+    KnownList resting;                              // in the order of their turns
+    std::set<KnownList::iterator, ByName> by_name;  // both
+    double turns_due = 0;
+    std::function<void(FetchRequest::Topic)> on_woken;
+
+    std::size_t size() const { return by_name.size(); }
+    void wake(KnownList::iterator at) {
+        if (std::exchange(at->rests, false)) {
+            awake.splice(awake.end(), resting, at);
+        }
+    }
+    // A few with each request, so that no request pays for all.
+    void wake_in_turn(Duration passed, Duration rest_max) {
+        const double share =
+            passed >= rest_max ? 1 : std::chrono::duration<double>(passed) / rest_max;
+        turns_due += share * static_cast<double>(resting.size());
+        for (; turns_due >= 1 && !resting.empty(); turns_due -= 1) {
+            wake(resting.begin());
+        }
+    }
+    void changed(KnownList::iterator at) {
+        if (!at->rests) {
+            return;
+        }
+        wake(at);
+        at->woken_in = epoch;
+        if (on_woken) {
+            on_woken({.topic = at->topic, .topic_id = at->topic_id, .partitions = {at->asked}});
+        }
+    }
+    // One that woke while the request waited stays awake: a leader notes how far a follower is when a request begins.
+    void try_resting(KnownList::iterator at, std::size_t place, const Watch& watch) {
+        if (at->woken_in == epoch) {
+            return;
+        }
+        at->watch = watch(place, [this, at] { changed(at); });
+        if (at->watch != nullptr) {
+            at->rests = true;
+            resting.splice(resting.end(), awake, at);
+        }
+    }
 
     // How many of these partitions it does not have yet.
     std::size_t count_new(const std::vector<FetchRequest::Topic>& topics) const {
@@ -106,20 +150,22 @@ struct FetchSessions::Session {
         const auto found = by_name.find(Key{topic.topic_id, topic.topic, asked.partition});
         if (found != by_name.end()) {
             (*found)->asked = asked;
+            wake(*found);
             return;
         }
-        partitions.push_back({.topic = topic.topic, .topic_id = topic.topic_id, .asked = asked});
-        by_name.insert(std::prev(partitions.end()));
+        awake.push_back({.topic = topic.topic, .topic_id = topic.topic_id, .asked = asked});
+        by_name.insert(std::prev(awake.end()));
     }
     void forget(const Key& key) {
         if (const auto found = by_name.find(key); found != by_name.end()) {
-            partitions.erase(*found);
+            const KnownList::iterator at = *found;
             by_name.erase(found);
+            (at->rests ? resting : awake).erase(at);
         }
     }
     std::vector<FetchRequest::Topic> topics() const {
         std::vector<FetchRequest::Topic> all;
-        for (const Known& known : partitions) {
+        for (const Known& known : awake) {
             if (all.empty() || all.back().topic_id != known.topic_id ||
                 all.back().topic != known.topic) {
                 all.push_back({.topic = known.topic, .topic_id = known.topic_id, .partitions = {}});
@@ -132,7 +178,8 @@ struct FetchSessions::Session {
     bool is_new() const { return used - begun <= kStaleAfter; }
 };
 
-FetchSessions::Use FetchSessions::open(FetchRequest& request, std::int16_t version, Instant now) {
+FetchSessions::Use FetchSessions::open(FetchRequest& request, std::int16_t version, Instant now,
+                                       Duration rest_max) {
     Use use;
     use.is_follower =
         (version >= kReplicaStateFrom ? request.replica_state.replica_id : request.replica_id) >= 0;
@@ -158,8 +205,9 @@ FetchSessions::Use FetchSessions::open(FetchRequest& request, std::int16_t versi
         use.error = ErrorCode::fetch_session_topic_id_error;
         return use;
     }
-    session->used = now;
+    session->wake_in_turn(now - std::exchange(session->used, now), rest_max);
     // A request that still waits for its answer was overtaken.
+    session->on_woken = nullptr;
     session->epoch = epoch_after(session->epoch);
     if (!are_possible(request.topics) ||
         !take_room(session->is_follower, session->count_new(request.topics), now)) {
@@ -167,7 +215,7 @@ FetchSessions::Use FetchSessions::open(FetchRequest& request, std::int16_t versi
         use.error = ErrorCode::fetch_session_id_not_found;
         return use;
     }
-    x_partitions -= session->partitions.size();
+    x_partitions -= session->size();
     for (const FetchRequest::Topic& topic : request.topics) {
         for (const FetchRequest::Topic::Partition& asked : topic.partitions) {
             session->put(topic, asked);
@@ -178,8 +226,8 @@ FetchSessions::Use FetchSessions::open(FetchRequest& request, std::int16_t versi
             session->forget({topic.topic_id, topic.topic, partition});
         }
     }
-    x_partitions += session->partitions.size();
-    if (session->partitions.empty()) {
+    x_partitions += session->size();
+    if (session->size() == 0) {
         erase(found);
         return use;
     }
@@ -189,8 +237,22 @@ FetchSessions::Use FetchSessions::open(FetchRequest& request, std::int16_t versi
     return use;
 }
 
+bool FetchSessions::when_woken(const Use& use, std::function<void(FetchRequest::Topic)> then) {
+    if (use.session == nullptr) {
+        return false;
+    }
+    use.session->on_woken = std::move(then);
+    return !use.session->resting.empty();
+}
+
+void FetchSessions::name_woken(const Use& use, FetchRequest& request) {
+    if (use.session != nullptr && use.session->epoch == use.next_epoch) {
+        request.topics = use.session->topics();
+    }
+}
+
 void FetchSessions::answer(const Use& use, const FetchRequest& request, FetchResponse& response,
-                           Instant now) {
+                           Instant now, const Watch& watch) {
     if (use.begins) {
         response.session_id = begin(use, request, response, now);
         return;
@@ -207,14 +269,20 @@ void FetchSessions::answer(const Use& use, const FetchRequest& request, FetchRes
         return;
     }
     // Both are in the same order. What brings records goes to the end of it, so that each has its turn.
-    auto next = session.partitions.begin();
+    auto next = session.awake.begin();
+    std::size_t place = 0;
     for (FetchResponse::Topic& topic : response.topics) {
         std::erase_if(topic.partitions, [&](const FetchResponse::Topic::Partition& answer) {
             const auto at = next++;
             if (answer.records.external_size > 0) {
-                session.partitions.splice(session.partitions.end(), session.partitions, at);
+                session.awake.splice(session.awake.end(), session.awake, at);
             }
-            return !at->is_news(answer);
+            const bool is_news = at->is_news(answer);
+            if (!is_news) {
+                session.try_resting(at, place, watch);
+            }
+            ++place;
+            return !is_news;
         });
     }
     std::erase_if(response.topics, [](const auto& topic) { return topic.partitions.empty(); });
@@ -235,19 +303,19 @@ std::int32_t FetchSessions::begin(const Use& use, const FetchRequest& request,
     for (std::size_t i = 0; i < request.topics.size(); ++i) {
         for (std::size_t j = 0; j < request.topics[i].partitions.size(); ++j) {
             session->put(request.topics[i], request.topics[i].partitions[j]);
-            (void)session->partitions.back().is_news(response.topics[i].partitions[j]);
+            (void)session->awake.back().is_news(response.topics[i].partitions[j]);
         }
     }
     do {
         session->id = static_cast<std::int32_t>(
             x_random->between(1, std::numeric_limits<std::int32_t>::max()));
     } while (x_sessions.contains(session->id));
-    x_partitions += session->partitions.size();
+    x_partitions += session->size();
     return x_sessions.emplace(session->id, std::move(session)).first->first;
 }
 
 void FetchSessions::erase(Sessions::iterator at) {
-    x_partitions -= at->second->partitions.size();
+    x_partitions -= at->second->size();
     x_sessions.erase(at);
 }
 
@@ -264,7 +332,7 @@ bool FetchSessions::take_room(bool is_follower, std::size_t partitions, Instant 
     };
     std::size_t rest = partitions;
     for (const auto& [id, session] : x_sessions) {
-        rest += may_go(*session) ? 0 : session->partitions.size();
+        rest += may_go(*session) ? 0 : session->size();
     }
     if (rest > kPartitionsMax) {
         if (!x_refused_at || now - *x_refused_at > kRefusalPause) {
@@ -308,7 +376,7 @@ bool FetchSessions::take_slot(bool is_follower, std::size_t partitions, Instant 
         return true;
     }
     const auto worth = [](const auto& one) {
-        return std::pair(one.second->is_follower, one.second->partitions.size());
+        return std::pair(one.second->is_follower, one.second->size());
     };
     auto least = x_sessions.end();
     for (auto at = x_sessions.begin(); at != x_sessions.end(); ++at) {

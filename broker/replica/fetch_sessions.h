@@ -1,8 +1,12 @@
 // Fetch sessions as the server keeps them (KIP-227): a client names its partitions once, then only what changes about them, and
 // hears only of those that have news. A pure core; the handler of Fetch does the reading.
+//
+// A partition that the client has read to its end rests: it is not read again until it changes, the client names it, or its turn
+// comes. So a fetch costs as much as there are busy partitions.
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -26,16 +30,25 @@ class FetchSessions {
         std::shared_ptr<Session> session;
         std::int32_t next_epoch = 0;  // of the session, as this request left it
     };
+    // Asked for a partition without news, by its place among all of the request. Null: it has more to read. Otherwise wake is called
+    // at each change of the partition for as long as the result lives.
+    using Watch =
+        std::function<std::shared_ptr<void>(std::size_t place, const std::function<void()>& wake)>;
 
     // slots_max: sessions at a time. random outlives this object.
     FetchSessions(std::size_t slots_max, Random& random)
         : x_slots_max(slots_max), x_random(&random) {}
 
-    // Afterwards the request names all partitions that are to be read.
-    Use open(kafka::FetchRequest& request, std::int16_t version, Instant now);
+    // Afterwards the request names all partitions that are to be read. Those that rest take turns: each is among them once in about
+    // rest_max.
+    Use open(kafka::FetchRequest& request, std::int16_t version, Instant now, Duration rest_max);
+    // While the request waits, then gets each partition of its session that wakes. False: none rests.
+    static bool when_woken(const Use& use, std::function<void(kafka::FetchRequest::Topic)> then);
+    // After the wait: the request names the partitions that have woken, too.
+    static void name_woken(const Use& use, kafka::FetchRequest& request);
     // Completes the answer to that request, and leaves out what the client knows.
     void answer(const Use& use, const kafka::FetchRequest& request, kafka::FetchResponse& response,
-                Instant now);
+                Instant now, const Watch& watch);
 
     std::size_t size() const { return x_sessions.size(); }
     std::size_t partitions() const { return x_partitions; }

@@ -32,14 +32,32 @@ Fetcher::~Fetcher() {
 }
 
 void Fetcher::follow(const log::TopicPartition& id) {
-    const Partition* partition = followed_partition(id);
-    const bool is_in_sync = partition != nullptr &&
-                            std::ranges::find(partition->leadership().isr, x_options.broker_id) !=
-                                partition->leadership().isr.end();
-    x_followed.insert_or_assign(
-        id, Followed{.core = Follower(x_options.limits.pause_max), .is_behind = !is_in_sync});
-    if (!x_busy && x_storing == nullptr) {
+    Partition* partition = followed_partition(id);
+    if (partition == nullptr) {
+        return;
+    }
+    const Follower fresh(x_options.limits.pause_max);
+    Entry& entry = *x_followed.try_emplace(id, Followed{.core = fresh}).first;
+    entry.second = {
+        .core = fresh,
+        .is_behind = std::ranges::count(partition->leadership().isr, x_options.broker_id) == 0,
+        .is_listed = entry.second.is_listed};
+    entry.second.watcher =
+        std::make_unique<Partition::Watcher>(*partition, News::stored, [this, &entry] {
+            list(entry);
+            if (x_storing == &entry) {
+                pump_at(x_runtime.loop.now());
+            }
+        });
+    list(entry);
+    if (!x_busy && (x_storing == nullptr || x_storing == &entry)) {
         pump_at(x_reconnects.until());
+    }
+}
+
+void Fetcher::list(Entry& entry) {
+    if (!std::exchange(entry.second.is_listed, true)) {
+        x_listed.push_back(&entry);
     }
 }
 
@@ -58,67 +76,61 @@ Partition* Fetcher::followed_partition(const log::TopicPartition& id) {
     return is_followed ? partition : nullptr;
 }
 
-std::optional<std::vector<Fetcher::Entry*>> Fetcher::ready(Instant& next) {
-    const Instant now = x_runtime.loop.now();
-    std::vector<Entry*> entries;
-    for (auto at = x_followed.begin(); at != x_followed.end();) {
-        Partition* partition = followed_partition(at->first);
-        if (partition == nullptr) {
-            at = x_followed.erase(at);
-            continue;
-        }
-        if (!partition->is_stored()) {
-            x_storing = std::make_unique<Partition::Watcher>(*partition, News::stored, [this] {
-                if (!x_busy) {
-                    pump_at(x_runtime.loop.now());
-                }
-            });
+bool Fetcher::review(Instant& next) {
+    for (std::size_t left = x_listed.size(); left > 0; --left) {
+        Entry& entry = *x_listed.front();
+        Partition* partition = followed_partition(entry.first);
+        if (partition != nullptr && !partition->is_stored()) {
+            x_storing = &entry;
             partition->store_soon();
-            return std::nullopt;
+            return false;
         }
-        // In sync with the leader nobody is throttled.
-        const bool is_held = at->second.is_behind && x_options.throttle.holds(at->first, now);
-        const Instant ready_at = is_held ? now + kThrottledFor : at->second.core.ready_at();
-        if (ready_at > now) {
-            next = std::min(next, ready_at);
-        } else if (!at->second.asks_range) {
-            entries.push_back(&*at);
+        x_listed.pop_front();
+        entry.second.is_listed = false;
+        if (partition == nullptr) {
+            x_session.want(entry.first, std::nullopt);
+            x_followed.erase(x_followed.find(entry.first));
+        } else if (!want(entry, *partition, next) || entry.second.is_behind) {
+            list(entry);
         }
-        ++at;
     }
-    return entries;
+    return true;
 }
 
-void Fetcher::ask(const std::vector<Entry*>& entries, Instant next) {
+// False: the next request leaves the partition out; next is no later than the end of its pause.
+bool Fetcher::want(Entry& entry, const Partition& partition, Instant& next) {
+    auto& [id, followed] = entry;
+    const Instant now = x_runtime.loop.now();
+    // In sync with the leader nobody is throttled.
+    const bool is_held = followed.is_behind && x_options.throttle.holds(id, now);
+    const Instant ready_at = is_held ? now + kThrottledFor : followed.core.ready_at();
+    if (ready_at > now) {
+        next = std::min(next, ready_at);
+    }
+    if (ready_at > now || followed.asks_range) {
+        x_session.want(id, std::nullopt);
+        return false;
+    }
+    const log::PartitionLog& log = partition.log();
+    followed.offset = log.log_end_offset();
+    followed.leader_epoch = partition.leadership().leader_epoch;
+    LeaderSession::Wanted wanted;
+    wanted.topic_id = log.topic_id().value_or(kafka::Uuid{});
+    wanted.position.partition = id.partition;
+    wanted.position.current_leader_epoch = followed.leader_epoch;
+    wanted.position.fetch_offset = followed.offset;
+    wanted.position.last_fetched_epoch = log.latest_epoch();
+    wanted.position.log_start_offset = log.log_start_offset();
+    wanted.position.partition_max_bytes = x_options.limits.partition_max;
+    x_session.want(id, wanted);
+    return true;
+}
+
+void Fetcher::ask(Instant next) {
     const FetchLimits& limits = x_options.limits;
     std::int16_t version = version_for(kafka::ApiKey::fetch, x_options.protocol.fetch);
-    x_names.clear();
-    std::vector<LeaderSession::Wanted> all;
-    all.reserve(entries.size());
-    for (Entry* entry : entries) {
-        auto& [id, followed] = *entry;
-        const Partition& partition = *followed_partition(id);
-        const log::PartitionLog& log = partition.log();
-        followed.offset = log.log_end_offset();
-        followed.leader_epoch = partition.leadership().leader_epoch;
-        LeaderSession::Wanted& wanted = all.emplace_back();
-        wanted.id = id;
-        wanted.topic_id = log.topic_id().value_or(kafka::Uuid{});
-        wanted.position.partition = id.partition;
-        wanted.position.current_leader_epoch = followed.leader_epoch;
-        wanted.position.fetch_offset = followed.offset;
-        wanted.position.last_fetched_epoch = log.latest_epoch();
-        wanted.position.log_start_offset = log.log_start_offset();
-        wanted.position.partition_max_bytes = limits.partition_max;
-        if (wanted.topic_id.is_zero()) {
-            version = std::min(version, kFetchByNameMax);
-        }
-        x_names[wanted.topic_id] = id.topic;
-    }
-    if (version <= kFetchByNameMax) {
-        for (LeaderSession::Wanted& wanted : all) {
-            wanted.topic_id = {};
-        }
+    if (!x_session.has_ids()) {
+        version = std::min(version, kFetchByNameMax);
     }
     kafka::FetchRequest request;
     if (version >= kReplicaStateFrom) {
@@ -131,7 +143,7 @@ void Fetcher::ask(const std::vector<Entry*>& entries, Instant next) {
         to_millis(std::clamp(next - x_runtime.loop.now(), Duration{1ms}, limits.wait_max)));
     request.min_bytes = limits.bytes_min;
     request.max_bytes = limits.bytes_max;
-    x_session.ask(std::move(all), request);
+    x_session.ask(version > kFetchByNameMax, request);
     x_busy = true;
     x_client->send<kafka::FetchRequest>(
         std::move(request), version,
@@ -139,16 +151,15 @@ void Fetcher::ask(const std::vector<Entry*>& entries, Instant next) {
 }
 
 void Fetcher::pump() {
-    x_storing.reset();
+    x_storing = nullptr;
     if (x_busy) {
         return;
     }
     Instant next = x_runtime.loop.now() + x_options.limits.wait_max;
-    std::optional<std::vector<Entry*>> entries = ready(next);
-    if (!entries || x_followed.empty()) {
+    if (!review(next) || x_followed.empty()) {
         return;
     }
-    if (entries->empty()) {
+    if (x_session.wants_nothing()) {
         pump_at(next);
         return;
     }
@@ -168,7 +179,7 @@ void Fetcher::pump() {
         greet();
         return;
     }
-    ask(*entries, next);
+    ask(next);
 }
 
 // What a request says depends on its version, so the leader's versions are known first.
@@ -206,10 +217,9 @@ void Fetcher::answered(const Result<kafka::FetchResponse>& response) {
     }
     x_reconnects.succeeded();
     for (const auto& topic : response->topics) {
-        const auto by_id = x_names.find(topic.topic_id);
-        const bool has_name = !topic.topic.empty() || by_id == x_names.end();
+        const std::string* by_id = x_session.name_of(topic.topic_id);
         for (const auto& partition : topic.partitions) {
-            take(has_name ? topic.topic : by_id->second, partition);
+            take(by_id == nullptr ? topic.topic : *by_id, partition);
         }
     }
     pump();
@@ -236,6 +246,7 @@ void Fetcher::take(const std::string& topic, const kafka::FetchResponse::Topic::
     if (found == x_followed.end()) {
         return;
     }
+    list(*found);
     Partition* partition = followed_partition(found->first);
     // Meant for an earlier leader epoch, or for a log that was something else then.
     if (partition == nullptr ||
@@ -261,10 +272,11 @@ void Fetcher::take(const std::string& topic, const kafka::FetchResponse::Topic::
 
 void Fetcher::append(Entry& entry, Partition& partition,
                      const kafka::FetchResponse::Topic::Partition& answer) {
-    const BytesView records = answer.records.bytes;
+    const BytesView sent = answer.records.bytes;
+    const BytesView records = entry.second.core.trusted(sent, partition.log().latest_epoch());
     const log::AppendResult result = partition.append_fetched(records, answer.high_watermark);
     if (!result.ok() ||
-        (!records.empty() && partition.log().log_end_offset() == entry.second.offset)) {
+        (!sent.empty() && partition.log().log_end_offset() == entry.second.offset)) {
         log_warning("replica", "{}: what broker {} sent at offset {} cannot be appended: {}",
                     entry.first.to_string(), x_options.leader_id, entry.second.offset,
                     result.ok() ? "no whole batch of its epoch" : result.message);

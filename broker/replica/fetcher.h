@@ -2,6 +2,7 @@
 // way at a time. The next one goes out when all that came with the last is stored: the offset it asks for tells the leader so.
 #pragma once
 
+#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
@@ -55,17 +56,21 @@ class Fetcher {
         std::int64_t offset = -1;
         std::int32_t leader_epoch = -1;
         bool asks_range = false;
-        bool is_behind = true;  // the leader has committed more
+        bool is_behind = true;   // the leader has committed more
+        bool is_listed = false;  // in x_listed
+        std::unique_ptr<Partition::Watcher> watcher = nullptr;
     };
     using Entry = std::pair<const log::TopicPartition, Followed>;
 
     void pump();
     void pump_at(Instant when);
-    // The partitions that may be asked for. Nothing when one is still being stored.
-    std::optional<std::vector<Entry*>> ready(Instant& next);
+    void list(Entry& entry);
+    // Tells the session what is wanted of the listed partitions. False when one is still being stored.
+    bool review(Instant& next);
+    bool want(Entry& entry, const Partition& partition, Instant& next);
     void greet();
     std::int16_t version_for(kafka::ApiKey key, std::int16_t dictated) const;
-    void ask(const std::vector<Entry*>& entries, Instant next);
+    void ask(Instant next);
     Partition* followed_partition(const log::TopicPartition& id);
     void answered(const Result<kafka::FetchResponse>& response);
     void take(const std::string& topic, const kafka::FetchResponse::Topic::Partition& answer);
@@ -81,12 +86,13 @@ class Fetcher {
     ReplicaSet& x_replicas;
     Options x_options;
     std::map<log::TopicPartition, Followed> x_followed;
-    std::map<kafka::Uuid, std::string> x_names;  // of the topics in the request under way
+    // Those that may have changed since the last request, or that wait. A request costs nothing for the others.
+    std::deque<Entry*> x_listed;
     LeaderSession x_session;
     std::unique_ptr<kafka::Client> x_client;
     bool x_busy = false;
     Backoff x_reconnects;
-    std::unique_ptr<Partition::Watcher> x_storing;
+    const Entry* x_storing = nullptr;  // the next request waits for it
     runtime::TimerId x_timer = runtime::TimerId::none;
 };
 

@@ -1,6 +1,9 @@
 #include "broker/replica/follower.h"
 
 #include <algorithm>
+#include <utility>
+
+#include "broker/log/batch_header.h"
 
 namespace millrace::broker::replica {
 
@@ -24,6 +27,24 @@ Follower::Step Follower::answered(const Answer& answer, const OwnLog& own, Insta
         end = std::min(end, own.same_epoch.end_offset);
     }
     return Cut{end};
+}
+
+BytesView Follower::trusted(BytesView records, std::int32_t latest_epoch) {
+    std::int32_t epoch = std::exchange(x_doubts, false) ? -1 : latest_epoch;
+    for (std::size_t at = 0; at < records.size();) {
+        const auto header = log::parse_batch_header(records.subspan(at));
+        if (!header) {
+            break;  // the append says what is wrong with it
+        }
+        // Messages of old formats have no epoch.
+        if (header->leader_epoch >= 0 && header->leader_epoch < epoch) {
+            x_doubts = at == 0;
+            return records.first(at);
+        }
+        epoch = std::max(epoch, header->leader_epoch);
+        at += header->size;
+    }
+    return records;
 }
 
 Follower::Step Follower::range_known(const Range& leader, std::int64_t own_end, Instant now) {

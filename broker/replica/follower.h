@@ -7,6 +7,7 @@
 
 #include "broker/log/leader_epochs.h"
 #include "broker/replica/backoff.h"
+#include "lib/base/bytes.h"
 #include "lib/base/time.h"
 #include "lib/kafka/error_code.h"
 
@@ -41,6 +42,9 @@ class Follower {
     Instant ready_at() const { return x_backoff.until(); }
 
     Step answered(const Answer& answer, const OwnLog& own, Instant now);
+    // The batches of an answer up to the first one whose leader epoch is lower than the one before it, here or in the log. A leader
+    // that steps down may cut and refill the file that it is still sending. A first batch counts when it comes a second time.
+    BytesView trusted(BytesView records, std::int32_t latest_epoch);
     // What the last answer carried is in the log.
     void appended() { x_backoff.succeeded(); }
     // After AskRange.
@@ -54,6 +58,7 @@ class Follower {
 
  private:
     Backoff x_backoff;
+    bool x_doubts = false;  // the last records were refused whole
 };
 
 }  // namespace millrace::broker::replica

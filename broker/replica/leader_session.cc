@@ -11,57 +11,75 @@ namespace millrace::broker::replica {
 using kafka::ErrorCode;
 using kafka::FetchRequest;
 
-namespace {
-
-void name(const LeaderSession::Wanted& wanted, FetchRequest& request) {
-    if (request.topics.empty() || request.topics.back().topic != wanted.id.topic) {
-        request.topics.push_back(
-            {.topic = wanted.id.topic, .topic_id = wanted.topic_id, .partitions = {}});
-    }
-    request.topics.back().partitions.push_back(wanted.position);
-}
-
-void forget(const LeaderSession::Wanted& known, FetchRequest& request) {
-    auto& all = request.forgotten_topics_data;
-    if (all.empty() || all.back().topic_id != known.topic_id ||
-        all.back().topic != known.id.topic) {
-        all.push_back({.topic = known.id.topic, .topic_id = known.topic_id, .partitions = {}});
-    }
-    all.back().partitions.push_back(known.id.partition);
-}
-
-}  // namespace
-
-void LeaderSession::ask(std::vector<Wanted> all, FetchRequest& request) {
-    request.session_id = x_id;
-    request.session_epoch = x_epoch;
-    if (x_epoch == 0) {
-        // An answer has room for the first ones only when much waits. In a session the leader sees to it that each has its turn.
-        const std::size_t first = all.empty() ? 0 : x_turn++ % all.size();
-        for (std::size_t i = 0; i < all.size(); ++i) {
-            name(all[(first + i) % all.size()], request);
-        }
-        x_known = std::move(all);
+void LeaderSession::want(const log::TopicPartition& id, const std::optional<Wanted>& wanted) {
+    const auto found = x_wanted.find(id);
+    const auto before = found == x_wanted.end() ? std::nullopt : std::optional(found->second);
+    if (before == wanted) {
         return;
     }
-    auto known = x_known.begin();
-    for (const Wanted& wanted : all) {
-        for (; known != x_known.end() && known->id < wanted.id; ++known) {
-            forget(*known, request);
-        }
-        const bool is_known = known != x_known.end() && known->id == wanted.id;
-        if (is_known && known->topic_id != wanted.topic_id) {
-            forget(*known, request);
-        }
-        if (!is_known || *known != wanted) {
-            name(wanted, request);
-        }
-        known += is_known ? 1 : 0;
+    x_changed.try_emplace(id, before);
+    if (wanted) {
+        ++x_topics.try_emplace(wanted->topic_id, id.topic).first->second.partitions;
+        x_wanted.insert_or_assign(found, id, *wanted);
+    } else {
+        x_wanted.erase(found);
     }
-    for (; known != x_known.end(); ++known) {
-        forget(*known, request);
+    if (before && --x_topics.at(before->topic_id).partitions == 0) {
+        x_topics.erase(before->topic_id);
     }
-    x_known = std::move(all);
+}
+
+const std::string* LeaderSession::name_of(const kafka::Uuid& topic_id) const {
+    const auto found = x_topics.find(topic_id);
+    return found == x_topics.end() || topic_id.is_zero() ? nullptr : &found->second.name;
+}
+
+void LeaderSession::name(const log::TopicPartition& id, const Wanted& wanted,
+                         FetchRequest& request) const {
+    const kafka::Uuid topic_id = x_by_id ? wanted.topic_id : kafka::Uuid{};
+    auto& all = request.topics;
+    if (all.empty() || all.back().topic_id != topic_id || all.back().topic != id.topic) {
+        all.push_back({.topic = id.topic, .topic_id = topic_id, .partitions = {}});
+    }
+    all.back().partitions.push_back(wanted.position);
+}
+
+void LeaderSession::forget(const log::TopicPartition& id, const Wanted& known,
+                           FetchRequest& request) const {
+    const kafka::Uuid topic_id = x_by_id ? known.topic_id : kafka::Uuid{};
+    auto& all = request.forgotten_topics_data;
+    if (all.empty() || all.back().topic_id != topic_id || all.back().topic != id.topic) {
+        all.push_back({.topic = id.topic, .topic_id = topic_id, .partitions = {}});
+    }
+    all.back().partitions.push_back(id.partition);
+}
+
+void LeaderSession::ask(bool by_id, FetchRequest& request) {
+    if (std::exchange(x_by_id, by_id) != by_id) {
+        x_epoch = 0;
+    }
+    request.session_id = x_id;
+    request.session_epoch = x_epoch;
+    const auto changed = std::exchange(x_changed, {});
+    if (x_epoch == 0) {
+        // An answer has room for the first ones only when much waits. In a session the leader sees to it that each has its turn.
+        const std::size_t skipped = x_wanted.empty() ? 0 : x_turn++ % x_wanted.size();
+        const auto first = std::next(x_wanted.begin(), static_cast<std::ptrdiff_t>(skipped));
+        const auto name_one = [&](const auto& one) { name(one.first, one.second, request); };
+        std::for_each(first, x_wanted.end(), name_one);
+        std::for_each(x_wanted.begin(), first, name_one);
+        return;
+    }
+    for (const auto& [id, known] : changed) {
+        const auto wanted = x_wanted.find(id);
+        const bool is_wanted = wanted != x_wanted.end();
+        if (known && (!is_wanted || (by_id && known->topic_id != wanted->second.topic_id))) {
+            forget(id, *known, request);
+        }
+        if (is_wanted && known != wanted->second) {
+            name(id, wanted->second, request);
+        }
+    }
 }
 
 bool LeaderSession::answered(const kafka::FetchResponse& response) {

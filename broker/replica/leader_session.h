@@ -3,7 +3,9 @@
 #pragma once
 
 #include <cstdint>
-#include <vector>
+#include <map>
+#include <optional>
+#include <string>
 
 #include "broker/log/log_config.h"
 #include "lib/kafka/produce_fetch.h"
@@ -14,25 +16,46 @@ namespace millrace::broker::replica {
 class LeaderSession {
  public:
     struct Wanted {
-        log::TopicPartition id;
-        kafka::Uuid topic_id;
+        kafka::Uuid topic_id;  // zero: the topic has none
         kafka::FetchRequest::Topic::Partition position;
 
         bool operator==(const Wanted&) const = default;
     };
 
-    // Completes a request for these partitions, which are sorted by topic and partition.
-    void ask(std::vector<Wanted> all, kafka::FetchRequest& request);
+    // What is asked of a partition from the next request on; nullopt: nothing.
+    void want(const log::TopicPartition& id, const std::optional<Wanted>& wanted);
+    bool wants_nothing() const { return x_wanted.empty(); }
+    // Whether every wanted topic has an id.
+    bool has_ids() const { return !x_topics.contains(kafka::Uuid{}); }
+    // Of a wanted topic; null when none has this id.
+    const std::string* name_of(const kafka::Uuid& topic_id) const;
+
+    // Completes a request, in which topics go by their ids or by their names.
+    void ask(bool by_id, kafka::FetchRequest& request);
     // The answer to it. False when the leader does not know the session any more: the next request begins another one.
     bool answered(const kafka::FetchResponse& response);
     // No answer came.
     void lost() { x_epoch = 0; }
 
  private:
+    struct Topic {
+        std::string name;
+        std::size_t partitions = 0;
+    };
+
+    void name(const log::TopicPartition& id, const Wanted& wanted,
+              kafka::FetchRequest& request) const;
+    void forget(const log::TopicPartition& id, const Wanted& known,
+                kafka::FetchRequest& request) const;
+
     std::int32_t x_id = 0;
-    std::int32_t x_epoch = 0;     // of the next request; 0 asks for a new session, and ends x_id
-    std::vector<Wanted> x_known;  // to the leader
-    std::size_t x_turn = 0;       // who is first in the next request that names all
+    std::int32_t x_epoch = 0;  // of the next request; 0 asks for a new session, and ends x_id
+    bool x_by_id = false;      // in this session
+    std::map<log::TopicPartition, Wanted> x_wanted;
+    std::map<kafka::Uuid, Topic> x_topics;  // of x_wanted
+    // What the leader knows of the partitions whose wish has changed since the last request.
+    std::map<log::TopicPartition, std::optional<Wanted>> x_changed;
+    std::size_t x_turn = 0;  // who is first in the next request that names all
 };
 
 }  // namespace millrace::broker::replica

@@ -11,6 +11,17 @@ namespace {
 // Preferences beyond this are forgotten. Tools ask again until the replica is there, and it is moved then.
 constexpr std::size_t kPreferredMax = 10'000;
 
+// Finds a partition without a copy of its topic's name.
+struct Name {
+    std::string_view topic;
+    std::int32_t partition = 0;
+
+    std::strong_ordering operator<=>(const log::TopicPartition& id) const {
+        const int order = topic.compare(id.topic);
+        return order != 0 ? order <=> 0 : partition <=> id.partition;
+    }
+};
+
 }  // namespace
 
 ReplicaSet::ReplicaSet(std::vector<log::LogDirectory*> directories, Surroundings around)
@@ -23,7 +34,7 @@ ReplicaSet::ReplicaSet(std::vector<log::LogDirectory*> directories, Surroundings
 }
 
 Partition* ReplicaSet::find(std::string_view topic, std::int32_t partition) {
-    const auto found = x_partitions.find(log::TopicPartition{std::string(topic), partition});
+    const auto found = x_partitions.find(Name{topic, partition});
     return found == x_partitions.end() ? nullptr : found->second.get();
 }
 
@@ -124,6 +135,10 @@ Status ReplicaSet::move(const log::TopicPartition& id, log::LogDirectory& destin
 std::size_t ReplicaSet::count_led() const {
     return static_cast<std::size_t>(std::ranges::count_if(
         x_partitions, [](const auto& entry) { return entry.second->leads(); }));
+}
+
+bool ReplicaSet::lacks(const log::TopicPartition& id) const {
+    return !x_partitions.contains(id) && !some_offline();
 }
 
 bool ReplicaSet::some_offline() const {

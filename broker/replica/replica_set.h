@@ -44,6 +44,8 @@ class ReplicaSet {
     const Statistics& statistics() const { return *x_around.statistics; }
     std::size_t count_led() const;
     const std::vector<log::LogDirectory*>& directories() const { return x_directories; }
+    // Whether the partition is not here, and cannot lie in a directory that is offline either.
+    bool lacks(const log::TopicPartition& id) const;
 
  private:
     bool some_offline() const;

@@ -149,6 +149,9 @@ void MetricsPage::respond() {
     write_sessions(x_node.sessions(), x_node.loop().now(), out);
     write_connections(x_node.acceptor(), out);
     write_directories(x_node.directories(), out);
+    out.summary("kafka_log_logflushstats_logflushrateandtimems",
+                "Milliseconds that a sync of a log takes.");
+    out.latency("", x_node.sync_times(), x_node.loop().now());
     if (x_node.services() != nullptr) {
         out.family("kafka_broker_info", "Always 1; the label is the id of this broker.");
         out.sample(label("id", std::to_string(x_node.broker_id())), 1);

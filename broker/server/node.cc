@@ -22,6 +22,7 @@ constexpr int kExitStart = 3;
 constexpr int kExitDisk = 4;
 constexpr Duration kRegistrationRetry = 500ms;
 constexpr Duration kChrootRetry = 500ms;
+constexpr unsigned kRecoveryThreadsMax = 8;  // unless more are asked for
 
 bool is_disk_failure(const Error& error) {
     return error.code == Errc::io_error || error.code == Errc::disk_full ||
@@ -66,7 +67,7 @@ Status Node::ready() const {
     return {};
 }
 
-Status Node::start(const std::function<void(std::string)>& on_progress) {
+Status Node::start(const std::function<void(std::string)>& on_progress, unsigned processors) {
     x_state = BrokerState::starting;
     if (settings().coordinators.empty()) {
         return fail(Errc::invalid_argument,
@@ -77,7 +78,7 @@ Status Node::start(const std::function<void(std::string)>& on_progress) {
     x_peer_client.tls = x_tls.context_of(x_listeners.inter_broker);
     TRY(zk::ConnectString::parse(settings().coordinators));
     x_state = BrokerState::recovery;
-    TRY(open_directories(on_progress));
+    TRY(open_directories(on_progress, processors));
     TRY(x_acceptor.bind(x_listeners));
     // Posted: for the loop no time has passed since the process began, however long the recovery took.
     x_runtime.loop.post([this, alive = std::weak_ptr(x_alive)] {
@@ -107,7 +108,8 @@ bool Node::has_directory() const {
 }
 
 // One that cannot be used leaves its partitions offline; the broker goes on with the others, as Kafka does.
-Status Node::open_directories(const std::function<void(std::string)>& on_progress) {
+Status Node::open_directories(const std::function<void(std::string)>& on_progress,
+                              unsigned processors) {
     Status failure;
     for (const std::string& path : settings().log_directories) {
         log::LogDirectoryOptions options;
@@ -118,7 +120,11 @@ Status Node::open_directories(const std::function<void(std::string)>& on_progres
         options.checkpoint_ms = settings().recovery_point_checkpoint_ms;
         options.high_watermark_checkpoint_ms = settings().high_watermark_checkpoint_ms;
         options.producer_id_expiration_ms = settings().producer_id_expiration_ms;
-        options.recovery_threads = settings().recovery_threads;
+        options.recovery_threads =
+            config().is_set("num.recovery.threads.per.data.dir")
+                ? settings().recovery_threads
+                : static_cast<std::int32_t>(std::min(processors, kRecoveryThreadsMax));
+        options.sync_times = &x_sync_times;
         options.on_offline = [this, path](const Error& error) {
             if (!has_directory()) {
                 log_error("log", "log directory {} was the last one: {}; the broker stops", path,
@@ -444,6 +450,11 @@ void Node::settings_loaded() {
 }
 
 void Node::metadata_changed() {
+    const std::pair epochs(x_broker_epoch, controller_epoch());
+    if (const auto before = std::exchange(x_metadata_epochs, epochs);
+        before.first >= 0 && before != epochs) {
+        drop_deleted_topics();
+    }
     learn_transaction_topic();
     if (!x_knows_group_topic && x_metadata.topic(kafka::kGroupTopic) != nullptr) {
         learn_group_topic([] {});

@@ -48,9 +48,9 @@ class Node {
     Node& operator=(const Node&) = delete;
 
     // Opens the log directories (blocking: recovery), binds the listeners and starts towards the coordinators. Meanwhile
-    // on_progress hears how far it is, in words.
+    // on_progress hears how far it is, in words. So many threads load logs where num.recovery.threads.per.data.dir is unset.
     // Errors: busy, address_in_use, invalid_argument, io_error, disk_full, malformed.
-    Status start(const std::function<void(std::string)>& on_progress = {});
+    Status start(const std::function<void(std::string)>& on_progress = {}, unsigned processors = 1);
     // Tells the controller, closes the logs in order, ends the session; then on_end(0).
     void stop();
 
@@ -67,6 +67,7 @@ class Node {
     // Null until the broker is registered.
     const api::Services* services() const { return x_services.get(); }
     const SessionStatistics& sessions() const { return x_sessions; }
+    const runtime::RecentLatency& sync_times() const { return x_sync_times; }
     // Where this broker reaches another one, or itself; nullopt: the broker is not known to live.
     std::optional<runtime::Endpoint> address_of(std::int32_t broker_id) const;
     // What every connection to a broker starts from: the TLS and the login of the inter-broker listener. The same object for life.
@@ -86,7 +87,8 @@ class Node {
     settings::TopicSettings topic_settings(const std::string& topic) const;
 
  private:
-    Status open_directories(const std::function<void(std::string)>& on_progress);
+    Status open_directories(const std::function<void(std::string)>& on_progress,
+                            unsigned processors);
     bool has_directory() const;
     void directory_failed();
     void notify_directory_failure();
@@ -112,6 +114,8 @@ class Node {
     // The settings of topics and brokers are known.
     void settings_loaded();
     void metadata_changed();
+    // Drops from the metadata the topics that the coordinators do not have.
+    void drop_deleted_topics();
     void config_changed(const std::string& entity);
     void set_broker_config();
     // Stores the passwords that only password.encoder.old.secret opens under the present secret.
@@ -130,6 +134,7 @@ class Node {
     Listeners x_listeners;
     ListenerTls x_tls;
     kafka::ClientOptions x_peer_client;
+    runtime::RecentLatency x_sync_times;  // of the logs
     std::vector<std::unique_ptr<log::LogDirectory>> x_directories;
     std::unique_ptr<log::Cleaner> x_cleaner;  // once the settings of all topics are known
     SessionStatistics x_sessions;
@@ -143,6 +148,8 @@ class Node {
     std::int64_t x_broker_epoch = -1;
     std::string x_cluster_id;
     controller::MetadataCache x_metadata;
+    // The epochs of this broker and of the controller at the last UpdateMetadata.
+    std::pair<std::int64_t, std::int32_t> x_metadata_epochs{-1, 0};
     DynamicConfigs x_configs;
     std::unique_ptr<ControllerLink> x_controller;
     std::unique_ptr<ClusterLink> x_cluster;

@@ -9,6 +9,12 @@
 
 namespace millrace::broker::server {
 
+namespace {
+
+constexpr Duration kSyncRetry = 500ms;
+
+}  // namespace
+
 std::optional<runtime::Endpoint> Node::address_of(std::int32_t broker_id) const {
     if (broker_id == x_broker_id) {
         return own_address(x_listeners);
@@ -144,6 +150,46 @@ void Node::renew_stored_passwords() {
                 }
             });
     }
+}
+
+// UpdateMetadata names what is there and what is going, never what has gone. A broker misses deletions while it is not registered, and
+// when their controller dies before it has told everybody. Kafka's brokers list such topics until they are restarted.
+void Node::drop_deleted_topics() {
+    if (x_reads == nullptr) {
+        return;  // the next session brings another broker epoch
+    }
+    // Only topics that are older than the read can be missing from it.
+    std::map<std::string, kafka::Uuid> missing;
+    for (const auto& [name, topic] : x_metadata.topics()) {
+        missing.emplace(name, topic.id);
+    }
+    const auto drop = [this, missing](const zk::Answer<zk::NodeChildren>& answer) mutable {
+        for (const std::string& name : answer.value.names) {
+            missing.erase(name);
+        }
+        std::set<std::string> dropped;
+        for (const auto& [name, id] : missing) {
+            if (answer.ok() && x_metadata.forget(name, id)) {
+                log_info("broker", "topic {} was deleted while this broker heard nothing", name);
+                dropped.insert(name);
+            }
+        }
+        if (!dropped.empty()) {
+            x_groups->perform(x_groups->core().forget_topics(dropped, x_groups->moment()));
+        }
+    };
+    // The coordinator of this session may be behind the controller's.
+    x_client->sync(controller::paths::kTopics, [this, drop](const zk::Answer<zk::Nothing>& synced) {
+        if (synced.ok() && x_reads != nullptr) {
+            x_reads->get_children(std::string(controller::paths::kTopics), {}, drop);
+        } else if (synced.error != zk::ErrorCode::session_expired) {
+            x_runtime.loop.run_after(kSyncRetry, [this, alive = std::weak_ptr(x_alive)] {
+                if (!alive.expired() && !x_stopping) {
+                    drop_deleted_topics();
+                }
+            });
+        }
+    });
 }
 
 void Node::throttle_replicas(const std::optional<std::string>& only) {

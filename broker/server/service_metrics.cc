@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "broker/api/group_service.h"
+#include "broker/api/transaction_service.h"
 #include "lib/kafka/api_table.h"
 
 namespace millrace::broker::server {
@@ -190,6 +191,56 @@ void write_requests(const api::RequestStatistics& requests, Instant now, MetricT
     for (const auto& [request, api] : apis) {
         out.latency(request, api->time, now);
     }
+    out.summary("kafka_network_requestmetrics_throttletimems",
+                "Milliseconds for which a quota mutes the client of a request.");
+    for (const auto& [request, api] : apis) {
+        out.latency(request, api->throttle_time, now);
+    }
+}
+
+// Kafka keeps requests that wait in a purgatory for each kind.
+void write_waiting(const api::RequestStatistics& requests, MetricText& out) {
+    using enum kafka::ApiKey;
+    const std::vector<std::pair<std::string_view, std::vector<kafka::ApiKey>>> purgatories{
+        {"Produce", {produce}},
+        {"Fetch", {fetch}},
+        {"Rebalance", {join_group, sync_group}},
+        {"topic", {create_topics, create_partitions, delete_topics}},
+        {"ElectLeader", {elect_leaders}}};
+    for (const char* name : {"purgatorysize", "numdelayedoperations"}) {
+        out.family(fmt::format("kafka_server_delayedoperationpurgatory_{}", name),
+                   "Requests that wait for their response.");
+        for (const auto& [operation, keys] : purgatories) {
+            std::int64_t waiting = 0;
+            for (const kafka::ApiKey key : keys) {
+                const auto api = requests.by_key.find(std::to_underlying(key));
+                waiting += api == requests.by_key.end() ? 0 : api->second.under_way();
+            }
+            out.sample(label("delayedOperation", operation), waiting);
+        }
+    }
+}
+
+void write_transactions(const txn::Coordinator& coordinator, WallTime now, MetricText& out) {
+    std::size_t ids = 0;
+    std::size_t ongoing = 0;
+    std::size_t completing = 0;
+    std::int64_t oldest_ms = 0;
+    coordinator.for_each([&](const std::string&, const txn::Transaction& transaction) {
+        ++ids;
+        ongoing += transaction.state == txn::State::ongoing;
+        completing += transaction.is_prepared();
+        if (transaction.is_open()) {
+            oldest_ms = std::max(oldest_ms, now.millis - transaction.started_ms);
+        }
+    });
+    out.single("millrace_broker_transactional_ids", "Transactional ids served here.", ids);
+    out.single("millrace_broker_transactions_ongoing", "Transactions begun and not ended.",
+               ongoing);
+    out.single("millrace_broker_transactions_completing",
+               "Transactions whose markers are being written.", completing);
+    out.single("millrace_broker_transaction_oldest_seconds", "Age of the oldest open transaction.",
+               static_cast<double>(oldest_ms) / 1000);
 }
 
 void write_groups(const group::Coordinator& groups, MetricText& out) {
@@ -213,7 +264,9 @@ void write_service_metrics(const api::Services& services, MetricText& out) {
     write_partitions(services.replicas, out);
     write_counters(services.replicas.statistics(), out);
     write_requests(services.requests, services.loop.now(), out);
+    write_waiting(services.requests, out);
     write_groups(services.groups.core(), out);
+    write_transactions(services.transactions.core(), services.loop.wall_now(), out);
     out.single("kafka_server_fetchsessioncache_numincrementalfetchsessions", "Fetch sessions.",
                services.fetch_sessions.size());
     out.single("kafka_server_fetchsessioncache_numincrementalfetchpartitionscached",

@@ -431,7 +431,8 @@ std::vector<Setting> directory_settings() {
          .min = 1,
          .change = any_time,
          .into = into<&BrokerSettings::recovery_threads>,
-         .doc = "Threads that load the logs of a directory; the value in the file counts"},
+         .doc =
+             "Threads that load the logs of a directory; the value in the file counts; unset: one for each processor, up to 8"},
         {.name = "log.dirs",
          .older = {{.name = "log.dir",
                     .type = T::text,

@@ -1,6 +1,11 @@
 // Settings of listeners, connections and what is measured of them.
+#include <algorithm>
+#include <cctype>
+
 #include "broker/settings/declarations.h"
+#include "lib/base/log.h"
 #include "lib/runtime/address.h"
+#include "lib/runtime/host_name.h"
 
 namespace millrace::broker::settings {
 namespace {
@@ -18,7 +23,13 @@ void take_idle_max(BrokerSettings& broker, std::string_view text) {
     broker.idle_max = std::chrono::milliseconds(ms < 0 || ms > kCenturyMs ? kCenturyMs : ms);
 }
 
-// "address:count,…"; nothing when it is not that.
+bool is_host_name(std::string_view text) {
+    return !text.empty() && std::ranges::all_of(text, [](unsigned char letter) {
+        return std::isalnum(letter) != 0 || letter == '-' || letter == '.' || letter == '_';
+    });
+}
+
+// "host:count,…"; nothing when it is not that.
 std::optional<LimitsByName> parse_overrides(std::string_view text) {
     LimitsByName limits;
     for (const std::string_view entry : java::parse_list(text)) {
@@ -26,18 +37,36 @@ std::optional<LimitsByName> parse_overrides(std::string_view text) {
             continue;
         }
         const std::size_t colon = entry.rfind(':');
-        const auto address = runtime::canonical_address(java::trim(entry.substr(0, colon)));
+        const std::string_view host = java::trim(entry.substr(0, colon));
+        const auto address = runtime::canonical_address(host);
         const auto count = java::parse_int32(entry.substr(colon + 1));
-        if (!address || !count) {
+        if (colon == std::string_view::npos || !(address || is_host_name(host)) || !count) {
             return std::nullopt;
         }
-        limits[*address] = static_cast<std::size_t>(std::max(*count, 0));
+        limits[address.value_or(std::string(host))] = static_cast<std::size_t>(std::max(*count, 0));
     }
     return limits;
 }
 
+// Names are resolved now, as in Kafka. An address that is named itself keeps its own limit.
 void take_overrides(BrokerSettings& broker, std::string_view text) {
-    broker.connections_of_addresses = parse_overrides(text).value_or(LimitsByName{});
+    LimitsByName& limits = broker.connections_of_addresses;
+    limits.clear();
+    for (const auto& [host, limit] : parse_overrides(text).value_or(LimitsByName{})) {
+        if (runtime::canonical_address(host)) {
+            limits[host] = limit;
+            continue;
+        }
+        const std::vector<std::string> addresses = runtime::resolve_host(host);
+        if (addresses.empty()) {
+            log_warning("config",
+                        "max.connections.per.ip.overrides: {} cannot be resolved and is left out",
+                        host);
+        }
+        for (const std::string& address : addresses) {
+            limits.emplace(runtime::canonical_address(address).value_or(address), limit);
+        }
+    }
 }
 
 std::vector<Setting> listener_settings() {
@@ -108,7 +137,7 @@ std::vector<Setting> connection_settings() {
          .change = any_time,
          .into = {.broker = take_overrides},
          .doc =
-             "Other limits for some IP addresses (no host names): address:count, separated by commas"},
+             "Other limits for some IP addresses or host names: host:count, separated by commas"},
         {.name = "max.connection.creation.rate",
          .type = T::int32,
          .fallback = kIntMax,

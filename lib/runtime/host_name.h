@@ -1,7 +1,8 @@
-// The name of this machine.
+// The name of this machine, and the addresses of others.
 #pragma once
 
 #include <string>
+#include <vector>
 
 namespace millrace::runtime {
 
@@ -9,5 +10,8 @@ namespace millrace::runtime {
 // address where it has no name. Where the host name cannot be resolved: the address of a network interface, or "localhost" without
 // one. Asks the resolver, so it may block.
 std::string canonical_host_name();
+
+// The IP addresses of a host; none when its name cannot be resolved. Asks the resolver, so it may block.
+std::vector<std::string> resolve_host(const std::string& name);
 
 }  // namespace millrace::runtime

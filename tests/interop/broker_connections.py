@@ -93,7 +93,7 @@ class Connections:
         return wires[-1]
 
     def counts(self):
-        self.configure({"max.connections.per.ip": "0", "max.connections.per.ip.overrides": "127.0.0.1:99,[::1]:5, 127.0.0.2:1"})
+        self.configure({"max.connections.per.ip": "0", "max.connections.per.ip.overrides": "localhost:99,[::1]:5, 127.0.0.2:1"})
         with self.served_wire("127.0.0.2"):
             self.equal("addresses have their own limits", [is_served(self.port, f"127.0.0.{n}") for n in (1, 2, 3)], [True, False, False])
         self.configure({"listener.name.outside.max.connections": "1"})

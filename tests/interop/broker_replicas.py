@@ -5,7 +5,11 @@ on, whoever comes back is in sync again, and everything that was acknowledged is
 Usage: broker_replicas.py BIN RDKAFKA_LOAD. Prints one line per check.
 """
 import pathlib
+import re
 import shutil
+import signal
+import socket
+import struct
 import sys
 import tempfile
 
@@ -36,26 +40,26 @@ def change_unclean_elections(cluster, checks):
     cluster.brokers[1].start()
 
 
-def lose_the_last_replica_standing(cluster, checks):
-    """KIP-966: the only member of the ISR comes back with an empty log."""
+def lose_the_last_replica_standing(cluster, checks, topic, first):
+    """KIP-966: the only member of the ISR, broker 1, comes back without its log. first: who is started before the other."""
     def shows(leader, isr):
-        return eventually(lambda: cluster.partitions("last") == [(leader, isr)], 40, 0.1)
+        return eventually(lambda: cluster.partitions(topic) == [(leader, isr)], 40, 0.1)
 
     def make():
-        return cluster.topics("--create", "--if-not-exists", "--topic", "last", "--replica-assignment", "1:2").returncode == 0
+        return cluster.topics("--create", "--if-not-exists", "--topic", topic, "--replica-assignment", "1:2").returncode == 0
 
-    checks.check("two replicas are in sync", eventually(make, 20, 0.2) and shows(1, {1, 2}), cluster.partitions("last"))
-    written = cluster.tool("kafka-console-producer.sh", "--topic", "last", "--request-required-acks", "all", lines="one\ntwo\n")
+    checks.check("two replicas are in sync", eventually(make, 20, 0.2) and shows(1, {1, 2}), cluster.partitions(topic))
+    written = cluster.tool("kafka-console-producer.sh", "--topic", topic, "--request-required-acks", "all", lines="one\ntwo\n")
     checks.equal("both acknowledge two records", written.returncode, 0)
     cluster.brokers[2].kill()
-    checks.check("one is left", shows(1, {1}), cluster.partitions("last"))
+    checks.check("one is left", shows(1, {1}), cluster.partitions(topic))
     cluster.brokers[1].kill()
-    shutil.rmtree(cluster.brokers[1].data / "last-0")
-    cluster.brokers[2].start()
-    checks.check("none is left", shows(None, {1}), cluster.partitions("last"))
-    cluster.brokers[1].start()
-    checks.check("both are in sync again", eventually(lambda: [isr for _, isr in cluster.partitions("last")] == [{1, 2}], 40, 0.1))
-    read = cluster.tool("kafka-console-consumer.sh", "--topic", "last", "--partition", "0", "--offset", "earliest",
+    shutil.rmtree(cluster.brokers[1].data / f"{topic}-0")
+    cluster.brokers[first].start()
+    checks.check("none is left", shows(None, {1}), cluster.partitions(topic))
+    cluster.brokers[3 - first].start()
+    checks.check("both are in sync again", eventually(lambda: [isr for _, isr in cluster.partitions(topic)] == [{1, 2}], 40, 0.1))
+    read = cluster.tool("kafka-console-consumer.sh", "--topic", topic, "--partition", "0", "--offset", "earliest",
                         "--max-messages", "2", "--timeout-ms", "20000")
     checks.equal("with the records that the last one had lost", read.stdout, "one\ntwo\n")
 
@@ -73,6 +77,31 @@ def delete_without_a_broker(cluster, checks):
     checks.check("when the dead one is back the name is free", eventually(make, 20, 0.2))
 
 
+def delete_while_a_broker_stands_still(cluster, checks):
+    """It has no replica of the topic, so the deletion does not wait for it."""
+    controller = cluster.controller()
+    away = cluster.brokers[(controller + 1) % len(cluster.brokers)]
+
+    def is_listed():
+        with socket.create_connection(("127.0.0.1", away.port), 60) as connection:
+            request = struct.pack(">hhihi", 3, 1, 1, -1, -1)  # Metadata 1 of all topics
+            connection.sendall(struct.pack(">i", len(request)) + request)
+            answer = connection.makefile("rb")
+            return b"missed" in answer.read(struct.unpack(">i", answer.read(4))[0])
+
+    def children(path):
+        return re.findall(r"[\w.-]+", cluster.shell("ls", path).strip().splitlines()[-1])
+
+    cluster.topics("--create", "--topic", "missed", "--replica-assignment", str(controller))
+    checks.check("a broker lists a topic of others", eventually(is_listed, 20, 0.1))
+    away.process.send_signal(signal.SIGSTOP)
+    checks.check("its session ends", eventually(lambda: str(away.id) not in children("/brokers/ids"), 40, 0.1))
+    cluster.shell("create", "/admin/delete_topics/missed")
+    checks.check("the topic is deleted", eventually(lambda: "missed" not in children("/brokers/topics"), 40, 0.1))
+    away.process.send_signal(signal.SIGCONT)
+    checks.check("it lists the topic no more when it is back", eventually(lambda: not is_listed(), 40, 0.1))
+
+
 def run(binaries, rdkafka_load):
     checks = Checks("broker_replicas")
     with tempfile.TemporaryDirectory(prefix="broker-replicas-") as folder, Cluster(binaries, folder) as cluster:
@@ -80,8 +109,10 @@ def run(binaries, rdkafka_load):
             cluster.start()
             cluster.drill(checks, rdkafka_load, "load", [(0, "kill"), (1, "kill"), (2, "kill"), (0, "stop")])
             change_unclean_elections(cluster, checks)
-            lose_the_last_replica_standing(cluster, checks)
+            lose_the_last_replica_standing(cluster, checks, "last", first=2)
+            lose_the_last_replica_standing(cluster, checks, "alone", first=1)
             delete_without_a_broker(cluster, checks)
+            delete_while_a_broker_stands_still(cluster, checks)
         except RuntimeError as error:
             checks.check("the drill comes to its end", False, error)
         if checks.failures:

@@ -68,7 +68,7 @@ def main(broker, coordinator):
             server.kill()  # it would not take a pipe for a snapshot
         server.start()
         checks.check("the coordinator gets ready", eventually(lambda: ask(admin_port, "/readyz") == (200, "ok\n")))
-        ours = Broker([broker], folder / "broker", server.address)
+        ours = Broker([broker], folder / "broker", server.address, settings=["num.recovery.threads.per.data.dir=1"])
         for partition in ("a-0", "b-0", "c-0"):
             (ours.data / partition).mkdir(parents=True)
         with held_at(ours.data / "b-0/leader-epoch-checkpoint"):

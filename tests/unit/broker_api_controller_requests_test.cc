@@ -225,3 +225,28 @@ TEST_CASE("a replica that the assignment names no more is deleted when the broke
     REQUIRE(broker.ask(moved, 8)->error_code == 0);
     REQUIRE(broker.replicas->find("t", 0) == nullptr);
 }
+
+TEST_CASE("a member of the ISR without a log says so until somebody leads") {
+    LoneBroker broker;
+    kafka::LeaderAndIsrRequest request = leader_of("t", 1, 4);
+    auto& state = request.topic_states[0].partition_states[0];
+    state.replicas = {kLoneBrokerId, 2};
+    state.leader = -1;
+    REQUIRE(broker.ask(request, 7)->topics.at(0).partition_errors.at(0).error_code == 0);
+    REQUIRE(broker.replicas->find("t", 0) == nullptr);
+    kafka::UpdateMetadataRequest metadata = metadata_of(1, 1);
+    metadata.live_brokers.emplace_back().id = 2;
+    metadata.topic_states.emplace_back().topic_name = "t";
+    auto& shown = metadata.topic_states[0].partition_states.emplace_back();
+    shown.leader = -1;
+    shown.isr = state.isr;
+    REQUIRE(broker.ask(metadata, 8)->error_code == 0);
+    kafka::OffsetForLeaderEpochRequest query;
+    query.topics.push_back({"t", {{0, 4, 4}}});
+    REQUIRE(broker.ask(query, 3)->topics.at(0).partitions.at(0).error_code ==
+            code(ErrorCode::replica_not_available));
+    state.leader = 2;
+    state.leader_epoch = 5;
+    REQUIRE(broker.ask(request, 7)->error_code == 0);
+    REQUIRE(broker.replicas->find("t", 0)->follows());
+}

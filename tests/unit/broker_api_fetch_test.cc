@@ -6,6 +6,7 @@
 
 using namespace millrace;
 using namespace millrace::broker;
+using broker::testing::kLoneBrokerId;
 using broker::testing::LoneBroker;
 
 namespace {
@@ -13,7 +14,9 @@ namespace {
 constexpr std::int32_t kPartitions = 30;
 
 struct World : LoneBroker {
-    World() { lead("t", kPartitions); }
+    explicit World(const std::vector<std::int32_t>& members = {kLoneBrokerId}) {
+        lead("t", kPartitions, members);
+    }
 
     void append(std::int32_t partition, std::size_t value_bytes, int records = 1) {
         kafka::RecordBatchBuilder builder(kafka::BatchOptions{});
@@ -217,4 +220,53 @@ TEST_CASE("in a session a fetch names what is new, and waits for all of its part
     // The same request once more does not continue the session.
     REQUIRE(world.ask(next, 11)->error_code ==
             kafka::to_wire(kafka::ErrorCode::invalid_fetch_session_epoch));
+}
+
+TEST_CASE("a fetch in a session reads no idle partition, and is woken by each") {
+    const std::int32_t follower = GENERATE(-1, 2);
+    World world(follower < 0 ? std::vector{kLoneBrokerId} : std::vector{kLoneBrokerId, follower});
+    kafka::FetchRequest request = World::request_for(kPartitions, 1'000);
+    request.replica_id = follower;
+    request.session_epoch = 0;
+    request.max_wait_ms = 0;
+    request.session_id = world.ask(request, 11)->session_id;
+    request.topics.clear();
+    request.session_epoch = 1;
+    REQUIRE(world.ask(request, 11)->topics.empty());
+    const auto reads = [&] {
+        return world.replicas->statistics()
+            .total[std::to_underlying(replica::TopicCounter::fetch_requests)];
+    };
+    const std::uint64_t before = reads();
+    request.session_epoch = 2;
+    request.max_wait_ms = 1'000;
+    const auto waits = world.begin(request, 11);
+    world.append(7, 400);
+    world.append(3, 400);
+    REQUIRE_FALSE(waits->answer);
+    SECTION("with records") {
+        world.append(7, 400);
+        const auto answer = World::answer_of<kafka::FetchRequest>(*waits);
+        REQUIRE(answer->topics.at(0).partitions.size() == 2);
+        REQUIRE(answer->topics[0].partitions[0].partition_index == 7);
+        REQUIRE(reads() - before == 2);
+    }
+    SECTION("that is gone") {
+        REQUIRE(world.replicas->stop({"t", 9}, true));
+        world.disk.run_until_idle();
+        const auto answer = World::answer_of<kafka::FetchRequest>(*waits);
+        REQUIRE(answer->topics.at(0).partitions.back().partition_index == 9);
+        REQUIRE(answer->topics[0].partitions.back().error_code != 0);
+    }
+}
+
+TEST_CASE("a disk that cannot be read takes its directory offline") {
+    World world;
+    world.append(0, 10);
+    world.append(0, 10);
+    world.files.crash();  // open files fail from now on
+    const auto answer = world.ask(World::request_for(1, 1), 11);
+    REQUIRE(answer->topics.at(0).partitions.at(0).error_code ==
+            kafka::to_wire(kafka::ErrorCode::kafka_storage_error));
+    REQUIRE_FALSE(world.directory->online());
 }

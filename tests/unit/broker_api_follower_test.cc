@@ -146,3 +146,23 @@ TEST_CASE("a leader of an older release is asked in a version that it knows") {
     world.follow();
     REQUIRE(world.versions == std::vector<std::int16_t>(2, 15));
 }
+
+TEST_CASE("a batch of an earlier epoch than the one before it counts when the leader repeats it") {
+    World world(17);
+    const auto batch = [](std::int32_t epoch, std::int64_t offset) {
+        kafka::RecordBatchBuilder builder({.partition_leader_epoch = kafka::LeaderEpoch(epoch)});
+        builder.add({.timestamp = 1000, .key = {}, .value = as_bytes("v"), .headers = {}});
+        Bytes bytes = builder.build();
+        bytes[7] = static_cast<std::byte>(offset);
+        return bytes;
+    };
+    const Bytes earlier = batch(2, 1);
+    Bytes both = batch(3, 0);
+    both.insert(both.end(), earlier.begin(), earlier.end());
+    world.answers = {world.answer(0, both), world.answer(0, earlier), world.answer(0, earlier)};
+    world.follow();
+    const log::PartitionLog& log = world.replicas->find("t", 0)->log();
+    REQUIRE(log.log_end_offset() == 1);
+    world.loop.advance(1s);
+    REQUIRE(log.log_end_offset() == 2);
+}

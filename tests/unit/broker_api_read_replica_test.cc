@@ -118,6 +118,11 @@ TEST_CASE("a follower serves consumers what is committed, as far as it knows") {
     REQUIRE(world.fetch(request).records.bytes.empty());
     request.topics[0].partitions[0].fetch_offset = 3;
     REQUIRE(world.fetch(request).error_code == kafka::to_wire(ErrorCode::offset_out_of_range));
+    // One that is catching up sends the consumer to the leader.
+    replica::Leadership behind = world.partition.leadership();
+    behind.isr = {kOther};
+    REQUIRE(world.partition.apply(behind));
+    REQUIRE(world.fetch(request).error_code == kafka::to_wire(ErrorCode::not_leader_or_follower));
 }
 
 TEST_CASE("a follower serves neither old consumers, nor other brokers, nor other leader epochs") {

@@ -9,6 +9,7 @@ struct Brokers {
     kafka::ErrorCode stop_replica_error = kafka::ErrorCode::none;
     // The leader epoch of each record, by broker. A broker without an entry does not tell, as Kafka's.
     std::map<std::int32_t, std::vector<std::int32_t>> logs;
+    std::set<std::int32_t> wiped;   // they have no log
     std::set<std::int32_t> silent;  // their answers about logs become overdue
 
     ControlEffects answer(Controller& controller, const Send& send) const {
@@ -33,6 +34,10 @@ struct Brokers {
             for (const auto& asked : topic.partitions) {
                 auto& found = response.topics.back().partitions.emplace_back();
                 found.partition = asked.partition;
+                if (wiped.contains(id)) {
+                    found.error_code = kafka::to_wire(kafka::ErrorCode::replica_not_available);
+                    continue;
+                }
                 if (!logs.contains(id)) {
                     found.error_code = kafka::to_wire(kafka::ErrorCode::not_leader_or_follower);
                     continue;

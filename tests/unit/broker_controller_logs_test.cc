@@ -129,6 +129,49 @@ TEST_CASE("a member whose disk fails during the comparison is not elected") {
     REQUIRE(cluster.zk.state("t", 0)->leader == kNoLeader);
 }
 
+TEST_CASE("the last member of the ISR does not lead alone when it has lost its log") {
+    Outage cluster({1});
+    cluster.logs = {{1, {}}, {2, {1}}, {3, {}}};
+    for (const std::int32_t id : {1, 2, 3}) {
+        cluster.kill(id);
+    }
+    cluster.run();
+    SECTION("an empty log is not a lost one") {
+        cluster.start(1);
+        REQUIRE(cluster.elected() == Ids{1});
+        return;
+    }
+    cluster.wiped = {1};
+    for (const std::int32_t id : {1, 3}) {
+        cluster.start(id);
+        cluster.run();
+        REQUIRE(cluster.zk.state("t", 0)->leader == kNoLeader);
+    }
+    SECTION("a replica with records comes back") {
+        cluster.start(2);
+        REQUIRE(cluster.elected() == Ids{2});
+    }
+    SECTION("an unclean election gives them up") {
+        cluster.active()->take(cluster.active()->controller.elect_leaders(
+            ControlToken(1), ElectionKind::unclean, {{"t", kafka::PartitionId(0)}}));
+        REQUIRE(cluster.elected() == Ids{1});
+    }
+}
+
+TEST_CASE("a member without a log waits for the others of the ISR, whose end no controller saw") {
+    Outage cluster({1, 2});
+    cluster.logs = {{2, {5, 5}}, {3, {5}}};
+    cluster.wiped = {1};
+    for (const std::int32_t id : {9, 1, 2}) {
+        cluster.kill(id);
+    }
+    cluster.start(1);
+    cluster.run();
+    REQUIRE(cluster.zk.state("t", 0)->leader == kNoLeader);
+    cluster.start(2);
+    REQUIRE(cluster.elected() == Ids{2});
+}
+
 TEST_CASE("a leader whose restart no controller saw is compared with its followers") {
     Outage cluster({1, 2, 3});
     cluster.logs = {{1, {}}, {2, {5}}, {3, {5}}};

@@ -110,3 +110,20 @@ TEST_CASE("a partition without a leader says so") {
     REQUIRE(view.replicas == std::vector<std::int32_t>{9});
     REQUIRE(world.view("INTERNAL", true).replicas.empty());
 }
+
+TEST_CASE("nothing stays of a topic whose deletion was missed") {
+    World world;
+    kafka::UpdateMetadataRequest wide = update(world.id, 1);
+    auto& states = wide.topic_states[0].partition_states;
+    states.push_back(states[0]);
+    states[1].partition_index = 1;
+    world.apply(wide);
+    const kafka::Uuid next = kafka::Uuid::make(world.random);
+    world.apply(update(next, 1));
+    REQUIRE(world.cache.partition_count("orders") == 1);
+    REQUIRE(world.cache.topic_name(world.id) == nullptr);
+    REQUIRE_FALSE(world.cache.forget("orders", world.id));
+    REQUIRE(world.cache.forget("orders", next));
+    REQUIRE(world.cache.topics().empty());
+    REQUIRE_FALSE(world.cache.invariants());
+}

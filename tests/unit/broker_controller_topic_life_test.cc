@@ -26,7 +26,7 @@ TEST_CASE("a deleted topic goes replicas first and request last") {
     REQUIRE(cluster.active()->controller.state().topics().empty());
 }
 
-TEST_CASE("a broker that comes while a topic is being deleted never hears of it") {
+TEST_CASE("a broker that comes while a topic is being deleted hears only that it goes") {
     Cluster cluster;
     Host& one = cluster.start(1);
     cluster.start(2);
@@ -38,10 +38,14 @@ TEST_CASE("a broker that comes while a topic is being deleted never hears of it"
     }
     cluster.start(3);
     cluster.run();
-    for (const std::string& line : one.log) {
-        INFO(line);
-        REQUIRE_FALSE((line.starts_with("send 3") && line.find("orders") != std::string::npos));
-    }
+    std::vector<std::string> told;
+    std::ranges::copy_if(one.log, std::back_inserter(told), [](const std::string& line) {
+        return line.starts_with("send 3") && line.contains("orders");
+    });
+    REQUIRE(
+        told ==
+        std::vector<std::string>{
+            "send 3 UpdateMetadata brokers=1,2,3 orders-0 leader=-2 epoch=0 orders-1 leader=-2 epoch=0"});
 }
 
 TEST_CASE("a topic that takes the name of a deleted one stays, whichever answer was lost") {

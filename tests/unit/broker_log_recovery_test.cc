@@ -78,6 +78,19 @@ TEST_CASE("A folder that a Java broker closed is opened as it is") {
     REQUIRE(read_all(world, *log, 0).size() == 3 * 980);
 }
 
+TEST_CASE("An untouched folder ends at its snapshot only where the checkpoint says so too") {
+    World world;
+    put_golden(world);
+    const std::int64_t checkpoint = GENERATE(0, 20, 30);
+    auto log = world.open(
+        small_segments(),
+        {.clean = true, .recovery_point = checkpoint, .high_watermark = 30, .is_untouched = true});
+    REQUIRE(world.open_files.open_count() == (checkpoint == 30 ? 0 : 3));
+    REQUIRE(log->active_producers().front().last_sequence == 29);
+    REQUIRE(append(*log, make_batch()).first_offset == 30);
+    REQUIRE(log->offset_of_max_timestamp().value().value().offset == 29);
+}
+
 TEST_CASE("A folder that a Java broker left at a crash is recovered from the recovery point") {
     World world;
     put_golden(world);
@@ -133,6 +146,18 @@ TEST_CASE("Damage below the recovery point is not looked for") {
     world.files.put(kFolder + "00000000000000000000.log", bytes);
     auto log = world.open(small_segments(), {.recovery_point = 25});
     REQUIRE(log->log_end_offset() == 30);
+}
+
+TEST_CASE("In the segment of the recovery point checksums count from the last synced batch on") {
+    const auto [damaged, end] = GENERATE(std::pair(23, 30), std::pair(24, 24), std::pair(25, 25));
+    World world;
+    put_golden(world);
+    Bytes bytes = golden("idx.00000000000000000020.log");
+    bytes.at(static_cast<std::size_t>(damaged - 20) * 98 + 90) ^= std::byte{1};
+    world.files.put(kFolder + "00000000000000000020.log", bytes);
+    auto log = world.open(small_segments(), {.recovery_point = 25});
+    REQUIRE(log->log_end_offset() == end);
+    REQUIRE(log->active_producers().front().last_sequence == end - 1);
 }
 
 TEST_CASE("Missing indexes are built again") {

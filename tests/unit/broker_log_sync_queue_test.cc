@@ -34,6 +34,8 @@ struct ManyLogs : World {
             (*directory->create({"t", i}, std::nullopt))->begin_leader_epoch(0);
         }
         settle();
+        REQUIRE(whole.volume_syncs == 0);  // an election writes nothing
+        store(kLogs);
     }
     void reopen() {
         directory.reset();
@@ -66,10 +68,10 @@ TEST_CASE("Creation, appends, recovery and closing cost no sync for each log") {
     REQUIRE(world.take_volume_syncs() == 2);
     REQUIRE(to_text(world.whole.contents("/many/t-99/leader-epoch-checkpoint")) == "0\n1\n0 0\n");
     world.store(kLogs);
-    REQUIRE(world.count_synced_to(1) == kLogs);
+    REQUIRE(world.count_synced_to(2) == kLogs);
     REQUIRE(world.take_volume_syncs() == 1);
     world.store(3);
-    REQUIRE(world.count_synced_to(2) == 3);
+    REQUIRE(world.count_synced_to(3) == 3);
     REQUIRE(world.take_volume_syncs() == 0);
     world.reopen();
     REQUIRE(world.take_volume_syncs() == 1);
@@ -85,7 +87,7 @@ TEST_CASE("A failed sync of the volume counts for every log that waited") {
     world.whole.on_volume_sync = [] { return Status(fail(Errc::io_error, "broken")); };
     SECTION("for appends") {
         world.store(kLogs);
-        REQUIRE(world.count_synced_to(1) == SyncQueue::kLanes);
+        REQUIRE(world.count_synced_to(2) == SyncQueue::kLanes);
         REQUIRE_FALSE(world.directory->online());
     }
     SECTION("for closing") {
@@ -103,7 +105,7 @@ TEST_CASE("After a slow sync of the volume, files are synced one by one for a wh
     world.take_volume_syncs();
     world.store(kLogs);
     world.store(kLogs);
-    REQUIRE(world.count_synced_to(2) == kLogs);
+    REQUIRE(world.count_synced_to(3) == kLogs);
     REQUIRE(world.take_volume_syncs() == 1);
     world.loop.advance(30s);
     world.store(kLogs);

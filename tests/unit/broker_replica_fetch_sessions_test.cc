@@ -18,7 +18,12 @@ using kafka::FetchResponse;
 namespace {
 
 constexpr std::int16_t kByName = 12;
+constexpr Duration kRestMax = 1s;
 using Partitions = std::vector<std::int32_t>;
+
+std::shared_ptr<void> never_rests(std::size_t, const std::function<void()>&) {
+    return nullptr;
+}
 
 // A server with what its partitions would answer. Topic "t" throughout.
 struct World {
@@ -56,7 +61,7 @@ struct World {
     }
 
     FetchResponse fetch(FetchRequest request, std::int16_t version = kByName) {
-        const FetchSessions::Use use = sessions.open(request, version, now);
+        const FetchSessions::Use use = sessions.open(request, version, now, kRestMax);
         FetchResponse response;
         if (use.error != ErrorCode::none) {
             response.error_code = kafka::to_wire(use.error);
@@ -69,7 +74,11 @@ struct World {
             }
         }
         response = read(request);
-        sessions.answer(use, request, response, now);
+        sessions.answer(use, request, response, now,
+                        [this](std::size_t place, const std::function<void()>& wake) {
+                            wakes[read_last.at(place)] = wake;
+                            return may_rest ? std::make_shared<int>() : nullptr;
+                        });
         return response;
     }
     // Begins a session; its id, or 0.
@@ -86,6 +95,8 @@ struct World {
     std::map<std::int32_t, std::int64_t> high_watermarks;
     std::map<std::int32_t, std::uint32_t> records;
     Partitions read_last;  // in their order
+    bool may_rest = false;
+    std::map<std::int32_t, std::function<void()>> wakes;
 };
 
 Partitions told(const FetchResponse& response) {
@@ -151,6 +162,44 @@ TEST_CASE("a partition that brought records is read last the next time") {
     REQUIRE(world.read_last == Partitions{1, 0, 2});
 }
 
+TEST_CASE("a partition without news rests until it changes or is named") {
+    World world;
+    world.may_rest = true;
+    const std::int32_t id = world.begin({0, 1, 2});
+    world.fetch(World::request({}, id, 1));
+    world.fetch(World::request({}, id, 2));
+    REQUIRE(world.read_last.empty());
+    world.high_watermarks[1] = 5;
+    world.wakes.at(1)();
+    REQUIRE(told(world.fetch(World::request({2}, id, 3))) == Partitions{1});
+    REQUIRE(world.read_last == Partitions{1, 2});
+    world.fetch(World::request({}, id, 4));
+    REQUIRE(world.read_last == Partitions{1});
+    FetchRequest last = World::request({}, id, 5);
+    last.forgotten_topics_data.push_back({.topic = "t", .topic_id = {}, .partitions = {0}});
+    world.fetch(last);
+    REQUIRE(world.read_last.empty());
+    REQUIRE(world.sessions.partitions() == 2);
+}
+
+TEST_CASE("partitions that rest are read in turn, a few by each request") {
+    World world;
+    world.may_rest = true;
+    const std::int32_t id = world.begin({0, 1, 2, 3});
+    std::int32_t epoch = 1;
+    world.fetch(World::request({}, id, epoch++));
+    for (const Partitions& turn : std::vector<Partitions>{{}, {0}, {}, {1}, {}, {2}, {}, {3}}) {
+        world.now = world.now + kRestMax / 8;
+        world.fetch(World::request({}, id, epoch++));
+        REQUIRE(world.read_last == turn);
+    }
+    world.now = world.now + 100 * kRestMax;
+    world.fetch(World::request({}, id, epoch++));
+    REQUIRE(world.read_last == Partitions{0, 1, 2, 3});
+    world.fetch(World::request({}, id, epoch++));
+    REQUIRE(world.read_last.empty());
+}
+
 TEST_CASE("a request that does not continue its session is refused") {
     World world;
     const std::int32_t id = world.begin({0});
@@ -175,10 +224,10 @@ TEST_CASE("of a request that comes again while the first one waits, the later on
     World world;
     const std::int32_t id = world.begin({0});
     FetchRequest first = World::request({}, id, 1);
-    const FetchSessions::Use waits = world.sessions.open(first, kByName, world.now);
+    const FetchSessions::Use waits = world.sessions.open(first, kByName, world.now, kRestMax);
     REQUIRE(told(world.fetch(World::request({}, id, 2))).empty());
     FetchResponse late = world.read(first);
-    world.sessions.answer(waits, first, late, world.now);
+    world.sessions.answer(waits, first, late, world.now, never_rests);
     REQUIRE(error_of(late) == ErrorCode::invalid_fetch_session_epoch);
     REQUIRE(late.topics.empty());
 }
@@ -251,13 +300,14 @@ TEST_CASE("a follower and its leader agree on what is asked, whatever is lost be
         LeaderSession session;
         const bool by_id = random.chance(0.5);
         for (int i = 0; i < 60; ++i) {
-            std::vector<LeaderSession::Wanted> all;
+            std::set<std::tuple<kafka::Uuid, std::int32_t, std::int64_t>> expected;
             for (std::int32_t partition = 0; partition < 6; ++partition) {
+                const log::TopicPartition id{partition < 3 ? "a" : "b", partition};
                 if (random.chance(0.3)) {
+                    session.want(id, std::nullopt);
                     continue;
                 }
-                LeaderSession::Wanted& wanted = all.emplace_back();
-                wanted.id = {partition < 3 ? "a" : "b", partition};
+                LeaderSession::Wanted wanted;
                 if (by_id) {
                     // A topic that was deleted and made again has another id.
                     wanted.topic_id.bytes[0] =
@@ -266,17 +316,15 @@ TEST_CASE("a follower and its leader agree on what is asked, whatever is lost be
                 }
                 wanted.position.partition = partition;
                 wanted.position.fetch_offset = static_cast<std::int64_t>(random.below(3));
+                session.want(id, wanted);
+                expected.emplace(wanted.topic_id, partition, wanted.position.fetch_offset);
             }
-            if (all.empty()) {
+            REQUIRE(session.wants_nothing() == expected.empty());
+            if (expected.empty()) {
                 continue;
             }
-            std::set<std::tuple<kafka::Uuid, std::int32_t, std::int64_t>> expected;
-            for (const LeaderSession::Wanted& wanted : all) {
-                expected.emplace(wanted.topic_id, wanted.id.partition,
-                                 wanted.position.fetch_offset);
-            }
             FetchRequest request;
-            session.ask(all, request);
+            session.ask(by_id, request);
             if (by_id) {
                 for (auto& topic : request.topics) {
                     topic.topic.clear();
@@ -286,7 +334,8 @@ TEST_CASE("a follower and its leader agree on what is asked, whatever is lost be
                 }
             }
             const std::int16_t version = by_id ? 17 : kByName;
-            const FetchSessions::Use use = world.sessions.open(request, version, world.now);
+            const FetchSessions::Use use =
+                world.sessions.open(request, version, world.now, kRestMax);
             FetchResponse response;
             response.error_code = kafka::to_wire(use.error);
             if (use.error == ErrorCode::none) {
@@ -298,7 +347,7 @@ TEST_CASE("a follower and its leader agree on what is asked, whatever is lost be
                 }
                 REQUIRE(found == expected);
                 response = world.read(request);
-                world.sessions.answer(use, request, response, world.now);
+                world.sessions.answer(use, request, response, world.now, never_rests);
             }
             if (random.chance(0.1)) {
                 session.lost();
@@ -317,15 +366,15 @@ TEST_CASE(
     "a leader that knows the session no more is asked for all again at once, but not for ever") {
     LeaderSession session;
     LeaderSession::Wanted wanted;
-    wanted.id = {"t", 0};
+    session.want({"t", 0}, wanted);
     FetchRequest first;
-    session.ask({wanted}, first);
+    session.ask(false, first);
     REQUIRE(first.session_epoch == 0);
     FetchResponse begun;
     begun.session_id = 7;
     REQUIRE(session.answered(begun));
     FetchRequest second;
-    session.ask({wanted}, second);
+    session.ask(false, second);
     REQUIRE(second.session_id == 7);
     REQUIRE(second.session_epoch == 1);
     REQUIRE(second.topics.empty());
@@ -333,7 +382,7 @@ TEST_CASE(
     gone.error_code = kafka::to_wire(ErrorCode::fetch_session_id_not_found);
     REQUIRE_FALSE(session.answered(gone));
     FetchRequest third;
-    session.ask({wanted}, third);
+    session.ask(false, third);
     REQUIRE(third.session_epoch == 0);
     REQUIRE(third.topics.size() == 1);
     REQUIRE(session.answered(gone));
@@ -343,12 +392,12 @@ TEST_CASE("a request whose session has lost its partitions meanwhile is refused"
     World world;
     const std::int32_t id = world.begin({0});
     FetchRequest first = World::request({}, id, 1);
-    const FetchSessions::Use waits = world.sessions.open(first, kByName, world.now);
+    const FetchSessions::Use waits = world.sessions.open(first, kByName, world.now, kRestMax);
     FetchRequest second = World::request({}, id, 2);
     second.forgotten_topics_data.push_back({.topic = "t", .topic_id = {}, .partitions = {0}});
     REQUIRE(world.fetch(second).session_id == 0);
     FetchResponse late = world.read(first);
-    world.sessions.answer(waits, first, late, world.now);
+    world.sessions.answer(waits, first, late, world.now, never_rests);
     REQUIRE(error_of(late) == ErrorCode::invalid_fetch_session_epoch);
 }
 

@@ -128,8 +128,14 @@ TEST_CASE(
     REQUIRE(broker.value(R"(_bytesout_total{topic="t"})") == bytes);
     REQUIRE(broker.value(R"(_totaltimems_sum{request="Produce"})") == 40);
     REQUIRE(broker.value(R"(_totaltimems_count{request="FetchConsumer"})") == 1);
+    REQUIRE(broker.value(R"(_throttletimems_count{request="FetchConsumer"})") == 1);
+    const auto waiting = [&] {
+        return broker.value(R"(_purgatorysize{delayedOperation="Fetch"})");
+    };
+    const auto before = waiting();
     broker.loop.advance(1s);
     REQUIRE(broker.value(R"(_totaltimems_count{request="FetchFollower"})") == 2);
+    REQUIRE(waiting() == before - 1);
 }
 
 TEST_CASE("quantiles are within an eighth, and of the last two minutes") {

@@ -48,6 +48,15 @@ std::string network_address() {
 
 }  // namespace
 
+std::vector<std::string> resolve_host(const std::string& name) {
+    std::vector<std::string> texts;
+    const Addresses addresses = addresses_of(name.c_str());
+    for (const addrinfo* each = addresses.get(); each != nullptr; each = each->ai_next) {
+        texts.push_back(describe(each->ai_addr, each->ai_addrlen, NI_NUMERICHOST));
+    }
+    return texts;
+}
+
 std::string canonical_host_name() {
     std::array<char, 256> name{};
     if (::gethostname(name.data(), name.size() - 1) != 0) {

@@ -19,6 +19,10 @@ Errc code_of(int number) {
             return Errc::disk_full;
         case EDQUOT:
             return Errc::disk_full;
+        case EMFILE:  // no fault of a disk
+            return Errc::busy;
+        case ENFILE:
+            return Errc::busy;
         case EADDRINUSE:
             return Errc::address_in_use;
         case ETIMEDOUT:
