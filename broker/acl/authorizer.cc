@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <boost/container/flat_map.hpp>
+#include <boost/container/small_vector.hpp>
 #include <boost/unordered/unordered_flat_map.hpp>
 
 namespace millrace::broker::acl {
@@ -62,19 +63,32 @@ struct ByValue {
     bool operator()(const ResourcePattern* a, const ResourcePattern* b) const { return *a < *b; }
 };
 
+// What a name has to be looked up as, to find a pattern.
+struct Shape {
+    enum class Kind : std::int8_t { literal, wildcard, prefix };
+
+    ResourceType type = ResourceType::unknown;
+    Kind kind = Kind::literal;
+    std::uint32_t prefix_length = 0;
+
+    auto operator<=>(const Shape&) const = default;
+};
+
+Shape shape_of(const ResourcePattern& pattern) {
+    if (pattern.pattern_type == PatternType::prefixed) {
+        return {pattern.type, Shape::Kind::prefix, static_cast<std::uint32_t>(pattern.name.size())};
+    }
+    return {pattern.type,
+            pattern.name == kafka::kAclWildcard ? Shape::Kind::wildcard : Shape::Kind::literal};
+}
+
 // A principal that ACLs or super.users name.
 struct Holder {
     bool is_super_user = false;
+    // How many of its patterns have each shape. A decision makes one look-up for each.
+    boost::container::small_flat_map<Shape, std::uint32_t, 3> shapes;
     std::set<const ResourcePattern*, ByValue> patterns;  // keys of Authorizer::x_acls
-    // A bit for each resource type of which it has the wildcard pattern.
-    unsigned wildcards = 0;
-    // How many of its prefixed patterns have each type and length: only these prefixes of a name are looked up.
-    boost::container::flat_map<std::pair<ResourceType, std::size_t>, std::size_t> prefixes;
 };
-
-unsigned wildcard_bit(ResourceType type) {
-    return 1U << static_cast<unsigned>(type);
-}
 
 struct GrantKey {
     const Holder* holder = nullptr;
@@ -143,26 +157,13 @@ class Authorizer::Index {
     }
     const Holder& everybody() const { return x_everybody; }
 
-    // What the ACLs of a principal, and those for everybody, say about a resource.
+    // What the ACLs of a principal, and those for everybody, say about a resource. prefixes_only: about all that begin with the name.
     Verdict verdict(const Holder& own, std::string_view host, ResourceType type,
-                    std::string_view name) const {
+                    std::string_view name, bool prefixes_only = false) const {
         Verdict all;
         for (const Holder* holder : {&own, &x_everybody}) {
-            visit(*holder, type, name, [&](const Grant& grant) { all.add(grant.from(host)); });
-        }
-        return all;
-    }
-
-    // The same for the patterns that cover every resource of this pattern.
-    Verdict verdict(const Holder& own, std::string_view host,
-                    const ResourcePattern& pattern) const {
-        if (pattern.pattern_type == PatternType::literal) {
-            return verdict(own, host, pattern.type, pattern.name);
-        }
-        Verdict all;
-        for (const Holder* holder : {&own, &x_everybody}) {
-            visit_prefixes(*holder, pattern.type, pattern.name,
-                           [&](const Grant& grant) { all.add(grant.from(host)); });
+            visit(*holder, type, name, prefixes_only,
+                  [&](const Grant& grant) { all.add(grant.from(host)); });
         }
         return all;
     }
@@ -177,7 +178,7 @@ class Authorizer::Index {
     // Whether the resource has ACLs, whomever they are for.
     bool is_covered(ResourceType type, std::string_view name) const {
         bool found = false;
-        visit(x_covered, type, name, [&](const Grant&) { found = true; });
+        visit(x_covered, type, name, false, [&](const Grant&) { found = true; });
         return found;
     }
 
@@ -196,11 +197,7 @@ class Authorizer::Index {
 
     Grant& link(Holder& holder, const ResourcePattern& pattern) {
         if (holder.patterns.insert(&pattern).second) {
-            if (pattern.pattern_type == PatternType::prefixed) {
-                ++holder.prefixes[{pattern.type, pattern.name.size()}];
-            } else if (pattern.name == kafka::kAclWildcard) {
-                holder.wildcards |= wildcard_bit(pattern.type);
-            }
+            ++holder.shapes[shape_of(pattern)];
         }
         return x_grants[{&holder, pattern.type, pattern.pattern_type, pattern.name}];
     }
@@ -209,13 +206,8 @@ class Authorizer::Index {
         if (holder.patterns.erase(&pattern) == 0) {
             return;
         }
-        if (pattern.pattern_type == PatternType::prefixed) {
-            const auto length = holder.prefixes.find({pattern.type, pattern.name.size()});
-            if (--length->second == 0) {
-                holder.prefixes.erase(length);
-            }
-        } else if (pattern.name == kafka::kAclWildcard) {
-            holder.wildcards &= ~wildcard_bit(pattern.type);
+        if (const auto shape = holder.shapes.find(shape_of(pattern)); --shape->second == 0) {
+            holder.shapes.erase(shape);
         }
         x_grants.erase({&holder, pattern.type, pattern.pattern_type, pattern.name});
     }
@@ -227,29 +219,23 @@ class Authorizer::Index {
         }
     }
 
+    // Shows the grants of all patterns of the holder that cover a resource, or of the prefixed ones among them.
     template <class Visitor>
-    void visit_prefixes(const Holder& holder, ResourceType type, std::string_view name,
-                        const Visitor& visitor) const {
-        for (const auto& [shape, count] : holder.prefixes) {
-            if (shape.first == type && shape.second <= name.size()) {
-                visit({&holder, type, PatternType::prefixed, name.substr(0, shape.second)},
+    void visit(const Holder& holder, ResourceType type, std::string_view name, bool prefixes_only,
+               const Visitor& visitor) const {
+        for (const auto& [shape, count] : holder.shapes) {
+            if (shape.type != type || shape.prefix_length > name.size()) {
+                continue;
+            }
+            if (shape.kind == Shape::Kind::prefix) {
+                visit({&holder, type, PatternType::prefixed, name.substr(0, shape.prefix_length)},
+                      visitor);
+            } else if (!prefixes_only) {
+                visit({&holder, type, PatternType::literal,
+                       shape.kind == Shape::Kind::literal ? name : kafka::kAclWildcard},
                       visitor);
             }
         }
-    }
-
-    // Shows the grants of all patterns of the holder that cover a resource.
-    template <class Visitor>
-    void visit(const Holder& holder, ResourceType type, std::string_view name,
-               const Visitor& visitor) const {
-        if (holder.patterns.empty()) {
-            return;
-        }
-        visit({&holder, type, PatternType::literal, name}, visitor);
-        if ((holder.wildcards & wildcard_bit(type)) != 0) {
-            visit({&holder, type, PatternType::literal, kafka::kAclWildcard}, visitor);
-        }
-        visit_prefixes(holder, type, name, visitor);
     }
 
     boost::unordered_flat_map<kafka::Principal, std::unique_ptr<Holder>, Hash> x_holders;
@@ -332,7 +318,9 @@ bool Authorizer::allows_any(Client client, AclOperation operation, ResourceType 
             if (pattern->type != type) {
                 return false;
             }
-            const Verdict verdict = x_index->verdict(own, client.host, *pattern);
+            const Verdict verdict =
+                x_index->verdict(own, client.host, type, pattern->name,
+                                 pattern->pattern_type == PatternType::prefixed);
             return (verdict.allowed & ~verdict.denied & wanted) != 0;
         });
     });
