@@ -12,6 +12,7 @@
 #include <fstream>
 #include <sstream>
 
+#include "cli/client_properties.h"
 #include "cli/command.h"
 #include "cli/container_plan.h"
 #include "cli/event_runner.h"
@@ -238,7 +239,8 @@ int container_start(const Invocation& invocation) {
                                       .host_name = host.data(),
                                       .mounts = find_mounts(),
                                       .zoo_config = zoo_config,
-                                      .zoo_folders = folders_in(zoo_config)});
+                                      .zoo_folders = folders_in(zoo_config),
+                                      .read_file = read_text_file});
     if (!plan) {
         return failure(invocation, plan.error().message);
     }

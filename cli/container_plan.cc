@@ -6,6 +6,7 @@
 #include <array>
 #include <optional>
 
+#include "cli/container_tls.h"
 #include "cli/kafka_connection.h"
 #include "lib/base/java_values.h"
 #include "lib/runtime/network.h"
@@ -108,6 +109,7 @@ class Planner {
         if (!words.empty() && !starts_coordinator) {
             return ContainerPlan{.command = words, .environment = x_container.environment};
         }
+        TRY(translate_tls_variables(x_variables, x_container.read_file));
         if (!starts_coordinator && has("KAFKA_PROCESS_ROLES")) {
             TRY(plan_roles());
         } else if (!starts_coordinator && has("KAFKA_ZOOKEEPER_CONNECT")) {

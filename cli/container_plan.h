@@ -2,6 +2,7 @@
 // cp-zookeeper, bitnami, wurstmeister, zookeeper). Pure: the entry point carries it out.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <set>
 #include <string>
@@ -12,6 +13,8 @@
 namespace millrace::cli {
 
 struct Container {
+    using ReadFile = std::function<Result<std::string>(const std::string& path)>;
+
     std::map<std::string, std::string> environment;
     std::vector<std::string> words;  // the command that the image or the user gives
     std::string host_name;
@@ -19,6 +22,8 @@ struct Container {
     std::string zoo_config;        // where zoo.cfg lies, or is to be written
     std::vector<std::string>
         zoo_folders;  // for data and logs, as it says; empty where it is missing
+    // For key stores and the files of their passwords.
+    ReadFile read_file = [](const std::string& path) { return fail(Errc::not_found, path); };
 };
 
 struct ContainerPlan {

@@ -26,6 +26,31 @@ std::string joined(const std::vector<std::string>& words) {
     return fmt::format("{}", fmt::join(words, " "));
 }
 
+TEST_CASE("key stores are found where the other images look for them") {
+    const Variables files{{"/etc/kafka/secrets/word", "secret\n"}};
+    Container container{.environment = {{"KAFKA_SSL_KEYSTORE_FILENAME", "k.jks"},
+                                        {"KAFKA_SSL_KEY_CREDENTIALS", "word"}}};
+    container.read_file = [&](const std::string& path) -> Result<std::string> {
+        return files.contains(path) ? Result<std::string>(files.at(path))
+                                    : fail(Errc::not_found, path);
+    };
+    Variables settings = plan_container(container)->environment;
+    REQUIRE(settings == Variables{{"KAFKA_SSL_KEYSTORE_LOCATION", "/etc/kafka/secrets/k.jks"},
+                                  {"KAFKA_SSL_KEY_PASSWORD", "secret"}});
+    container.environment["KAFKA_SSL_KEY_CREDENTIALS"] = "absent";
+    REQUIRE(plan_container(container).error().message.starts_with("KAFKA_SSL_KEY_CREDENTIALS: "));
+
+    container.environment = {{"KAFKA_CERTIFICATE_PASSWORD", "p"},
+                             {"KAFKA_TLS_MY_APP_CLIENT_AUTH", "none"}};
+    container.read_file = [](const std::string&) { return std::string(); };
+    settings = plan_container(container)->environment;
+    REQUIRE(settings["KAFKA_SSL_KEYSTORE_LOCATION"] ==
+            "/bitnami/kafka/config/certs/kafka.keystore.jks");
+    REQUIRE(settings["KAFKA_SSL_TRUSTSTORE_PASSWORD"] == "p");
+    REQUIRE(settings["KAFKA_SSL_CLIENT_AUTH"] == "required");
+    REQUIRE(settings["KAFKA_LISTENER_NAME_MY__APP_SSL_CLIENT_AUTH"] == "none");
+}
+
 TEST_CASE("without variables both servers run") {
     const ContainerPlan plan = plan_of({{"PATH", "/usr/bin"}});
     REQUIRE(joined(plan.command) ==
