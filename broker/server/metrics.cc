@@ -54,6 +54,20 @@ void write_sessions(const SessionStatistics& sessions, Instant now, MetricText& 
     out.latency("", sessions.latency, now);
 }
 
+void write_tls(const ListenerTls& tls, MetricText& out) {
+    const auto expiries = tls.expiries();
+    if (expiries.empty()) {
+        return;
+    }
+    out.single("millrace_broker_failed_handshakes_total", "TLS handshakes of clients that failed.",
+               tls.failed_handshakes());
+    out.family("millrace_broker_certificate_expiry_timestamp_seconds",
+               "When the certificate of a listener expires, in seconds since 1970.");
+    for (const auto& [listener, end] : expiries) {
+        out.sample(label("listener", listener), end.millis / 1000);
+    }
+}
+
 void write_connections(const Acceptor& acceptor, MetricText& out) {
     const std::string prefix = "kafka_server_socket_server_metrics_";
     const TrafficCounters& traffic = acceptor.counters();
@@ -148,6 +162,7 @@ void MetricsPage::respond() {
     write_process(out);
     write_sessions(x_node.sessions(), x_node.loop().now(), out);
     write_connections(x_node.acceptor(), out);
+    write_tls(x_node.tls(), out);
     write_directories(x_node.directories(), out);
     out.summary("kafka_log_logflushstats_logflushrateandtimems",
                 "Milliseconds that a sync of a log takes.");

@@ -22,6 +22,7 @@ from brokers import Brokers  # noqa: E402
 from coordinators import Coordinators  # noqa: E402
 from free_port import free_port  # noqa: E402
 from processes import PROGRAM_SECONDS, cpu_seconds, output_of, rss_mib  # noqa: E402
+from tls import measure_tls  # noqa: E402
 
 READERS = 2
 
@@ -237,6 +238,7 @@ class Bench:
         self.compare("broker idle", lambda ours: self.run_idle(lambda: self.idle_broker(ours)))
         for title, measure in Brokers(self.bin, self.jars["kafka"], self.quick).rows().items():
             self.compare(title, measure)
+        self.compare("broker TLS", lambda ours: measure_tls(self.bin, None if ours else self.jars["kafka"], self.quick))
         self.alone("operator idle", lambda: self.run_idle(lambda: (self.operator(), [])))
         shutil.rmtree(self.folder)
         return 1 if self.failed else 0

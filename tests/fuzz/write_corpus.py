@@ -6,7 +6,9 @@ names that begin with "broke-", and are left alone.
 """
 import gzip
 import pathlib
+import ssl
 import struct
+import subprocess
 import sys
 
 GOLDEN = pathlib.Path(__file__).resolve().parent.parent / "golden"
@@ -487,10 +489,23 @@ def snapshot_stream():
     return seeds
 
 
+def tls_stores():
+    """With a fresh certificate, whose key is thrown away."""
+    pem = subprocess.run("openssl req -x509 -newkey ed25519 -nodes -keyout /dev/null -subj '/O=a, b/OU=c+UID=d/CN=e/emailAddress=f@g' "
+                         "-addext subjectAltName=DNS:*.example.org,IP:127.0.0.1,IP:::1", shell=True, capture_output=True, check=True).stdout
+    der = ssl.PEM_cert_to_DER_cert(pem.decode())
+    certificate = b"\0\5X.509" + struct.pack(">I", len(der)) + der
+    sealed = bytes.fromhex("304e300e060a2b060104012a021101010500043c") + bytes(60)
+    entries = (struct.pack(">IH2sq", 2, 2, b"ca", 0) + certificate +
+               struct.pack(">IH3sqI", 1, 3, b"own", 0, len(sealed)) + sealed + struct.pack(">I", 1) + certificate)
+    jks = struct.pack(">III", 0xfeedfeed, 2, 2) + entries + bytes(20)
+    return {"jks-trust": choose(0, jks), "jks-key": choose(1, jks), "pem": choose(0, pem), "pem-line": choose(1, pem.replace(b"\n", b" "))}
+
+
 def main():
     folder = pathlib.Path(sys.argv[1])
     from text_corpus import TEXTS
-    makers = [kafka_records, kafka_client, kafka_frames, zk_texts, acl_nodes, http_request, config_files, coordinator_files, coordinator_client,
+    makers = [tls_stores, kafka_records, kafka_client, kafka_frames, zk_texts, acl_nodes, http_request, config_files, coordinator_files, coordinator_client,
               snapshot_stream, zab_messages, coordinator_leader, coordinator_learner, observer_master, broker_client, broker_files, broker_records]
     corpora = {maker.__name__: maker() for maker in makers} | TEXTS
     for target, seeds in corpora.items():

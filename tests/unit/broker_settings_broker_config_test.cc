@@ -2,6 +2,7 @@
 #include <catch2/catch.hpp>
 
 #include "broker/settings/broker_config.h"
+#include "broker/settings/password_encoder.h"
 
 using namespace millrace;
 using namespace millrace::broker::settings;
@@ -79,6 +80,23 @@ TEST_CASE("a retention of nothing is refused under each name, as long as it woul
     BrokerConfig config = configured({});
     REQUIRE(config.set_dynamic({{"log.retention.ms", "0"}}, {}).size() == 1);
     REQUIRE(config.values().topics.log.retention_ms == 604'800'000);
+}
+
+TEST_CASE("a listener's password lies encrypted in the coordinators") {
+    const std::string key = "listener.name.ssl.ssl.key.password";
+    BrokerConfig config = configured({{"password.encoder.secret", "one", 1}});
+    const std::string stored = *encode_password(config.in_force(), "pässword");
+    REQUIRE(stored.contains("passwordLength:8"));
+    REQUIRE(config.set_dynamic({}, {{key, stored}}).empty());
+    REQUIRE(config.in_force().text(key) == "pässword");
+
+    BrokerConfig other = configured({{"password.encoder.secret", "two", 1}});
+    REQUIRE(other.set_dynamic({}, {{key, "in the clear"}}).size() == 1);
+    REQUIRE_FALSE(other.in_force().has(key));
+    REQUIRE_FALSE(encode_password(configured({}).in_force(), "x"));
+    REQUIRE(check_dynamic({{"ssl.key.password", "x"}}, false)
+                .error()
+                .message.contains("listener prefix"));
 }
 
 TEST_CASE("clients are told in Kafka's words what cannot change at run time") {
