@@ -52,11 +52,13 @@ std::optional<ClientSession::WatchWish> wish(WatchKind kind, const std::string& 
     return ClientSession::WatchWish{kind, path, std::move(watcher)};
 }
 
-MultiOperation to_operation(const MultiOp& op, const std::string& chroot) {
+MultiOperation to_operation(const MultiOp& op, const ClientDriver& driver) {
+    const std::string& chroot = driver.chroot();
     if (const auto* create = std::get_if<CreateOp>(&op)) {
         // The plain create, which servers before 3.9 take within a multi too.
         const OpCode code = is_container(create->mode) ? OpCode::create_container : OpCode::create;
-        return {code, CreateRequest{add_chroot(chroot, create->path), create->data, create->acl,
+        return {code, CreateRequest{add_chroot(chroot, create->path), create->data,
+                                    driver.acl_for(create->path, create->acl),
                                     static_cast<std::int32_t>(create->mode)}};
     }
     if (const auto* remove = std::get_if<DeleteOp>(&op)) {
@@ -126,6 +128,9 @@ bool Client::connected() const {
 bool Client::expired() const {
     return x_driver->session().expired();
 }
+bool Client::auth_failed() const {
+    return x_driver->session().auth_failed();
+}
 bool Client::read_only() const {
     return x_driver->session().read_only();
 }
@@ -152,6 +157,7 @@ void submit_create(ClientDriver& driver, OpCode op, const Request& request,
 
 // As Java's client: create2 only gives the stat as well, and servers before 3.5 do not know it.
 void create_node(ClientDriver& driver, CreateRequest request, Callback<Created> then) {
+    request.acl = driver.acl_for(request.path, request.acl);
     request.path = add_chroot(driver.chroot(), request.path);
     if (is_container(static_cast<CreateMode>(request.flags))) {
         submit_create<Create2Response>(driver, OpCode::create_container, request, std::move(then));
@@ -176,8 +182,8 @@ void Client::create_without_data(std::string_view path, const std::vector<Acl>& 
 
 void Client::create_with_ttl(CreateOp op, std::int64_t ttl_millis, Callback<Created> then) {
     const CreateTtlRequest request{add_chroot(x_driver->chroot(), op.path), std::move(op.data),
-                                   std::move(op.acl), static_cast<std::int32_t>(op.mode),
-                                   ttl_millis};
+                                   x_driver->acl_for(op.path, op.acl),
+                                   static_cast<std::int32_t>(op.mode), ttl_millis};
     submit_create<Create2Response>(*x_driver, OpCode::create_ttl, request, std::move(then));
 }
 
@@ -294,7 +300,7 @@ void Client::forget_watches(std::string_view path, WatcherType type) {
 void Client::multi(const std::vector<MultiOp>& ops, Callback<MultiResults> then) {
     MultiRequest request;
     for (const MultiOp& op : ops) {
-        request.operations.push_back(to_operation(op, x_driver->chroot()));
+        request.operations.push_back(to_operation(op, *x_driver));
     }
     auto read = [chroot = x_driver->chroot()](MultiResponse response) {
         MultiResults results;

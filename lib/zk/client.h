@@ -109,6 +109,10 @@ struct ClientOptions {
     bool may_be_read_only = false;           // a server that has lost the others will do for reads
     // Told how long each request took, from the call to its outcome.
     std::function<void(Duration)> on_latency = nullptr;
+    // Every connection logs in with it before anything else is sent; it outlives the client. Null: none does.
+    sasl::Login* login = nullptr;
+    // The list that a node at this path is created with in place of open_acl().
+    std::function<std::vector<Acl>(std::string_view path)> acl_for = nullptr;
 };
 
 // world:anyone may do everything; and the same list but reading only.
@@ -134,6 +138,8 @@ class Client {
 
     bool connected() const;
     bool expired() const;
+    // A server has refused the login or the credentials; everything answers auth_failed.
+    bool auth_failed() const;
     // Connected to a server that has lost the others and serves reads; see ClientOptions::may_be_read_only.
     bool read_only() const;
     // 0 before the first connection.

@@ -79,19 +79,52 @@ void ClientDriver::connect_next() {
     }
     const auto& servers = x_options.servers.servers;
     const runtime::Endpoint& server = servers[x_next_server++ % servers.size()];
+    if (x_options.login == nullptr) {
+        connect(server, nullptr);
+        return;
+    }
+    x_options.login->begin(server.host, [self = weak_from_this(), server](
+                                            Result<std::unique_ptr<sasl::ClientExchange>> login) {
+        const auto driver = self.lock();
+        if (driver && login) {
+            driver->connect(server, std::move(*login));
+        } else if (driver) {
+            driver->report(login.error());
+            driver->on_connection_end(login.error().message);
+        }
+    });
+}
+
+void ClientDriver::connect(const runtime::Endpoint& server,
+                           std::unique_ptr<sasl::ClientExchange> login) {
     x_network.connect(server, connect_timeout(),
-                      [self = weak_from_this()](Result<std::unique_ptr<runtime::Stream>> result) {
+                      [self = weak_from_this(), login = std::move(login)](
+                          Result<std::unique_ptr<runtime::Stream>> result) mutable {
                           if (const auto driver = self.lock()) {
-                              driver->on_connect(std::move(result));
+                              driver->on_connect(std::move(result), std::move(login));
                           }
                       });
 }
 
-void ClientDriver::on_connect(Result<std::unique_ptr<runtime::Stream>> result) {
+void ClientDriver::report(const Error& error) {
+    if (std::exchange(x_reported, error.message) != error.message) {
+        log_error("zookeeper client", "{}", error.message);
+    }
+}
+
+std::vector<Acl> ClientDriver::acl_for(std::string_view path, const std::vector<Acl>& asked) const {
+    return x_options.acl_for && asked == open_acl() ? x_options.acl_for(path) : asked;
+}
+
+void ClientDriver::on_connect(Result<std::unique_ptr<runtime::Stream>> result,
+                              std::unique_ptr<sasl::ClientExchange> login) {
     if (x_abandoned || x_session.finished()) {
         return;
     }
     if (!result) {
+        if (result.error().code == Errc::invalid_argument) {
+            report(result.error());
+        }
         on_connection_end(result.error().to_string());
         return;
     }
@@ -101,7 +134,7 @@ void ClientDriver::on_connect(Result<std::unique_ptr<runtime::Stream>> result) {
     limits.input_bytes_max = x_options.frame_bytes_max + 4;
     x_connection->stream->set_limits(limits);
     x_connection->stream->set_handler(x_connection.get());
-    x_session.connected(x_loop.now());
+    x_session.connected(x_loop.now(), std::move(login));
     settle();
 }
 
@@ -113,6 +146,7 @@ std::size_t ClientDriver::Connection::on_bytes(BytesView bytes) {
     const std::size_t read = keep->x_session.on_bytes(bytes, keep->x_loop.now());
     if (keep->x_session.confirmed()) {
         keep->x_failures = 0;
+        keep->x_reported.clear();
     }
     keep->settle();
     return read;
@@ -123,6 +157,9 @@ void ClientDriver::Connection::on_closed(const Status& why) {
         return;
     }
     const std::shared_ptr<ClientDriver> keep = driver->shared_from_this();
+    if (!why && why.error().code == Errc::invalid_argument) {
+        keep->report(why.error());  // a refused certificate, in TLS 1.3
+    }
     keep->drop_connection();
     keep->x_session.connection_lost();
     keep->on_connection_end(why ? "the server closed the connection" : why.error().to_string());

@@ -28,6 +28,8 @@ class ClientDriver : public std::enable_shared_from_this<ClientDriver> {
     void add_auth(std::string scheme, Bytes credentials, ClientSession::Reply then);
 
     const ClientSession& session() const { return x_session; }
+    // The list with which a node is created that was asked for with this one.
+    std::vector<Acl> acl_for(std::string_view path, const std::vector<Acl>& asked) const;
     const std::string& chroot() const { return x_options.servers.chroot; }
 
  private:
@@ -42,7 +44,11 @@ class ClientDriver : public std::enable_shared_from_this<ClientDriver> {
     };
 
     void connect_next();
-    void on_connect(Result<std::unique_ptr<runtime::Stream>> result);
+    void connect(const runtime::Endpoint& server, std::unique_ptr<sasl::ClientExchange> login);
+    void on_connect(Result<std::unique_ptr<runtime::Stream>> result,
+                    std::unique_ptr<sasl::ClientExchange> login);
+    // Logs what only a change of settings can mend, once until it changes.
+    void report(const Error& error);
     void on_connection_end(std::string_view why);
     // After every event: drops a useless connection, sends what there is, sets the timer.
     void settle();
@@ -58,6 +64,7 @@ class ClientDriver : public std::enable_shared_from_this<ClientDriver> {
     std::shared_ptr<Connection> x_connection;
     std::size_t x_next_server = 0;
     std::size_t x_failures = 0;  // attempts since a session was last confirmed
+    std::string x_reported;
     bool x_send_scheduled = false;
     bool x_refused_scheduled = false;
     bool x_abandoned = false;

@@ -79,9 +79,10 @@ void ClientSession::abandon() {
     x_output = {};
 }
 
-void ClientSession::connected(Instant now) {
+void ClientSession::connected(Instant now, std::unique_ptr<sasl::ClientExchange> login) {
     CHECK(x_state == State::unconnected, "a connection while there is one");
     x_state = State::greeting;
+    x_login = std::move(login);
     x_wants_drop = false;
     x_output = {};
     x_last_heard = now;
@@ -122,6 +123,8 @@ void ClientSession::on_frame(BytesView frame) {
     wire::Reader in(frame);
     if (x_state == State::greeting) {
         on_greeting(in);
+    } else if (x_state == State::logging_in) {
+        on_sasl_reply(in);
     } else {
         on_reply(in);
     }
@@ -138,11 +141,57 @@ void ClientSession::on_greeting(wire::Reader& in) {
         finish(ErrorCode::session_expired, SessionEvent::expired);
         return;
     }
-    x_state = State::confirmed;
     x_is_read_only = answer->read_only.value_or(false);
     x_session_id = answer->response.session_id;
     x_password = answer->response.passwd.value_or(Bytes());
     x_timeout = std::chrono::milliseconds(answer->response.time_out);
+    if (x_login) {
+        x_state = State::logging_in;
+        step_login({});
+    } else {
+        confirm();
+    }
+}
+
+void ClientSession::on_sasl_reply(wire::Reader& in) {
+    const Result<ReplyHeader> header = ReplyHeader::decode(in);
+    if (header && header->err != 0) {
+        fail_login("the server has refused it; its log says why");
+        return;
+    }
+    const Result<SetSaslResponse> response = SetSaslResponse::decode(in);
+    if (!header || !response) {
+        x_wants_drop = true;
+    } else if (x_login->is_complete()) {
+        confirm();
+    } else if (!response->token) {
+        fail_login("the server has refused it, or has no JAAS section Server");
+    } else {
+        step_login(*response->token);
+    }
+}
+
+void ClientSession::step_login(BytesView challenge) {
+    Result<std::optional<Bytes>> token = x_login->step(challenge);
+    if (!token) {
+        fail_login(token.error().message);
+    } else if (!*token && x_login->is_complete()) {
+        confirm();
+    } else {
+        wire::Writer body;
+        GetSaslRequest{std::move(*token).value_or(Bytes())}.encode(body);
+        send_frame(next_xid(), OpCode::sasl, body.view());
+    }
+}
+
+void ClientSession::fail_login(std::string_view why) {
+    log_error("zookeeper client", "the SASL login has failed: {}", why);
+    finish(ErrorCode::auth_failed, SessionEvent::auth_failed);
+}
+
+void ClientSession::confirm() {
+    x_state = State::confirmed;
+    x_login.reset();
     for (std::size_t i = 0; i < x_auths.size(); ++i) {
         x_auths_sent.push_back(i);
         send_auth(x_auths[i]);
@@ -248,9 +297,12 @@ void ClientSession::on_auth_reply(ErrorCode error, std::int64_t zxid, wire::Read
     }
 }
 
+std::int32_t ClientSession::next_xid() {
+    return std::exchange(x_next_xid, x_next_xid == INT32_MAX ? 1 : x_next_xid + 1);
+}
+
 void ClientSession::send(Request request) {
-    const std::int32_t xid = x_next_xid;
-    x_next_xid = x_next_xid == INT32_MAX ? 1 : x_next_xid + 1;
+    const std::int32_t xid = next_xid();
     send_frame(xid, request.op, request.body);
     x_sent.push_back(
         {xid, std::move(request.then), std::move(request.watch), std::move(request.removal)});

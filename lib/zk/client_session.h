@@ -12,6 +12,7 @@
 
 #include "lib/base/bytes.h"
 #include "lib/base/time.h"
+#include "lib/sasl/mechanism.h"
 #include "lib/wire/reader.h"
 #include "lib/wire/writer.h"
 #include "lib/zk/client_watches.h"
@@ -25,7 +26,7 @@ enum class SessionEvent {
     connected,     // a server has confirmed the session; from now on requests are sent
     disconnected,  // the connection is gone; the session may live on
     expired,       // the session is over and its ephemeral nodes are gone; the last event
-    auth_failed,   // a server refused the credentials given with add_auth; the last event
+    auth_failed,   // a server refused the login, or the credentials of add_auth; the last event
 };
 
 class ClientSession {
@@ -72,7 +73,8 @@ class ClientSession {
     void abandon();
 
     // --- what happens; connected and connection_lost alternate
-    void connected(Instant now);
+    // With an exchange, the session is confirmed only after that login.
+    void connected(Instant now, std::unique_ptr<sasl::ClientExchange> login = nullptr);
     // Returns how many bytes it has read; the rest is an unfinished frame.
     std::size_t on_bytes(BytesView bytes, Instant now);
     void connection_lost();
@@ -96,6 +98,9 @@ class ClientSession {
     bool expired() const {
         return x_state == State::finished && x_end == ErrorCode::session_expired;
     }
+    bool auth_failed() const {
+        return x_state == State::finished && x_end == ErrorCode::auth_failed;
+    }
     // The server of the present connection has lost the others and serves reads.
     bool read_only() const { return x_is_read_only; }
     std::int64_t session_id() const { return x_session_id; }
@@ -103,7 +108,7 @@ class ClientSession {
     std::size_t outstanding() const { return x_sent.size() + x_unsent.size(); }
 
  private:
-    enum class State { unconnected, greeting, confirmed, closing, finished };
+    enum class State { unconnected, greeting, logging_in, confirmed, closing, finished };
 
     struct Sent {
         std::int32_t xid = 0;
@@ -119,6 +124,12 @@ class ClientSession {
 
     void on_frame(BytesView frame);
     void on_greeting(wire::Reader& in);
+    void on_sasl_reply(wire::Reader& in);
+    // Sends the answer to a challenge, or confirms the session where there is none.
+    void step_login(BytesView challenge);
+    void fail_login(std::string_view why);
+    void confirm();
+    std::int32_t next_xid();
     void on_reply(wire::Reader& in);
     void on_notification(std::int64_t zxid, wire::Reader& in);
     void on_auth_reply(ErrorCode error, std::int64_t zxid, wire::Reader& in);
@@ -146,6 +157,7 @@ class ClientSession {
     std::deque<Sent> x_sent;       // xids in the order of the answers
     std::deque<Request> x_unsent;  // waiting for a connection
     std::deque<std::pair<Reply, ErrorCode>> x_refused;
+    std::unique_ptr<sasl::ClientExchange> x_login;  // of the present connection, until it is done
     std::vector<Auth> x_auths;
     std::deque<std::size_t> x_auths_sent;  // indexes, in the order of the answers
     ClientWatches x_watches;

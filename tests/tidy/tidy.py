@@ -23,7 +23,7 @@ LAYERS = {
     "lib/runtime": ["lib/base"],
     "lib/tls": ["lib/base", "lib/runtime"],
     "lib/sasl": ["lib/base", "lib/runtime"],
-    "lib/zk": ["lib/base", "lib/wire", "lib/runtime", "lib/sasl"],
+    "lib/zk": ["lib/base", "lib/wire", "lib/runtime", "lib/tls", "lib/sasl"],
     "lib/kafka": ["lib/base", "lib/wire", "lib/runtime", "lib/tls", "lib/sasl"],
     "lib/rebalance": ["lib/base", "lib/kafka"],
     "coordinator/tree": ["lib/base", "lib/wire", "lib/zk"],

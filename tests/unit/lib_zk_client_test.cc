@@ -1,3 +1,4 @@
+#include "lib/sasl/digest_md5.h"
 #include "lib/zk/client.h"
 #include "lib/zk/multi.h"
 #include "tests/support/manual_loop.h"
@@ -21,10 +22,12 @@ struct Rig {
     std::shared_ptr<testing::ScriptedPeer> peer;
     std::vector<std::string> log;  // what callbacks saw, in order
 
-    explicit Rig(const std::string& servers = "a:1", std::size_t outstanding_max = 100) {
+    explicit Rig(const std::string& servers = "a:1", std::size_t outstanding_max = 100,
+                 sasl::Login* login = nullptr) {
         ClientOptions options{.servers = ConnectString::parse(servers).value(),
                               .session_timeout = 9s,
-                              .outstanding_max = outstanding_max};
+                              .outstanding_max = outstanding_max,
+                              .login = login};
         client = std::make_unique<Client>(loop, network, std::move(options),
                                           [this](SessionEvent event) { events.push_back(event); });
         client->start();
@@ -103,6 +106,40 @@ TEST_CASE("requests made before the connection are sent once the session is conf
     REQUIRE(requests[0].op == OpCode::get_data);
     rig.answer_data(requests[0].xid, "value");
     REQUIRE(rig.log == Log{"/x Ok value"});
+}
+
+TEST_CASE("every connection logs in before anything else is sent") {
+    const sasl::DigestService service{"zookeeper", "zk-sasl-md5"};
+    const auto login = sasl::make_digest_md5_login(service, "alice", "secret");
+    const auto users = sasl::make_digest_md5_server(service, {{"alice", "secret"}});
+    Rig rig("a:1", 100, login.get());
+    for (int connection = 0; connection < 2; ++connection) {
+        rig.get("/x");
+        rig.establish();
+        for (const auto server = users->begin({}); server->identity() == nullptr;) {
+            REQUIRE_FALSE(rig.client->connected());
+            const auto requests = rig.requests();
+            REQUIRE((requests.size() == 1 && requests[0].op == OpCode::sasl));
+            wire::Reader in(requests[0].body);
+            const Bytes token = GetSaslRequest::decode(in).value().token.value();
+            rig.send(answer_to(requests[0].xid, 0, ErrorCode::ok,
+                               SetSaslResponse{server->step(token).value()}));
+        }
+        REQUIRE(rig.client->connected());
+        REQUIRE(rig.requests().at(0).op == OpCode::get_data);
+        rig.hang_up();
+    }
+}
+
+TEST_CASE("a login that is refused, or not answered with a token, ends the session") {
+    const auto login = sasl::make_digest_md5_login({"zookeeper", "zk-sasl-md5"}, "alice", "secret");
+    Rig rig("a:1", 100, login.get());
+    rig.get("/x");
+    rig.establish();
+    const ErrorCode error = GENERATE(ErrorCode::auth_failed, ErrorCode::ok);
+    rig.send(answer_to(rig.requests().at(0).xid, 0, error, SetSaslResponse{}));
+    REQUIRE(rig.events == Events{SessionEvent::auth_failed});
+    REQUIRE(rig.log == Log{"/x AuthFailed "});
 }
 
 TEST_CASE("requests of one turn leave together and answers come back in order") {
