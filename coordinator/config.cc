@@ -6,6 +6,7 @@
 #include <array>
 
 #include "coordinator/config_ensemble.h"
+#include "coordinator/config_security.h"
 #include "coordinator/config_values.h"
 #include "coordinator/storage/view_files.h"
 #include "lib/base/java_values.h"
@@ -78,12 +79,10 @@ constexpr std::array<Variable, 51> kVariables{{
 }};
 
 // Bitnami's variables that say yes or no.
-constexpr std::array<Variable, 5> kSwitches{{
+constexpr std::array<Variable, 3> kSwitches{{
     {"ZOO_ENABLE_ADMIN_SERVER", "admin.enableServer"},
     {"ZOO_RECONFIG_ENABLED", "reconfigEnabled"},
     {"ZOO_LISTEN_ALLIPS_ENABLED", "quorumListenOnAllIPs"},
-    {"ZOO_ENABLE_QUORUM_AUTH", "quorum.auth.enableSasl"},
-    {"ZOO_TLS_QUORUM_ENABLE", "sslQuorum"},
 }};
 
 // What the official image has where its variables say nothing. Confluent's has the tick of Java's server.
@@ -142,9 +141,10 @@ Status add_lines(std::string_view name, std::string_view lines,
 }
 
 // Beginnings of the properties of a JVM that Java's server reads.
-constexpr std::array<std::string_view, 5> kJvmProperties{
-    kPropertyPrefix, "jute.maxbuffer=", "znode.container.",
-    "readonlymode.enabled=", "fsync.warningthresholdms="};
+constexpr std::array<std::string_view, 7> kJvmProperties{
+    kPropertyPrefix,           "jute.maxbuffer=",           "znode.container.",
+    "readonlymode.enabled=",   "fsync.warningthresholdms=", "java.security.auth.login.config=",
+    "java.security.krb5.conf="};
 
 // The options of a Java server's JVM: those that the server reads are ours too; all others are for a JVM and there is none.
 Status add_jvm_flags(std::string_view name, std::string_view flags,
@@ -194,7 +194,10 @@ bool is_confluent(const std::map<std::string, std::string>& environment) {
 void add_image_defaults(const ConfigInput& input, std::vector<ConfigSource>& sources) {
     constexpr std::string_view kOrigin = "default of the image";
     const auto servers = input.environment.find("ZOO_SERVERS");
-    if (servers == input.environment.end() || servers->second.find(';') == std::string::npos) {
+    const bool lines_have_ports =
+        servers != input.environment.end() && servers->second.find(';') != std::string::npos;
+    // Confluent's image opens no port that it is not told.
+    if (!lines_have_ports && !input.environment.contains("ZOOKEEPER_SECURE_CLIENT_PORT")) {
         add_value("default without zoo.cfg", "clientPort", "2181", sources);
     }
     for (const Variable& limit : kImageLimits) {
@@ -231,10 +234,8 @@ Status add_environment(const ConfigInput& input, std::vector<ConfigSource>& sour
         }
         if (const auto* toggle = std::ranges::find(kSwitches, name, &Variable::name);
             toggle != kSwitches.end() && !value.empty()) {
-            const bool is_on = java::equals_ignoring_case(value, "yes") ||
-                               java::equals_ignoring_case(value, "true") || value == "1";
-            add_value(fmt::format("environment {}", name), toggle->key, is_on ? "true" : "false",
-                      sources);
+            add_value(fmt::format("environment {}", name), toggle->key,
+                      is_yes(value) ? "true" : "false", sources);
         }
         if ((name == "ZOO_SERVERS" || name == kExtraLines) && !value.empty()) {
             TRY(add_lines(name, value, sources));
@@ -244,6 +245,7 @@ Status add_environment(const ConfigInput& input, std::vector<ConfigSource>& sour
                       "org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider", sources);
         }
     }
+    add_security_variables(input.environment, sources);
     add_named_keys(input, sources);
     return {};
 }
@@ -317,7 +319,12 @@ Result<runtime::Endpoint> read_client_address(const Config& config, const zab::Q
 
 Status read_clients(const Config& config, const zab::QuorumViews& views,
                     server::ServerOptions& options) {
-    options.client = TRY(read_client_address(config, views));
+    const zab::QuorumServer* line = own_line(config, views);
+    options.has_client_port = !config.has("secureClientPort") || config.has("clientPort") ||
+                              (line != nullptr && line->client);
+    if (options.has_client_port) {
+        options.client = TRY(read_client_address(config, views));
+    }
     options.backlog = static_cast<int>(config.int64("clientPortListenBacklog"));
     options.connections_per_ip_max = static_cast<std::int32_t>(config.int64("maxClientCnxns"));
     options.connections_max = static_cast<std::int32_t>(config.int64("maxCnxns"));
@@ -365,27 +372,12 @@ Status read_storage(const Config& config, server::ServerOptions& options) {
     return {};
 }
 
-// Digest and ip are there anyway. Without a login on the server, which takes JAAS, or without TLS nobody gets in by the other two,
-// here as in Java.
-constexpr std::array<std::string_view, 4> kAuthProviders{
-    "org.apache.zookeeper.server.auth.DigestAuthenticationProvider",
-    "org.apache.zookeeper.server.auth.IPAuthenticationProvider",
-    "org.apache.zookeeper.server.auth.SASLAuthenticationProvider",
-    "org.apache.zookeeper.server.auth.X509AuthenticationProvider"};
-
-Status read_access(const Config& config, server::ServerOptions& options) {
-    for (const auto& [name, provider] : config.family("authProvider.")) {
-        if (std::ranges::find(kAuthProviders, provider.text) == kAuthProviders.end()) {
-            return refuse(config, "authProvider." + name,
-                          fmt::format("classes of Java cannot be loaded; allowed: {}",
-                                      fmt::join(kAuthProviders, ", ")));
-        }
-    }
+void read_access(const Config& config, server::ServerOptions& options) {
     options.reconfig_enabled = may_reconfigure(config);
     options.extended_types = config.boolean("extendedTypesEnabled");
     options.local_sessions = config.boolean("localSessionsEnabled");
     options.upgrade_local_sessions = config.boolean("localSessionsUpgradingEnabled");
-    options.skip_acl = config.text("skipACL") == "yes";
+    options.access.skip_acl = config.text("skipACL") == "yes";
     options.enforce_quota = config.boolean("enforceQuota");
     options.super_digest = config.text("DigestAuthenticationProvider.superDigest");
     options.operator_digest = config.text("operator.superDigest");
@@ -396,7 +388,6 @@ Status read_access(const Config& config, server::ServerOptions& options) {
         std::chrono::milliseconds(config.int64("znode.container.maxNeverUsedIntervalMs"));
     options.containers_per_minute =
         static_cast<std::int32_t>(config.int64("znode.container.maxPerMinute"));
-    return {};
 }
 
 Status read_operations(const Config& config, server::ServerOptions& options) {
@@ -485,8 +476,9 @@ std::string to_zoo_config(const Config& config) {
     return text;
 }
 
-Result<server::ServerOptions> server_options(Config& config, const std::string& file_name,
-                                             runtime::FileSystem& files) {
+Result<server::ServerOptions> server_options(
+    Config& config, const std::string& file_name, runtime::FileSystem& files,
+    const std::map<std::string, std::string>& environment) {
     TRY(add_named_files(config, files));
     const zab::QuorumViews views = TRY(read_views(config, file_name, files));
     server::ServerOptions options;
@@ -494,8 +486,9 @@ Result<server::ServerOptions> server_options(Config& config, const std::string& 
     // A missing myid is told first: the line of this server may say where clients connect.
     options.ensemble = TRY(read_ensemble(config, views, file_name));
     TRY(read_clients(config, views, options));
-    TRY(read_access(config, options));
+    read_access(config, options);
     TRY(read_operations(config, options));
+    TRY(read_security(config, environment, files, options));
     const std::int64_t server_id = config.has("serverId") ? config.int64("serverId") : 0;
     if (server_id > kServerIdMaxWithTtl && options.extended_types) {
         return refuse(

@@ -37,9 +37,11 @@ Result<Config> read_config(const ConfigInput& input);
 // The settings that some layer has made, as the text of a zoo.cfg; serverId stands in dataDir/myid.
 std::string to_zoo_config(const Config& config);
 
-// Reads the files that the settings name too: dataDir/myid, dynamicConfigFile, and what a reconfiguration left beside zoo.cfg,
-// whose name is file_name. What stands in them, and warnings, are added to the config. Errors: invalid_argument, in the same form.
-Result<server::ServerOptions> server_options(Config& config, const std::string& file_name,
-                                             runtime::FileSystem& files);
+// Reads the files that the settings name too: dataDir/myid, dynamicConfigFile, stores, the JAAS file, and what a reconfiguration left beside zoo.cfg,
+// whose name is file_name. What stands in them, and warnings, are added to the config. The environment is that of ConfigInput.
+// Errors: invalid_argument, in the same form.
+Result<server::ServerOptions> server_options(
+    Config& config, const std::string& file_name, runtime::FileSystem& files,
+    const std::map<std::string, std::string>& environment = {});
 
 }  // namespace millrace::coordinator

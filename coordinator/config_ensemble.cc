@@ -107,21 +107,6 @@ std::unexpected<Error> refuse_view(const Config& config, const std::string& mess
     return refuse(config, first, message);
 }
 
-// Features of an ensemble that are not offered, and that nobody may believe to be at work.
-struct Refusal {
-    std::string_view key;
-    std::string_view why;
-};
-constexpr std::string_view kNoTls =
-    "TLS between servers is not offered by this version; allowed: false";
-constexpr std::string_view kNoSasl =
-    "SASL between servers is not offered by this version; allowed: false";
-constexpr std::array<Refusal, 5> kRefusals{{{"sslQuorum", kNoTls},
-                                            {"portUnification", kNoTls},
-                                            {"quorum.auth.enableSasl", kNoSasl},
-                                            {"quorum.auth.serverRequireSasl", kNoSasl},
-                                            {"quorum.auth.learnerRequireSasl", kNoSasl}}};
-
 // Whether the settings ask for an ensemble. Errors: invalid_argument for servers that cannot be one.
 Result<bool> is_ensemble(const Config& config, const zab::QuorumView& view) {
     const std::size_t voters = view.voters().size();
@@ -320,11 +305,6 @@ Result<std::optional<server::EnsembleOptions>> read_ensemble(Config& config,
     check_peer_type(config, views);
     if (!TRY(is_ensemble(config, view))) {
         return std::nullopt;
-    }
-    for (const auto& [key, why] : kRefusals) {
-        if (config.boolean(key)) {
-            return refuse(config, key, why);
-        }
     }
     server::EnsembleOptions options;
     options.me = TRY(read_own_id(config, views));

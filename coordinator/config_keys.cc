@@ -1,5 +1,6 @@
 // The keys of zoo.cfg as ZooKeeper 3.9.5 has them, with its defaults.
 #include "coordinator/config.h"
+#include "coordinator/config_security.h"
 #include "lib/base/java_values.h"
 
 namespace millrace::coordinator {
@@ -76,10 +77,6 @@ void ignore(std::vector<ConfigKey>& keys, std::string_view why,
     }
 }
 
-constexpr std::string_view kTls = "TLS is not offered by this version; leave the key out";
-constexpr std::string_view kNoTls = "it is about TLS, which this version does not offer";
-constexpr std::string_view kSasl = "SASL is not offered by this version; leave the key out";
-constexpr std::string_view kNoSasl = "it is about SASL logins, and nobody can log in so";
 constexpr std::string_view kThreads = "one loop serves all connections";
 constexpr std::string_view kThrottle =
     "requests are bounded by globalOutstandingLimit and connections by maxClientCnxns and maxCnxns";
@@ -165,25 +162,13 @@ void add_access(std::vector<ConfigKey>& keys) {
                         "the same, of a second one: of the program that runs the ensemble"));
     keys.push_back(text("DigestAuthenticationProvider.digestAlg", "SHA1", "hash of passwords",
                         {"SHA1", "SHA-1", "SHA-224", "SHA-256", "SHA-384", "SHA-512"}));
-    keys.push_back(refused("DigestAuthenticationProvider.enabled", "true",
-                           "the digest scheme cannot be switched off"));
     keys.push_back(
         property(flag("enforceQuota", "false", "refuse what goes over a hard limit of a quota")));
-    keys.push_back(refused("enforce.auth.enabled", "false", kSasl));
-    keys.push_back(refused("sessionRequireClientSASLAuth", "false", kSasl));
     keys.push_back(property(flag("audit.enable", "false", "a line of the log for each change")));
     keys.push_back(refused("IPAuthenticationProvider.usexforwardedfor", "false",
                            "it is about requests over HTTP; leave the key out"));
     ignore(keys, "audit lines stand in the server's log", {"audit.impl.class"});
-    ignore(keys, "enforce.auth.enabled is false", {"enforce.auth.schemes"});
     ignore(keys, "TTL nodes written by 3.5.3 are not recognised", {"emulate353TTLNodes"});
-    ignore(keys, kNoSasl,
-           {"requireClientAuthScheme", "jaasLoginRenew", "allowSaslFailedClients",
-            "letAnySaslUserDoX", "superUser", "SASLAuthenticationProvider.superPassword",
-            "sasl.serverconfig", "kinit", "requireKerberosConfig", "security.auth_to_local",
-            "kerberos.removeHostFromPrincipal", "kerberos.removeRealmFromPrincipal",
-            "kerberos.canonicalizeHostNames", "kerberos.minReLoginTimeMs"});
-    ignore(keys, kNoTls, {"X509AuthenticationProvider.superUser", "fips-mode"});
     keys.push_back(flag("localSessionsEnabled", "false",
                         "true: only the follower or observer of a client knows its session"));
     keys.push_back(flag("localSessionsUpgradingEnabled", "false",
@@ -212,9 +197,6 @@ void add_operations(std::vector<ConfigKey>& keys) {
     keys.push_back(text("admin.serverAddress", "0.0.0.0", "its address"));
     keys.push_back(property(number("admin.serverPort", "8080", "its port", {0, kPort})));
     keys.push_back(text("admin.commandURL", "/commands", "path of its commands"));
-    keys.push_back(refused("admin.portUnification", "false", kTls));
-    keys.push_back(refused("admin.forceHttps", "false", kTls));
-    keys.push_back(refused("admin.needClientAuth", "false", kTls));
     ignore(keys, "idle connections are closed after a minute", {"admin.idleTimeout"});
     ignore(keys, "pages are served over HTTP 1.1", {"admin.httpVersion"});
     keys.push_back(property(flag("admin.snapshot.enabled", "true", "the command snapshot")));
@@ -299,16 +281,6 @@ void add_members(std::vector<ConfigKey>& keys) {
     keys.push_back(text("electionAlg", "3", "the election of a leader", {"3"}));
     keys.push_back(flag("multiAddress.enabled", "false", "a server.N line may name several hosts"));
     keys.push_back(refused("oraclePath", "", "an oracle is not offered; leave the key out"));
-    keys.push_back(flag("sslQuorum", "false", "TLS between servers; not offered to ensembles"));
-    keys.push_back(flag("portUnification", "false", "the same beside plain connections"));
-    keys.push_back(
-        flag("quorum.auth.enableSasl", "false", "SASL between servers; not offered to ensembles"));
-    keys.push_back(flag("quorum.auth.serverRequireSasl", "false", "the same"));
-    keys.push_back(flag("quorum.auth.learnerRequireSasl", "false", "the same"));
-    ignore(keys, kNoSasl,
-           {"quorum.auth.learner.saslLoginContext", "quorum.auth.server.saslLoginContext",
-            "quorum.auth.kerberos.servicePrincipal"});
-    ignore(keys, kNoTls, {"sslQuorumReloadCertFiles"});
     ignore(keys, kThreads, {"quorum.cnxn.threads.size"});
 }
 
@@ -386,12 +358,6 @@ void add_roles(std::vector<ConfigKey>& keys) {
     ignore(keys, "observers get what commitLogCount keeps", {"observerMaster.sizeLimit"});
 }
 
-void add_secure_clients(std::vector<ConfigKey>& keys) {
-    keys.push_back(refused("secureClientPort", "", kTls));
-    ignore(keys, kNoTls, {"secureClientPortAddress", "client.certReload"});
-    keys.push_back(refused("client.portUnification", "false", kTls));
-}
-
 std::vector<ConfigKey> all_keys() {
     std::vector<ConfigKey> keys;
     add_basic(keys);
@@ -402,7 +368,7 @@ std::vector<ConfigKey> all_keys() {
     add_members(keys);
     add_quorum_ports(keys);
     add_roles(keys);
-    add_secure_clients(keys);
+    add_security_keys(keys);
     return keys;
 }
 
@@ -414,9 +380,9 @@ const ConfigSchema& config_schema() {
         {.prefix = "server.", .doc = "a server of the ensemble"},
         {.prefix = "group.", .doc = "servers whose votes are counted together"},
         {.prefix = "weight.", .doc = "of a server's vote in its group"},
-        {.prefix = "ssl.", .doc = "", .effect = KeyEffect::no_effect, .note = kNoTls},
+        {.prefix = "superUser.", .doc = "name of a further super user of SASL"},
         {.prefix = "metricsProvider.", .doc = "settings of a class of Java"},
-        {.prefix = "authProvider.", .doc = "a class of Java; only the SASL provider is known"},
+        {.prefix = "authProvider.", .doc = "a class of Java: that of SASL, X509, digest or ip"},
     };
     static const ConfigSchema schema{.keys = keys, .families = families, .keep_unknown = true};
     return schema;

@@ -120,6 +120,11 @@ std::vector<std::string> read_properties_as_java(const ConfigSchema& schema, Con
     return warnings;
 }
 
+bool is_yes(std::string_view value) {
+    return java::equals_ignoring_case(value, "yes") || java::equals_ignoring_case(value, "true") ||
+           value == "1";
+}
+
 std::unexpected<Error> refuse(const Config& config, std::string_view key, std::string_view what) {
     const auto value = config.values().find(key);
     const std::string origin =

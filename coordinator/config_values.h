@@ -14,6 +14,9 @@ namespace millrace::coordinator {
 // Numbers beyond a limit become that limit. Returns the warnings.
 std::vector<std::string> read_properties_as_java(const ConfigSchema& schema, ConfigSource& layer);
 
+// Whether one of Bitnami's variables is switched on: yes, true or 1.
+bool is_yes(std::string_view value);
+
 // An error about a value that is wrong beside the others, in the form of Config::build: "zoo.cfg:3: key: what is wrong; allowed: …".
 std::unexpected<Error> refuse(const Config& config, std::string_view key, std::string_view what);
 

@@ -16,6 +16,7 @@
 #include "lib/runtime/metrics.h"
 #include "lib/runtime/posix_runtime.h"
 #include "lib/runtime/version.h"
+#include "lib/tls/network.h"
 
 extern char** environ;
 
@@ -132,6 +133,26 @@ Result<Config> load_config(runtime::FileSystem& files, const Arguments& argument
     return read_config(input);
 }
 
+runtime::AdminTls admin_tls(const server::TlsOptions& options) {
+    if (!options.context) {
+        return {};
+    }
+    return {.make_network =
+                [options](runtime::Loop& loop, runtime::Network& plain) {
+                    tls::ServerOptions streams;
+                    streams.allow_plaintext = options.allows_plaintext;
+                    return tls::make_network(
+                        loop, plain,
+                        std::make_shared<tls::ReloadingContext>("the AdminServer", options.context),
+                        streams);
+                },
+            .subject_of = [](const runtime::Stream& stream) -> std::optional<std::string> {
+                const tls::Session* session = tls::session_of(stream);
+                return session != nullptr && session->peer ? std::optional(session->peer->subject)
+                                                           : std::nullopt;
+            }};
+}
+
 // The HTTP side of a server: the admin port, and the port of the Prometheus provider. Opened before the node starts, so that a
 // long recovery is seen to be alive.
 class Surface {
@@ -141,7 +162,7 @@ class Surface {
     Status open() {
         const server::ServerOptions& options = x_node.options();
         if (options.admin) {
-            x_admin = make();
+            x_admin = make(admin_tls(options.admin_tls));
             server::add_admin_routes(x_node, *x_admin);
             const Status opened = x_admin->start(*options.admin);
             if (opened) {
@@ -160,7 +181,7 @@ class Surface {
             }
         }
         if (options.metrics && options.metrics != options.admin) {
-            x_prometheus = make();
+            x_prometheus = make({});
             TRY(x_prometheus->start(*options.metrics));
             log_info("admin", "metrics on {}", x_prometheus->local().to_string());
         }
@@ -178,9 +199,10 @@ class Surface {
     void register_metrics() { server::register_metrics(x_node, x_metrics); }
 
  private:
-    std::unique_ptr<runtime::AdminHttp> make() {
-        auto http = runtime::make_admin_http(x_node.loop(), std::string(kBinary),
-                                             [this]() -> Status { return x_node.ready(); });
+    std::unique_ptr<runtime::AdminHttp> make(runtime::AdminTls tls) {
+        auto http = runtime::make_admin_http(
+            x_node.loop(), std::string(kBinary), [this]() -> Status { return x_node.ready(); },
+            std::move(tls));
         runtime::add_metrics_route(*http, x_metrics);
         return http;
     }
@@ -236,7 +258,7 @@ int run(Arguments arguments) {
     if (!config) {
         return report(config.error(), exit_config);
     }
-    auto options = server_options(*config, arguments.config_file, files);
+    auto options = server_options(*config, arguments.config_file, files, own_variables());
     if (!options) {
         return report(options.error(), exit_config);
     }

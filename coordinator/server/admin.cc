@@ -42,7 +42,7 @@ void add_rows(const Rows& rows, Json& out) {
 
 void answer_configuration(Node& node, Json& out) {
     const ServerOptions& options = node.options();
-    out["client_port"] = node.local().port;
+    out["client_port"] = node.client_port();
     out["data_dir"] = node.database().directory().snapshots;
     out["data_log_dir"] = node.database().directory().logs;
     out["tick_time"] = to_millis(options.tick);
@@ -53,9 +53,12 @@ void answer_configuration(Node& node, Json& out) {
     out["server_id"] = options.server_id;
 }
 
-Json connections_json(Node& node) {
+Json connections_json(Node& node, bool secure) {
     Json list = Json::array();
     for (const ClientConnection* connection : node.clients().connections()) {
+        if (connection->is_secure() != secure) {
+            continue;
+        }
         const ClientConnection::Counters& counters = connection->counters();
         const std::int64_t age = to_millis(node.loop().now() - connection->established());
         Json item;
@@ -81,8 +84,8 @@ Json connections_json(Node& node) {
 }
 
 void answer_connections(Node& node, Json& out) {
-    out["connections"] = connections_json(node);
-    out["secure_connections"] = Json::array();
+    out["connections"] = connections_json(node, false);
+    out["secure_connections"] = connections_json(node, true);
 }
 
 void answer_connection_stat_reset(Node& node, Json&) {
@@ -170,7 +173,7 @@ void answer_server_stats(Node& node, Json& out) {
         {"provider_null", false},
         {"data_dir_size", directory_bytes(node, node.database().directory().snapshots)},
         {"log_dir_size", directory_bytes(node, node.database().directory().logs)},
-        {"non_mtlsremote_conn_count", node.clients().connections().size()},
+        {"non_mtlsremote_conn_count", node.clients().without_certificate()},
         {"non_mtlslocal_conn_count", 0},
         {"server_state", node.mode()},
         {"uptime", to_millis(node.loop().now() - node.started())},

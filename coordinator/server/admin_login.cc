@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 
 #include "coordinator/server/admin.h"
+#include "coordinator/server/logins.h"
 #include "coordinator/server/node.h"
 #include "lib/zk/acl.h"
 
@@ -21,9 +22,12 @@ bool authenticate(Node& node, const AdminRequest& request, tree::Identities& who
     const std::string_view scheme = header.substr(0, space);
     const std::string_view credentials = header.substr(std::min(space + 1, header.size()));
     who.push_back({.scheme = std::string(zk::kIpScheme), .id = request.peer});
-    return credentials.empty() == (scheme == zk::kIpScheme) &&
+    if (scheme == zk::kX509Scheme && request.certificate_subject) {
+        add_certificate(node.options().security, *request.certificate_subject, who);
+    }
+    return credentials.empty() == (scheme != zk::kDigestScheme) &&
            credentials.find(' ') == std::string_view::npos &&
-           node.clients().authenticate(scheme, as_bytes(credentials), who);
+           add_credentials(node.options(), scheme, as_bytes(credentials), who);
 }
 
 bool may_do_all(Node& node, const tree::Identities& who, std::string_view path) {

@@ -13,7 +13,7 @@ class Node;
 // An answer with "command" and "error".
 runtime::AdminResponse refusal(int status, std::string_view command, std::string_view why);
 
-// As in ZooKeeper 3.9 the Authorization header is "digest user:password", or "ip". It has to have all rights on a node, "/" for the
+// As in ZooKeeper 3.9 the Authorization header is "digest user:password", "x509" or "ip". It has to have all rights on a node, "/" for the
 // commands of ZooKeeper. Nothing: it has.
 std::optional<runtime::AdminResponse> refuse_stranger(Node& node, std::string_view command,
                                                       const runtime::AdminRequest& request,

@@ -59,9 +59,9 @@ std::string users_of(const tree::Identities& who) {
     for (const tree::Identity& identity : who) {
         const std::string_view name =
             std::string_view(identity.id).substr(0, identity.id.find(':'));
-        const bool is_address = identity.scheme == zk::kIpScheme;
-        const std::string_view shown = is_address ? std::string_view(identity.id) : name;
-        if (!shown.empty()) {
+        const std::string_view shown =
+            identity.scheme == zk::kDigestScheme ? name : std::string_view(identity.id);
+        if (!shown.empty() && identity.scheme != zk::kSuperScheme) {
             users += fmt::format("{}{}", users.empty() ? "" : ",", shown);
         }
     }

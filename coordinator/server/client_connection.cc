@@ -28,9 +28,6 @@ using zk::OpCode;
 
 constexpr std::size_t kLengthSize = 4;
 constexpr std::size_t kReplyHeadSize = 20;  // length, xid, zxid, error
-// What one connection may collect by auth requests: identities, and bytes of a single one. Lists of access carry them on.
-constexpr std::size_t kIdentitiesMax = 64;
-constexpr std::size_t kIdentityBytesMax = 1 << 10;
 // Above so many bytes of answers no request is taken until the client has read.
 constexpr std::size_t kAnswerBytesHigh = 4 << 20;
 // Reads that wait for a write are answered together, so their number bounds what one turn collects.
@@ -136,6 +133,14 @@ void ClientConnection::regulate_reading() {
 
 std::size_t ClientConnection::on_first_bytes(BytesView bytes) {
     const std::string_view word = as_text(bytes.first(kLengthSize));
+    if (word.starts_with("\x16\x03")) {
+        log_warning(
+            "client",
+            "{} speaks TLS, which takes secureClientPort or client.portUnification=true; closing",
+            x_peer.to_string());
+        end();
+        return kLengthSize;
+    }
     if (!is_four_letter_word(word)) {
         return 0;
     }
@@ -170,6 +175,7 @@ void ClientConnection::on_connect(BytesView frame) {
         end();
         return;
     }
+    take_certificate();
     x_sends_read_only = connect->read_only.has_value();
     x_state = State::connecting;
     x_timeout_ms = x_service.negotiate_timeout(request.time_out);
@@ -228,11 +234,15 @@ void ClientConnection::on_request(BytesView frame) {
     const BytesView body = frame.subspan(in.position());
     const auto op = static_cast<OpCode>(slot.op);
     if (op == OpCode::auth) {
-        on_auth(slot.xid, body);
+        on_auth(slot, body);
         return;
     }
     if (op == OpCode::sasl) {
         on_sasl(slot, body);
+        return;
+    }
+    if (!x_is_admitted) [[unlikely]] {
+        refuse_anonymous(slot);
         return;
     }
     x_service.processor().touch(x_session);
@@ -260,40 +270,6 @@ void ClientConnection::on_request(BytesView frame) {
     if (op == OpCode::sync) {
         x_service.processor().sync(x_session, cxid, x_id);
     }
-}
-
-void ClientConnection::on_auth(std::int32_t xid, BytesView body) {
-    wire::Reader in(body);
-    const auto packet = zk::AuthPacket::decode(in);
-    const Slot slot{.xid = xid,
-                    .op = static_cast<std::int32_t>(OpCode::auth),
-                    .body = {},
-                    .started = x_service.loop().now()};
-    const bool accepted =
-        packet && x_identities.size() < kIdentitiesMax &&
-        (!packet->auth || packet->auth->size() <= kIdentityBytesMax) &&
-        x_service.authenticate(packet->scheme,
-                               packet->auth ? BytesView(*packet->auth) : BytesView(), x_identities);
-    if (accepted) {
-        reply_error(slot, 0, 0);
-        return;
-    }
-    x_service.statistics().auth_failed += 1;
-    log_warning("client", "{} failed to authenticate", x_peer.to_string());
-    reply_error(slot, 0, code(ErrorCode::auth_failed));
-    end();
-}
-
-// As Java's server without a login of its own: clients that may do without SASL go on.
-void ClientConnection::on_sasl(const Slot& slot, BytesView body) {
-    wire::Reader in(body);
-    if (!zk::GetSaslRequest::decode(in)) {
-        end();
-        return;
-    }
-    const std::size_t frame_at = begin_reply(slot.xid, 0);
-    zk::SetSaslResponse().encode(x_out);
-    finish_reply(slot, frame_at);
 }
 
 void ClientConnection::on_write(Slot slot, BytesView body) {
@@ -584,6 +560,10 @@ void ClientConnection::on_writable() {
 void ClientConnection::on_closed(const Status& why) {
     if (!why && why.error().code == Errc::too_large) {
         log_warning("client", "{}: {}", x_peer.to_string(), why.error().message);
+    } else if (!why && x_state == State::fresh &&
+               (why.error().code == Errc::invalid_argument ||
+                why.error().code == Errc::timed_out)) {
+        note_failed_handshake(why.error());
     }
     if (!x_ended) {
         x_ended = true;

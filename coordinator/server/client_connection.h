@@ -12,6 +12,7 @@
 #include "coordinator/tree/access.h"
 #include "coordinator/tree/watches.h"
 #include "lib/runtime/network.h"
+#include "lib/sasl/mechanism.h"
 #include "lib/zk/connect.h"
 #include "lib/zk/error_code.h"
 #include "lib/zk/op_code.h"
@@ -52,6 +53,9 @@ class ClientConnection final : public runtime::StreamHandler {
     std::int32_t timeout_ms() const { return x_timeout_ms; }
     const tree::Identities& identities() const { return x_identities; }
     const runtime::Endpoint& peer() const { return x_peer; }
+    // Whether it has TLS, and whether the client has shown a certificate.
+    bool is_secure() const;
+    bool has_certificate() const;
     bool connected() const { return x_state == State::open; }
     bool ended() const { return x_ended; }
     Instant ended_at() const { return x_ended_at; }
@@ -88,8 +92,6 @@ class ClientConnection final : public runtime::StreamHandler {
     std::size_t on_first_bytes(BytesView bytes);
     void on_connect(BytesView frame);
     void on_request(BytesView frame);
-    void on_auth(std::int32_t xid, BytesView body);
-    void on_sasl(const Slot& slot, BytesView body);
     void on_write(Slot slot, BytesView body);
     // Answers a request that is not carried out, in its turn.
     void refuse(Slot slot, zk::ErrorCode error);
@@ -113,6 +115,17 @@ class ClientConnection final : public runtime::StreamHandler {
     bool has_room() const;
     void regulate_reading();
 
+    // --- in client_logins.cc
+    void take_certificate();
+    void on_auth(const Slot& slot, BytesView body);
+    void on_sasl(const Slot& slot, BytesView body);
+    // The token to answer with.
+    Result<std::optional<Bytes>> step_sasl(BytesView token);
+    void refuse_anonymous(const Slot& slot);
+    // Answers at once with the error, and closes.
+    void send_away(const Slot& slot, zk::ErrorCode error);
+    void note_failed_handshake(const Error& error);
+
     ClientService& x_service;
     tree::WatcherId x_id;
     std::unique_ptr<runtime::Stream> x_stream;
@@ -122,6 +135,9 @@ class ClientConnection final : public runtime::StreamHandler {
     std::int32_t x_timeout_ms = 0;
     bool x_sends_read_only = false;  // the client's request carried the readOnly byte
     tree::Identities x_identities;
+    bool x_is_admitted = false;      // it has one of the required identities, or none is required
+    bool x_has_failed_sasl = false;  // and goes on without: further tokens are answered with none
+    std::unique_ptr<sasl::ServerExchange> x_sasl;
     std::deque<Slot> x_slots;
     wire::Writer x_out;
     bool x_dirty = false;

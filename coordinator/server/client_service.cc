@@ -41,7 +41,6 @@ ClientService::ClientService(runtime::Loop& loop, const ServerOptions& options,
       x_statistics(statistics),
       x_database(database),
       x_answer_word(std::move(answer_word)),
-      x_access{.skip_acl = options.skip_acl},
       x_session_ids(tree::first_session_id(options.server_id, loop.wall_now())) {
     plan_farewells();
     plan_sessionless();
@@ -85,6 +84,11 @@ std::vector<ClientConnection*> ClientService::connections() {
         result.push_back(connection.get());
     }
     return result;
+}
+
+std::size_t ClientService::without_certificate() const {
+    return static_cast<std::size_t>(std::ranges::count_if(
+        x_connections, [](const auto& entry) { return !entry.second->has_certificate(); }));
 }
 
 ClientConnection* ClientService::find(tree::WatcherId connection) {
@@ -156,33 +160,10 @@ void ClientService::attach(std::int64_t session, ClientConnection& connection) {
     present = &connection;
 }
 
-bool ClientService::authenticate(std::string_view scheme, BytesView credentials,
-                                 tree::Identities& who) const {
-    if (scheme == zk::kIpScheme) {
-        return true;  // every connection has its address already
-    }
-    if (scheme != zk::kDigestScheme) {
-        return false;
-    }
-    const Result<std::string> id = zk::digest_id(as_text(credentials), x_options.digest_algorithm);
-    if (!id) {
-        return false;
-    }
-    const auto add = [&who](tree::Identity identity) {
-        if (std::ranges::find(who, identity) == who.end()) {
-            who.push_back(std::move(identity));
-        }
-    };
-    if (*id == x_options.super_digest || *id == x_options.operator_digest) {
-        add({.scheme = std::string(zk::kSuperScheme), .id = ""});
-    }
-    add({.scheme = std::string(scheme), .id = *id});
-    return true;
-}
-
 bool ClientService::may_see(const tree::Trigger& trigger, const tree::Identities& who) const {
     return trigger.acl == tree::kOpenAcl ||
-           tree::permits(x_access, nodes().acls().get(trigger.acl), zk::Permission::kRead, who);
+           tree::permits(x_options.access, nodes().acls().get(trigger.acl), zk::Permission::kRead,
+                         who);
 }
 
 void ClientService::applied(const tree::Txn& txn, const tree::Outcome& outcome) {

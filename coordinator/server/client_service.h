@@ -63,6 +63,8 @@ class ClientService {
     }
     // Ordered by id.
     std::vector<ClientConnection*> connections();
+    // How many of them have shown no certificate.
+    std::size_t without_certificate() const;
     std::int64_t outstanding() const { return x_outstanding; }
     const tree::Watches& watches() const { return x_watches; }
 
@@ -74,7 +76,7 @@ class ClientService {
     // What a client may have seen at most, here or on another server, unless this one lags behind.
     std::int64_t newest_zxid() const { return std::max(x_begun_at, nodes().last_zxid()); }
     tree::Watches& watches() { return x_watches; }
-    const tree::AccessRules& access_rules() const { return x_access; }
+    const tree::AccessRules& access_rules() const { return x_options.access; }
     RequestProcessor& processor() { return *x_processor; }
     std::string answer_word(std::string_view word) const { return x_answer_word(word); }
     // The timeout a client gets for the one it asked for, milliseconds.
@@ -84,8 +86,6 @@ class ClientService {
     std::int64_t new_session(ClientConnection& connection);
     // The session lives on this connection from now on; a former one is closed.
     void attach(std::int64_t session, ClientConnection& connection);
-    // Adds what the credentials prove. False when they prove nothing.
-    bool authenticate(std::string_view scheme, BytesView credentials, tree::Identities& who) const;
     // Whether a connection with these identities may learn of the change (ZOOKEEPER-4799).
     bool may_see(const tree::Trigger& trigger, const tree::Identities& who) const;
     void request_queued() { ++x_outstanding; }
@@ -115,7 +115,6 @@ class ClientService {
     Statistics& x_statistics;
     Database& x_database;
     AnswerWord x_answer_word;
-    tree::AccessRules x_access;
     RequestProcessor* x_processor = nullptr;
     std::int64_t x_begun_at = 0;
     tree::Watches x_watches;

@@ -111,7 +111,12 @@ class ElectionPort::Connection final : public runtime::StreamHandler {
         return {};
     }
 
-    void on_closed(const Status&) override { x_port.closed(x_id); }
+    void on_closed(const Status& why) override {
+        if (!why && why.error().code == Errc::invalid_argument) {
+            log_warning("election", "{}: {}", x_stream->peer().to_string(), why.error().message);
+        }
+        x_port.closed(x_id);
+    }
 
     ElectionPort& x_port;
     zab::ConnectionId x_id;

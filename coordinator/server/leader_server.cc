@@ -19,7 +19,7 @@ constexpr Duration kBreachLogInterval = 100ms;
 constexpr std::size_t kExpiredAtOnce = 500;
 
 tree::PrepareRules rules_of(const ServerOptions& options) {
-    return {.access = {.skip_acl = options.skip_acl},
+    return {.access = options.access,
             .extended_types = options.extended_types,
             .enforce_quota = options.enforce_quota};
 }

@@ -68,7 +68,12 @@ class LearnerPort::Connection final : public runtime::StreamHandler {
             x_owner.received(x_id, **packet);
         }
     }
-    void on_closed(const Status&) override { x_port.closed(x_id); }
+    void on_closed(const Status& why) override {
+        if (!why && why.error().code == Errc::invalid_argument) {
+            log_warning("quorum", "{}: {}", peer().to_string(), why.error().message);
+        }
+        x_port.closed(x_id);
+    }
     void on_writable() override {
         if (x_snapshot) {
             send_snapshot();

@@ -31,8 +31,8 @@ struct Share {
 constexpr std::array<Share, 4> kShares{
     {{"p50", 0.5}, {"p95", 0.95}, {"p99", 0.99}, {"p999", 0.999}}};
 
-// What counts events of an ensemble, of TLS or of switches that are off, and so stays 0 on a standalone server.
-constexpr std::array<std::string_view, 20> kNeverCounted{
+// What counts events of an ensemble or of switches that are off, and so stays 0 on a standalone server.
+constexpr std::array<std::string_view, 19> kNeverCounted{
     "ensemble_auth_fail",
     "ensemble_auth_skip",
     "ensemble_auth_success",
@@ -51,8 +51,7 @@ constexpr std::array<std::string_view, 20> kNeverCounted{
     "stale_requests",
     "stale_requests_dropped",
     "throttled_ops",
-    "tls_handshake_exceeded",
-    "unsuccessful_handshake"};
+    "tls_handshake_exceeded"};
 
 // Summaries of events of an ensemble or of switches that are off: they see none here.
 constexpr std::array<std::string_view, 8> kNeverSeen{
@@ -178,6 +177,7 @@ void add_ensemble(Node& node, Collector& out) {
 void add_counters(const Statistics& statistics, Collector& out) {
     out.counter("connection_request_count", statistics.connection_requests);
     out.counter("connection_rejected", statistics.connections_rejected);
+    out.counter("unsuccessful_handshake", statistics.handshakes_failed);
     out.counter("connection_drop_count", statistics.connections_dropped);
     out.counter("bytes_received_count", statistics.bytes_received);
     out.counter("response_bytes", statistics.response_bytes);
@@ -220,7 +220,7 @@ std::vector<Figure> all_figures(Node& node) {
     const std::int64_t connections = signed_size(node.clients().connections().size());
     out.gauge("num_alive_connections", connections);
     out.gauge("non_mtls_local_conn_count", std::int64_t{0});
-    out.gauge("non_mtls_remote_conn_count", connections);
+    out.gauge("non_mtls_remote_conn_count", signed_size(node.clients().without_certificate()));
     out.gauge("outstanding_requests", node.clients().outstanding());
     out.gauge("outstanding_changes_queued", signed_size(node.database().history().uncommitted()));
     out.gauge("global_sessions", signed_size(node.nodes().sessions().size()));

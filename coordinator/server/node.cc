@@ -2,10 +2,32 @@
 
 #include "coordinator/server/audit.h"
 #include "coordinator/server/four_letter.h"
+#include "coordinator/server/logins.h"
 #include "lib/base/check.h"
 #include "lib/base/log.h"
+#include "lib/tls/reloading_context.h"
+#include "lib/tls/stream.h"
 
 namespace millrace::coordinator::server {
+
+namespace {
+
+bool is_local(const std::string& host) {
+    return host == "localhost" || host == "::1" || host.starts_with("127.");
+}
+
+// ssl.clientHostnameVerification
+Status check_client_host(const tls::Session& session, const runtime::Endpoint& peer) {
+    if (!session.peer || names_address(*session.peer, peer.host)) {
+        return {};
+    }
+    return fail(Errc::invalid_argument,
+                fmt::format("the certificate '{}' does not name the address {}; add it, or set "
+                            "ssl.clientHostnameVerification=false",
+                            session.peer->subject, peer.host));
+}
+
+}  // namespace
 
 Node::Node(const runtime::Runtime& runtime, ServerOptions options,
            std::function<void(const Error&)> failed)
@@ -24,9 +46,9 @@ Status Node::start(const std::function<void(std::string)>& on_progress) {
     // The time of a loop stands still during a turn, and recovery is one.
     x_runtime.loop.post(
         x_life.guard([this, began] { x_statistics.start_time.add(x_runtime.loop.now() - began); }));
-    TRY(listen(x_options.client));
+    TRY(open_client_ports());
     if (x_options.ensemble) {
-        join_ensemble();
+        TRY(join_ensemble());
     } else {
         serve_alone();
     }
@@ -111,9 +133,11 @@ void Node::take_over(std::unique_ptr<tree::NodeTree> backup, Restored then) {
         [this, replace = std::move(replace)] { x_clients->end(x_life.guard(replace)); }));
 }
 
-void Node::join_ensemble() {
+Status Node::join_ensemble() {
+    x_transport = std::make_unique<QuorumTransport>(x_runtime, x_options, x_database);
+    TRY(x_transport->start());
     x_peer = std::make_unique<QuorumPeer>(
-        x_runtime, x_options, x_statistics, x_database,
+        *x_transport, x_options, x_statistics, x_database,
         QuorumPeer::Events{.renew_clients = [this]() -> ClientService& {
                                x_clients = make_clients();
                                return *x_clients;
@@ -121,16 +145,57 @@ void Node::join_ensemble() {
                            .reconfigured = [this] { listen_elsewhere(); },
                            .failed = x_failed});
     x_peer->start();
+    return {};
 }
 
-Status Node::listen(const runtime::Endpoint& at) {
+Status Node::open_client_ports() {
+    const ClientSecurityOptions& security = x_options.security;
+    if (security.tls.context) {
+        x_tls =
+            std::make_unique<tls::ReloadingContext>("the ports for clients", security.tls.context);
+        if (security.tls.reloads) {
+            x_tls->watch(x_runtime, x_options.tick);
+        }
+    }
+    if (security.secure_port) {
+        x_secure_listener = TRY(open_port(*security.secure_port, true));
+        log_info("server", "serving clients with TLS on {}",
+                 x_secure_listener->local().to_string());
+    }
+    if (!x_options.has_client_port) {
+        return {};
+    }
+    if (security.required_schemes.empty() && !is_local(x_options.client.host)) {
+        log_info(
+            "server",
+            "whoever reaches clientPort is served without a login; enforce.auth.enabled and clientPortAddress limit that");
+    }
+    return listen(x_options.client);
+}
+
+Result<std::unique_ptr<runtime::Listener>> Node::open_port(const runtime::Endpoint& at,
+                                                           bool is_secure) {
     runtime::ListenOptions listen_options;
     if (x_options.backlog > 0) {
         listen_options.backlog = x_options.backlog;
     }
-    x_listener = TRY(x_runtime.network.listen(
-        at, listen_options,
-        [this](std::unique_ptr<runtime::Stream> stream) { x_clients->accept(std::move(stream)); }));
+    return x_runtime.network.listen(
+        at, listen_options, [this, is_secure](std::unique_ptr<runtime::Stream> stream) {
+            if (is_secure || x_options.security.tls.allows_plaintext) {
+                tls::ServerOptions options;
+                options.allow_plaintext = !is_secure;
+                if (x_options.security.tls.checks_callers) {
+                    options.on_handshake = check_client_host;
+                }
+                stream = tls::make_server_stream(x_runtime.loop, std::move(stream),
+                                                 x_tls->current(), std::move(options));
+            }
+            x_clients->accept(std::move(stream));
+        });
+}
+
+Status Node::listen(const runtime::Endpoint& at) {
+    x_listener = TRY(open_port(at, false));
     log_info("server", "serving clients on {}", x_listener->local().to_string());
     return {};
 }
@@ -142,13 +207,18 @@ void Node::listen_elsewhere() {
         return;
     }
     const runtime::Endpoint at{.host = zab::listening_host(named->host), .port = named->port};
-    if (at == x_options.client || x_stopping) {
+    if ((at == x_options.client && x_options.has_client_port) || x_stopping) {
         return;
     }
     x_listener.reset();  // both may be the same port
     const Status moved = listen(at);
     if (moved) {
         x_options.client = at;
+        x_options.has_client_port = true;
+        return;
+    }
+    if (!x_options.has_client_port) {
+        log_error("server", "clients have only the secure port: {}", moved.error().message);
         return;
     }
     log_error("server", "clients stay at {}: {}", x_options.client.to_string(),
@@ -187,6 +257,7 @@ void Node::stop(std::function<void()> stopped) {
         log_audit(audit_server("serverStop", "invoked"));
     }
     x_listener.reset();
+    x_secure_listener.reset();
     auto say_goodbye = [this, stopped = std::move(stopped)]() mutable {
         x_clients->end(std::move(stopped));
     };

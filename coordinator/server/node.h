@@ -14,6 +14,7 @@
 #include "coordinator/server/leader_server.h"
 #include "coordinator/server/options.h"
 #include "coordinator/server/quorum_peer.h"
+#include "coordinator/server/quorum_transport.h"
 #include "coordinator/server/statistics.h"
 #include "lib/runtime/life.h"
 #include "lib/runtime/runtime.h"
@@ -52,6 +53,11 @@ class Node {
     const QuorumPeer* peer() const { return x_peer.get(); }
     QuorumPeer* peer() { return x_peer.get(); }
     runtime::Endpoint local() const;
+    // As conf shows them: -1 for a port that is not there.
+    int client_port() const { return x_options.has_client_port ? local().port : -1; }
+    int secure_client_port() const {
+        return x_secure_listener ? x_secure_listener->local().port : -1;
+    }
     Instant started() const { return x_started; }
 
     runtime::Loop& loop() { return x_runtime.loop; }
@@ -71,7 +77,10 @@ class Node {
     std::unique_ptr<ClientService> make_clients();
     void serve_alone();
     void take_over(std::unique_ptr<tree::NodeTree> backup, Restored then);
-    void join_ensemble();
+    Status join_ensemble();
+    Status open_client_ports();
+    Result<std::unique_ptr<runtime::Listener>> open_port(const runtime::Endpoint& at,
+                                                         bool is_secure);
     Status listen(const runtime::Endpoint& at);
     void listen_elsewhere();
 
@@ -81,9 +90,12 @@ class Node {
     Statistics x_statistics;
     Database x_database;
     std::unique_ptr<ClientService> x_clients;
-    std::unique_ptr<LeaderServer> x_server;  // of a server that stands alone
-    std::unique_ptr<QuorumPeer> x_peer;      // of a member of an ensemble
+    std::unique_ptr<LeaderServer> x_server;        // of a server that stands alone
+    std::unique_ptr<QuorumTransport> x_transport;  // of a member of an ensemble
+    std::unique_ptr<QuorumPeer> x_peer;            // likewise
+    std::unique_ptr<tls::ReloadingContext> x_tls;  // for clients
     std::unique_ptr<runtime::Listener> x_listener;
+    std::unique_ptr<runtime::Listener> x_secure_listener;
     Instant x_started;
     bool x_stopping = false;
     bool x_restores = false;

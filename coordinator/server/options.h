@@ -8,7 +8,9 @@
 #include <utility>
 #include <vector>
 
+#include "coordinator/server/security_options.h"
 #include "coordinator/storage/file_names.h"
+#include "coordinator/tree/access.h"
 #include "coordinator/zab/reconfiguration.h"
 #include "lib/base/time.h"
 #include "lib/runtime/network.h"
@@ -40,6 +42,7 @@ struct EnsembleOptions {
     Duration connect_max = 5s;      // to the election port of another server
     Duration introduction_max{};    // for the first message of a connection to the election port
     std::size_t packet_bytes_max = 0x1ffffe;  // of the data in a packet of the quorum port
+    QuorumSecurityOptions security;
 
     // Election: how often a vote is repeated, at first and at the end of a doubling row
     Duration vote_repeat_min = 200ms;
@@ -64,6 +67,8 @@ struct ServerOptions {
 
     // Clients
     runtime::Endpoint client;
+    bool has_client_port = true;  // false: there is only the secure one
+    ClientSecurityOptions security;
     int backlog = -1;                          // waiting connections; 0 or less: 4096
     std::int32_t connections_per_ip_max = 60;  // 0 or less: no limit
     std::int32_t connections_max = 0;          // 0 or less: no limit
@@ -91,7 +96,7 @@ struct ServerOptions {
 
     // Nodes and access
     bool extended_types = false;
-    bool skip_acl = false;
+    tree::AccessRules access;
     // Of learners: their clients' sessions are known to them alone, until a session makes an ephemeral node and becomes one of the ensemble,
     // or is refused.
     bool local_sessions = false;
@@ -109,6 +114,7 @@ struct ServerOptions {
     bool audit = false;  // a line of the log for each change
     Whitelist four_letter;
     std::optional<runtime::Endpoint> admin;
+    TlsOptions admin_tls;
     std::string admin_prefix = "/commands";
     bool admin_snapshot = true;
     bool admin_restore = true;

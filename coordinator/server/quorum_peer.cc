@@ -6,6 +6,7 @@
 
 #include "coordinator/server/leader_role.h"
 #include "coordinator/server/learner_role.h"
+#include "coordinator/server/quorum_transport.h"
 #include "lib/base/log.h"
 
 namespace millrace::coordinator::server {
@@ -22,16 +23,16 @@ constexpr Duration kReadsAfterMin = 2s;
 
 }  // namespace
 
-QuorumPeer::QuorumPeer(const runtime::Runtime& runtime, const ServerOptions& options,
+QuorumPeer::QuorumPeer(QuorumTransport& transport, const ServerOptions& options,
                        Statistics& statistics, Database& database, Events events)
-    : x_runtime(runtime),
+    : x_runtime(transport.for_learners()),
       x_options(options),
       x_statistics(statistics),
       x_database(database),
       x_events(std::move(events)),
       x_clients(&x_events.renew_clients()),
       x_election(
-          runtime, options, database.views(), database.own_line(),
+          transport.for_elections(), options, database.views(), database.own_line(),
           {.elected = [this] { x_runtime.loop.post(x_life.guard([this] { elected(); })); },
            .outdated = [this](const zab::QuorumView& view) { x_database.activate_view(view); },
            .failed = [this](const Error& error) { x_events.failed(error); }}) {

@@ -12,6 +12,8 @@
 
 namespace millrace::coordinator::server {
 
+class QuorumTransport;
+
 class QuorumPeer {
  public:
     struct Events {
@@ -24,8 +26,8 @@ class QuorumPeer {
     };
 
     // All outlive it. options.ensemble is set.
-    QuorumPeer(const runtime::Runtime& runtime, const ServerOptions& options,
-               Statistics& statistics, Database& database, Events events);
+    QuorumPeer(QuorumTransport& transport, const ServerOptions& options, Statistics& statistics,
+               Database& database, Events events);
     ~QuorumPeer();
     QuorumPeer(const QuorumPeer&) = delete;
     QuorumPeer& operator=(const QuorumPeer&) = delete;

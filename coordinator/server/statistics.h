@@ -120,6 +120,7 @@ struct Statistics {
     std::uint64_t response_bytes = 0;
     std::uint64_t watch_bytes = 0;
     std::uint64_t auth_failed = 0;
+    std::uint64_t handshakes_failed = 0;  // of TLS, with clients
     std::uint64_t connection_requests = 0;
     std::uint64_t connections_rejected = 0;
     std::uint64_t connections_dropped = 0;

@@ -45,8 +45,8 @@ Rows configuration_table(Node& node) {
     const storage::DataDirectory& directory = node.database().directory();
     const auto number = [](auto value) { return fmt::format("{}", value); };
     Rows rows{
-        {"clientPort", number(node.local().port)},
-        {"secureClientPort", "-1"},
+        {"clientPort", number(node.client_port())},
+        {"secureClientPort", number(node.secure_client_port())},
         {"dataDir", directory.snapshots},
         {"dataDirSize", number(directory_bytes(node, directory.snapshots))},
         {"dataLogDir", directory.logs},

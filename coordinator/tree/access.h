@@ -1,4 +1,4 @@
-// Who may do what: identities of a connection against access control lists. Schemes world, auth, digest, ip and super.
+// Who may do what: identities of a connection against access control lists. Schemes world, auth, digest, ip, sasl, x509 and super.
 #pragma once
 
 #include <optional>
@@ -10,7 +10,7 @@
 
 namespace millrace::coordinator::tree {
 
-// What a connection has proved: ("ip", "10.0.0.7"), ("digest", "user:hash"), ("super", "").
+// What a connection has proved: ("ip", "10.0.0.7"), ("digest", "user:hash"), ("sasl", "kafka"), ("x509", "CN=kafka"), ("super", "").
 struct Identity {
     std::string scheme;
     std::string id;
@@ -21,6 +21,14 @@ using Identities = std::vector<Identity>;
 
 struct AccessRules {
     bool skip_acl = false;
+    // The schemes that a new list may name, beside world, auth and ip.
+    bool digest = true;
+    bool sasl = false;
+    bool x509 = false;
+    std::string any_sasl_user = {};  // an id that stands for every user of SASL; empty: none
+
+    // Whether identities of the scheme are known here.
+    bool offers(std::string_view scheme) const;
 };
 
 // What "auth" may add to one list, in bytes of ids. Each entry of it stands for all identities of a user.
@@ -29,7 +37,8 @@ inline constexpr std::size_t kAuthBytesMax = 64 << 10;
 // The list a client asked for, made ready to be stored: duplicates dropped, "auth" replaced by the identities that can own
 // nodes. Nothing (ZooKeeper's InvalidACL) for empty lists, unknown schemes and ids their scheme refuses, and where "auth" would
 // add more than its bound.
-std::optional<AclList> effective_acl(const AclList& asked, const Identities& who);
+std::optional<AclList> effective_acl(const AclList& asked, const Identities& who,
+                                     const AccessRules& rules = {});
 
 // Whether one of the identities has the permission (zk::Permission). Lists without entries permit everything, as in ZooKeeper.
 bool permits(const AccessRules& rules, const AclList& acl, std::int32_t perm,

@@ -40,7 +40,8 @@ struct StoredAcl {
     BytesView encoded;  // what was asked, or changed
     Bytes changed;
 };
-bool stored_acl(BytesView asked, const Asking& asking, StoredAcl& result) {
+bool stored_acl(BytesView asked, const Asking& asking, const AccessRules& rules,
+                StoredAcl& result) {
     static const auto open = std::make_shared<const AclList>(open_acl());
     static const Bytes open_bytes = encode_acl(open_acl());
     if (std::ranges::equal(asked, open_bytes)) {
@@ -49,7 +50,7 @@ bool stored_acl(BytesView asked, const Asking& asking, StoredAcl& result) {
         return true;
     }
     const Result<AclList> decoded = decode_acl(asked);
-    auto effective = decoded ? effective_acl(*decoded, *asking.who) : std::nullopt;
+    auto effective = decoded ? effective_acl(*decoded, *asking.who, rules) : std::nullopt;
     if (!effective) {
         return false;
     }
@@ -257,7 +258,7 @@ ErrorCode Prepare::decide_create(const Asking& asking, const WriteOp& op, wire::
         return ErrorCode::bad_arguments;
     }
     StoredAcl acl;
-    if (!stored_acl(op.acl, asking, acl)) {
+    if (!stored_acl(op.acl, asking, x_rules.access, acl)) {
         return ErrorCode::invalid_acl;
     }
     const std::string_view parent_path = op.path.substr(0, slash);
@@ -378,7 +379,7 @@ ErrorCode Prepare::decide_set_acl(const Asking& asking, const WriteOp& op, wire:
         return ErrorCode::bad_arguments;
     }
     StoredAcl acl;
-    if (!stored_acl(op.acl, asking, acl)) {
+    if (!stored_acl(op.acl, asking, x_rules.access, acl)) {
         return ErrorCode::invalid_acl;
     }
     auto node = x_pending.find(op.path);

@@ -92,7 +92,7 @@ void receive_body(HttpResponder& responder, std::shared_ptr<File> into, std::uin
 // A thread with a loop and an HTTP server of its own, between clients and the loop of the binary.
 class ThreadAdminHttp final : public AdminHttp {
  public:
-    explicit ThreadAdminHttp(Loop& loop) : x_loop(loop) {}
+    ThreadAdminHttp(Loop& loop, AdminTls tls) : x_loop(loop), x_tls(std::move(tls)) {}
 
     ~ThreadAdminHttp() override {
         x_desk->closed = true;
@@ -121,7 +121,10 @@ class ThreadAdminHttp final : public AdminHttp {
 
     Status start(const Endpoint& at) override {
         CHECK(!x_thread.joinable());
-        x_server = make_http_server(x_own_loop, x_network,
+        if (x_tls.make_network) {
+            x_tls_network = x_tls.make_network(x_own_loop, x_network);
+        }
+        x_server = make_http_server(x_own_loop, x_tls_network ? *x_tls_network : x_network,
                                     {.connections_max = 256,
                                      .body_bytes_max = 64 * 1024,
                                      .stream_bytes_max = 1 << 20,
@@ -201,6 +204,9 @@ class ThreadAdminHttp final : public AdminHttp {
     void dispatch(const HttpRequest& request, std::shared_ptr<HttpResponder> responder) {
         AdminRequest asked = admin_request(request);
         asked.peer = responder->peer().host;
+        if (x_tls.subject_of && responder->stream() != nullptr) {
+            asked.certificate_subject = x_tls.subject_of(*responder->stream());
+        }
         if (!x_loop_turns) {
             const bool asks_for_life = asked.method == "GET" && asked.path == kLivePath;
             responder->send(asks_for_life ? 200 : 503, {{"cache-control", "no-store"}},
@@ -272,6 +278,8 @@ class ThreadAdminHttp final : public AdminHttp {
     const std::shared_ptr<Desk> x_desk = std::make_shared<Desk>();
     EpollLoop x_own_loop;
     EpollNetwork x_network{x_own_loop};
+    const AdminTls x_tls;
+    std::unique_ptr<Network> x_tls_network;
     Endpoint x_local;
     std::atomic<bool> x_loop_turns = false;
     std::string x_progress = "starting";  // of the own thread
@@ -284,8 +292,8 @@ class ThreadAdminHttp final : public AdminHttp {
 }  // namespace
 
 std::unique_ptr<AdminHttp> make_admin_http(Loop& loop, const std::string& binary_name,
-                                           ReadyCheck ready) {
-    auto server = std::make_unique<ThreadAdminHttp>(loop);
+                                           ReadyCheck ready, AdminTls tls) {
+    auto server = std::make_unique<ThreadAdminHttp>(loop, std::move(tls));
     server->route("GET", std::string(kLivePath), [](const AdminRequest&) {
         return AdminResponse{.body = std::string(kLiveBody)};
     });

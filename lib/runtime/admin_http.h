@@ -7,6 +7,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "lib/base/result.h"
@@ -24,6 +25,7 @@ struct AdminRequest {
     std::string authorization;  // the Authorization header, empty when absent
     std::string peer;           // address of the client
     std::string body;           // at most 64 KiB; empty for an AdminReply
+    std::optional<std::string> certificate_subject = {};  // of a client that has shown one
 };
 
 struct AdminResponse {
@@ -69,9 +71,17 @@ class AdminHttp {
 // Readiness as the binary sees it: ok, or the reason why not yet.
 using ReadyCheck = std::function<Status()>;
 
+// TLS of an admin server; empty: it has none. Both functions are used on the server's own thread.
+struct AdminTls {
+    // The network to listen on, made of the plain one.
+    std::function<std::unique_ptr<Network>(Loop&, Network& plain)> make_network;
+    // The subject of the certificate that the client of one of its streams has shown.
+    std::function<std::optional<std::string>(const Stream&)> subject_of;
+};
+
 // Sets up /livez, /readyz (200 "ok" or 503 with the reason) and /version (JSON: name, version,
 // revision).
 std::unique_ptr<AdminHttp> make_admin_http(Loop& loop, const std::string& binary_name,
-                                           ReadyCheck ready);
+                                           ReadyCheck ready, AdminTls tls = {});
 
 }  // namespace millrace::runtime

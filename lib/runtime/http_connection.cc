@@ -41,6 +41,9 @@ class HttpConnection::Responder final : public HttpResponder {
     Endpoint peer() const override {
         return x_connection == nullptr ? Endpoint() : x_connection->peer();
     }
+    const Stream* stream() const override {
+        return x_connection == nullptr ? nullptr : x_connection->x_stream.get();
+    }
     void send(int status, HttpHeaders headers, std::string body) override {
         if (x_connection != nullptr && x_connection->x_phase == Phase::answering) {
             x_connection->send(status, std::move(headers), std::move(body));

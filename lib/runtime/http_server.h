@@ -23,6 +23,8 @@ class HttpResponder {
 
     // Who asks; empty once the peer is gone.
     virtual Endpoint peer() const = 0;
+    // The connection, to learn what its TLS has settled; null once the peer is gone.
+    virtual const Stream* stream() const = 0;
 
     // header "content-type" sets the type (default text/plain); content-length and connection are
     // the server's own.

@@ -98,6 +98,18 @@ def acl_nodes():
             | numbered(2, ['{"version":1,"resourceType":"GROUP","name":"a","patternType":"PREFIXED"}', '{"name":1}', "null"]))
 
 
+def zk_logins():
+    def packet(status, token):
+        return struct.pack(">qii", 0x5f2435013501edcc, status, len(token)) + token
+
+    challenge = b'realm="zk-sasl-md5",nonce="abc",qop="auth,auth-int",charset=utf-8,algorithm=md5-sess'
+    response = b'username="al\\"ice",nc=00000001,cnonce="x",digest-uri="zookeeper/zk-sasl-md5",response=00,qop=auth,authzid="\xc3\xa4"'
+    return {"response": b"a" + response, "open_quote": b'ausername="alice',
+            "challenge": b"b" + struct.pack(">H", len(challenge)) + challenge + b"rspauth=00",
+            "caller": b"c" + packet(0, b"") + packet(0, challenge + b"," + response), "no_login": b"c" + bytes(20),
+            "called": b"d" + packet(0, challenge) + packet(1, b"rspauth=00"), "refused": b"d" + packet(-1, b"")}
+
+
 def http_request():
     get = "GET /v1/status?a=b%20c&d HTTP/1.1\r\nHost: h\r\n\r\n"
     post = "POST /x HTTP/1.1\r\nHost: h\r\nContent-Length: 5\r\nExpect: 100-continue\r\n\r\nhello"
@@ -505,7 +517,7 @@ def tls_stores():
 def main():
     folder = pathlib.Path(sys.argv[1])
     from text_corpus import TEXTS
-    makers = [tls_stores, kafka_records, kafka_client, kafka_frames, zk_texts, acl_nodes, http_request, config_files, coordinator_files, coordinator_client,
+    makers = [tls_stores, kafka_records, kafka_client, kafka_frames, zk_texts, zk_logins, acl_nodes, http_request, config_files, coordinator_files, coordinator_client,
               snapshot_stream, zab_messages, coordinator_leader, coordinator_learner, observer_master, broker_client, broker_files, broker_records]
     corpora = {maker.__name__: maker() for maker in makers} | TEXTS
     for target, seeds in corpora.items():

@@ -183,7 +183,7 @@ std::map<std::string, coordinator::server::ServerOptions> draw_ensemble(Random& 
     coordinator::server::EnsembleOptions ensemble;
     // The others join later, if reconfigurations bring them in.
     common.reconfig_enabled = random.chance(0.5);
-    common.skip_acl = true;
+    common.access.skip_acl = true;
     const int founders = common.reconfig_enabled ? 1 + static_cast<int>(random.below(3)) : servers;
     ensemble.config_file = "/data/conf/zoo.cfg";
     ensemble.reconfig.standalone = false;

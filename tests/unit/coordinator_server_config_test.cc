@@ -7,17 +7,17 @@ using namespace millrace::coordinator;
 namespace {
 
 Result<server::ServerOptions> options_of(const std::string& text,
-                                         std::map<std::string, std::string> environment = {},
+                                         const std::map<std::string, std::string>& environment = {},
                                          std::vector<std::string> properties = {}) {
     auto config = read_config({.file_name = "zoo.cfg",
                                .file_text = text,
-                               .environment = std::move(environment),
+                               .environment = environment,
                                .properties = std::move(properties)});
     if (!config) {
         return fail(config.error());
     }
     testing::MemoryFileSystem files;
-    return server_options(*config, "zoo.cfg", files);
+    return server_options(*config, "zoo.cfg", files, environment);
 }
 
 const std::string kLeast = "dataDir=/d\nclientPort=2181\n";
@@ -115,6 +115,35 @@ TEST_CASE(
     REQUIRE(options->snap_count == 3'000'000);
 }
 
+TEST_CASE("settings of security that cannot hold are errors that name their key") {
+    for (const std::string key :
+         {"sessionRequireClientSASLAuth=true", "enforce.auth.enabled=yes", "admin.forceHttps=true",
+          "java.security.auth.login.config=/none"}) {
+        REQUIRE(error_of(kLeast + key + "\n")
+                    .starts_with("zoo.cfg:3: " + key.substr(0, key.find('='))));
+    }
+    for (const std::string key :
+         {"ssl.clientAuth=maybe", "ssl.ocsp=true", "ssl.keyStore.type=BCFKS"}) {
+        REQUIRE(error_of(kLeast + key + "\nsecureClientPort=2281\n")
+                    .starts_with("zoo.cfg:3: " + key.substr(0, key.find('='))));
+    }
+}
+
+TEST_CASE("users and stores may stand in the variables of an image") {
+    std::map<std::string, std::string> bitnami{
+        {"ZOO_ENABLE_AUTH", "yes"}, {"ZOO_SERVER_USERS", "a,b"}, {"ZOO_SERVER_PASSWORDS", "x,y"}};
+    REQUIRE(options_of(kLeast, bitnami).value().access.sasl);
+    bitnami["ZOO_SERVER_PASSWORDS"] = "x";
+    REQUIRE(
+        options_of(kLeast, bitnami).error().message.starts_with("environment ZOO_SERVER_USERS"));
+    for (const auto& variables : std::vector<std::map<std::string, std::string>>{
+             {{"ZOO_TLS_CLIENT_ENABLE", "true"}, {"ZOO_TLS_CLIENT_KEYSTORE_FILE", "/no.jks"}},
+             {{"ZOOKEEPER_SECURE_CLIENT_PORT", "2182"},
+              {"ZOOKEEPER_SSL_KEYSTORE_LOCATION", "/no.jks"}}}) {
+        REQUIRE(options_of(kLeast, variables).error().message.contains("/no.jks"));
+    }
+}
+
 TEST_CASE("values of properties are read as Java reads them: nonsense counts as not set") {
     const std::string text = kLeast +
                              "snapCount=many\nglobalOutstandingLimit=0x10\nmaxCnxns=\n"
@@ -133,7 +162,7 @@ TEST_CASE("values of properties are read as Java reads them: nonsense counts as 
     REQUIRE(options->enforce_quota);
     REQUIRE_FALSE(options->admin.has_value());
     REQUIRE(options->force_sync);
-    REQUIRE_FALSE(options->skip_acl);
+    REQUIRE_FALSE(options->access.skip_acl);
     REQUIRE(options->containers_per_minute == 1);
     REQUIRE(options->snapshot_compression == storage::SnapshotCompression::gzip);
     const auto warned = [&config](std::string_view start) {
@@ -145,7 +174,7 @@ TEST_CASE("values of properties are read as Java reads them: nonsense counts as 
     REQUIRE(warned("zoo.cfg:7: admin.enableServer: 'yes' counts as false"));
     const auto shouted = options_of(kLeast + "forceSync=NO\nskipACL=Yes\n");
     REQUIRE(shouted->force_sync);
-    REQUIRE_FALSE(shouted->skip_acl);
+    REQUIRE_FALSE(shouted->access.skip_acl);
     // What QuorumPeerConfig reads itself ends Java's server too.
     REQUIRE(error_of(kLeast + "tickTime=soon\n").starts_with("zoo.cfg:3: tickTime: "));
     REQUIRE(error_of(kLeast + "reconfigEnabled=yes\n").starts_with("zoo.cfg:3: reconfigEnabled: "));

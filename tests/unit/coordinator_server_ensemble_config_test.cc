@@ -218,7 +218,8 @@ TEST_CASE("numbers of servers that gain nothing are warned of") {
     REQUIRE(machine.warnings.empty());
 }
 
-TEST_CASE("security between servers is refused, and harmless in the file of a single one") {
+TEST_CASE(
+    "security between servers is refused without stores or logins, and harmless in the file of a single one") {
     Machine machine;
     for (const std::string line :
          {"sslQuorum=true", "portUnification=true", "quorum.auth.enableSasl=true",
