@@ -16,6 +16,7 @@ set(millrace_names kafka-topics.sh kafka-console-producer.sh kafka-console-consu
   kafka-cluster.sh kafka-producer-perf-test.sh kafka-consumer-perf-test.sh kafka-e2e-latency.sh
   kafka-verifiable-producer.sh kafka-verifiable-consumer.sh kafka-transactions.sh
   kafka-server-start.sh kafka-server-stop.sh zookeeper-server-start.sh zookeeper-server-stop.sh
+  zookeeper-security-migration.sh
   zookeeper-shell.sh zkServer.sh zkServer-initialize.sh zkCli.sh zkCleanup.sh zkTxnLogToolkit.sh
   zkSnapShotToolkit.sh zkSnapshotComparer.sh zkSnapshotRecursiveSummaryToolkit.sh)
 list(APPEND millrace_names kubectl-millrace)  # kubectl finds its plugins by such names

@@ -193,7 +193,13 @@ Result<ZkTarget> read_target(const Options& options) {
             fmt::format("--authorizer {}: only kafka.security.authorizer.AclAuthorizer is offered",
                         authorizer));
     }
-    ZkTarget target{.session_timeout = 18s};
+    ZkTarget target{.session_timeout = 18s, .security = ZkSecurity::of_kafka_script()};
+    if (const auto file = options.text("zk-tls-config-file")) {
+        TRY(target.security.add_kafka_file(*file));
+    }
+    // As in Kafka, the znodes of who has a login are protected unless zookeeper.set.acl says otherwise.
+    EventRunner runner;
+    target.sets_kafka_acls = TRY(target.security.load(runner))->login() != nullptr;
     for (const std::string& pair : options.all("authorizer-properties")) {
         const std::size_t equals = pair.find('=');
         const std::string key = pair.substr(0, equals);
@@ -203,11 +209,13 @@ Result<ZkTarget> read_target(const Options& options) {
             target.servers = half_width(value);
         } else if (key == "zookeeper.session.timeout.ms" && millis.value_or(0) > 0) {
             target.session_timeout = std::chrono::milliseconds(*millis);
+        } else if (key == "zookeeper.set.acl" && java::parse_boolean(value)) {
+            target.sets_kafka_acls = *java::parse_boolean(value);
         } else {
             return fail(
                 Errc::unsupported,
                 fmt::format(
-                    "--authorizer-properties {}: offered are zookeeper.connect=host:port[/chroot] and "
+                    "--authorizer-properties {}: offered are zookeeper.connect=host:port[/chroot], zookeeper.set.acl and "
                     "zookeeper.session.timeout.ms",
                     key));
         }

@@ -24,18 +24,19 @@ struct Conversation final : runtime::StreamHandler {
 }  // namespace
 
 Result<std::string> ask_four_letters(EventRunner& runner, const runtime::Endpoint& server,
-                                     std::string_view word) {
+                                     std::string_view word, runtime::Network* network) {
     Conversation conversation;
     std::unique_ptr<runtime::Stream> stream;
-    runner.network().connect(server, kTime, [&](Result<std::unique_ptr<runtime::Stream>> result) {
-        if (!result) {
-            conversation.end = fail(std::move(result).error());
-            return;
-        }
-        stream = std::move(*result);
-        stream->set_handler(&conversation);
-        stream->write(to_bytes(word));
-    });
+    (network == nullptr ? runner.network() : *network)
+        .connect(server, kTime, [&](Result<std::unique_ptr<runtime::Stream>> result) {
+            if (!result) {
+                conversation.end = fail(std::move(result).error());
+                return;
+            }
+            stream = std::move(*result);
+            stream->set_handler(&conversation);
+            stream->write(to_bytes(word));
+        });
     if (!runner.run_until([&] { return conversation.end.has_value(); }, 2 * kTime)) {
         return fail(Errc::timed_out, "no answer from " + server.to_string());
     }

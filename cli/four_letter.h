@@ -9,8 +9,8 @@
 
 namespace millrace::cli {
 
-// Errors: connection_lost, timed_out, too_large (more than 64 KiB).
+// network: null for plain text. Errors: connection_lost, timed_out, too_large (more than 64 KiB).
 Result<std::string> ask_four_letters(EventRunner& runner, const runtime::Endpoint& server,
-                                     std::string_view word);
+                                     std::string_view word, runtime::Network* network = nullptr);
 
 }  // namespace millrace::cli

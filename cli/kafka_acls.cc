@@ -26,6 +26,8 @@ constexpr std::array kOptions{
     Option{"command-config", "file", "Client properties."},
     Option{"authorizer-properties", "key=value",
            "Work on the znodes, without a broker: zookeeper.connect=host:2181.", true},
+    Option{"zk-tls-config-file", "file",
+           "With it: the zookeeper.ssl.* settings, as a broker has them."},
     Option{"authorizer", "class", "kafka.security.authorizer.AclAuthorizer, which is the default."},
     Option{"list", "", "Show the ACLs of the named resources, or all."},
     Option{"add", "", "Add ACLs."},

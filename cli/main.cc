@@ -13,6 +13,7 @@
 #include "cli/kubernetes.h"
 #include "cli/load_tools.h"
 #include "cli/rebalance.h"
+#include "cli/zk_security_migration.h"
 #include "cli/zoo_settings.h"
 #include "lib/base/config.h"
 #include "lib/base/log.h"
@@ -81,6 +82,8 @@ constexpr std::array kCommands{
     Row{"zkCli", "zk", "A shell for the nodes of a coordinator.", zk_shell},
     Row{"zookeeper-shell", "", "The same under Kafka's name, with the address first.",
         zookeeper_shell},
+    Row{"zookeeper-security-migration", "", "Protect the znodes of a Kafka cluster, or open them.",
+        zookeeper_security_migration},
 };
 
 const Row* find_command(std::string_view name) {

@@ -11,6 +11,7 @@
 #include "cli/four_letter.h"
 #include "cli/port_user.h"
 #include "cli/server_process.h"
+#include "cli/zk_security.h"
 #include "cli/zoo_settings.h"
 #include "lib/runtime/posix/posix_file_system.h"
 #include "lib/runtime/version.h"
@@ -39,12 +40,15 @@ struct Settings {
     std::string config;
     std::string pid_file;
     runtime::Endpoint client;  // where this host's clients connect
+    bool is_secure = false;
 };
 
 Result<Settings> read_settings(const std::string& path) {
     const ZooSettings read = TRY(read_zoo_settings(*runtime::make_posix_file_system(), path));
-    Settings settings{
-        .config = path, .pid_file = from_environment("ZOOPIDFILE"), .client = read.client};
+    Settings settings{.config = path,
+                      .pid_file = from_environment("ZOOPIDFILE"),
+                      .client = read.client,
+                      .is_secure = read.is_secure};
     if (settings.pid_file.empty()) {
         settings.pid_file = read.data_directory + "/zookeeper_server.pid";
     }
@@ -72,9 +76,28 @@ std::string output_path(const Invocation& invocation) {
                        host.data());
 }
 
-bool is_answered(const Settings& settings) {
+// Of a secure port it is asked only whether it takes connections: there may be no certificate for a client here.
+bool is_answered(EventRunner& runner, const Settings& settings) {
+    if (!settings.is_secure) {
+        return ask_four_letters(runner, settings.client, "srvr").has_value();
+    }
+    return runner
+        .await<Result<std::unique_ptr<runtime::Stream>>>([&](auto then) {
+            runner.network().connect(settings.client, kStartTime, std::move(then));
+        })
+        .has_value();
+}
+
+Result<std::string> ask_status(const Settings& settings) {
     EventRunner runner;
-    return ask_four_letters(runner, settings.client, "srvr").has_value();
+    if (!settings.is_secure) {
+        return ask_four_letters(runner, settings.client, "srvr");
+    }
+    ZkSecurity security = ZkSecurity::of_zookeeper_script();
+    security.properties["client.secure"] = "true";
+    security.properties["sasl.client"] = "false";
+    const auto loaded = TRY(security.load(runner));
+    return ask_four_letters(runner, settings.client, "srvr", &loaded->network());
 }
 
 // Until the new process answers, or has ended.
@@ -84,7 +107,7 @@ bool comes_up(EventRunner& runner, int pid, const Settings& settings) {
     runner.poll_until(
         [&] {
             ended = ::waitpid(pid, nullptr, WNOHANG) == pid;
-            serves = !ended && ask_four_letters(runner, settings.client, "srvr").has_value();
+            serves = !ended && is_answered(runner, settings);
             return ended || serves;
         },
         kStartTime);
@@ -105,7 +128,7 @@ int start(const Invocation& invocation, const Settings& settings) {
         fmt::print("already running as process {}.\n", present);
         return exit_failed;
     }
-    if (is_answered(settings)) {
+    if (EventRunner runner; is_answered(runner, settings)) {
         // Its answers would be taken for those of the new server.
         fmt::print(
             "FAILED TO START\nport {} is in use by {}; end that, or set another clientPort in {}\n",
@@ -161,11 +184,17 @@ int stop(const Invocation& invocation, const Settings& settings) {
 }
 
 int status(const Settings& settings) {
-    fmt::print("Client port found: {}. Client address: {}. Client SSL: false.\n",
-               settings.client.port, settings.client.host);
+    fmt::print("Client port found: {}. Client address: {}. Client SSL: {}.\n", settings.client.port,
+               settings.client.host, settings.is_secure);
     std::fflush(stdout);
-    EventRunner runner;
-    const auto answer = ask_four_letters(runner, settings.client, "srvr");
+    const auto answer = ask_status(settings);
+    if (!answer && settings.is_secure) {
+        fmt::print(
+            "Note: {}. The stores for secureClientPort are named in CLIENT_JVMFLAGS: "
+            "-Dzookeeper.ssl.trustStore.location=FILE -Dzookeeper.ssl.keyStore.location=FILE, "
+            "and their passwords.\n",
+            answer.error().message);
+    }
     const std::size_t mode = answer ? answer->find("Mode: ") : std::string::npos;
     if (mode == std::string::npos) {
         fmt::print("Error contacting service. It is probably not running.\n");

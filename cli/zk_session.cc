@@ -6,11 +6,11 @@
 #include <cstdio>
 
 #include "cli/output/stat_block.h"
+#include "lib/zk/kafka_acl.h"
 
 namespace millrace::cli {
 namespace {
 
-constexpr Duration kConnectTime = 10s;
 // So long a session takes at most where a server is there.
 constexpr Duration kUsualTime = 500ms;
 constexpr Duration kCloseTime = 2s;
@@ -41,12 +41,19 @@ Status ZkSession::connect(const ZkTarget& target) {
     if (open()) {
         close();
     }
+    x_security = TRY(target.security.load(x_runner));
+    x_connect_timeout = target.connect_timeout;
     zk::ClientOptions options;
+    options.login = x_security->login();
+    if (target.sets_kafka_acls) {
+        options.acl_for = zk::kafka_acl;
+    }
     options.servers = *parsed;
     options.session_timeout = target.session_timeout;
     options.may_be_read_only = target.may_be_read_only;
-    x_client = std::make_unique<zk::Client>(x_runner.loop(), x_runner.network(), std::move(options),
-                                            [this](zk::SessionEvent event) { on_event(event); });
+    x_client =
+        std::make_unique<zk::Client>(x_runner.loop(), x_security->network(), std::move(options),
+                                     [this](zk::SessionEvent event) { on_event(event); });
     x_client->start();
     const auto is_settled = [this] { return settled(); };
     if (!x_runner.run_until(is_settled, kUsualTime) && !somebody_listens(parsed->servers)) {
@@ -58,20 +65,24 @@ Status ZkSession::connect(const ZkTarget& target) {
         return fail(Errc::timed_out,
                     fmt::format("KeeperErrorCode = ConnectionLoss for {}: no server has confirmed "
                                 "a session within {} s",
-                                target.servers, to_millis(kConnectTime) / 1000));
+                                target.servers, to_millis(x_connect_timeout) / 1000));
+    }
+    if (x_client->auth_failed()) {
+        return fail(Errc::invalid_argument,
+                    fmt::format("KeeperErrorCode = AuthFailed for {}", target.servers));
     }
     return {};
 }
 
 bool ZkSession::wait_for_connection() {
-    return x_runner.run_until([this] { return settled(); }, kConnectTime);
+    return x_runner.run_until([this] { return settled(); }, x_connect_timeout);
 }
 
 bool ZkSession::somebody_listens(const std::vector<runtime::Endpoint>& servers) {
     return std::ranges::any_of(servers, [this](const runtime::Endpoint& server) {
         return x_runner
             .await<Result<std::unique_ptr<runtime::Stream>>>([&](auto then) {
-                x_runner.network().connect(server, kConnectTime, std::move(then));
+                x_runner.network().connect(server, x_connect_timeout, std::move(then));
             })
             .has_value();
     });
@@ -90,6 +101,9 @@ void ZkSession::close() {
 std::string_view ZkSession::state() const {
     if (!open() || x_client->expired()) {
         return "CLOSED";
+    }
+    if (x_client->auth_failed()) {
+        return "AUTH_FAILED";
     }
     return !x_client->connected()  ? "CONNECTING"
            : x_client->read_only() ? "CONNECTEDREADONLY"

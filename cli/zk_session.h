@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "cli/event_runner.h"
+#include "cli/zk_security.h"
 #include "lib/base/result.h"
 #include "lib/zk/client.h"
 
@@ -16,6 +17,9 @@ struct ZkTarget {
     std::string servers;  // "host:port,…/chroot"
     Duration session_timeout{};
     bool may_be_read_only = false;  // also at a server that has lost the others
+    ZkSecurity security = {};
+    Duration connect_timeout = 10s;
+    bool sets_kafka_acls = false;  // zookeeper.set.acl
 };
 
 class ZkSession {
@@ -25,7 +29,7 @@ class ZkSession {
     ZkSession(const ZkSession&) = delete;
     ZkSession& operator=(const ZkSession&) = delete;
 
-    // Ends the session there was. Waits until a server has confirmed the new one. Errors: invalid_argument, timed_out,
+    // Ends the session there was. Waits until a server has confirmed the new one. Errors: invalid_argument (also a refused login), timed_out,
     // connection_lost when nothing listens at any of the addresses.
     Status connect(const ZkTarget& target);
     // Ends the session at the server.
@@ -56,13 +60,16 @@ class ZkSession {
 
  private:
     bool wait_for_connection();
-    bool settled() const { return x_client->connected() || x_client->expired(); }
+    bool settled() const { return x_client->connected() || is_over(); }
+    bool is_over() const { return x_client->expired() || x_client->auth_failed(); }
     bool somebody_listens(const std::vector<runtime::Endpoint>& servers);
     void on_event(zk::SessionEvent event);
     void on_watch(const zk::WatchEvent& event);
     void print(const std::string& text) const;
 
     EventRunner& x_runner;
+    Duration x_connect_timeout{};
+    std::unique_ptr<zk::ClientSecurity> x_security;
     std::unique_ptr<zk::Client> x_client;
     std::vector<std::string> x_events_of_turn;  // printed in this turn of the loop
     bool x_print_watches = true;

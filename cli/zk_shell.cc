@@ -13,6 +13,7 @@
 #include "cli/terminal.h"
 #include "cli/zk_commands.h"
 #include "cli/zk_requests.h"
+#include "cli/zoo_settings.h"
 #include "lib/base/java_values.h"
 #include "lib/runtime/version.h"
 #include "lib/zk/path.h"
@@ -30,10 +31,8 @@ constexpr std::array kOptions{
     Option{"server", "host:port,...[/chroot]", "The servers; default localhost:2181."},
     Option{"timeout", "ms", "Session timeout; default 30000."},
     Option{"r", "", "Take a server too that has lost the others and only answers reads."},
-    Option{.name = "client-configuration",
-           .value = "file",
-           .doc = "",
-           .refusal = "TLS and SASL are not offered by this shell yet"},
+    Option{"client-configuration", "file", "Properties of TLS and SASL, as ZooKeeper names them."},
+    Option{"zk-tls-config-file", "file", "The zookeeper.ssl.* settings, as a broker has them."},
     Option{"waitforconnection", "", "No effect: the shell always waits for the connection."},
 };
 constexpr Usage kUsage{
@@ -342,15 +341,14 @@ std::size_t command_start(const std::vector<std::string>& words) {
             return i;
         }
         const bool takes_value = word.ends_with("server") || word.ends_with("timeout") ||
-                                 word.ends_with("client-configuration");
+                                 word.ends_with("client-configuration") ||
+                                 word.ends_with("zk-tls-config-file");
         i += takes_value ? 1 : 0;
     }
     return words.size();
 }
 
-}  // namespace
-
-int zk_shell(const Invocation& invocation) {
+int run_shell(const Invocation& invocation, ZkSecurity security) {
     const std::size_t start = command_start(invocation.words);
     Invocation own = invocation;
     own.words.resize(std::min(start, own.words.size()));
@@ -362,25 +360,44 @@ int zk_shell(const Invocation& invocation) {
     if (!timeout) {
         return usage_error(invocation, timeout.error().message);
     }
+    for (const auto& [name, add] :
+         {std::pair("client-configuration", &ZkSecurity::add_zookeeper_file),
+          {"zk-tls-config-file", &ZkSecurity::add_kafka_file}}) {
+        const auto file = options->text(name);
+        if (const Status added = file ? (security.*add)(*file) : Status(); !added) {
+            return failure(invocation, added.error().message);
+        }
+    }
     Shell shell(
         {.servers = half_width(options->text_or("server", "localhost:2181")),
          .session_timeout = std::chrono::milliseconds(timeout->value_or(kSessionTimeoutMillis)),
-         .may_be_read_only = options->has("r")});
+         .may_be_read_only = options->has("r"),
+         .security = std::move(security)});
     const std::vector<std::string> command(
         invocation.words.begin() + static_cast<std::ptrdiff_t>(start), invocation.words.end());
     return command.empty() ? shell.run_lines() : shell.run_one(command);
 }
 
+}  // namespace
+
+int zk_shell(const Invocation& invocation) {
+    if (const Status read = read_environment_files(invocation.bin_directory); !read) {
+        return failure(invocation, read.error().message);
+    }
+    return run_shell(invocation, ZkSecurity::of_zookeeper_script());
+}
+
 int zookeeper_shell(const Invocation& invocation) {
     if (invocation.words.empty()) {
-        fmt::print("USAGE: {} zookeeper_host:port[/path] [args...]\n", invocation.program);
+        fmt::print("USAGE: {} zookeeper_host:port[/path] [-zk-tls-config-file file] [args...]\n",
+                   invocation.program);
         return exit_failed;
     }
     Invocation own = invocation;
     if (!own.words.front().starts_with('-')) {
         own.words.insert(own.words.begin(), "-server");
     }
-    return zk_shell(own);
+    return run_shell(own, ZkSecurity::of_kafka_script());
 }
 
 }  // namespace millrace::cli

@@ -52,13 +52,13 @@ Result<runtime::Endpoint> client_of_line(const Entries& entries, std::string_vie
                           : runtime::Endpoint{};
 }
 
-Result<runtime::Endpoint> client_of_port(const Entries& entries) {
-    const std::string port = value_of(entries, "clientPort");
+Result<runtime::Endpoint> client_of_port(const Entries& entries, const std::string& key) {
+    const std::string port = value_of(entries, key);
     const auto number = java::parse_int32(port);
     if (!number || *number < 0 || *number > UINT16_MAX) {
-        return fail(Errc::invalid_argument, fmt::format("clientPort: '{}' is no port", port));
+        return fail(Errc::invalid_argument, fmt::format("{}: '{}' is no port", key, port));
     }
-    return runtime::Endpoint{value_of(entries, "clientPortAddress"),
+    return runtime::Endpoint{value_of(entries, key + "Address"),
                              static_cast<std::uint16_t>(*number)};
 }
 
@@ -163,7 +163,7 @@ Result<ZooSettings> read_zoo_settings(runtime::FileSystem& files, const std::str
     }
     Result<runtime::Endpoint> client;
     if (entries.contains("clientPort")) {
-        client = client_of_port(entries);
+        client = client_of_port(entries, "clientPort");
     } else {
         if (const std::string members = value_of(entries, "dynamicConfigFile"); !members.empty()) {
             TRY(add_entries(files, members, entries));
@@ -171,6 +171,10 @@ Result<ZooSettings> read_zoo_settings(runtime::FileSystem& files, const std::str
         const auto myid =
             files.read_file(runtime::join_path(settings.data_directory, "myid"), kMyidBytesMax);
         client = client_of_line(entries, myid ? as_text(*myid) : "");
+        settings.is_secure = client && client->port == 0 && entries.contains("secureClientPort");
+        if (settings.is_secure) {
+            client = client_of_port(entries, "secureClientPort");
+        }
     }
     if (!client) {
         return fail(client.error().code, fmt::format("{}: {}", path, client.error().message));

@@ -28,6 +28,7 @@ struct ZooSettings {
     std::string data_directory;  // dataDir
     std::string log_directory;   // dataLogDir, empty where the file has none
     runtime::Endpoint client;    // where this host's clients connect
+    bool is_secure = false;      // that is secureClientPort, since there is no other
 };
 
 // Clients connect where clientPort says; without it, where the line server.N of this server does, in the file or in the one that

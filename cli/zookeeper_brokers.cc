@@ -44,7 +44,9 @@ Result<std::string> brokers_of_zookeeper(const std::string& servers) {
     EventRunner runner;
     ZkSession session(runner);
     session.print_watches(false);
-    TRY(session.connect({.servers = half_width(servers), .session_timeout = kSessionTimeout}));
+    TRY(session.connect({.servers = half_width(servers),
+                         .session_timeout = kSessionTimeout,
+                         .security = ZkSecurity::of_kafka_script()}));
     const std::string ids(kBrokers);
     const auto brokers = children_of(session, ids);
     std::vector<std::string> addresses;

@@ -26,7 +26,7 @@ NAMES = ("kafka-topics.sh", "kafka-console-producer.sh", "kafka-console-consumer
          "kafka-consumer-groups.sh", "kafka-configs.sh", "kafka-get-offsets.sh", "kafka-log-dirs.sh", "kafka-delete-records.sh",
          "kafka-acls.sh",
          "kafka-broker-api-versions.sh", "kafka-dump-log.sh", "kafka-reassign-partitions.sh", "kafka-leader-election.sh",
-         "zookeeper-shell.sh", "kafka-cluster.sh", "kafka-producer-perf-test.sh", "kafka-consumer-perf-test.sh", "kafka-e2e-latency.sh",
+         "zookeeper-shell.sh", "zookeeper-security-migration.sh", "kafka-cluster.sh", "kafka-producer-perf-test.sh", "kafka-consumer-perf-test.sh", "kafka-e2e-latency.sh",
          "kafka-verifiable-producer.sh", "kafka-verifiable-consumer.sh", "kafka-transactions.sh")
 
 
