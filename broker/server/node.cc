@@ -7,6 +7,7 @@
 
 #include "broker/controller/zk_paths.h"
 #include "broker/server/acl_link.h"
+#include "broker/server/coordinator_security.h"
 #include "lib/base/log.h"
 #include "lib/kafka/topic_name.h"
 #include "lib/runtime/host_name.h"
@@ -17,11 +18,9 @@ using controller::paths::topic_entity;
 
 namespace {
 
-constexpr int kExitCoordinators = 5;
 constexpr int kExitStart = 3;
 constexpr int kExitDisk = 4;
 constexpr Duration kRegistrationRetry = 500ms;
-constexpr Duration kChrootRetry = 500ms;
 constexpr unsigned kRecoveryThreadsMax = 8;  // unless more are asked for
 
 bool is_disk_failure(const Error& error) {
@@ -77,6 +76,8 @@ Status Node::start(const std::function<void(std::string)>& on_progress, unsigned
     TRY(x_tls.prepare(config(), x_listeners));
     x_peer_client.tls = x_tls.context_of(x_listeners.inter_broker);
     TRY(zk::ConnectString::parse(settings().coordinators));
+    x_client_security = TRY(load_coordinator_security(x_runtime, config()));
+    x_client_security->watch_stores(x_runtime);
     x_state = BrokerState::recovery;
     TRY(open_directories(on_progress, processors));
     TRY(x_acceptor.bind(x_listeners));
@@ -88,18 +89,6 @@ Status Node::start(const std::function<void(std::string)>& on_progress, unsigned
     });
     connect();
     return {};
-}
-
-// To the first connection; what follows may take its time.
-void Node::limit_connecting() {
-    const Duration connect_max = settings().connection_timeout.value_or(settings().session_timeout);
-    x_connect_timer = x_runtime.loop.run_after(connect_max, [this, connect_max] {
-        log_error("broker",
-                  "no session with the coordinators at {} after {} ms; start them before the "
-                  "broker, correct zookeeper.connect, or raise zookeeper.connection.timeout.ms",
-                  settings().coordinators, to_millis(connect_max));
-        end(kExitCoordinators);
-    });
 }
 
 bool Node::has_directory() const {
@@ -162,81 +151,6 @@ Status Node::open_directories(const std::function<void(std::string)>& on_progres
     return has_directory() ? Status{} : failure;
 }
 
-void Node::connect() {
-    log_info("session", "connecting to the coordinators at {}", settings().coordinators);
-    zk::ClientOptions options;
-    options.servers = *zk::ConnectString::parse(settings().coordinators);
-    options.session_timeout = settings().session_timeout;
-    options.on_latency = [this](Duration took) { x_sessions.latency.add(took, loop().now()); };
-    if (!options.servers.chroot.empty() && x_broker_id < 0) {
-        // The chroot may not exist yet: it is made over a session of its own.
-        zk::ClientOptions plain = options;
-        plain.servers.chroot.clear();
-        x_chroot_client = std::make_unique<zk::Client>(
-            x_runtime.loop, x_runtime.network, plain, [this](zk::SessionEvent event) {
-                if (event == zk::SessionEvent::connected) {
-                    x_runtime.loop.cancel(x_connect_timer);
-                } else if (event != zk::SessionEvent::disconnected) {
-                    connect_again();
-                }
-            });
-        x_chroot_client->start();
-        make_chroot(0);
-    }
-    x_client = std::make_unique<zk::Client>(x_runtime.loop, x_runtime.network, std::move(options),
-                                            [this](zk::SessionEvent event) { on_session(event); });
-    if (x_chroot_client == nullptr) {
-        x_client->start();
-    }
-}
-
-// Creates the chroot component by component, each ending at the next slash behind `length`.
-void Node::make_chroot(std::size_t length) {
-    const std::string chroot = zk::ConnectString::parse(settings().coordinators)->chroot;
-    if (length >= chroot.size()) {
-        x_chroot_client->close([this] {
-            x_runtime.loop.post([this, alive = std::weak_ptr(x_alive)] {
-                if (!alive.expired()) {
-                    x_chroot_client.reset();
-                }
-            });
-        });
-        x_client->start();
-        return;
-    }
-    const std::size_t end = std::min(chroot.find('/', length + 1), chroot.size());
-    x_chroot_client->create(
-        chroot.substr(0, end), {}, zk::open_acl(), zk::CreateMode::persistent,
-        [this, end](const zk::Answer<zk::Created>& answer) { chroot_answered(end, answer.error); });
-}
-
-void Node::chroot_answered(std::size_t length, zk::ErrorCode error) {
-    if (error == zk::ErrorCode::ok || error == zk::ErrorCode::node_exists) {
-        make_chroot(length);
-        return;
-    }
-    if (error == zk::ErrorCode::session_expired) {
-        return;  // the next session begins anew
-    }
-    log_warning("broker", "creating the chroot of zookeeper.connect failed with {}; trying again",
-                zk::name_of(error));
-    x_runtime.loop.run_after(
-        kChrootRetry, [this, client = x_chroot_client.get(), alive = std::weak_ptr(x_alive)] {
-            if (!alive.expired() && x_chroot_client.get() == client) {
-                make_chroot(0);
-            }
-        });
-}
-
-// Not inside the callback of the client that goes.
-void Node::connect_again() {
-    x_runtime.loop.post([this, alive = std::weak_ptr(x_alive)] {
-        if (!alive.expired() && !x_stopping) {
-            connect();
-        }
-    });
-}
-
 void Node::on_session(zk::SessionEvent event) {
     switch (event) {
         case zk::SessionEvent::connected:
@@ -268,7 +182,11 @@ void Node::on_session(zk::SessionEvent event) {
                 x_cluster->detach();
                 x_controller->session_expired();
             }
-            connect_again();
+            if (event == zk::SessionEvent::expired) {
+                connect_again();
+            } else {
+                login_refused();
+            }
             break;
     }
 }

@@ -17,6 +17,10 @@
 #include "broker/server/coordinator_reads.h"
 #include "broker/server/dynamic_configs.h"
 
+namespace millrace::zk {
+class ClientSecurity;
+}
+
 namespace millrace::broker::server {
 
 class AclLink;
@@ -96,6 +100,7 @@ class Node {
     void limit_connecting();
     void connect();
     void connect_again();
+    void login_refused();
     void make_chroot(std::size_t length);
     void chroot_answered(std::size_t length, zk::ErrorCode error);
     void on_session(zk::SessionEvent event);
@@ -138,6 +143,7 @@ class Node {
     std::vector<std::unique_ptr<log::LogDirectory>> x_directories;
     std::unique_ptr<log::Cleaner> x_cleaner;  // once the settings of all topics are known
     SessionStatistics x_sessions;
+    std::unique_ptr<zk::ClientSecurity> x_client_security;
     std::unique_ptr<zk::Client> x_client;
     std::unique_ptr<zk::Client> x_chroot_client;
     std::unique_ptr<CoordinatorReads> x_reads;  // of the present session

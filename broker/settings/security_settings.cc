@@ -91,25 +91,39 @@ std::vector<Setting> sasl_settings() {
         });
 }
 
+// They count with zookeeper.ssl.client.enable.
 std::vector<Setting> coordinator_tls_settings() {
-    return without_effect(
-        "it counts with zookeeper.ssl.client.enable, which is not offered by this release",
-        {
-            {"zookeeper.clientCnxnSocket", T::text, {}, "Java class"},
-            {"zookeeper.ssl.cipher.suites", T::list, {}, "Ciphers"},
-            {"zookeeper.ssl.crl.enable", T::boolean, "false", "Whether revocation lists are read"},
-            {"zookeeper.ssl.enabled.protocols", T::list, {}, "Versions of TLS"},
-            {"zookeeper.ssl.endpoint.identification.algorithm", T::text, "HTTPS",
-             "Whether names of hosts are checked"},
-            {"zookeeper.ssl.keystore.location", T::text, {}, "File of key and certificate"},
-            {"zookeeper.ssl.keystore.password", T::password, {}, "Password of that file"},
-            {"zookeeper.ssl.keystore.type", T::text, {}, "Format of that file"},
-            {"zookeeper.ssl.ocsp.enable", T::boolean, "false", "Whether revocation is asked for"},
-            {"zookeeper.ssl.protocol", T::text, "TLSv1.2", "Version of TLS"},
-            {"zookeeper.ssl.truststore.location", T::text, {}, "File of trusted certificates"},
-            {"zookeeper.ssl.truststore.password", T::password, {}, "Password of that file"},
-            {"zookeeper.ssl.truststore.type", T::text, {}, "Format of that file"},
-        });
+    std::vector<Setting> all{
+        {.name = "zookeeper.ssl.cipher.suites", .type = T::list, .doc = "Ciphers"},
+        {.name = "zookeeper.ssl.crl.enable",
+         .type = T::boolean,
+         .fallback = "false",
+         .doc = "true needs -Dzookeeper.ssl.crl.location in KAFKA_OPTS"},
+        {.name = "zookeeper.ssl.enabled.protocols", .type = T::list, .doc = "Versions of TLS"},
+        {.name = "zookeeper.ssl.endpoint.identification.algorithm",
+         .fallback = "HTTPS",
+         .doc = "Whether names of hosts are checked"},
+        {.name = "zookeeper.ssl.keystore.location", .doc = "File of key and certificate"},
+        {.name = "zookeeper.ssl.keystore.password",
+         .type = T::password,
+         .doc = "Password of that file"},
+        {.name = "zookeeper.ssl.keystore.type", .doc = "Format of that file"},
+        {.name = "zookeeper.ssl.ocsp.enable",
+         .type = T::boolean,
+         .fallback = "false",
+         .doc = "true is refused"},
+        {.name = "zookeeper.ssl.protocol",
+         .fallback = "TLSv1.2",
+         .doc = "Version of TLS; unset, 1.3 is spoken too"},
+        {.name = "zookeeper.ssl.truststore.location", .doc = "File of trusted certificates"},
+        {.name = "zookeeper.ssl.truststore.password",
+         .type = T::password,
+         .doc = "Password of that file"},
+        {.name = "zookeeper.ssl.truststore.type", .doc = "Format of that file"},
+    };
+    append(all, without_effect("there is one kind of socket, with TLS and without",
+                               {{"zookeeper.clientCnxnSocket", T::text, {}, "Java class"}}));
+    return all;
 }
 
 }  // namespace

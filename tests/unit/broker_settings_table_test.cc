@@ -125,10 +125,13 @@ TEST_CASE("the settings of topics are those of Kafka 3.9") {
 }
 
 TEST_CASE("what is declared as honoured goes into a field") {
-    // Read by the listeners, which need them as text.
-    const std::set<std::string_view> elsewhere{
-        "listeners", "advertised.listeners", "listener.security.protocol.map",
-        "inter.broker.listener.name", "security.inter.broker.protocol"};
+    // Read by the listeners, which need them as text, and by the link to the coordinators.
+    const std::set<std::string_view> elsewhere{"listeners",
+                                               "advertised.listeners",
+                                               "listener.security.protocol.map",
+                                               "inter.broker.listener.name",
+                                               "security.inter.broker.protocol",
+                                               "zookeeper.set.acl"};
     for (const Setting& setting : all_settings()) {
         INFO(setting.name << " " << setting.topic_name);
         const bool goes = setting.into.broker != nullptr || setting.into.topic != nullptr;

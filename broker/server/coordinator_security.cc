@@ -1,0 +1,42 @@
+#include "broker/server/coordinator_security.h"
+
+#include <cstdlib>
+
+#include "lib/zk/kafka_acl.h"
+
+namespace millrace::broker::server {
+
+Result<std::unique_ptr<zk::ClientSecurity>> load_coordinator_security(
+    const runtime::Runtime& runtime, const Config& config) {
+    const char* const variable = std::getenv("KAFKA_OPTS");
+    const std::string_view jvm_flags = variable == nullptr ? "" : variable;
+    zk::Properties properties = zk::properties_of(jvm_flags);
+    for (const auto& [key, value] : config.values()) {
+        if (config.is_set(key)) {
+            zk::set_from_kafka(properties, key, value.text);
+        }
+    }
+    auto security = zk::ClientSecurity::load(runtime.loop, runtime.network, runtime.files,
+                                             properties, jvm_flags);
+    if (!security) {
+        return fail(Errc::invalid_argument,
+                    "TLS or login for zookeeper.connect: " + security.error().message);
+    }
+    if (config.boolean("zookeeper.set.acl") && !(*security)->proves_identity()) {
+        return fail(Errc::invalid_argument,
+                    "zookeeper.set.acl: the broker has no identity to own the znodes; give it a "
+                    "section Client in the JAAS file of KAFKA_OPTS, or zookeeper.ssl.client.enable "
+                    "and zookeeper.ssl.keystore.location");
+    }
+    return security;
+}
+
+void secure_client(zk::ClientOptions& options, const zk::ClientSecurity& security,
+                   const Config& config) {
+    options.login = security.login();
+    if (config.boolean("zookeeper.set.acl")) {
+        options.acl_for = zk::kafka_acl;
+    }
+}
+
+}  // namespace millrace::broker::server
