@@ -231,7 +231,7 @@ def check_nothing_is_revealed(checks, clients, requests, topic_id):
         api = request.partition(",")[0]
         version = min(APIS[api].versions[-1], present[request].last, 12)  # Fetch by name
         shown = [repr(stranger.call(api, version, **probe[request].fields)).replace("t-absent", "t") for probe in (present, absent)]
-        if len({re.sub(r"Session@\w+", "", each) for each in shown}) > 1:  # Java's messages name an object
+        if len({re.sub(r"Request\(processor.*?envelope", "", each) for each in shown}) > 1:  # Java describes the request
             differing.append(shown)
     checks.equal("no answer tells whether a forbidden topic exists", differing, [])
     by_id = dict(topics=[dict(name=None, topic_id=topic_id)], timeout_ms=30000)
