@@ -5,6 +5,7 @@ Usage: coordinator_security.py BIN_DIRECTORY [java]. With java, the server is Ja
 Needs kazoo and pure-sasl for /usr/bin/python3; exit 77 (skipped) without them.
 """
 import contextlib
+import http.client
 import json
 import logging
 import os
@@ -233,7 +234,7 @@ def admin_server(rig, port):
                 return answer.status if command != "ruok" else json.load(answer)["command"]
         except urllib.error.HTTPError as error:
             return error.code
-        except OSError:
+        except (OSError, http.client.HTTPException):
             return None
 
     with rig.kazoo("alice") as alice:
