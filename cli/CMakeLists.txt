@@ -1,7 +1,7 @@
 add_subdirectory(output)
 
 millrace_module(LINK lib_base lib_kafka lib_rebalance lib_zk lib_runtime coordinator_zab coordinator_tree
-  coordinator_storage broker_acl cli_output
+  coordinator_storage broker_acl broker_controller lib_sasl cli_output
   PRIVATE_LINK PkgConfig::pcre2 nlohmann_json::nlohmann_json)
 # These commands wait for servers and for people, and the image counts every byte: functions are inlined as for -Oz.
 foreach(module cli cli_output)
@@ -15,6 +15,7 @@ set(millrace_names kafka-topics.sh kafka-console-producer.sh kafka-console-consu
   kafka-delete-records.sh kafka-leader-election.sh kafka-reassign-partitions.sh kafka-broker-api-versions.sh kafka-dump-log.sh
   kafka-cluster.sh kafka-producer-perf-test.sh kafka-consumer-perf-test.sh kafka-e2e-latency.sh
   kafka-verifiable-producer.sh kafka-verifiable-consumer.sh kafka-transactions.sh
+  kafka-delegation-tokens.sh
   kafka-server-start.sh kafka-server-stop.sh zookeeper-server-start.sh zookeeper-server-stop.sh
   zookeeper-security-migration.sh
   zookeeper-shell.sh zkServer.sh zkServer-initialize.sh zkCli.sh zkCleanup.sh zkTxnLogToolkit.sh

@@ -88,7 +88,7 @@ std::vector<ConfigKey> shared_keys() {
         {.name = "client.id", .doc = "Name of the client in requests."},
         {.name = "security.protocol",
          .default_value = "PLAINTEXT",
-         .doc = "How brokers are spoken to; PLAINTEXT or SSL."},
+         .doc = "How brokers are spoken to; PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL."},
         int_key("request.timeout.ms", "30000", "How long one request may take."),
         int_key("default.api.timeout.ms", "60000", "How long a call may take with its retries."),
         long_key("socket.connection.setup.timeout.ms", "10000", "How long connecting may take."),
@@ -185,16 +185,14 @@ bool asks_for_refused(const ConfigSchema& schema, std::span<const ConfigSource> 
 
 // What only one value of a setting is offered for, in any letters.
 Status check_offered(const Config& config) {
-    constexpr std::array<std::string_view, 2> kSecure{"SASL_PLAINTEXT", "SASL_SSL"};
+    constexpr std::array<std::string_view, 4> kProtocols{"PLAINTEXT", "SSL", "SASL_PLAINTEXT",
+                                                         "SASL_SSL"};
     const std::string& protocol = config.text("security.protocol");
-    if (!java::equals_ignoring_case(protocol, "PLAINTEXT") &&
-        !java::equals_ignoring_case(protocol, "SSL")) {
-        const bool known = std::ranges::any_of(kSecure, [&protocol](std::string_view name) {
+    if (std::ranges::none_of(kProtocols, [&protocol](std::string_view name) {
             return java::equals_ignoring_case(protocol, name);
-        });
-        return fail(known ? Errc::unsupported : Errc::invalid_argument,
-                    fmt::format("security.protocol={}: these tools speak PLAINTEXT and SSL only",
-                                protocol));
+        })) {
+        return fail(Errc::invalid_argument, fmt::format("security.protocol={}: allowed: {}",
+                                                        protocol, fmt::join(kProtocols, ", ")));
     }
     if (config.has("group.protocol") &&
         !java::equals_ignoring_case(config.text("group.protocol"), "classic")) {

@@ -152,6 +152,10 @@ void ConsumerRun::discover_again(Duration delay) {
 }
 
 void ConsumerRun::discovered(Result<kafka::MetadataResponse> response) {
+    if (!response && response.error().code == Errc::invalid_argument) {
+        finish(fail(response.error()));  // a refused login or certificate
+        return;
+    }
     if (!response) {
         fmt::print(stderr, "The brokers do not answer: {}\n", response.error().message);
         discover_again(kTopicRetry);

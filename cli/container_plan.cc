@@ -6,6 +6,7 @@
 #include <array>
 #include <optional>
 
+#include "cli/bitnami_logins.h"
 #include "cli/container_tls.h"
 #include "cli/kafka_connection.h"
 #include "lib/base/java_values.h"
@@ -289,6 +290,11 @@ class Planner {
 
     Status plan_broker() {
         TRY(complete_listeners(x_container.host_name));
+        std::vector<std::string> names;
+        for (const ListenerText& listener : TRY(listeners_of("KAFKA_LISTENERS"))) {
+            names.push_back(listener.name);
+        }
+        x_plan.afterwards = TRY(translate_bitnami_logins(x_variables, names));
         TRY(plan_topics());
         const std::string data = broker_data();
         x_variables["KAFKA_LOG_DIRS"] = data;

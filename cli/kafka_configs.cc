@@ -10,6 +10,7 @@
 #include "cli/command.h"
 #include "cli/config_entities.h"
 #include "cli/output/record_printer.h"
+#include "cli/scram_users.h"
 #include "lib/base/java_values.h"
 #include "lib/base/properties.h"
 #include "lib/kafka/configs.h"
@@ -41,10 +42,8 @@ constexpr std::array kOptions{
     Option{"add-config-file", "file", "The same from a file of properties."},
     Option{"delete-config", "k1,k2", "Settings to take back.", true},
     Option{"force", "", "Nothing is asked, with it or without it."},
-    Option{.name = "zookeeper",
-           .value = "host:port,...",
-           .doc = "",
-           .refusal = "settings are changed through a broker: --bootstrap-server host:9092"},
+    Option{"zookeeper", "host:port,...", "For SCRAM credentials of users, while no broker runs."},
+    Option{"zk-tls-config-file", "file", "With it: the zookeeper.ssl.* settings of a broker."},
     Option{.name = "bootstrap-controller",
            .value = "host:port,...",
            .doc = "",
@@ -225,13 +224,8 @@ Status describe_quotas(AdminSession& session, const std::vector<ConfigEntity>& e
     return {};
 }
 
-struct Changes {
-    std::vector<std::pair<std::string, std::string>> added;
-    std::vector<std::string> deleted;
-};
-
-Result<Changes> changes_of(const Options& options) {
-    Changes changes;
+Result<ConfigChanges> changes_of(const Options& options) {
+    ConfigChanges changes;
     if (options.has("add-config") && options.has("add-config-file")) {
         return fail(Errc::invalid_argument,
                     "Only one of --add-config or --add-config-file must be specified");
@@ -272,7 +266,8 @@ Status check_deleted(const std::vector<std::string>& deleted,
                                   fmt::format("Invalid config(s): {}", fmt::join(invalid, ",")));
 }
 
-Status alter_resource(AdminSession& session, const ConfigEntity& entity, const Changes& changes) {
+Status alter_resource(AdminSession& session, const ConfigEntity& entity,
+                      const ConfigChanges& changes) {
     std::vector<std::string> present;
     for (const auto& config : TRY(configs_of(session, entity, false))) {
         present.push_back(config.name);
@@ -306,9 +301,6 @@ Status check_quota_keys(const std::vector<ConfigEntity>& entities,
     const std::string type = entities.size() == 1 ? entities.front().type : "clients";
     std::vector<std::string> unknown;
     for (const std::string& key : keys) {
-        if (type == "users" && key.starts_with("SCRAM-")) {
-            return fail(Errc::unsupported, "SCRAM credentials are not offered by this tool yet");
-        }
         if (type == "ips" ? key != "connection_creation_rate"
                           : std::ranges::count(kOfClients, key) == 0) {
             unknown.push_back(key);
@@ -334,7 +326,7 @@ Status check_quota_keys(const std::vector<ConfigEntity>& entities,
 }
 
 Status alter_quotas(AdminSession& session, const std::vector<ConfigEntity>& entities,
-                    const Changes& changes) {
+                    const ConfigChanges& changes) {
     std::vector<std::string> added;
     added.reserve(changes.added.size());
     for (const auto& [name, value] : changes.added) {
@@ -377,8 +369,12 @@ Status alter_quotas(AdminSession& session, const std::vector<ConfigEntity>& enti
     return {};
 }
 
+bool is_users_alone(const std::vector<ConfigEntity>& entities) {
+    return entities.size() == 1 && entities.front().type == "users";
+}
+
 Status alter(AdminSession& session, const std::vector<ConfigEntity>& entities,
-             const Changes& changes) {
+             const ConfigChanges& changes) {
     const ConfigEntity& first = entities.front();
     if (std::ranges::any_of(entities, [](const ConfigEntity& entity) { return !entity.name; })) {
         return fail(
@@ -389,8 +385,13 @@ Status alter(AdminSession& session, const std::vector<ConfigEntity>& entities,
     }
     const bool is_resource =
         first.type != "users" && first.type != "clients" && first.type != "ips";
-    TRY(is_resource ? alter_resource(session, first, changes)
-                    : alter_quotas(session, entities, changes));
+    if (is_resource) {
+        TRY(alter_resource(session, first, changes));
+    } else if (is_users_alone(entities) && has_credentials(changes)) {
+        TRY(alter_credentials(session, *first.name, changes));
+    } else {
+        TRY(alter_quotas(session, entities, changes));
+    }
     if (first.name->empty()) {
         fmt::print("Completed updating default config for {} in the cluster.\n", first.type);
     } else {
@@ -406,9 +407,35 @@ Status act(AdminSession& session, const Options& options,
         return alter(session, entities, TRY(changes_of(options)));
     }
     const std::string& type = entities.front().type;
-    return type == "users" || type == "clients" || type == "ips"
-               ? describe_quotas(session, entities)
-               : describe_resources(session, entities.front(), options.has("all"));
+    if (type != "users" && type != "clients" && type != "ips") {
+        return describe_resources(session, entities.front(), options.has("all"));
+    }
+    TRY(describe_quotas(session, entities));
+    if (is_users_alone(entities) && entities.front().name != "") {
+        return describe_credentials(session, entities.front().name);
+    }
+    return {};
+}
+
+Status act_on_zookeeper(const Options& options, const std::vector<ConfigEntity>& entities) {
+    if (!is_users_alone(entities)) {
+        return fail(Errc::unsupported,
+                    "--zookeeper is for SCRAM credentials of users; other settings are changed "
+                    "through a broker: --bootstrap-server host:9092");
+    }
+    std::optional<ConfigChanges> changes;
+    if (options.has("alter")) {
+        changes = TRY(changes_of(options));
+    }
+    return run_on_zookeeper(options, entities.front().name, changes);
+}
+
+int exit_code_of(const Status& done) {
+    if (done) {
+        return exit_ok;
+    }
+    fmt::print(stderr, "{}\n", done.error().message);
+    return done.error().code == Errc::unsupported ? exit_usage : exit_failed;
 }
 
 }  // namespace
@@ -426,6 +453,13 @@ int kafka_configs(const Invocation& invocation) {
     if (!entities) {
         return refusal(invocation, entities.error());
     }
+    if (options->has("zookeeper")) {
+        return options->has("bootstrap-server")
+                   ? misuse_error(invocation,
+                                  "Only one of --bootstrap-server, --boostrap-controller, and "
+                                  "--zookeeper can be specified")
+                   : exit_code_of(act_on_zookeeper(*options, *entities));
+    }
     if (!options->has("bootstrap-server")) {
         return misuse_error(invocation,
                             "One of the required --bootstrap-server, --boostrap-controller, or "
@@ -435,12 +469,7 @@ int kafka_configs(const Invocation& invocation) {
     if (!session) {
         return refusal(invocation, session.error());
     }
-    const Status done = act(**session, *options, *entities);
-    if (!done) {
-        fmt::print(stderr, "{}\n", done.error().message);
-        return done.error().code == Errc::unsupported ? exit_usage : exit_failed;
-    }
-    return exit_ok;
+    return exit_code_of(act(**session, *options, *entities));
 }
 
 }  // namespace millrace::cli

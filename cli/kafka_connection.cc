@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "cli/client_login.h"
 #include "cli/options.h"
 #include "lib/base/java_values.h"
 #include "lib/kafka/ssl_properties.h"
@@ -73,6 +74,7 @@ Result<kafka::ClusterClientOptions> cluster_options(const Config& properties) {
         options.connection.client_id = properties.text("client.id");
     }
     options.connection.tls = TRY(load_tls(properties));
+    options.connection.login = TRY(client_login(properties));
     options.connection.software_version = runtime::version();
     options.connection.connect_timeout =
         millis_of(properties, "socket.connection.setup.timeout.ms");

@@ -8,6 +8,7 @@
 #include <filesystem>
 
 #include "cli/command.h"
+#include "cli/delegation_tokens.h"
 #include "cli/kafka_acls.h"
 #include "cli/kafka_cluster.h"
 #include "cli/kubernetes.h"
@@ -50,6 +51,8 @@ constexpr std::array kCommands{
     Row{"kafka-log-dirs", "", "Show how much of the disks the partitions take.", log_dirs},
     Row{"kafka-delete-records", "", "Delete the messages of partitions below an offset.",
         delete_records},
+    Row{"kafka-delegation-tokens", "", "Create, renew, expire and show delegation tokens.",
+        delegation_tokens},
     Row{"kafka-transactions", "", "Show transactions; abort hanging ones.", kafka_transactions},
     Row{"kafka-leader-election", "", "Elect leaders of partitions.", leader_election},
     Row{"kafka-reassign-partitions", "reassign", "Move partitions to other brokers.",

@@ -4,7 +4,8 @@ namespace millrace::broker::api {
 
 using kafka::ErrorCode;
 
-// No listener asks for SASL. A client that begins it all the same is told so, and can name the mistake in its settings.
+// Logins are the work of server/authenticator. These requests get here only on a listener without
+// SASL, or from a client that has logged in already.
 
 void handle_sasl_handshake(Services&, kafka::SaslHandshakeRequest,
                            Call<kafka::SaslHandshakeRequest> call) {
@@ -17,7 +18,7 @@ void handle_sasl_authenticate(Services&, kafka::SaslAuthenticateRequest,
                               Call<kafka::SaslAuthenticateRequest> call) {
     kafka::SaslAuthenticateResponse response;
     response.error_code = wire_code(ErrorCode::illegal_sasl_state);
-    response.error_message = "this listener does not use SASL";
+    response.error_message = "this listener does not use SASL, or the client has logged in already";
     call.respond(response);
 }
 

@@ -1,7 +1,7 @@
-// DescribeUserScramCredentials (KIP-554): the credentials that Java brokers and tools have stored beside the quotas of users. Java's
-// kafka-configs.sh asks for them whenever it describes users.
+// SCRAM credentials (KIP-554). They lie beside the quotas of a user, in /config/users/<name>.
+#include "broker/api/access.h"
 #include "broker/api/handlers.h"
-#include "lib/base/java_values.h"
+#include "lib/sasl/scram.h"
 
 namespace millrace::broker::api {
 namespace {
@@ -10,18 +10,22 @@ using kafka::ErrorCode;
 using Request = kafka::DescribeUserScramCredentialsRequest;
 using Response = kafka::DescribeUserScramCredentialsResponse;
 
-// A credential is "salt=…,stored_key=…,server_key=…,iterations=4096".
+using Alteration = kafka::AlterUserScramCredentialsRequest;
+using Outcome = kafka::AlterUserScramCredentialsResponse::User;
+
+// Of a name and of a salt: both must fit a request to the coordinators.
+constexpr std::size_t kFieldBytesMax = 4096;
+
+std::string entity_of(const std::string& user) {
+    return quota::Entity{.user = quota::sanitize(user)}.path();
+}
+
 Response::User describe_user(const Cluster& cluster, const std::string& name) {
-    constexpr std::string_view kIterations = "iterations=";
     Response::User user{.user = name, .error_message = std::nullopt};
-    for (const auto& [key, credential] :
-         cluster.config_of(quota::Entity{.user = quota::sanitize(name)}.path())) {
-        const std::int8_t mechanism = key == "SCRAM-SHA-256" ? 1 : key == "SCRAM-SHA-512" ? 2 : 0;
-        for (const std::string_view field : java::parse_list(credential)) {
-            if (mechanism != 0 && field.starts_with(kIterations)) {
-                user.credential_infos.push_back(
-                    {mechanism, java::parse_int32(field.substr(kIterations.size())).value_or(0)});
-            }
+    for (const auto& [key, text] : cluster.config_of(entity_of(name))) {
+        const sasl::ScramKind* kind = sasl::find_scram(key);
+        if (const auto credential = sasl::ScramCredential::parse(text); kind && credential) {
+            user.credential_infos.push_back({kind->number, credential->iterations});
         }
     }
     if (user.credential_infos.empty()) {
@@ -58,7 +62,135 @@ Response describe(const Services& services, const std::map<std::string, std::siz
     return response;
 }
 
+// What a request wants for one user. It is done whole or not at all.
+struct UserChanges {
+    ConfigChanges changes;
+    ErrorCode error = ErrorCode::none;
+    std::string message;
+
+    // The first refusal counts.
+    void refuse(ErrorCode code, std::string_view why) {
+        if (error == ErrorCode::none) {
+            error = code;
+            message = why;
+        }
+    }
+
+    // `credential` is nullopt for a deletion.
+    void add(const std::string& user, const sasl::ScramKind* kind,
+             std::optional<std::string> credential) {
+        if (user.empty() || user.size() > kFieldBytesMax) {
+            refuse(ErrorCode::unacceptable_credential,
+                   user.empty() ? "Username must not be empty" : "Username is too long");
+        } else if (kind == nullptr) {
+            refuse(ErrorCode::unsupported_sasl_mechanism, "Unknown SCRAM mechanism");
+        } else if ((!changes.empty() &&
+                    changes.begin()->second.has_value() != credential.has_value()) ||
+                   !changes.emplace(kind->name, std::move(credential)).second) {
+            refuse(ErrorCode::duplicate_resource,
+                   "A user credential cannot be altered twice in the same request");
+        }
+    }
+};
+
+std::map<std::string, UserChanges> changes_of(const Alteration& request) {
+    std::map<std::string, UserChanges> users;
+    for (const auto& deletion : request.deletions) {
+        users[deletion.name].add(deletion.name, sasl::find_scram(deletion.mechanism), std::nullopt);
+    }
+    for (const auto& row : request.upsertions) {
+        const sasl::ScramKind* kind = sasl::find_scram(row.mechanism);
+        UserChanges& user = users[row.name];
+        user.add(row.name, kind,
+                 kind == nullptr ? ""
+                                 : sasl::ScramCredential::of_salted_password(
+                                       kind->hash, as_text(row.salted_password), to_text(row.salt),
+                                       row.iterations)
+                                       .to_string());
+        if (row.iterations < sasl::kScramIterationsMin) {
+            user.refuse(ErrorCode::unacceptable_credential, "Too few iterations");
+        } else if (row.iterations > sasl::kScramIterationsMax) {
+            user.refuse(ErrorCode::unacceptable_credential, "Too many iterations");
+        } else if (row.salt.size() > kFieldBytesMax) {
+            user.refuse(ErrorCode::unacceptable_credential, "Salt is too long");
+        }
+    }
+    return users;
+}
+
+// Writes the users of one request, one after the other, and then answers it.
+class Writer : public std::enable_shared_from_this<Writer> {
+ public:
+    Writer(Cluster& cluster, Call<Alteration> call, std::map<std::string, UserChanges> users)
+        : x_cluster(cluster), x_call(std::move(call)), x_users(std::move(users)) {}
+
+    void go_on() {
+        while (!x_users.empty() && x_users.begin()->second.error != ErrorCode::none) {
+            note(x_users.begin()->second.error, x_users.begin()->second.message);
+        }
+        if (x_users.empty()) {
+            x_call.respond(x_response);
+            return;
+        }
+        x_cluster.refresh_config(entity_of(x_users.begin()->first),
+                                 [self = shared_from_this()] { self->write(); });
+    }
+
+ private:
+    void note(ErrorCode error, const std::string& message) {
+        x_response.results.push_back(
+            Outcome{.user = x_users.begin()->first,
+                    .error_code = wire_code(error),
+                    .error_message = message.empty() ? std::nullopt : std::optional(message)});
+        x_users.erase(x_users.begin());
+    }
+
+    void write() {
+        const std::string entity = entity_of(x_users.begin()->first);
+        UserChanges& user = x_users.begin()->second;
+        for (const auto& [mechanism, credential] : user.changes) {
+            if (!credential && !x_cluster.config_of(entity).contains(mechanism)) {
+                user.refuse(ErrorCode::resource_not_found,
+                            "Attempt to delete a user credential that does not exist");
+                go_on();
+                return;
+            }
+        }
+        const auto written = [self = shared_from_this()](ErrorCode error, const std::string& why) {
+            self->note(error, why);
+            if (error != ErrorCode::none) {
+                for (auto& [name, rest] : self->x_users) {
+                    rest.refuse(error, why);  // the coordinators are failing
+                }
+            }
+            self->go_on();
+        };
+        x_cluster.alter_config(entity, user.changes, false, written);
+    }
+
+    Cluster& x_cluster;
+    Call<Alteration> x_call;
+    std::map<std::string, UserChanges> x_users;  // still to be done
+    kafka::AlterUserScramCredentialsResponse x_response;
+};
+
 }  // namespace
+
+void handle_alter_user_scram_credentials(Services& services, Alteration request,
+                                         Call<Alteration> call) {
+    std::map<std::string, UserChanges> users = changes_of(request);
+    const ErrorCode refusal = !services.cluster.is_controller() ? ErrorCode::not_controller
+                              : !Access(services, call).may_on_cluster(AclOperation::alter)
+                                  ? ErrorCode::cluster_authorization_failed
+                                  : ErrorCode::none;
+    if (refusal != ErrorCode::none) {
+        for (auto& [name, user] : users) {
+            user = {};
+            user.refuse(refusal, kafka::message_of(refusal));
+        }
+    }
+    std::make_shared<Writer>(services.cluster, std::move(call), std::move(users))->go_on();
+}
 
 void handle_describe_user_scram_credentials(Services& services, Request request,
                                             Call<Request> call) {

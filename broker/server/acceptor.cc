@@ -114,7 +114,9 @@ void Acceptor::accept(const std::string& listener, std::unique_ptr<runtime::Stre
     const std::uint64_t id = x_next_id++;
     ConnectionOptions options = x_options;
     options.listener = listener;
-    options.protocol = x_addresses.at(listener).protocol;
+    if (x_addresses.at(listener).has_sasl()) {
+        options.logins = &x_logins.at(listener);
+    }
     options.certified = x_tls.secure(listener, stream);
     auto connection = std::make_unique<Connection>(*x_services, std::move(stream), options,
                                                    x_counters, [this, id] { remove(id); });

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "broker/quota/connection_limits.h"
+#include "broker/server/authenticator.h"
 #include "broker/server/connection.h"
 #include "broker/server/listener_tls.h"
 #include "lib/runtime/life.h"
@@ -26,10 +27,15 @@ class Acceptor {
     Status bind(Listeners& listeners);
     // Errors: address_in_use, io_error.
     Status serve(api::Services& services);
+    // Makes the clients of a listener log in. Before serve().
+    void require_login(const std::string& listener, ListenerLogins logins) {
+        x_logins.emplace(listener, std::move(logins));
+    }
     // Takes no more connections and closes those without a request under way.
     void stop();
 
     std::size_t connection_count() const { return x_connections.size(); }
+    const std::map<std::string, ListenerLogins>& logins() const { return x_logins; }
     const TrafficCounters& counters() const { return x_counters; }
     std::uint64_t refused_connections() const { return x_refused; }
 
@@ -55,6 +61,7 @@ class Acceptor {
     const settings::BrokerSettings& x_settings;
     ListenerTls& x_tls;
     std::map<std::string, ListenerAddress> x_addresses;  // by name
+    std::map<std::string, ListenerLogins> x_logins;      // of the listeners with SASL
     api::Services* x_services = nullptr;
     std::vector<std::unique_ptr<runtime::Listener>> x_listeners;
     std::map<std::uint64_t, Held> x_connections;

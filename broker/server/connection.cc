@@ -6,6 +6,7 @@
 #include <array>
 #include <limits>
 
+#include "broker/server/authenticator.h"
 #include "lib/base/check.h"
 #include "lib/base/log.h"
 
@@ -24,7 +25,7 @@ std::string_view other_protocol(BytesView bytes) {
     const std::string_view start = as_text(bytes);
     if (start.starts_with(kTls)) {
         return "the client speaks TLS, and this listener does not: security.protocol=PLAINTEXT is "
-               "for it";
+               "for it, or SASL_PLAINTEXT with a login";
     }
     if (std::ranges::any_of(kHttp, [&](auto method) { return start.starts_with(method); })) {
         return "the client speaks HTTP, and this is a listener of Kafka's protocol; health and "
@@ -104,16 +105,34 @@ Connection::Connection(api::Services& services, std::unique_ptr<runtime::Stream>
       x_client_host("/" + x_stream->peer().host),
       x_last_active(services.loop.now()),
       x_alive(std::make_shared<bool>(true)) {
-    // Answers are queued one at a time once the queue is full, so it holds the mark and one answer at most.
-    x_stream->set_limits({.input_bytes_max = options.request_bytes_max + kafka::kFrameLengthSize,
-                          .output_bytes_max = std::numeric_limits<std::size_t>::max()});
+    if (options.logins != nullptr) {
+        x_authenticator = std::make_unique<Authenticator>(*options.logins);
+        x_login_timer = services.loop.run_after(Authenticator::kLoginTimeMax, [this] {
+            refuse({Errc::timed_out,
+                    fmt::format("no login within {} s", Authenticator::kLoginTimeMax / 1s)});
+        });
+    }
+    limit_input();
     x_stream->set_handler(this);
+}
+
+std::size_t Connection::frame_bytes_max() const {
+    return x_authenticator != nullptr && x_authenticator->identity() == nullptr
+               ? x_options.logins->frame_bytes_max
+               : x_options.request_bytes_max;
+}
+
+void Connection::limit_input() {
+    // Answers are queued one at a time once the queue is full, so it holds the mark and one answer at most.
+    x_stream->set_limits({.input_bytes_max = frame_bytes_max() + kafka::kFrameLengthSize,
+                          .output_bytes_max = std::numeric_limits<std::size_t>::max()});
 }
 
 Connection::~Connection() {
     *x_alive = false;
     x_services.loop.cancel(x_unmute);
     x_services.loop.cancel(x_linger);
+    x_services.loop.cancel(x_login_timer);
     tell_gone();
 }
 
@@ -127,12 +146,12 @@ std::size_t Connection::on_bytes(BytesView bytes) {
         if (!reader.ok()) {
             break;
         }
-        if (length < 0 || static_cast<std::size_t>(length) > x_options.request_bytes_max) {
+        if (length < 0 || static_cast<std::size_t>(length) > frame_bytes_max()) {
             const std::string_view other = other_protocol(rest);
             refuse({Errc::too_large,
                     !other.empty() ? std::string(other)
                                    : fmt::format("a frame of {} bytes; at most {} are allowed",
-                                                 length, x_options.request_bytes_max)});
+                                                 length, frame_bytes_max())});
             break;
         }
         const auto size = static_cast<std::size_t>(length);
@@ -149,6 +168,9 @@ std::size_t Connection::on_bytes(BytesView bytes) {
 
 void Connection::handle_frame(BytesView frame) {
     ++x_counters.requests;
+    if (x_authenticator != nullptr && handle_login(frame)) {
+        return;
+    }
     auto request = kafka::parse_request_frame(frame);
     if (!request) {
         refuse(request.error());
@@ -157,7 +179,10 @@ void Connection::handle_frame(BytesView frame) {
     auto slot = std::make_shared<Slot>(*this, x_alive);
     slot->header = std::move(request->header);
     slot->listener = x_options.listener;
-    if (x_options.certified) {
+    if (const sasl::Identity* user = x_authenticator ? x_authenticator->identity() : nullptr) {
+        slot->principal.name = user->name;
+        slot->by_delegation_token = user->by_delegation_token;
+    } else if (x_options.certified) {
         slot->principal = *x_options.certified;
     }
     slot->client_host = x_client_host;
@@ -166,6 +191,50 @@ void Connection::handle_frame(BytesView frame) {
     api::dispatch(x_services, slot, request->body);
     // Before the answer too: requests that are already on their way would pass the quota.
     mute(slot->throttle);
+}
+
+bool Connection::handle_login(BytesView frame) {
+    const bool was_known = x_authenticator->identity() != nullptr;
+    Authenticator::Step step =
+        x_authenticator->take(frame, x_services.loop.now(), x_services.loop.wall_now());
+    if (step.failure) {
+        fail_login(*step.failure, std::move(step.answer));
+        return true;
+    }
+    if (!was_known && x_authenticator->identity() != nullptr) {
+        x_services.loop.cancel(std::exchange(x_login_timer, runtime::TimerId::none));
+        limit_input();
+    }
+    if (step.answer) {
+        answer_login(std::move(*step.answer));
+    }
+    return !step.is_request;
+}
+
+// Nothing more is read. The pause slows down whoever tries passwords.
+void Connection::fail_login(const Error& why, std::optional<wire::Writer> answer) {
+    hold_requests(true);
+    ++x_counters.refused;
+    if (const auto unlogged = x_options.logins->admit_log_line(x_services.loop.now())) {
+        log_info("connection", "closing {} on {}: {}{}", x_stream->peer().to_string(),
+                 x_options.listener, why.message,
+                 *unlogged == 0 ? "" : fmt::format("; {} such lines were left out", *unlogged));
+    }
+    x_services.loop.cancel(x_login_timer);
+    x_login_timer = x_services.loop.run_after(x_options.logins->failure_delay,
+                                              [this, answer = std::move(answer)]() mutable {
+                                                  if (answer) {
+                                                      answer_login(std::move(*answer));
+                                                  }
+                                                  close();
+                                              });
+}
+
+// Behind the answers to earlier requests, which a re-authentication may follow.
+void Connection::answer_login(wire::Writer answer) {
+    const auto slot = std::make_shared<Slot>(*this, x_alive);
+    x_slots.push_back(slot);
+    slot->send(std::move(answer), {});
 }
 
 void Connection::send_ready() {

@@ -18,7 +18,6 @@ struct ListenerLogins;
 
 struct ConnectionOptions {
     std::string listener;
-    controller::SecurityProtocol protocol = controller::SecurityProtocol::plaintext;
     // Who the client is by its certificate, settled before its first bytes are shown. Null without TLS.
     std::shared_ptr<const kafka::Principal> certified = nullptr;
     std::size_t request_bytes_max = 100 << 20;     // socket.request.max.bytes
@@ -62,6 +61,12 @@ class Connection : public runtime::HalfCloseHandler {
     class Slot;
 
     void handle_frame(BytesView frame);
+    // False if the frame is an ordinary request of a client that may make it.
+    bool handle_login(BytesView frame);
+    void fail_login(const Error& why, std::optional<wire::Writer> answer);
+    void answer_login(wire::Writer answer);
+    std::size_t frame_bytes_max() const;
+    void limit_input();
     void send_ready();
     void send(wire::Writer frame, std::vector<api::FilePiece>& pieces);
     void refuse(const Error& why);
@@ -78,6 +83,9 @@ class Connection : public runtime::HalfCloseHandler {
     TrafficCounters& x_counters;
     std::function<void()> x_on_end;
     std::string x_client_host;
+    std::unique_ptr<Authenticator> x_authenticator;  // null without SASL
+    // The end of the time for a login, or of the pause after one that has failed.
+    runtime::TimerId x_login_timer = runtime::TimerId::none;
     std::deque<std::shared_ptr<Slot>> x_slots;  // in the order of the requests
     Instant x_last_active;
     bool x_paused = false;

@@ -25,9 +25,10 @@ std::string notice_path(const std::string& name) {
 
 // With zookeeper.set.acl Java brokers hide the znodes of users, which hold credentials.
 void warn_unreadable(const std::string& entity) {
-    log_warning("config",
-                "the ACL of {} does not let this broker read it; its quotas do not apply here",
-                paths::config(entity));
+    log_warning(
+        "config",
+        "the ACL of {} does not let this broker read it; its quotas and credentials do not count here",
+        paths::config(entity));
 }
 
 }  // namespace

@@ -166,9 +166,6 @@ Result<Listeners> read_listeners(const Config& config,
         }
         ListenerAddress& address = result.all.emplace_back(listener.name, std::move(bind));
         address.protocol = TRY(protocol_of(config, listener.name));
-        if (address.has_sasl()) {
-            return refuse(config, "listeners", listener.name, "SASL is not served by this release");
-        }
         const auto told = std::ranges::find(advertised, listener.name, &NamedEndpoint::name);
         if (!is_told) {
             address.advertised = shown(std::move(listener.endpoint), host_name);

@@ -77,6 +77,28 @@ void write_connections(const Acceptor& acceptor, MetricText& out) {
     out.single(prefix + "outgoing_byte_total", "Bytes of responses.", traffic.bytes_out);
 }
 
+void write_logins(const std::map<std::string, ListenerLogins>& listeners, MetricText& out) {
+    const auto write = [&](std::string_view name, std::string_view help, auto count_of) {
+        out.family(fmt::format("kafka_server_socket_server_metrics_{}", name), help);
+        for (const auto& [listener, logins] : listeners) {
+            out.sample(label("listener", listener), count_of(logins));
+        }
+    };
+    if (listeners.empty()) {
+        return;
+    }
+    write("successful_authentication_total", "SASL logins.",
+          [](const auto& logins) { return logins.authentications.successful; });
+    write("failed_authentication_total", "SASL logins that were refused.",
+          [](const auto& logins) { return logins.authentications.failed; });
+    write("successful_reauthentication_total", "Sessions that were extended.",
+          [](const auto& logins) { return logins.reauthentications.successful; });
+    write("failed_reauthentication_total", "Extensions that were refused.",
+          [](const auto& logins) { return logins.reauthentications.failed; });
+    write("expired_connections_killed_count", "Connections closed after their session's end.",
+          [](const auto& logins) { return logins.expired_connections; });
+}
+
 void write_directories(std::vector<log::LogDirectory*> directories, MetricText& out) {
     out.family("kafka_log_logmanager_logdirectoryoffline", "1 when a log directory has failed.");
     for (const log::LogDirectory* directory : directories) {
@@ -163,6 +185,7 @@ void MetricsPage::respond() {
     write_sessions(x_node.sessions(), x_node.loop().now(), out);
     write_connections(x_node.acceptor(), out);
     write_tls(x_node.tls(), out);
+    write_logins(x_node.acceptor().logins(), out);
     write_directories(x_node.directories(), out);
     out.summary("kafka_log_logflushstats_logflushrateandtimems",
                 "Milliseconds that a sync of a log takes.");

@@ -8,6 +8,7 @@
 #include "broker/controller/zk_paths.h"
 #include "broker/server/acl_link.h"
 #include "broker/server/coordinator_security.h"
+#include "broker/server/token_link.h"
 #include "lib/base/log.h"
 #include "lib/kafka/topic_name.h"
 #include "lib/runtime/host_name.h"
@@ -75,6 +76,7 @@ Status Node::start(const std::function<void(std::string)>& on_progress, unsigned
     x_listeners = TRY(read_listeners(config(), runtime::canonical_host_name));
     TRY(x_tls.prepare(config(), x_listeners));
     x_peer_client.tls = x_tls.context_of(x_listeners.inter_broker);
+    TRY(prepare_logins());
     TRY(zk::ConnectString::parse(settings().coordinators));
     x_client_security = TRY(load_coordinator_security(x_runtime, config()));
     x_client_security->watch_stores(x_runtime);
@@ -173,6 +175,9 @@ void Node::on_session(zk::SessionEvent event) {
             log_warning("session",
                         "the session with the coordinators has ended; a new one is begun");
             x_registration.reset();
+            if (x_tokens != nullptr) {
+                x_tokens->detach();
+            }
             x_reads.reset();
             x_configs.detach();
             if (x_acls != nullptr) {
@@ -298,7 +303,8 @@ void Node::registered(const controller::Registered& result) {
     x_cluster->attach(*x_client);
     learn_transaction_topic();
     x_configs.attach(*x_client, x_broker_id, [this] {
-        load_acls([this] { learn_group_topic([this] { settings_loaded(); }); });
+        load_acls(
+            [this] { load_tokens([this] { learn_group_topic([this] { settings_loaded(); }); }); });
     });
 }
 

@@ -24,6 +24,7 @@ class ClientSecurity;
 namespace millrace::broker::server {
 
 class AclLink;
+class TokenLink;
 
 // The states of Kafka's BrokerState metric.
 enum class BrokerState : std::int8_t {
@@ -108,6 +109,10 @@ class Node {
     void take_step(const controller::RegistrationStep& step);
     void take_reply(const controller::ZkReply& reply);
     void registered(const controller::Registered& result);
+    // The mechanisms of the listeners with SASL, and this broker's own login.
+    Status prepare_logins();
+    // then runs when the delegation tokens are known, if there can be any.
+    void load_tokens(std::function<void()> then);
     void make_services();
     void make_replicas();
     // then runs when the ACLs are known, if the broker has an authorizer.
@@ -161,6 +166,7 @@ class Node {
     std::unique_ptr<ClusterLink> x_cluster;
     std::unique_ptr<api::GroupService> x_groups;
     std::unique_ptr<api::TransactionService> x_transactions;
+    std::unique_ptr<TokenLink> x_tokens;  // null without a secret key
     api::Offload x_offload;
     bool x_knows_group_topic = false;
     std::unique_ptr<AclLink> x_acls;  // null without an authorizer

@@ -2,6 +2,7 @@
 #include "broker/controller/zk_paths.h"
 #include "broker/server/acl_link.h"
 #include "broker/server/node.h"
+#include "broker/server/token_link.h"
 #include "broker/settings/password_encoder.h"
 #include "broker/settings/protocol_version.h"
 #include "lib/base/log.h"
@@ -86,6 +87,8 @@ void Node::make_services() {
     x_cluster = std::make_unique<ClusterLink>(x_runtime.loop, x_config, x_metadata, *x_controller,
                                               x_configs);
     x_cluster->set_broker_id(x_broker_id);
+    x_tokens =
+        TokenLink::make(x_runtime.loop, config(), [this] { return x_cluster->is_controller(); });
     x_groups = std::make_unique<api::GroupService>(x_runtime.loop, *x_replicas, settings().groups);
     x_transactions = std::make_unique<api::TransactionService>(
         api::Peers{x_runtime, x_broker_id, [this](std::int32_t id) { return address_of(id); },
@@ -108,6 +111,7 @@ void Node::make_services() {
                       .cluster = *x_cluster,
                       .offload = x_offload,
                       .authorization = x_acls == nullptr ? nullptr : &x_acls->authorization(),
+                      .tokens = x_tokens.get(),
                       .fetch_sessions = {settings().fetch_sessions_max, x_runtime.loop.random()},
                       .on_metadata = [this] { metadata_changed(); }});
     x_services->check_settings = [this](const Config& next) { return x_tls.check_change(next); };

@@ -17,6 +17,8 @@ std::vector<Setting> kraft_settings();  // what only KRaft nodes and groups of t
 
 // Part of the security settings: TLS, and the encryption of passwords in the coordinators.
 std::vector<Setting> tls_settings();
+// Another part: logins and delegation tokens.
+std::vector<Setting> sasl_settings();
 
 // Settings that change nothing in this broker, and why. Their values need the right type only.
 struct Unused {

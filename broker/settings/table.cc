@@ -18,6 +18,12 @@ const std::vector<ConfigFamily>& families() {
     using enum KeyEffect;
     static const std::vector<ConfigFamily> kFamilies{
         {.prefix = "listener.name.*.ssl.", .doc = "TLS of one listener"},
+        {.prefix = "listener.name.*.sasl.", .doc = "Logins of one listener or mechanism"},
+        {.prefix = "listener.name.*.connections.max.reauth.ms", .doc = "How long its logins count"},
+        {.prefix = "listener.name.*.principal.builder.class",
+         .doc = "How its users get their names",
+         .effect = refused,
+         .note = "Java classes cannot be loaded, and users would get other names"},
         {.prefix = "listener.name.*.max.connections",
          .doc = "Connections of one listener at a time"},
         {.prefix = "listener.name.*.max.connection.creation.rate",

@@ -274,8 +274,10 @@ class OidcValidator {
             }
             const std::string why =
                 fmt::format("no keys from {}: {}", x_rules.keys.url, keys.error().message);
-            log_warning("sasl", "{}; tokens are {} until it is read", why,
-                        x_keys ? "checked with the keys read before" : "refused");
+            if (x_keys || !x_provider.is_file()) {  // otherwise open() fails
+                log_warning("sasl", "{}; tokens are {} until it is read", why,
+                            x_keys ? "checked with the keys read before" : "refused");
+            }
             if (!x_keys) {
                 x_keys = fail(keys.error().code, why);
             }

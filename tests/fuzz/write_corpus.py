@@ -39,6 +39,26 @@ def numbered(choice, contents):
     return {f"{choice}-{number:02}": choose(choice, content) for number, content in enumerate(contents)}
 
 
+def sasl_logins():
+    def request(key, version, body):
+        return piece(struct.pack(">hhih", key, version, 1, -1) + body)
+
+    handshake = struct.pack(">h", 5) + b"PLAIN"
+    return {
+        "jaas": choose(0, 'KafkaServer { /* c */ a.PlainLoginModule required user_a="\\101${/}" debug=true; }; // end'),
+        "rules": choose(1, "RULE:[2:$1@$0](.*@R)s/(.*)@.*/$1/g/L,DEFAULT\n===\nA/host@R"),
+        "keys": choose(2, '{"keys":[{"kty":"OKP","crv":"Ed25519","x":"' + "B" * 43 + '"},{"kty":"EC","crv":"P-256"},{"kty":"RSA","n":"' +
+                       "z" * 344 + '","e":"AQAB"}]}\n===\neyJhbGciOiJSUzI1NiJ9.e30.AAAA'),
+        "token": choose(3, '{"version":2,"owner":"User%3Aa","renewers":["User:b"],"issueTimestamp":1,"maxTimestamp":3,'
+                           '"expiryTimestamp":2,"tokenId":"id"}'),
+        "plain": choose(4, choose(0, piece(b"\0ann\0guess"))),
+        "scram": choose(4, choose(1, piece(b"n,,n=ann,r=c,tokenauth=true") + piece(b"c=biws,r=cs,p=" + b"A" * 43 + b"="))),
+        "bearer": choose(4, choose(2, piece(b"n,a=ann,\1auth=Bearer eyJhbGciOiJub25lIn0.eyJzdWIiOiJhbm4iLCJleHAiOjl9.\1\1") + piece(b"\1"))),
+        "framed": choose(5, request(18, 0, b"") + request(17, 1, handshake) + request(36, 1, framed(b"\0ann\0guess"))),
+        "bare": choose(5, request(17, 0, handshake) + piece(b"\0ann\0guess") + request(3, 0, bytes(4))),
+    }
+
+
 def kafka_records():
     seeds = {}
     for codec, name in enumerate(["gzip", "snappy", "lz4", "zstd"], 1):
@@ -518,7 +538,8 @@ def main():
     folder = pathlib.Path(sys.argv[1])
     from text_corpus import TEXTS
     makers = [tls_stores, kafka_records, kafka_client, kafka_frames, zk_texts, zk_logins, acl_nodes, http_request, config_files, coordinator_files, coordinator_client,
-              snapshot_stream, zab_messages, coordinator_leader, coordinator_learner, observer_master, broker_client, broker_files, broker_records]
+              snapshot_stream, zab_messages, coordinator_leader, coordinator_learner, observer_master, broker_client, broker_files, broker_records,
+              sasl_logins]
     corpora = {maker.__name__: maker() for maker in makers} | TEXTS
     for target, seeds in corpora.items():
         (folder / target).mkdir(parents=True, exist_ok=True)

@@ -27,7 +27,7 @@ NAMES = ("kafka-topics.sh", "kafka-console-producer.sh", "kafka-console-consumer
          "kafka-acls.sh",
          "kafka-broker-api-versions.sh", "kafka-dump-log.sh", "kafka-reassign-partitions.sh", "kafka-leader-election.sh",
          "zookeeper-shell.sh", "zookeeper-security-migration.sh", "kafka-cluster.sh", "kafka-producer-perf-test.sh", "kafka-consumer-perf-test.sh", "kafka-e2e-latency.sh",
-         "kafka-verifiable-producer.sh", "kafka-verifiable-consumer.sh", "kafka-transactions.sh")
+         "kafka-delegation-tokens.sh", "kafka-verifiable-producer.sh", "kafka-verifiable-consumer.sh", "kafka-transactions.sh")
 
 
 class Servers:
@@ -207,7 +207,9 @@ class Topics(unittest.TestCase):
         self.assertEqual(warned.returncode, 0)
         self.assertIn("did you mean request.timeout.ms?", warned.stderr)
         file.write_text("security.protocol=SASL_SSL\n")
-        self.assertEqual(topics("--list", "--command-config", str(file)).returncode, 2)
+        refused = topics("--list", "--command-config", str(file))
+        self.assertEqual(refused.returncode, 1)
+        self.assertIn("set sasl.jaas.config", refused.stderr)
 
     def test_a_broker_that_is_not_there(self):
         file = SERVERS.folder / "hasty.properties"

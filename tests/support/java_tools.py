@@ -21,6 +21,7 @@ CLASSES = {"kafka-topics.sh": "org.apache.kafka.tools.TopicCommand", "kafka-cons
            "kafka-consumer-perf-test.sh": "org.apache.kafka.tools.ConsumerPerformance",
            "kafka-verifiable-producer.sh": "org.apache.kafka.tools.VerifiableProducer",
            "kafka-verifiable-consumer.sh": "org.apache.kafka.tools.VerifiableConsumer",
+           "kafka-delegation-tokens.sh": "org.apache.kafka.tools.DelegationTokenCommand",
            "zkCli.sh": "org.apache.zookeeper.ZooKeeperMain"}
 
 

@@ -139,6 +139,11 @@ TEST_CASE("what is declared as honoured goes into a field") {
         if (setting.name.contains("ssl.") || setting.name.starts_with("password.encoder.")) {
             continue;  // read as text for each listener, and for each stored password
         }
+        if (setting.name.starts_with("sasl.") || setting.name.starts_with("delegation.token.") ||
+            setting.name == "connections.max.reauth.ms" ||
+            setting.name == "connection.failed.authentication.delay.ms") {
+            continue;  // read for each listener and mechanism; interop/broker_sasl sets them
+        }
         CHECK((goes || topic_only || setting.effect != KeyEffect::honoured ||
                elsewhere.contains(setting.name)));
     }

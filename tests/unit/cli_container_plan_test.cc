@@ -67,6 +67,24 @@ TEST_CASE("a command of the user's runs as it is") {
     REQUIRE(plan.data.empty());
 }
 
+TEST_CASE("bitnami: users become JAAS entries and SCRAM credentials") {
+    const ContainerPlan plan = plan_of(
+        {{"KAFKA_CFG_ZOOKEEPER_CONNECT", "zoo:2181"},
+         {"KAFKA_CFG_LISTENERS", "IN://:9093,MY_APPS://:9092"},
+         {"KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP", "IN:PLAINTEXT,MY_APPS:SASL_PLAINTEXT"},
+         {"KAFKA_CLIENT_USERS", "ann,bob"},
+         {"KAFKA_CLIENT_PASSWORDS", "a,b\"c"}});
+    REQUIRE(plan.environment.at("KAFKA_LISTENER_NAME_MY__APPS_PLAIN_SASL_JAAS_CONFIG") ==
+            "org.apache.kafka.common.security.plain.PlainLoginModule required "
+            R"("user_ann"="a" "user_bob"="b\"c";)");
+    REQUIRE_FALSE(plan.environment.contains("KAFKA_LISTENER_NAME_IN_PLAIN_SASL_JAAS_CONFIG"));
+    REQUIRE_FALSE(plan.environment.contains("KAFKA_CLIENT_PASSWORDS"));
+    REQUIRE(plan.afterwards.size() == 4);
+    REQUIRE(joined(plan.afterwards.front()) ==
+            "kafka-configs.sh --zookeeper zoo:2181 --alter --user ann --add-config "
+            "SCRAM-SHA-256=[password=a]");
+}
+
 TEST_CASE("cp-kafka: listeners follow what is advertised") {
     const ContainerPlan plan = plan_of(
         {{"KAFKA_BROKER_ID", "1"},

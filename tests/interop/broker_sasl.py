@@ -1,0 +1,261 @@
+#!/usr/bin/env python3
+"""SASL on two brokers that log in at each other by SCRAM: librdkafka, kafka-python, our tools and single frames.
+
+Usage: broker_sasl.py BIN_DIRECTORY
+"""
+import contextlib
+import os
+import pathlib
+import re
+import struct
+import sys
+import tempfile
+import time
+
+import kafka
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "support"))
+from kafka_servers import Checks, eventually, require  # noqa: E402
+from kafka_wire import API_VERSIONS, Wire, array, fetch, text  # noqa: E402
+from sasl_cluster import Provider, client_file, created_token, jaas, mechanism_line, openssl, run, sasl_broker  # noqa: E402
+from zk_servers import Server, free_port  # noqa: E402
+
+METADATA = 3, 1, array([])
+UNSUPPORTED_MECHANISM, BAD_STATE, LOGIN_FAILED = 33, 34, 58
+SCRAMS = "SCRAM-SHA-256", "SCRAM-SHA-512"
+checks = Checks("broker_sasl")
+
+
+class Cluster:
+    def __init__(self, stack, binaries):
+        self.binaries = pathlib.Path(binaries)
+        self.folder = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="broker-sasl-")))
+        self.provider = Provider(self.folder)
+        self.zookeeper = Server([self.binaries / "millrace-coordinator"], self.folder / "zk", self.folder / "zk/data", [])
+        stack.callback(self.zookeeper.kill)
+        self.zookeeper.start()
+        made = run(self.binaries / "kafka-configs.sh", "--zookeeper", self.zookeeper.address, "--alter", "--user", "broker",
+                   "--add-config", "SCRAM-SHA-512=[password=broker-secret]")
+        checks.check("a credential is stored before any broker runs", "entity: user-principal 'broker'." in made.stdout, made)
+        settings = ["sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256,SCRAM-SHA-512,OAUTHBEARER",
+                    "sasl.mechanism.inter.broker.protocol=SCRAM-SHA-512", "delegation.token.secret.key=key-secret",
+                    "delegation.token.expiry.check.interval.ms=200", "connection.failed.authentication.delay.ms=50",
+                    mechanism_line("PLAIN", "sasl.jaas.config", jaas("PLAIN", user_ann="ann-secret", user_bob="bob-secret")),
+                    mechanism_line("PLAIN", "connections.max.reauth.ms", 3600000),
+                    mechanism_line("SCRAM-SHA-512", "sasl.jaas.config", jaas("SCRAM-SHA-512", username="broker", password="broker-secret")),
+                    *self.provider.broker_lines()]
+        self.brokers = [sasl_broker(self.binaries / "millrace-broker", self.folder, self.zookeeper.address, i, settings) for i in (0, 1)]
+        self.add_tls(self.brokers[0])
+        for broker in self.brokers:
+            stack.callback(broker.kill)
+            broker.start()
+        self.first = self.brokers[0]
+        self.ann = client_file(self.folder, "ann", "PLAIN", username="ann", password="ann-secret")
+        self.bob = client_file(self.folder, "bob", "PLAIN", username="bob", password="bob-secret")
+
+    def add_tls(self, broker):
+        """A third listener, with SASL_SSL on network threads. Its users are in a JAAS file."""
+        self.pem, port = self.folder / "broker.pem", free_port()
+        self.tls = f"localhost:{port}"
+        self.pem.write_bytes(openssl("req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-keyout", "-",
+                                     "-subj", "/CN=localhost", "-addext", "subjectAltName=DNS:localhost"))
+        (self.folder / "jaas.conf").write_text(f"tls.KafkaServer {{ {jaas('PLAIN', user_tim='tim-secret')} }};\n"
+                                               f"KafkaClient {{ {jaas('PLAIN', username='tim', password='tim-secret')} }};\n")
+        os.environ["KAFKA_OPTS"] = f"-Djava.security.auth.login.config={self.folder}/jaas.conf"
+        for line, more in enumerate((f",TLS://127.0.0.1:{port}", f",TLS://{self.tls}", ",TLS:SASL_SSL")):
+            broker.settings[line] += more
+        broker.settings += ["listener.name.tls.sasl.enabled.mechanisms=PLAIN", "ssl.keystore.type=PEM", f"ssl.keystore.location={self.pem}",
+                            "num.network.threads=1"]
+
+    def tool(self, name, *words, user=None, broker=0):
+        return run(self.binaries / f"kafka-{name}.sh", "--bootstrap-server", self.brokers[broker].secure,
+                   "--command-config", user or self.ann, *words)
+
+    def admits(self, user):
+        """Whether both brokers let the user in."""
+        return all(self.tool("topics", "--list", user=user, broker=broker).returncode == 0 for broker in (0, 1))
+
+    def refuses(self, user):
+        return all("SASL_AUTHENTICATION_FAILED" in done.stdout + done.stderr
+                   for done in (self.tool("topics", "--list", user=user, broker=broker) for broker in (0, 1)))
+
+    def kcat(self, mechanism, user, password, *words, stdin=""):
+        return run("kcat", "-b", self.first.secure, "-X", "security.protocol=SASL_PLAINTEXT", "-X", f"sasl.mechanism={mechanism}",
+                   "-X", f"sasl.username={user}", "-X", f"sasl.password={password}", *words, stdin=stdin)
+
+    def metric(self, name):
+        return float(re.search(rf'metrics_{name}{{listener="SECURE"}} (\S+)', self.first.admin("/metrics"))[1])
+
+
+def error_of(answer):
+    return struct.unpack_from(">h", answer)[0]
+
+
+def log_in(wire, mechanism, token):
+    """The answer to SaslAuthenticate version 1, which ends with the lifetime of the session."""
+    wire.ask(17, 1, text(mechanism))
+    return wire.ask(36, 1, struct.pack(">i", len(token)) + token)
+
+
+def credentials(cluster):
+    name = "carol, the=/third"
+    both = "SCRAM-SHA-256=[iterations=8192,password=carol-secret],SCRAM-SHA-512=[password=carol-secret]"
+    checks.equal("SCRAM credentials are added", cluster.tool("configs", "--alter", "--user", name, "--add-config", both, broker=1).stdout,
+                 f"Completed updating config for user {name}.\n")
+    checks.equal("and described", cluster.tool("configs", "--describe", "--user", name).stdout,
+                 f"SCRAM credential configs for user-principal '{name}' are SCRAM-SHA-256=iterations=8192, SCRAM-SHA-512=iterations=4096\n")
+    files = [client_file(cluster.folder, mechanism, mechanism, username=name, password="carol-secret") for mechanism in SCRAMS]
+    checks.check("both brokers take them", eventually(lambda: all(map(cluster.admits, files))))
+    cluster.tool("configs", "--alter", "--user", name, "--delete-config", "SCRAM-SHA-256")
+    checks.check("a deleted one counts no more, the other does", eventually(lambda: cluster.refuses(files[0])) and cluster.admits(files[1]))
+    for words, told in ((("--delete-config", "SCRAM-SHA-256"), "does not exist"),
+                        (("--add-config", "SCRAM-SHA-256=[iterations=16385,password=x]"), "Too many iterations")):
+        done = cluster.tool("configs", "--alter", "--user", name, *words)
+        checks.check(f"refused: {told}", done.returncode == 1 and told in done.stderr, done)
+    cluster.tool("configs", "--alter", "--user", "ann", "--add-config", "SCRAM-SHA-256=[password=ann-secret],SCRAM-SHA-512=[password=ann-secret]")
+    for mechanism in SCRAMS:
+        eventually(lambda: cluster.admits(client_file(cluster.folder, "scram", mechanism, username="ann", password="ann-secret")))
+
+
+def clients(cluster):
+    created = cluster.tool("topics", "--create", "--topic", "t", "--replication-factor", "2", "--config", "min.insync.replicas=2")
+    checks.equal("a topic with two replicas is made", created.returncode, 0)
+    for mechanism in "PLAIN", *SCRAMS:
+        sent = cluster.kcat(mechanism, "ann", "ann-secret", "-P", "-t", "t", "-X", "acks=all", stdin=mechanism + "\n")
+        checks.check(f"librdkafka writes by {mechanism}, and the follower fetches", sent.returncode == 0, sent)
+    refused = cluster.kcat("SCRAM-SHA-256", "ann", "wrong-secret", "-P", "-t", "t", "-X", "message.timeout.ms=2000", stdin="x\n")
+    checks.check("not with a wrong password", refused.returncode != 0, refused)
+
+    class Tokens:
+        token = staticmethod(cluster.provider.token)
+
+    # kafka-python sends its tokens in bare frames.
+    for mechanism in "PLAIN", *SCRAMS, "OAUTHBEARER":
+        consumer = kafka.KafkaConsumer("t", bootstrap_servers=cluster.first.secure, security_protocol="SASL_PLAINTEXT", api_version=(2, 5),
+                                       sasl_mechanism=mechanism, sasl_plain_username="ann", sasl_plain_password="ann-secret",
+                                       sasl_oauth_token_provider=Tokens, auto_offset_reset="earliest", consumer_timeout_ms=30000)
+        checks.equal(f"kafka-python reads by {mechanism}", [next(consumer).value.decode() for _ in range(3)], ["PLAIN", *SCRAMS])
+        consumer.close()
+    read = run(cluster.binaries / "kafka-console-consumer.sh", "--bootstrap-server", cluster.first.secure, "--consumer.config", cluster.ann,
+               "--topic", "t", "--from-beginning", "--max-messages", "1")
+    checks.equal("our consumer reads in a group", read.stdout, "PLAIN\n")
+    wrong = client_file(cluster.folder, "wrong", "PLAIN", username="ann", password="wrong-secret")
+    for kind in "producer", "consumer":
+        done = run(cluster.binaries / f"kafka-console-{kind}.sh", "--bootstrap-server", cluster.first.secure, f"--{kind}.config", wrong,
+                   "--topic", "t", stdin="x\n")
+        checks.check(f"our {kind} ends with a refused login", done.returncode == 1 and "Invalid username or password" in done.stderr, done)
+
+
+def over_tls(cluster):
+    file = cluster.folder / "tls.properties"
+    file.write_text(f"security.protocol=SASL_SSL\nsasl.mechanism=PLAIN\nssl.truststore.type=PEM\nssl.truststore.location={cluster.pem}\n")
+    created = run(cluster.binaries / "kafka-topics.sh", "--bootstrap-server", cluster.tls, "--command-config", file,
+                  "--create", "--topic", "large", "--replica-assignment", "0")
+    checks.check("a tool logs in over TLS, by the JAAS file", created.returncode == 0, created)
+    sent = cluster.kcat("PLAIN", "tim", "tim-secret", "-b", cluster.tls, "-X", "security.protocol=SASL_SSL", "-X", f"ssl.ca.location={cluster.pem}",
+                        "-P", "-t", "large", stdin="x" * 900_000 + "\n")
+    checks.check("librdkafka sends more there than a login may have", sent.returncode == 0, sent.stderr)
+    checks.check("the users of one listener are not those of another",
+                 cluster.refuses(client_file(cluster.folder, "tim", "PLAIN", username="tim", password="tim-secret")))
+
+
+def states(cluster):
+    port = cluster.first.secure_port
+    failed = cluster.metric("failed_authentication_total")
+    with Wire(port) as wire:
+        checks.check("ApiVersions is served before a login, Metadata is not", wire.ask(*API_VERSIONS) and wire.ask(*METADATA) is None)
+    with Wire(port) as wire:
+        answer = wire.ask(17, 1, text("GSSAPI"))
+        checks.check("another mechanism is refused with the list", error_of(answer) == UNSUPPORTED_MECHANISM and b"PLAIN" in answer and
+                     wire.answer() is None)
+    with Wire(port) as wire:
+        wire.ask(17, 1, text("PLAIN"))
+        began = time.monotonic()
+        wire.send((36, 1, struct.pack(">i", 17) + b"\0ann\0wrong-secret"), METADATA)
+        checks.check("a wrong password is answered late, and nothing behind it",
+                     error_of(wire.answer()) == LOGIN_FAILED and time.monotonic() - began >= 0.04 and not wire.is_served())
+    checks.equal("failures are counted", cluster.metric("failed_authentication_total") - failed, 3)
+    with Wire(port) as wire:
+        wire.socket.sendall(struct.pack(">i", 600_000))
+        with contextlib.suppress(ConnectionError):
+            wire.socket.sendall(bytes(600_000))
+        checks.check("a large frame before the login ends the connection", not wire.is_served())
+    with Wire(port) as wire:
+        checks.equal("the lifetime of a session is told", log_in(wire, "PLAIN", b"\0ann\0ann-secret")[-8:], struct.pack(">q", 3600000))
+        checks.check("a large frame after it is served", wire.ask(3, 1, array([text("t" + "x" * 30_000)] * 30)))
+        wire.send(fetch("t", 3, wait=100), (17, 1, text("PLAIN")), (36, 1, struct.pack(">i", 15) + b"\0ann\0ann-secret"), METADATA)
+        order = [wire.answer() and wire.correlation for _ in range(4)]
+        checks.equal("a re-authentication is answered in its turn", order, [3, 4, 5, 6])
+        checks.equal("and counted", cluster.metric("successful_reauthentication_total"), 1)
+    with Wire(cluster.first.port) as wire:
+        checks.equal("the listener without SASL refuses a handshake", error_of(wire.ask(17, 1, text("PLAIN"))), BAD_STATE)
+
+
+def bearer_tokens(cluster):
+    def is_taken(token):
+        with Wire(cluster.first.secure_port) as wire:
+            return b"invalid_token" not in log_in(wire, "OAUTHBEARER", f"n,,\1auth=Bearer {token}\1\1".encode()) and wire.ask(*METADATA)
+
+    provider = cluster.provider
+    for algorithm in "RS256", "PS256", "ES256":
+        token = provider.token(algorithm)
+        forged = provider.token(algorithm, sub="root").rsplit(".", 1)[0] + "." + token.rsplit(".", 1)[1]
+        checks.check(f"a token signed by {algorithm} is taken, a forged one is not", is_taken(token) and not is_taken(forged))
+    checks.check("nor one for another audience", not is_taken(provider.token(aud="web")))
+    checks.check("our tools log in by client credentials", cluster.admits(provider.client_file(cluster.folder)))
+    done = cluster.tool("topics", "--list", user=provider.client_file(cluster.folder, "wrong-secret"))
+    checks.check("and tell the provider's refusal", done.returncode == 1 and "401 'invalid_client'" in done.stdout + done.stderr, done)
+
+
+def quotas(cluster):
+    def throttle_of(user):
+        """A throttled fetch is not counted, so one is as good as the next."""
+        with Wire(cluster.brokers[leader].secure_port) as wire:
+            log_in(wire, "PLAIN", f"\0{user}\0{user}-secret".encode())
+            return struct.unpack_from(">i", wire.ask(*fetch("t")))[0]
+
+    leader = int(re.search(r"Leader: (\d)", cluster.tool("topics", "--describe", "--topic", "t").stdout)[1])
+    cluster.tool("configs", "--alter", "--user", "bob", "--add-config", "consumer_byte_rate=1")
+    checks.check("a user's quota holds for that user alone", eventually(lambda: throttle_of("bob") > 0) and throttle_of("ann") == 0)
+
+
+def delegation(cluster):
+    def tokens(*words, user=None):
+        return cluster.tool("delegation-tokens", *words, user=user)
+
+    def refused(done, exception):
+        return done.returncode == 1 and exception in done.stderr
+
+    token_id, hmac = created_token(tokens("--create", "--max-life-time-period", "-1").stdout)
+    holder = client_file(cluster.folder, "holder", "SCRAM-SHA-256", username=token_id, password=hmac, tokenauth="true")
+    checks.check("both brokers take a delegation token", eventually(lambda: cluster.admits(holder)))
+    checks.check("its holder gets no other", refused(tokens("--create", "--max-life-time-period", "-1", user=holder), "UnsupportedByAuth"))
+    checks.check("a stranger cannot renew it",
+                 refused(tokens("--renew", "--hmac", hmac, "--renew-time-period", "-1", user=cluster.bob), "OwnerMismatch"))
+    checks.equal("its owner can", tokens("--renew", "--hmac", hmac, "--renew-time-period", "-1").returncode, 0)
+    checks.check("it is listed for its owner only", token_id in tokens("--describe", "--owner-principal", "User:ann").stdout and
+                 token_id not in tokens("--describe", "--owner-principal", "User:bob").stdout)
+    cluster.brokers[1].stop()
+    cluster.brokers[1].start()
+    checks.check("it outlives a restart", cluster.admits(holder))
+    tokens("--expire", "--hmac", hmac, "--expiry-time-period", "-1")
+    checks.check("once expired, no broker takes it", eventually(lambda: cluster.refuses(holder)))
+    brief = created_token(tokens("--create", "--max-life-time-period", "1").stdout)[0]
+    checks.check("the controller removes what has expired", eventually(lambda: brief not in tokens("--describe").stdout))
+    checks.check("the brokers' logs have no HMAC", all(hmac not in broker.log_text(10 ** 8) for broker in cluster.brokers))
+
+
+def main(binaries):
+    require("kcat", "openssl")
+    with contextlib.ExitStack() as stack:
+        cluster = Cluster(stack, binaries)
+        for part in credentials, clients, over_tls, states, bearer_tokens, quotas, delegation:
+            part(cluster)
+        log = cluster.first.log_text(10 ** 8)
+        checks.check("the log names user and reason", "wrong password for user 'ann'" in log)
+        checks.equal("and no secret, nor do the metrics", re.findall(r"\w+-secret|eyJ\w+", log + cluster.first.admin("/metrics")), [])
+    return checks.exit_code()
+
+
+if __name__ == "__main__":
+    sys.exit(main(*sys.argv[1:]))
