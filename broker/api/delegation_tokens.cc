@@ -44,18 +44,21 @@ bool is_party(const DelegationToken& token, const Principal& principal) {
 }
 
 template <class Row>
-void fill_parties(Row& row, const DelegationToken& token) {
+void fill_parties(Row& row, const DelegationToken& token, std::int16_t version) {
     row.principal_type = token.owner.type;
     row.principal_name = token.owner.name;
-    row.token_requester_principal_type = token.requester.type;
-    row.token_requester_principal_name = token.requester.name;
+    if (version >= 3) {
+        row.token_requester_principal_type = token.requester.type;
+        row.token_requester_principal_name = token.requester.name;
+    }
 }
 
-kafka::CreateDelegationTokenResponse created(const DelegationToken& token, ErrorCode error) {
+kafka::CreateDelegationTokenResponse created(const DelegationToken& token, ErrorCode error,
+                                             std::int16_t version) {
     const bool is_made = error == ErrorCode::none;
     kafka::CreateDelegationTokenResponse response;
     response.error_code = wire_code(error);
-    fill_parties(response, token);
+    fill_parties(response, token, version);
     response.issue_timestamp_ms = is_made ? token.issued.millis : -1;
     response.expiry_timestamp_ms = is_made ? token.expiry.millis : -1;
     response.max_timestamp_ms = is_made ? token.max.millis : -1;
@@ -112,9 +115,10 @@ void set_expiry(Services& services, const Call<Request>& call, BytesView hmac,
     }
 }
 
-kafka::DescribeDelegationTokenResponse::Token described(const DelegationToken& token) {
+kafka::DescribeDelegationTokenResponse::Token described(const DelegationToken& token,
+                                                        std::int16_t version) {
     kafka::DescribeDelegationTokenResponse::Token row;
-    fill_parties(row, token);
+    fill_parties(row, token, version);
     row.issue_timestamp = token.issued.millis;
     row.expiry_timestamp = token.expiry.millis;
     row.max_timestamp = token.max.millis;
@@ -140,7 +144,7 @@ void handle_create_delegation_token(Services& services, kafka::CreateDelegationT
             {std::move(renewer.principal_type), std::move(renewer.principal_name)});
     }
     if (const ErrorCode error = check_creation(services, call, token); error != ErrorCode::none) {
-        call.respond(created(token, error));
+        call.respond(created(token, error, call.version()));
         return;
     }
     const std::int64_t longest =
@@ -157,7 +161,7 @@ void handle_create_delegation_token(Services& services, kafka::CreateDelegationT
             log_info("token", "delegation token {} created for {}", token.id,
                      quota::sanitize(token.owner.name));
         }
-        call.respond(created(token, error));
+        call.respond(created(token, error, call.version()));
     });
 }
 
@@ -197,7 +201,7 @@ void handle_describe_delegation_token(Services& services,
                          access.has(AclOperation::describe, ResourceType::delegation_token, id) ||
                          access.has(AclOperation::describe_tokens, ResourceType::user,
                                     token.owner.to_string()))) {
-            response.tokens.push_back(described(token));
+            response.tokens.push_back(described(token, call.version()));
         }
     }
     call.respond(response);

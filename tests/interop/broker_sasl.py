@@ -235,6 +235,10 @@ def delegation(cluster):
     checks.equal("its owner can", tokens("--renew", "--hmac", hmac, "--renew-time-period", "-1").returncode, 0)
     checks.check("it is listed for its owner only", token_id in tokens("--describe", "--owner-principal", "User:ann").stdout and
                  token_id not in tokens("--describe", "--owner-principal", "User:bob").stdout)
+    with Wire(cluster.first.secure_port) as wire:
+        log_in(wire, "PLAIN", b"\0ann\0ann-secret")
+        checks.check("versions without a requester are served", error_of(wire.ask(38, 1, array([]) + struct.pack(">q", -1))) == 0 and
+                     token_id.encode() in wire.ask(41, 1, array(None)))
     cluster.brokers[1].stop()
     cluster.brokers[1].start()
     checks.check("it outlives a restart", cluster.admits(holder))
