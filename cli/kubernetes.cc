@@ -104,9 +104,12 @@ class Plugin {
         if (!x_options.has("undo")) {
             ids.push_back(id);
         }
-        // The version guards what others have put into the list meanwhile.
-        TRY(patch(pool, {{"metadata", {{"resourceVersion", pool["metadata"]["resourceVersion"]}}},
-                         {"spec", {{"drainNodeIds", ids}}}}));
+        // The generation guards what others have put into the list meanwhile; the resource version changes with the status too.
+        const json steps = {{{"op", "test"},
+                             {"path", "/metadata/generation"},
+                             {"value", pool["metadata"]["generation"]}},
+                            {{"op", "add"}, {"path", "/spec/drainNodeIds"}, {"value", ids}}};
+        TRY(patch(pool, steps));
         fmt::print("Broker {} {}. Follow it with: kubectl millrace status\n", id.dump(),
                    x_options.has("undo") ? "may get partitions again" : "is drained");
         return exit_ok;
@@ -180,9 +183,11 @@ class Plugin {
         return title.substr(0, title.find('/')) + "s.millrace.dev";
     }
 
+    // change: a merge patch, or the list of a JSON patch.
     Result<json> patch(const json& resource, const json& change) const {
         return kubectl({"patch", type_of(resource), field_text(resource, "/metadata/name"),
-                        "--type=merge", "--patch", change.dump()});
+                        change.is_array() ? "--type=json" : "--type=merge", "--patch",
+                        change.dump()});
     }
 
     Result<Resources> find(const std::string& name) {

@@ -164,7 +164,7 @@ class Scenario:
         self.cluster.wait_reason("kus", "shop", "Ready")
         wait_until("the new password and ACL hold", lambda: self.write_as("shop", password, "wages").returncode == 0)
         wait_until("the former ACL is gone", lambda: "authorization failed" in self.write_as("shop", password).stderr)
-        assert '"producer_byte_rate":"1048576.0"' in self.znode("/config/users/shop")
+        assert '"producer_byte_rate":"1048576"' in self.znode("/config/users/shop")
         self.cluster.kubectl("delete", "kus", "shop")
         assert "SCRAM" not in self.znode("/config/users/shop") and "byte_rate" not in self.znode("/config/users/shop")
         assert "User:shop" not in self.znode("/kafka-acl-extended/prefixed/Topic/wag")
