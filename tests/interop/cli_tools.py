@@ -312,7 +312,8 @@ class Messages(unittest.TestCase):
         self.assertEqual(consume("x", "--bogus").returncode, 2)
         self.assertEqual(produce("x", "", "--bogus").returncode, 2)
         self.assertEqual(produce("x", "", "--compression-codec", "foo").returncode, 1)
-        self.assertEqual(produce("x", "", "--producer-property", "security.protocol=TLS").returncode, 2)
+        self.assertEqual(produce("x", "", "--producer-property", "security.protocol=TLS").returncode, 1)
+        self.assertEqual(produce("x", "", "--producer-property", "partitioner.class=a.B").returncode, 2)
         self.assertEqual(run("kafka-console-consumer.sh", "--bootstrap-server", SERVERS.kafka).returncode, 1)
         self.assertEqual(run("kafka-console-producer.sh", "--topic", "x").returncode, 1)
 
