@@ -2,6 +2,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "broker/settings/cordon.h"
 #include "lib/runtime/version.h"
 
 namespace millrace::broker::server {
@@ -42,7 +43,8 @@ void add_status_route(Node& node, runtime::AdminHttp& http) {
                        {"partitions", node.replicas() == nullptr ? 0 : node.replicas()->size()},
                        {"leaders", static_cast<std::int64_t>(led_partitions(node))},
                        {"offlinePartitions", health.offline},
-                       {"underReplicated", health.under_replicated}};
+                       {"underReplicated", health.under_replicated},
+                       {"cordoned", settings::cordoned_brokers(node.config())}};
         return runtime::AdminResponse{
             .status = 200,
             .body = status.dump(-1, ' ', false, json::error_handler_t::replace) + "\n",

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "broker/controller/zk_paths.h"
+#include "broker/settings/cordon.h"
 #include "lib/base/log.h"
 
 namespace millrace::broker::server {
@@ -18,6 +19,18 @@ namespace {
 constexpr std::int32_t kProducerIdBlock = 1000;
 constexpr std::size_t kProducerIdWaitersMax = 10'000;
 constexpr std::string_view kNoSession = "there is no session with the coordinators";
+
+// The brokers that added partitions may be on. Who names them may name cordoned ones.
+controller::BrokerRacks brokers_for(const controller::MorePartitions& wanted,
+                                    const controller::TopicRecord& present,
+                                    const controller::BrokerRacks& live,
+                                    const settings::BrokerConfig& config) {
+    return wanted.assignments || present.partitions.empty()
+               ? live
+               : settings::placement_brokers(
+                     live, config.in_force(),
+                     std::ssize(present.partitions.begin()->second.replicas));
+}
 
 // What a failed call to the coordinators means to a Kafka client.
 ErrorCode to_kafka(zk::ErrorCode error) {
@@ -94,11 +107,11 @@ void ClusterLink::create_topics(std::vector<controller::TopicSpec> topics,
                                    [](const auto& entry) { return entry.second.leader >= 0; });
     };
     const std::set<std::string, std::less<>> known = known_topics();
-    const controller::TopicContext context{.brokers = live_brokers(),
-                                           .topics = known,
-                                           .default_partitions = x_config.values().partitions,
-                                           .default_replication_factor = static_cast<std::int16_t>(
-                                               x_config.values().replication_factor)};
+    const controller::BrokerRacks live = live_brokers();
+    controller::TopicContext context{.topics = known,
+                                     .default_partitions = x_config.values().partitions,
+                                     .default_replication_factor = static_cast<std::int16_t>(
+                                         x_config.values().replication_factor)};
     for (const controller::TopicSpec& spec : topics) {
         if (options.automatic && !x_being_created.insert(spec.name).second) {
             continue;
@@ -112,6 +125,12 @@ void ClusterLink::create_topics(std::vector<controller::TopicSpec> topics,
                 fmt::format("Topic '{}' is marked for deletion.", spec.name);
             continue;
         }
+        const std::int16_t replicas = spec.replication_factor < 0
+                                          ? context.default_replication_factor
+                                          : spec.replication_factor;
+        context.brokers = spec.assignment.empty()
+                              ? settings::placement_brokers(live, x_config.in_force(), replicas)
+                              : live;
         const auto decision = controller::plan_topic(spec, context, x_loop.random());
         if (!decision.plan) {
             x_being_created.erase(spec.name);
@@ -234,7 +253,8 @@ void ClusterLink::extend_topic(const JobPtr& job, std::size_t at,
                              fmt::format("The topic '{}' does not exist.", wanted.topic));
                 return;
             }
-            const auto decision = controller::plan_partitions(wanted, *present, live_brokers());
+            const auto decision = controller::plan_partitions(
+                wanted, *present, brokers_for(wanted, *present, live_brokers(), x_config));
             if (!decision.plan) {
                 fail_outcome(job, at, decision.refusal.error, decision.refusal.message);
                 return;

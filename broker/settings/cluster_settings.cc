@@ -1,4 +1,5 @@
 // Settings of the broker's identity, its coordinators, and the other brokers.
+#include "broker/settings/cordon.h"
 #include "broker/settings/declarations.h"
 #include "broker/settings/protocol_version.h"
 
@@ -184,6 +185,11 @@ std::vector<Setting> replication_settings() {
          .change = any_time,
          .into = into<&BrokerSettings::directory_move_throttle>,
          .doc = "Bytes a second of moves between log directories"},
+        {.name = kCordonedBrokers,
+         .type = T::list,
+         .accepts = is_broker_list,
+         .change = any_time,
+         .doc = "Ids of brokers that get no new partitions while enough others are there"},
         {.name = "replication.quota.window.num",
          .type = T::int32,
          .fallback = "11",

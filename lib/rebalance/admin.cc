@@ -126,6 +126,38 @@ Status take_sizes(std::int32_t id, const kafka::DescribeLogDirsResponse& respons
     return check(fmt::format("log directories of broker {}", id), response.error_code);
 }
 
+Status take_directories(const kafka::DescribeLogDirsResponse& response, Directories& directories) {
+    for (const auto& listed : response.results) {
+        Directory& directory = directories[listed.log_dir];
+        directory.is_offline = kafka::error_from_wire(listed.error_code) != ErrorCode::none;
+        if (listed.usable_bytes >= 0) {
+            directory.free_bytes = listed.usable_bytes;
+        }
+        for (const auto& topic : listed.topics) {
+            for (const auto& row : topic.partitions) {
+                const kafka::TopicPartition at{topic.name, PartitionId(row.partition_index)};
+                if (row.is_future_key) {
+                    directory.arriving.insert(at);
+                } else {
+                    directory.logs[at] = std::clamp<std::int64_t>(row.partition_size, 0, kSizeMax);
+                }
+            }
+        }
+    }
+    return check("listing log directories", response.error_code);
+}
+
+Status check_moved(const kafka::AlterReplicaLogDirsResponse& response) {
+    for (const auto& topic : response.results) {
+        for (const auto& row : topic.partitions) {
+            TRY(check(fmt::format("moving {}-{} to another log directory", topic.topic_name,
+                                  row.partition_index),
+                      row.error_code));
+        }
+    }
+    return {};
+}
+
 void add_reassignments(const Changes& changes, Sequence& sequence) {
     kafka::AlterPartitionReassignmentsRequest request;
     request.timeout_ms = kTimeoutMillis;
@@ -245,6 +277,31 @@ void apply(kafka::ClusterClient& client, const Changes& changes, std::function<v
     }
     if (changes.throttle) {
         add_throttle(*changes.throttle, *sequence);
+    }
+    sequence->next();
+}
+
+void observe_directories(kafka::ClusterClient& client, std::int32_t broker,
+                         std::function<void(Result<Directories>)> then) {
+    const auto found = std::make_shared<Directories>();
+    const auto sequence =
+        std::make_shared<Sequence>(client, [found, then = std::move(then)](const Status& read) {
+            read ? then(std::move(*found)) : then(fail(read.error()));
+        });
+    kafka::DescribeLogDirsRequest all_logs;
+    all_logs.topics.reset();
+    sequence->add(kafka::BrokerId(broker), all_logs,
+                  [found](const auto& response) { return take_directories(response, *found); });
+    sequence->next();
+}
+
+void move_logs(kafka::ClusterClient& client, std::int32_t broker, const DirectoryMoves& moves,
+               std::function<void(Status)> then) {
+    const auto sequence = std::make_shared<Sequence>(client, std::move(then));
+    for (const auto& [at, path] : moves) {
+        kafka::AlterReplicaLogDirsRequest request;
+        request.dirs.push_back({path, {{at.topic, {at.partition.value()}}}});
+        sequence->add(kafka::BrokerId(broker), std::move(request), check_moved);
     }
     sequence->next();
 }

@@ -4,7 +4,7 @@
 #include <functional>
 
 #include "lib/base/result.h"
-#include "lib/rebalance/execution.h"
+#include "lib/rebalance/upkeep.h"
 
 namespace millrace::kafka {
 class ClusterClient;
@@ -19,5 +19,13 @@ void observe(kafka::ClusterClient& client, std::function<void(Result<Snapshot>)>
 // Stops at the first failure; all changes may be repeated. Without changes, then runs before the call returns. Errors: those of the
 // client; conflict when a broker refuses.
 void apply(kafka::ClusterClient& client, const Changes& changes, std::function<void(Status)> then);
+
+// The log directories of one broker (KIP-113). Errors: as for observe.
+void observe_directories(kafka::ClusterClient& client, std::int32_t broker,
+                         std::function<void(Result<Directories>)> then);
+
+// Starts moves between them. Without moves, and for errors, as apply.
+void move_logs(kafka::ClusterClient& client, std::int32_t broker, const DirectoryMoves& moves,
+               std::function<void(Status)> then);
 
 }  // namespace millrace::rebalance

@@ -12,7 +12,6 @@ namespace {
 constexpr double kTolerance = 0.05;  // of the mean: disk, replicas, leaders
 constexpr double kTopicTolerance = 0.25;
 constexpr double kDiskSlackBytes = 64e6;  // smaller differences are not worth a move
-constexpr double kFreeSpaceShare = 0.8;   // how much of a broker's free space a plan may fill
 constexpr int kLeaderSweeps = 4;
 
 // The range in which a broker counts as balanced. Outside, the penalty is the square of the distance.

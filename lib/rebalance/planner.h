@@ -6,6 +6,9 @@
 
 namespace millrace::rebalance {
 
+// How much of the free space of a broker, or of a log directory, a plan may fill.
+inline constexpr double kFreeSpaceShare = 0.8;
+
 enum class Mode {
     full,     // any replica may move
     add,      // replicas move only to the named brokers

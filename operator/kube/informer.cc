@@ -105,6 +105,12 @@ void Informer::store(const ObjectName& name, JsonPtr object) {
     if (same) {
         return;
     }
+    // Nobody reads them here, and they are half of a small object.
+    if (!value_at(*object, {"metadata", "managedFields"}).is_null()) {
+        nlohmann::json lean = *object;
+        lean["metadata"].erase("managedFields");
+        object = std::make_shared<const nlohmann::json>(std::move(lean));
+    }
     const JsonPtr before = std::exchange(slot, std::move(object));
     x_on_change(name, before, slot);
 }

@@ -7,6 +7,7 @@
 
 #include "operator/reconcile/listeners.h"
 #include "operator/reconcile/nodes.h"
+#include "operator/reconcile/volumes.h"
 
 namespace millrace::kube_operator::reconcile {
 namespace {
@@ -33,7 +34,7 @@ std::map<std::string, std::string> settings(const ClusterInput& input, const api
     entries["broker.id"] = std::to_string(id);
     // Ids come from the operator, also those above reserved.broker.max.id.
     entries["broker.id.generation.enable"] = "false";
-    entries["log.dirs"] = fmt::format("{}/kafka", resources::kDataPath);
+    entries["log.dirs"] = resources::log_directory(0);
     entries["zookeeper.connect"] = connect;
     return entries;
 }
@@ -53,6 +54,8 @@ Node wanted_node(const ClusterInput& input, const api::BrokerPool& pool, std::in
     node.storage = pool.spec.storage;
     node.resources = pool.spec.resources;
     node.pod = pool.spec.pod;
+    node.cluster_restart = restart_request(cluster.metadata);
+    node.pool_restart = restart_request(pool.metadata);
     const ListenerLayout layout = listener_layout(input);
     std::map<std::string, std::string> entries = settings(input, pool, id, connect);
     node.arguments = {fmt::format("{}/server.properties", resources::kConfigPath)};
@@ -92,7 +95,8 @@ std::optional<std::int64_t> id_with_data(const ClusterInput& input, const api::B
     for (const auto& [name, claim] : input.known.claims) {
         const bool in_range =
             claim.node_id >= pool.spec.first_id && claim.node_id <= pool.spec.last_id;
-        if (claim.pool == pool.metadata.name && in_range && !taken.contains(claim.node_id)) {
+        if (claim.pool == pool.metadata.name && claim.volume_id == 0 && in_range &&
+            !taken.contains(claim.node_id)) {
             const std::pair rank(claim.is_drained, claim.node_id);
             lowest = std::min(lowest.value_or(rank), rank);
         }
@@ -172,10 +176,16 @@ void choose_ids(const ClusterInput& input, std::set<std::int64_t>& taken,
     const api::BrokerPoolSpec& spec = wanted.pool->spec;
     const auto replicas = static_cast<std::size_t>(spec.replicas);
     NodeIds candidates = spec.remove_node_ids;
+    candidates.insert(candidates.end(), spec.drain_node_ids.begin(), spec.drain_node_ids.end());
     candidates.insert(candidates.end(), ids.rbegin(), ids.rend());
     for (const std::int64_t id : candidates) {
         if (ids.contains(id) && ids.size() - wanted.leaving.size() > replicas) {
             wanted.leaving.insert(id);
+        }
+    }
+    for (const std::int64_t id : spec.drain_node_ids) {
+        if (ids.contains(id) && !wanted.leaving.contains(id)) {
+            wanted.emptied.insert(id);
         }
     }
     while (ids.size() < replicas) {
@@ -188,6 +198,20 @@ void choose_ids(const ClusterInput& input, std::set<std::int64_t>& taken,
         }
         taken.insert(*id);
         ids.insert(*id);
+    }
+}
+
+// Gives the broker its further volumes, each with a log directory.
+void add_volumes(const ClusterInput& input, const PoolNodes& pool, Node& node) {
+    node.volumes = volumes_of(input, pool.pool->spec, node);
+    std::string directories = resources::log_directory(0);
+    for (const resources::Volume& volume : node.volumes) {
+        if (volume.is_mounted) {
+            directories += "," + resources::log_directory(volume.claim.id);
+        }
+    }
+    if (directories.contains(',')) {
+        node.arguments.insert(node.arguments.end(), {"--override", "log.dirs=" + directories});
     }
 }
 
@@ -238,6 +262,7 @@ std::vector<PoolNodes> wanted_brokers(const ClusterInput& input, const std::stri
         for (const std::int64_t id : ids) {
             std::string missing;
             Node node = wanted_node(input, pool, id, connect, missing);
+            add_volumes(input, wanted, node);
             if (!settle(input, node, wanted)) {
                 continue;
             }

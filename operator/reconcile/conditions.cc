@@ -11,7 +11,8 @@ namespace {
 bool is_passing(const std::string& reason) {
     return reason == "Creating" || reason == "Starting" || reason == "Altering" ||
            reason == "MembersChange" || reason == "WaitingForEnsemble" ||
-           reason == "WaitingForListener" || reason == "NoController" || reason == "Draining";
+           reason == "WaitingForListener" || reason == "NoController" || reason == "Draining" ||
+           reason == "ReplicasBehind" || reason == "ChangingReplicas";
 }
 
 std::optional<Announce> change_of(const api::Condition* before, const api::Condition& after) {

@@ -251,6 +251,7 @@ std::vector<Node> wanted_members(const EnsembleInput& input) {
     node.storage = ensemble.spec.storage;
     node.resources = ensemble.spec.resources;
     node.pod = ensemble.spec.pod;
+    node.cluster_restart = restart_request(ensemble.metadata);
     node.arguments = {fmt::format("{}/zoo.cfg", resources::kConfigPath), "-D",
                       fmt::format("clientPortAddress={}", resources::kAnyAddress), "-D",
                       fmt::format("admin.serverAddress={}", resources::kAnyAddress)};

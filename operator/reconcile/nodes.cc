@@ -7,6 +7,7 @@
 
 #include "operator/api/quantity.h"
 #include "operator/reconcile/conditions.h"
+#include "operator/reconcile/windows.h"
 
 namespace millrace::kube_operator::reconcile {
 
@@ -15,6 +16,23 @@ using resources::Node;
 const PodView* find_pod(const std::vector<PodView>& pods, const std::string& name) {
     const auto found = std::ranges::find(pods, name, &PodView::name);
     return found == pods.end() ? nullptr : &*found;
+}
+
+const api::ClusterNode* find_record(const std::vector<api::ClusterNode>& records,
+                                    const std::string& name) {
+    const auto found = std::ranges::find_if(
+        records, [&name](const api::ClusterNode& one) { return one.metadata.name == name; });
+    return found == records.end() ? nullptr : &*found;
+}
+
+std::string restart_request(const api::Metadata& resource) {
+    const auto found = resource.annotations.find(std::string(api::kAnnotationRestart));
+    return found == resource.annotations.end() ? "" : found->second;
+}
+
+bool is_overdue(const PodView& pod, WallTime now) {
+    constexpr std::int64_t kLateMillis = 30'000;
+    return pod.deleting && pod.gone_by && now.millis > pod.gone_by->millis + kLateMillis;
 }
 
 std::string choose_image(const std::string& wanted, const std::string& in_use,
@@ -38,11 +56,18 @@ bool is_stuck(const PodView& pod) {
            pod.waiting_reason != "PodInitializing";
 }
 
-// Null when the node has none yet, or needs none.
+// node: one of resources::per_claim. Null when it is not there yet.
 const ClaimView* find_claim(const Node& node, const NodeKnowledge& known) {
     const auto found = known.claims.find(resources::claim_name(node));
-    return found == known.claims.end() || node.storage.type == "Ephemeral" ? nullptr
-                                                                           : &found->second;
+    return found == known.claims.end() ? nullptr : &found->second;
+}
+
+std::vector<Node> all_claims(const std::vector<Node>& nodes) {
+    std::vector<Node> claims;
+    for (const Node& node : nodes) {
+        std::ranges::move(resources::per_claim(node), std::back_inserter(claims));
+    }
+    return claims;
 }
 
 bool is_larger(const ClaimView& claim, const Node& node) {
@@ -95,8 +120,10 @@ std::vector<Action> build_node(const Node& node, const PodView* pod, const api::
     actions.emplace_back(ApplyObject{resources::cluster_node(node), name});
     actions.emplace_back(
         ApplyObject{resources::config_map(with_present_files(node, pod, known)), name});
-    if (find_claim(node, known) == nullptr && node.storage.type != "Ephemeral") {
-        actions.emplace_back(ApplyObject{resources::volume_claim(node), name});
+    for (const Node& claim : resources::per_claim(node)) {
+        if (find_claim(claim, known) == nullptr) {
+            actions.emplace_back(ApplyObject{resources::volume_claim(claim), name});
+        }
     }
     if (pod == nullptr) {
         actions.emplace_back(ApplyObject{resources::pod(node), name});
@@ -128,7 +155,7 @@ std::string size_for_now(const ClaimView& claim, const Node& node) {
 
 std::vector<Action> update_claims(const std::vector<Node>& nodes, const NodeKnowledge& known) {
     std::vector<Action> actions;
-    for (const Node& node : nodes) {
+    for (const Node& node : all_claims(nodes)) {
         if (const ClaimView* claim = find_claim(node, known)) {
             Node claimed = node;
             claimed.storage.size = size_for_now(*claim, node);
@@ -140,17 +167,21 @@ std::vector<Action> update_claims(const std::vector<Node>& nodes, const NodeKnow
 
 std::string larger_claims(const std::vector<Node>& nodes, const NodeKnowledge& known) {
     std::vector<std::string> larger;
-    for (const Node& node : nodes) {
+    std::string wanted;
+    for (const Node& node : all_claims(nodes)) {
         const ClaimView* claim = find_claim(node, known);
         if (claim != nullptr && is_larger(*claim, node)) {
             larger.push_back(fmt::format("{} ({})", resources::claim_name(node), claim->size));
+            wanted = node.volume_id == 0
+                         ? "storage.size " + node.storage.size
+                         : fmt::format("size {} of volume {}", node.storage.size, node.volume_id);
         }
     }
     return larger.empty() ? ""
                           : fmt::format(
-                                "storage.size {} is below what claims have, and claims "
+                                "{} is below what claims have, and claims "
                                 "cannot shrink: {}",
-                                nodes.front().storage.size, fmt::join(larger, ", "));
+                                wanted, fmt::join(larger, ", "));
 }
 
 namespace {
@@ -191,7 +222,14 @@ api::ClusterNodeStatus node_status(const api::ClusterNode* before, const PodView
     if (ready) {
         status.served_hash = pod->settings_hash;
     }
-    const std::string why = pod == nullptr ? "there is no pod" : trouble(*pod);
+    std::string why = pod == nullptr ? "there is no pod" : trouble(*pod);
+    if (pod != nullptr && is_overdue(*pod, now)) {
+        status.phase = "Lost";
+        why = fmt::format(
+            "{} does not stop: its machine does not answer. If that is gone for good, delete its "
+            "Node, and the claims on its local disks",
+            pod->name);
+    }
     stamp(status.conditions,
           condition("Ready", ready, status.phase, ready ? "the node serves" : why),
           status.observed_generation, now);
@@ -218,20 +256,53 @@ namespace {
 // time for it.
 bool waits_for_disk(const RollInput& input, const Node& node, const PodView& pod) {
     constexpr std::int64_t kGrowthMillis = 300'000;
-    const ClaimView* claim = find_claim(node, *input.known);
-    return claim != nullptr && claim->resized_at &&
-           pod.created.millis < claim->resized_at->millis &&
-           input.now.millis - claim->resized_at->millis > kGrowthMillis;
+    return std::ranges::any_of(resources::per_claim(node), [&](const Node& one) {
+        const ClaimView* claim = find_claim(one, *input.known);
+        return claim != nullptr && claim->resized_at && !one.is_drained &&
+               pod.created.millis < claim->resized_at->millis &&
+               input.now.millis - claim->resized_at->millis > kGrowthMillis;
+    });
+}
+
+// Whether somebody has asked for the pod's restart. An annotation that is taken away asks for none.
+bool is_requested(const Node& node, const PodView& pod) {
+    return pod.is_restart_requested ||
+           (!node.cluster_restart.empty() && node.cluster_restart != pod.cluster_restart) ||
+           (!node.pool_restart.empty() && node.pool_restart != pod.pool_restart);
+}
+
+const PodView& pod_of(const RollInput& input, const Node* node) {
+    return *find_pod(*input.pods, node->name());
+}
+
+bool has_other_settings(const RollInput& input, const Node* node) {
+    return pod_of(input, node).settings_hash != node->settings_hash();
+}
+
+NodeList requested_nodes(const RollInput& input, NodeList nodes) {
+    std::erase_if(nodes,
+                  [&input](const Node* node) { return !is_requested(*node, pod_of(input, node)); });
+    return nodes;
+}
+
+// Why nodes are restarted; the weightiest of their reasons.
+std::string restart_reason(const RollInput& input, const NodeList& nodes, std::string_view disks) {
+    if (std::ranges::any_of(
+            nodes, [&input](const Node* node) { return has_other_settings(input, node); })) {
+        return "settings changed";
+    }
+    return std::string(requested_nodes(input, nodes).empty() ? disks : "somebody asked for it");
 }
 
 // Whether a pod has all that is wanted of it.
 bool is_current(const RollInput& input, const Node& node, const PodView& pod) {
-    return pod.settings_hash == node.settings_hash() && !waits_for_disk(input, node, pod);
+    return pod.settings_hash == node.settings_hash() && !waits_for_disk(input, node, pod) &&
+           !is_requested(node, pod);
 }
 
-// Nodes whose pods are to be made anew: for other settings, or for a larger disk. Those that ended are replaced without a roll.
-std::vector<const Node*> outdated_nodes(const RollInput& input) {
-    std::vector<const Node*> outdated;
+// Nodes whose pods are to be made anew: for other settings, for a larger disk, or on request. Those that ended are replaced without a roll.
+NodeList outdated_nodes(const RollInput& input) {
+    NodeList outdated;
     for (const Node& node : input.nodes) {
         const PodView* pod = find_pod(*input.pods, node.name());
         const bool stays = pod != nullptr && !pod->deleting && !ended(*pod);
@@ -243,14 +314,14 @@ std::vector<const Node*> outdated_nodes(const RollInput& input) {
 }
 
 // By id; observers first, the controller or leader last.
-Turn next_turn(const RollInput& input, std::vector<const Node*> outdated) {
+Turn next_turn(const RollInput& input, NodeList allowed, const NodeList& outdated) {
     if (!input.blocked_by.empty()) {
         return {.blocked_by = input.blocked_by};
     }
-    std::ranges::sort(outdated, {}, [&](const Node* node) {
+    std::ranges::sort(allowed, {}, [&](const Node* node) {
         return std::tuple(!node->observes, input.last_id == node->id, node->id);
     });
-    return input.choose ? input.choose(outdated) : Turn{.nodes = {outdated.front()}};
+    return input.choose ? input.choose(allowed, outdated) : Turn{.nodes = {allowed.front()}};
 }
 
 // Which node is not serving, and why; empty when all do.
@@ -278,12 +349,11 @@ std::string restart(const RollInput& input, const Turn& turn, std::vector<Action
         const bool is_first = pod->name == first;
         actions.emplace_back(DeletePod{pod->name, pod->uid, is_first && serves(*pod),
                                        resources::pod(*node), is_first ? "" : first});
-        const bool for_disk = pod->settings_hash == node->settings_hash();
         actions.emplace_back(
             Announce{false, "NodeRestarting",
                      fmt::format("{} is restarted{}: {}.", pod->name,
                                  is_first ? "" : " together with " + first,
-                                 for_disk ? "its disk has grown" : "settings changed"),
+                                 restart_reason(input, {node}, "its disk has grown")),
                      "", first});
     }
     if (!turn.outage.empty()) {
@@ -320,41 +390,70 @@ std::string unproven_settings(const RollInput& input) {
     return "";
 }
 
-// Restarts what may be restarted now. Returns what the rest waits for.
-std::string advance(const RollInput& input, const std::vector<const Node*>& outdated,
-                    std::vector<Action>& actions) {
-    if (outdated.empty()) {
-        return missing_node(input);
+// What a roll waits for.
+struct Wait {
+    std::string what;
+    bool is_deferred = false;  // a person or a window: it may take any time
+};
+
+// Takes out the nodes that spec.rollout lets nobody restart now, and says what they wait for. A request overrules it.
+std::string hold_back(const RollInput& input, NodeList& nodes) {
+    const api::Rollout& rollout = *input.rollout;
+    const std::string first = nodes.front()->name();
+    const std::optional<WallTime> opens = next_window(rollout.windows, input.now);
+    std::erase_if(nodes, [&](const Node* node) {
+        const bool is_last = input.last_id.value_or(node->id) == node->id;
+        return !is_requested(*node, pod_of(input, node)) &&
+               (opens || rollout.strategy == "OnDelete" ||
+                (rollout.strategy == "Supervised" && is_last));
+    });
+    if (opens && rollout.strategy != "OnDelete") {
+        return "the maintenance window at " + to_iso8601(*opens);
     }
-    if (input.rollout->strategy == "OnDelete") {
-        return fmt::format("somebody to delete {} (strategy OnDelete)", outdated.front()->name());
+    return fmt::format("somebody to delete {}, or to annotate it with {} (strategy {})", first,
+                       api::kAnnotationRestart, rollout.strategy);
+}
+
+// Restarts what may be restarted now.
+Wait advance(const RollInput& input, const NodeList& outdated, std::vector<Action>& actions) {
+    if (outdated.empty()) {
+        return {missing_node(input)};
+    }
+    NodeList allowed = outdated;
+    const Wait deferred{hold_back(input, allowed), true};
+    const NodeList& mendable = input.rollout->strategy == "OnDelete" ? allowed : outdated;
+    if (mendable.empty()) {
+        return deferred;
     }
     if (std::string unproven = unproven_settings(input); !unproven.empty()) {
-        return unproven;
+        return {unproven};
     }
     // Whatever the others lack: that is how a bad setting is mended.
-    const auto lost = std::ranges::find_if(outdated, [&](const Node* node) {
-        return needs_other_settings(input, *find_pod(*input.pods, node->name()));
+    const auto lost = std::ranges::find_if(mendable, [&](const Node* node) {
+        return needs_other_settings(input, pod_of(input, node));
     });
-    if (lost != outdated.end()) {
-        return restart(input, {.nodes = {*lost}}, actions);
+    if (lost != mendable.end()) {
+        return {restart(input, {.nodes = {*lost}}, actions)};
     }
     if (std::string missing = missing_node(input); !missing.empty()) {
-        return missing;
+        return {missing};
     }
-    const Turn turn = next_turn(input, outdated);
+    if (allowed.empty()) {
+        return deferred;
+    }
+    const Turn turn = next_turn(input, allowed, outdated);
     if (turn.blocked_by.empty()) {
-        return restart(input, turn, actions);
+        return {restart(input, turn, actions)};
     }
     if (input.before->waiting_for != turn.blocked_by) {
         actions.emplace_back(
             Announce{false, "RollBlocked", "The roll waits: " + turn.blocked_by + "."});
     }
-    return turn.blocked_by;
+    return {turn.blocked_by};
 }
 
 bool is_rolling(const api::RolloutStatus& rollout) {
-    return rollout.phase == "Rolling" || rollout.phase == "Waiting" || rollout.phase == "Stalled";
+    return !rollout.phase.empty() && rollout.phase != "Idle";
 }
 
 constexpr std::int64_t kMillisPerSecond = 1000;
@@ -367,14 +466,9 @@ bool has_progressed(const RollInput& input, std::int64_t current) {
     return noted.empty() || current != input.before->done ||
            std::ranges::any_of(input.nodes, [&](const Node& node) {
                const PodView* pod = find_pod(*input.pods, node.name());
-               const auto record =
-                   std::ranges::find_if(*input.records, [&node](const api::ClusterNode& one) {
-                       return one.metadata.name == node.name();
-                   });
                // Times are written alike, so they compare as texts.
                return pod != nullptr && to_iso8601(pod->created) > noted &&
-                      millis_away(*pod, record == input.records->end() ? nullptr : &*record) <
-                          long_millis;
+                      millis_away(*pod, find_record(*input.records, node.name())) < long_millis;
            });
 }
 
@@ -383,9 +477,7 @@ void watch_progress(const RollInput& input, bool progressed, RollDecision& decis
     api::RolloutStatus& status = decision.status;
     status.last_progress = progressed ? to_iso8601(input.now) : input.before->last_progress;
     const WallTime limit{input.now.millis - input.rollout->stall_timeout_s * kMillisPerSecond};
-    const bool stalled =
-        input.rollout->strategy != "OnDelete" && status.last_progress < to_iso8601(limit);
-    if (!stalled) {
+    if (status.phase == "Deferred" || status.last_progress >= to_iso8601(limit)) {
         return;
     }
     status.phase = "Stalled";
@@ -401,7 +493,7 @@ void watch_progress(const RollInput& input, bool progressed, RollDecision& decis
 
 RollDecision decide_roll(const RollInput& input) {
     RollDecision decision;
-    const std::vector<const Node*> outdated = outdated_nodes(input);
+    const NodeList outdated = outdated_nodes(input);
     api::RolloutStatus& status = decision.status;
     std::int64_t current = 0;
     for (const Node& node : input.nodes) {
@@ -410,7 +502,9 @@ RollDecision decide_roll(const RollInput& input) {
     }
     const bool was_rolling = is_rolling(*input.before);
     const auto total = static_cast<std::int64_t>(input.nodes.size());
-    if (outdated.empty() && (!was_rolling || current == total)) {
+    const bool are_back = outdated.empty() && was_rolling && current == total;
+    const std::string unfinished = are_back && input.finish ? input.finish() : "";
+    if (outdated.empty() && (!was_rolling || are_back) && unfinished.empty()) {
         if (was_rolling) {
             decision.actions.emplace_back(
                 Announce{false, "RollCompleted",
@@ -422,25 +516,31 @@ RollDecision decide_roll(const RollInput& input) {
     }
     status.total = total;
     status.done = current;
-    const bool for_disks = std::ranges::all_of(outdated, [&input](const Node* node) {
-        return find_pod(*input.pods, node->name())->settings_hash == node->settings_hash();
-    });
     // Without anybody left to restart it is what it was.
     status.reason = outdated.empty() ? input.before->reason
-                    : for_disks      ? "disks have grown"
-                                     : "settings changed";
+                                     : restart_reason(input, outdated, "disks have grown");
     status.summary = fmt::format("{}/{}", current, total);
     if (!was_rolling) {
         decision.actions.emplace_back(
             Announce{false, "RollPlanned",
                      fmt::format("{} of {} nodes are to be restarted.", outdated.size(), total)});
     }
-    status.waiting_for = advance(input, outdated, decision.actions);
+    const Wait wait = are_back ? Wait{unfinished} : advance(input, outdated, decision.actions);
+    status.waiting_for = wait.what;
     const bool restarts = std::ranges::any_of(decision.actions, [](const Action& action) {
         return std::holds_alternative<DeletePod>(action);
     });
     status.phase = restarts || outdated.empty() ? "Rolling" : "Waiting";
-    watch_progress(input, !was_rolling || has_progressed(input, current), decision);
+    const bool was_deferred = input.before->phase == "Deferred";
+    if (wait.is_deferred) {
+        status.phase = "Deferred";
+        if (!was_deferred) {
+            decision.actions.emplace_back(
+                Announce{false, "RollDeferred", "The roll waits for " + wait.what + "."});
+        }
+    }
+    const bool begins = !was_rolling || (was_deferred && !wait.is_deferred);
+    watch_progress(input, begins || has_progressed(input, current), decision);
     return decision;
 }
 

@@ -43,9 +43,21 @@ api::ClusterNodeStatus node_status(const api::ClusterNode* before, const PodView
 // One line that says why a pod does not serve; empty when it does.
 std::string trouble(const PodView& pod);
 
+// Whether a pod is still there well after the end of its grace period: its machine does not answer.
+bool is_overdue(const PodView& pod, WallTime now);
+
+// The value of api::kAnnotationRestart; empty: none.
+std::string restart_request(const api::Metadata& resource);
+
+// Null when there is none.
+const api::ClusterNode* find_record(const std::vector<api::ClusterNode>& records,
+                                    const std::string& name);
+
+using NodeList = std::vector<const resources::Node*>;
+
 // The nodes that are restarted next, together.
 struct Turn {
-    std::vector<const resources::Node*> nodes;
+    NodeList nodes;
     std::string blocked_by;  // why not now; empty: now
     std::string outage;      // what clients lose meanwhile; empty: nothing
 };
@@ -62,8 +74,10 @@ struct RollInput {
     const api::Rollout* rollout = nullptr;
     const api::RolloutStatus* before = nullptr;
     WallTime now;
-    // Chooses from the outdated nodes, which come in their order, once nothing else holds the roll. Absent: the first one goes.
-    std::function<Turn(const std::vector<const resources::Node*>&)> choose{};
+    // Chooses from the nodes that may go, which come in their order, once nothing else holds the roll. Absent: the first one goes.
+    std::function<Turn(const NodeList& in_turn, const NodeList& outdated)> choose{};
+    // Called when all nodes are back. Returns what the roll still waits for; empty: it is complete.
+    std::function<std::string()> finish{};
 };
 struct RollDecision {
     std::vector<Action> actions;

@@ -16,6 +16,7 @@
 #include "operator/api/kafka_cluster.h"
 #include "operator/api/kafka_topic.h"
 #include "operator/api/rebalance.h"
+#include "operator/reconcile/broker_requests.h"
 #include "operator/reconcile/listener_values.h"
 #include "operator/reconcile/reports.h"
 #include "operator/resources/objects.h"
@@ -52,6 +53,10 @@ struct PodView {
     std::int64_t restarts = 0;
     std::string waiting_reason;  // CrashLoopBackOff, ImagePullBackOff, Unschedulable, Evicted, …
     std::string message;         // more about it, or the last words of a container that ended badly
+    bool is_restart_requested = false;  // it has api::kAnnotationRestart
+    std::string cluster_restart{};      // as in resources::Node
+    std::string pool_restart{};
+    std::set<std::int64_t> volumes{};  // ids of the further volumes that it mounts
 };
 
 // A reconfiguration of an ensemble: one request, which is refused when the members are others by then.
@@ -108,7 +113,9 @@ struct ClaimView {
     std::string members{};   // who voted in it, "1,2,3"
     // Since when its disk is larger than its file system, which grows when the disk is mounted again, or soon.
     std::optional<WallTime> resized_at{};
-    bool is_drained = false;  // its broker was emptied and removed
+    bool is_drained = false;  // it was emptied: its broker was removed, or the volume is to go
+    std::int64_t volume_id = 0;
+    std::string storage_class{};
 };
 
 // What decisions about nodes need to know beside pods.
@@ -162,6 +169,7 @@ struct ClusterInput {
     std::vector<api::Rebalance> rebalances;            // those that the cluster owns
     // What the controller has said just now, by the brokers asked about; none: its image lacks the call.
     std::optional<std::map<NodeIds, RestartRisk>> risks;
+    BrokerAnswers answers;
     std::map<std::string, ServiceView> services;  // by name
     std::string certificates_problem;             // why none can be issued; empty: they can
     Environment environment;
@@ -170,6 +178,7 @@ struct ClusterPlan {
     std::vector<WantedCertificate> certificates;  // to be in their Secrets before the actions
     // What ClusterInput::risks lacks. The plan is safe as it is; made again with the answers it gets further.
     std::vector<NodeIds> risk_questions;
+    BrokerRequests requests;  // the same for ClusterInput::answers; they are sent first
     std::vector<Action> actions;
     api::KafkaClusterStatus status;
     std::vector<std::pair<std::string, api::BrokerPoolStatus>> pools;   // by name
@@ -190,54 +199,5 @@ struct OrphanPlan {
 };
 OrphanPlan plan_orphan(const api::BrokerPool& pool, const std::vector<api::ClusterNode>& nodes,
                        const std::vector<PodView>& pods, WallTime now);
-
-// A topic as the brokers describe it.
-struct ObservedTopic {
-    std::string topic_id;
-    std::int64_t partitions = 0;
-    std::int64_t replicas = 0;
-    std::map<std::string, std::string> config;  // only what was set for this topic
-};
-
-struct CreateTopic {
-    std::string name;
-    std::int64_t partitions = -1;  // -1: the default of the cluster
-    std::int64_t replicas = -1;
-    std::map<std::string, std::string> config;
-};
-struct AddPartitions {
-    std::string name;
-    std::int64_t total = 0;
-};
-// Sets the keys with a value, removes those without.
-struct AlterTopicConfig {
-    std::string name;
-    std::map<std::string, std::optional<std::string>> changes;
-};
-struct DeleteTopic {
-    std::string name;
-};
-struct SetFinalizer {
-    bool present = false;
-};
-using TopicAction =
-    std::variant<CreateTopic, AddPartitions, AlterTopicConfig, DeleteTopic, SetFinalizer, Announce>;
-
-inline constexpr std::string_view kTopicFinalizer = "millrace.dev/topic";
-
-struct TopicInput {
-    api::KafkaTopic topic;
-    std::optional<api::KafkaCluster> cluster;  // the one referred to, if it exists
-    bool cluster_reachable = false;
-    std::optional<ObservedTopic> observed;  // none: the brokers know no such topic
-    // Other KafkaTopic of the same cluster and topic name that was there before; empty: none.
-    std::string earlier_owner;
-    Environment environment;
-};
-struct TopicPlan {
-    std::vector<TopicAction> actions;
-    api::KafkaTopicStatus status;
-};
-TopicPlan plan_topic(const TopicInput& input);
 
 }  // namespace millrace::kube_operator::reconcile

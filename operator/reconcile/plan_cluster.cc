@@ -6,10 +6,12 @@
 #include "operator/reconcile/broker_nodes.h"
 #include "operator/reconcile/conditions.h"
 #include "operator/reconcile/listeners.h"
+#include "operator/reconcile/live_settings.h"
 #include "operator/reconcile/members.h"
 #include "operator/reconcile/nodes.h"
 #include "operator/reconcile/restart_gate.h"
 #include "operator/reconcile/scaling.h"
+#include "operator/reconcile/volumes.h"
 
 namespace millrace::kube_operator::reconcile {
 namespace {
@@ -147,6 +149,21 @@ api::BrokerPoolStatus waiting_pool(const api::BrokerPool& pool, const api::Condi
     return status;
 }
 
+// What goes on in a cluster that serves, for the column Status: "; waiting for …".
+std::string activity(const ClusterPlan& plan) {
+    const std::string& waiting = plan.status.rollout.waiting_for;
+    std::string text = waiting.empty() ? "" : "; waiting for " + waiting;
+    for (const auto& [name, pool] : plan.pools) {
+        for (const char* type : {"Draining", "DrainingVolumes"}) {
+            const api::Condition* drain = api::find_condition(pool.conditions, type);
+            if (text.empty() && drain != nullptr) {
+                text = "; " + drain->message;
+            }
+        }
+    }
+    return text;
+}
+
 api::Condition readiness(const ClusterInput& input, const ClusterPlan& plan) {
     if (input.pools.empty()) {
         return condition(
@@ -169,92 +186,161 @@ api::Condition readiness(const ClusterInput& input, const ClusterPlan& plan) {
             "Ready", false, "PartitionsOffline",
             fmt::format("{} partitions have no leader", plan.status.offline_partitions));
     }
-    return condition("Ready", true, "Serving",
-                     fmt::format("{} brokers serve", plan.status.brokers_summary));
+    return condition(
+        "Ready", true, "Serving",
+        fmt::format("{} brokers serve{}", plan.status.brokers_summary, activity(plan)));
 }
 
-const api::ClusterNode* record_of(const ClusterInput& input, const std::string& name) {
-    const auto found = std::ranges::find_if(
-        input.nodes, [&](const api::ClusterNode& node) { return node.metadata.name == name; });
-    return found == input.nodes.end() ? nullptr : &*found;
-}
+// The brokers as the roll sees them.
+struct RollNodes {
+    std::vector<Node> rolled;
+    std::vector<Node> kept;  // of pools whose settings are refused, or whose listeners wait
+    std::string pending;     // one that has yet to answer about new settings; empty: none
+};
 
-void build_broker(const ClusterInput& input, const Node& node, bool leaves, ClusterPlan& plan) {
+void build_broker(const ClusterInput& input, const PoolNodes& pool, const Node& node,
+                  RollNodes& roll, ClusterPlan& plan) {
     const PodView* pod = find_pod(input.pods, node.name());
-    const api::ClusterNode* record = record_of(input, node.name());
+    const api::ClusterNode* record = find_record(input.nodes, node.name());
     std::ranges::move(build_node(node, pod, record, input.known, input.environment.now),
                       std::back_inserter(plan.actions));
+    LiveSettings live = plan_live_settings(input, pool, node, plan);
     api::ClusterNodeStatus status =
-        node_status(record, pod, node.settings_hash(), input.environment.now);
+        node_status(record, pod, live.node.settings_hash(), input.environment.now);
+    status.live_keys = live.keys;
+    status.live_hash = live.hash;
+    status.restart_hash = live.restart_hash;
     withdraw(status.conditions, "Unregistered");
-    if (leaves && status.phase == "Running") {
+    if (status.phase == "Running" && pool.leaving.contains(node.id)) {
         status.phase = "Draining";
+    } else if (status.phase == "Running" && pool.emptied.contains(node.id)) {
+        status.phase = drain_phase(input, node, plan);
     }
     if (const BrokerReport* report = report_of(input, node.id)) {
         status.version = report->version;
         status.leaders = report->leaders;
     }
     plan.nodes.emplace_back(node.name(), std::move(status));
+    if (live.is_pending) {
+        roll.pending = node.name() + " to take new settings";
+    }
+    (pool.frozen || !pool.listeners_wait_for.empty() ? roll.kept : roll.rolled)
+        .push_back(std::move(live.node));
 }
 
-// kept: the brokers of pools whose settings are refused, or whose listeners wait.
-void roll_brokers(const ClusterInput& input, std::vector<Node> nodes, std::vector<Node> kept,
-                  ClusterPlan& plan) {
+// What the end of a roll waits for until the preferred leaders lead again; empty: nothing. Replicas that take long to catch up are left
+// to the controller's own check, so this never stalls.
+std::string restore_leaders(const ClusterInput& input, ClusterPlan& plan) {
+    constexpr std::int64_t kLongestMillis = 300'000;
+    constexpr std::int64_t kHalfSecondMillis = 500;
+    const api::KafkaClusterSpec& spec = input.cluster.spec;
     const api::RolloutStatus& before = input.cluster.status.rollout;
-    if (nodes.empty() && !kept.empty()) {
+    const auto automatic = spec.config.find("auto.leader.rebalance.enable");
+    const WallTime limit{
+        input.environment.now.millis -
+        std::min(kLongestMillis, spec.rollout.stall_timeout_s * kHalfSecondMillis)};
+    if (input.answers.leaders_left == 0 ||
+        (automatic != spec.config.end() && automatic->second == "false") ||
+        (before.done == before.total && before.last_progress < to_iso8601(limit))) {
+        return "";
+    }
+    plan.requests.elects_leaders = true;
+    return "the preferred leaders to lead again";
+}
+
+void roll_brokers(const ClusterInput& input, RollNodes nodes, ClusterPlan& plan) {
+    const api::RolloutStatus& before = input.cluster.status.rollout;
+    if (nodes.rolled.empty() && !nodes.kept.empty()) {
         plan.status.rollout = before;
         plan.status.rollout.waiting_for = before.phase == "Idle" ? "" : "settings that are valid";
         return;
     }
     const BrokerReport* view = cluster_view(input);
     RollDecision roll = decide_roll(
-        {.nodes = std::move(nodes),
-         .kept = std::move(kept),
+        {.nodes = std::move(nodes.rolled),
+         .kept = std::move(nodes.kept),
          .pods = &input.pods,
          .records = &input.nodes,
          .known = &input.known,
          .last_id = view == nullptr ? std::nullopt : view->controller_id,
-         .blocked_by = roll_blocker(input, plan),
+         .blocked_by = nodes.pending.empty() ? roll_blocker(input, plan) : nodes.pending,
          .rollout = &input.cluster.spec.rollout,
          .before = &before,
          .now = input.environment.now,
-         .choose = [&](const auto& in_turn) { return choose_brokers(input, in_turn, plan); }});
+         .choose =
+             [&](const NodeList& in_turn, const NodeList& outdated) {
+                 return choose_brokers(input, in_turn, outdated, plan);
+             },
+         .finish = [&] { return restore_leaders(input, plan); }});
     std::ranges::move(roll.actions, std::back_inserter(plan.actions));
     plan.status.rollout = roll.status;
+    if (roll.status.waiting_for.empty()) {
+        plan.status.rollout.waiting_for = nodes.pending;
+    }
     mark_stalled(roll.status, plan.status.conditions, input.cluster.metadata.generation,
                  input.environment.now);
 }
 
 void build_brokers(const ClusterInput& input, const std::vector<PoolNodes>& pools,
                    ClusterPlan& plan) {
-    std::vector<Node> rolled;
-    std::vector<Node> kept;
+    RollNodes roll;
     std::set<std::int64_t> used(plan.status.used_ids.begin(), plan.status.used_ids.end());
     std::vector<Action> claims;
     std::int64_t serving = 0;
     for (const PoolNodes& pool : pools) {
         for (const Node& node : pool.nodes) {
-            const bool leaves = pool.leaving.contains(node.id);
-            if (leaves && remove_if_drained(input, node, record_of(input, node.name()), plan)) {
+            if (pool.leaving.contains(node.id) &&
+                remove_if_drained(input, node, find_record(input.nodes, node.name()), plan)) {
                 continue;
             }
-            build_broker(input, node, leaves, plan);
+            build_broker(input, pool, node, roll, plan);
             std::ranges::move(update_claims({node}, input.known), std::back_inserter(claims));
             const PodView* pod = find_pod(input.pods, node.name());
             serving += pod != nullptr && serves(*pod);
             used.insert(node.id);
-            (pool.frozen || !pool.listeners_wait_for.empty() ? kept : rolled).push_back(node);
         }
         plan.pools.emplace_back(pool.pool->metadata.name, pool_status(input, pool));
+        plan_volume_drains(input, pool, plan.pools.back().second, plan.requests);
     }
     plan.status.used_ids.assign(used.begin(), used.end());
-    const std::size_t brokers = rolled.size() + kept.size();
+    const std::size_t brokers = roll.rolled.size() + roll.kept.size();
     plan.status.brokers_summary = fmt::format("{}/{}", serving, brokers);
     if (brokers > 0) {
         plan.status.internal_topic_replicas = internal_topic_replicas(input);
     }
-    roll_brokers(input, std::move(rolled), std::move(kept), plan);
+    roll_brokers(input, std::move(roll), plan);
     std::ranges::move(claims, std::back_inserter(plan.actions));
+}
+
+// One broker may be evicted, and none while that would cost a partition its leader or its min.insync.replicas. A roll that is under way
+// asks the controller itself, and needs the budget. The pods of a pool that was deleted count until they go.
+void plan_budget(const ClusterInput& input, const std::vector<PoolNodes>& pools,
+                 ClusterPlan& plan) {
+    std::set<std::string> brokers;
+    for (const PoolNodes& pool : pools) {
+        for (const Node& node : pool.nodes) {
+            brokers.insert(node.name());
+        }
+    }
+    for (const PodView& pod : input.pods) {
+        if (serves(pod)) {
+            brokers.insert(pod.name);
+        }
+    }
+    const std::string& phase = plan.status.rollout.phase;
+    const std::string held =
+        phase == "Idle" || phase == "Deferred" ? eviction_blocker(input, plan) : "";
+    if (held.empty()) {
+        withdraw(plan.status.conditions, "EvictionsHeld");
+    } else {
+        stamp(plan.status.conditions,
+              condition("EvictionsHeld", true, "ReplicasBehind", "evictions wait for " + held),
+              input.cluster.metadata.generation, input.environment.now);
+    }
+    // Before all else that belongs to no node.
+    plan.actions.emplace(plan.actions.begin(), ApplyObject{resources::pod_disruption_budget(
+                                                   bootstrap_service(input.cluster),
+                                                   std::ssize(brokers) + (held.empty() ? 0 : 1))});
 }
 
 // Events about everything that changed in the conditions of the cluster and its pools.
@@ -276,16 +362,6 @@ void hold(const ClusterInput& input, const api::Condition& why, ClusterPlan& pla
         plan.pools.emplace_back(pool.metadata.name, waiting_pool(pool, why, input.environment.now));
     }
     stamp(plan.status.conditions, why, input.cluster.metadata.generation, input.environment.now);
-}
-
-void plan_budget(const api::KafkaCluster& cluster, const std::vector<PoolNodes>& pools,
-                 ClusterPlan& plan) {
-    std::int64_t brokers = 0;
-    for (const PoolNodes& pool : pools) {
-        brokers += static_cast<std::int64_t>(pool.nodes.size());
-    }
-    plan.actions.emplace_back(
-        ApplyObject{resources::pod_disruption_budget(bootstrap_service(cluster), brokers)});
 }
 
 }  // namespace
@@ -363,10 +439,10 @@ ClusterPlan plan_cluster(const ClusterInput& input) {
         } else {
             const std::vector<PoolNodes> pools = wanted_brokers(input, coordinators.connect);
             plan_listeners(input, pools, plan);
-            plan_budget(cluster, pools, plan);
             fill_view(input, plan.status);
             build_brokers(input, pools, plan);
             plan_scaling(input, pools, plan);
+            plan_budget(input, pools, plan);
             stamp(plan.status.conditions, readiness(input, plan), cluster.metadata.generation,
                   input.environment.now);
         }

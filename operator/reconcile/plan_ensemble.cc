@@ -219,10 +219,7 @@ void keep_settings(const EnsembleInput& input, std::vector<Node>& nodes) {
 void build_members(const EnsembleInput& input, const std::vector<Node>& nodes, EnsemblePlan& plan) {
     for (const Node& node : nodes) {
         const PodView* pod = find_pod(input.pods, node.name());
-        const auto record = std::ranges::find_if(input.nodes, [&](const api::ClusterNode& one) {
-            return one.metadata.name == node.name();
-        });
-        const api::ClusterNode* before = record == input.nodes.end() ? nullptr : &*record;
+        const api::ClusterNode* before = find_record(input.nodes, node.name());
         std::ranges::move(build_node(node, pod, before, input.known, input.environment.now),
                           std::back_inserter(plan.actions));
         api::ClusterNodeStatus status =
@@ -256,12 +253,11 @@ std::string change_blocker(const EnsembleInput& input, const EnsemblePlan& plan)
 // Whether an observer is missing for want of a machine: none takes it, or its own is lost. A roll goes on without it. One that fails with the
 // wanted settings holds the roll up: that spares the members the same.
 bool lacks_machine(const Node& node, const PodView* pod, WallTime now) {
-    constexpr std::int64_t kLateMillis = 30'000;
     if (!node.observes || pod == nullptr) {
         return false;
     }
     if (pod->deleting) {
-        return pod->gone_by && now.millis > pod->gone_by->millis + kLateMillis;
+        return is_overdue(*pod, now);
     }
     return pod->waiting_reason == "Unschedulable" && pod->settings_hash == node.settings_hash();
 }

@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "lib/rebalance/planner.h"
+#include "lib/rebalance/upkeep.h"
 #include "operator/reconcile/conditions.h"
 #include "operator/reconcile/scaling.h"
 
@@ -60,6 +60,36 @@ bool is_stopped(const api::Rebalance& resource) {
     return resource.spec.action == "Stop" || resource.metadata.deleting();
 }
 
+bool changes_replicas(const api::RebalanceSpec& spec) {
+    return spec.mode == "Replicas";
+}
+
+// "40 s", "12 min", "3 h"
+std::string duration_text(std::int64_t seconds) {
+    constexpr std::int64_t kMinute = 60;
+    constexpr std::int64_t kHour = 3600;
+    return seconds < 2 * kMinute ? fmt::format("{} s", seconds)
+           : seconds < 2 * kHour ? fmt::format("{} min", seconds / kMinute)
+                                 : fmt::format("{} h", seconds / kHour);
+}
+
+// Estimates the time left by the speed since the moves began, or since their throttle changed.
+void estimate(const api::RebalanceProgress& before, api::RebalanceProgress& progress,
+              WallTime now) {
+    constexpr double kMillisPerSecond = 1000;
+    constexpr double kLongestSeconds = 1e9;
+    const std::optional<WallTime> since = api::parse_time(before.measured_since);
+    const bool goes_on = since && before.throttle == progress.throttle;
+    progress.measured_since = goes_on ? before.measured_since : to_iso8601(now);
+    progress.measured_from = goes_on ? before.measured_from : progress.bytes_left;
+    const auto copied = static_cast<double>(progress.measured_from - progress.bytes_left);
+    if (copied > 0 && progress.bytes_left > 0) {
+        const double seconds = static_cast<double>(now.millis - since->millis) / kMillisPerSecond;
+        progress.seconds_left = static_cast<std::int64_t>(std::clamp(
+            seconds * static_cast<double>(progress.bytes_left) / copied, 1.0, kLongestSeconds));
+    }
+}
+
 // The next status of one Rebalance.
 class Transition {
  public:
@@ -94,7 +124,11 @@ class Transition {
               condition("Ready", phase == "Completed", phase, message.substr(0, kMessageMax)),
               x_status.observed_generation, x_input.now);
     }
-    void enter_stopped() { enter("Stopped", "stopped; spec.action Run resumes"); }
+    void enter_stopped() {
+        x_status.progress.seconds_left.reset();
+        x_status.progress.measured_since.clear();
+        enter("Stopped", "stopped; spec.action Run resumes");
+    }
     void complete() {
         const std::string& blocked = x_status.proposal.blocked;
         enter("Completed", blocked.empty() ? "nothing is left to move" : blocked);
@@ -105,6 +139,27 @@ class Transition {
         enter("Planning", why);
     }
 
+    // The brokers that are to hold no replica: its own, or those of the cluster's drain.
+    BrokerIds leaving() const {
+        for (const api::Rebalance& other : x_input.rebalances) {
+            if (changes_replicas(x_spec) && other.metadata.name == drain_name(x_spec.cluster)) {
+                return broker_ids(other.spec.brokers);
+            }
+        }
+        return mode_of(x_spec) == Mode::remove ? broker_ids(x_spec.brokers) : BrokerIds();
+    }
+
+    Result<rebalance::Plan> make_plan() const {
+        if (const std::string why = obstacle(); !why.empty()) {
+            return fail(Errc::busy, why);
+        }
+        return changes_replicas(x_spec)
+                   ? plan_replicas(*x_input.snapshot, x_spec.topic,
+                                   static_cast<std::size_t>(x_spec.replicas.value_or(1)), leaving())
+                   : rebalance::plan(*x_input.snapshot, mode_of(x_spec),
+                                     broker_ids(x_spec.brokers));
+    }
+
     // Why it can neither plan nor begin; empty: it can. A plan made without one of the brokers would leave that one out.
     std::string obstacle() const {
         if (!x_ahead.empty()) {
@@ -113,10 +168,8 @@ class Transition {
         if (!x_input.snapshot) {
             return x_input.snapshot.error().message;
         }
-        const BrokerIds leaving =
-            mode_of(x_spec) == Mode::remove ? broker_ids(x_spec.brokers) : BrokerIds();
         for (const std::int32_t id : broker_ids(x_input.brokers)) {
-            if (!x_input.snapshot->brokers.contains(id) && !rebalance::contains(leaving, id)) {
+            if (!x_input.snapshot->brokers.contains(id) && !rebalance::contains(leaving(), id)) {
                 return fmt::format("waiting for broker {}", id);
             }
         }
@@ -124,11 +177,7 @@ class Transition {
     }
 
     void propose() {
-        const std::string why = obstacle();
-        Result<rebalance::Plan> plan =
-            why.empty()
-                ? rebalance::plan(*x_input.snapshot, mode_of(x_spec), broker_ids(x_spec.brokers))
-                : Result<rebalance::Plan>(fail(Errc::busy, why));
+        Result<rebalance::Plan> plan = make_plan();
         if (!plan) {
             enter("Planning", plan.error().message);
             return;
@@ -136,7 +185,8 @@ class Transition {
         api::Proposal& proposal = x_status.proposal;
         proposal = {.revision = proposal.revision,
                     .blocked = blocked_text(std::move(plan->blocked))};
-        if (plan->moves.empty() && !proposal.blocked.empty() && mode_of(x_spec) == Mode::remove) {
+        if (plan->moves.empty() && !proposal.blocked.empty() &&
+            (mode_of(x_spec) == Mode::remove || changes_replicas(x_spec))) {
             enter("Blocked", proposal.blocked);
             return;
         }
@@ -218,7 +268,10 @@ class Transition {
         progress = {fmt::format("{}/{}", step.done, moves.size()), step.bytes_left,
                     changes.throttle ? changes.throttle->rate : progress.throttle};
         if (step.done < moves.size()) {
-            enter("Executing", progress_text(step, moves.size()));
+            estimate(x_resource.status.progress, progress, x_input.now);
+            const std::optional<std::int64_t>& left = progress.seconds_left;
+            enter("Executing", progress_text(step, moves.size()) +
+                                   (left ? "; about " + duration_text(*left) + " more" : ""));
         } else if (x_status.proposal.is_partial || has_replicas_left()) {
             plan_again("more partitions have to move");
         } else {
@@ -258,7 +311,9 @@ RebalancePlan plan_rebalances(const RebalanceInput& input) {
     RebalancePlan plan;
     for (const api::Rebalance& resource : input.rebalances) {
         const std::string& name = resource.metadata.name;
-        const std::string& first = executing.empty() || executing == name ? drain : executing;
+        // A drain may be waiting for a topic to have fewer replicas.
+        const std::string preceding = changes_replicas(resource.spec) ? "" : drain;
+        const std::string& first = executing.empty() || executing == name ? preceding : executing;
         plan.statuses.push_back(
             Transition(input, resource, first == name ? "" : first).run(plan.changes));
         if (plan.statuses.back().phase == "Executing") {

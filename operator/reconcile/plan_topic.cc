@@ -1,3 +1,5 @@
+#include "operator/reconcile/plan_topic.h"
+
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -62,9 +64,9 @@ std::vector<api::TopicDrift> drift_of(const api::KafkaTopicSpec& spec, const Set
         drift.push_back(
             {"partitions", std::to_string(*spec.partitions), std::to_string(observed.partitions)});
     }
-    if (spec.replicas && *spec.replicas != observed.replicas) {
-        drift.push_back(
-            {"replicas", std::to_string(*spec.replicas), std::to_string(observed.replicas)});
+    if (spec.replicas && (*spec.replicas != observed.replicas || observed.is_uneven)) {
+        drift.push_back({"replicas", std::to_string(*spec.replicas),
+                         (observed.is_uneven ? "up to " : "") + std::to_string(observed.replicas)});
     }
     for (const auto& [key, value] : wanted) {
         const auto found = observed.config.find(key);
@@ -78,6 +80,50 @@ std::vector<api::TopicDrift> drift_of(const api::KafkaTopicSpec& spec, const Set
         }
     }
     return drift;
+}
+
+// The Rebalance that gives the topic the replicas of its spec; null: none, or it is complete.
+const api::Rebalance* find_rebalance(const TopicInput& input) {
+    const auto found = std::ranges::find_if(input.rebalances, [&input](const api::Rebalance& one) {
+        return one.spec.replicas == input.topic.spec.replicas && one.status.phase != "Completed" &&
+               input.topic.spec.management_policy == "Managed";
+    });
+    return found == input.rebalances.end() ? nullptr : &*found;
+}
+
+void change_replicas(const TopicInput& input, std::vector<TopicAction>& actions) {
+    constexpr std::size_t kStemMax = 230;
+    const api::Metadata& owner = input.topic.metadata;
+    const std::int64_t replicas = *input.topic.spec.replicas;
+    const std::string name = fmt::format(
+        "{}-replicas-{}", owner.name.size() > kStemMax ? owner.uid : owner.name, replicas);
+    // One of this name that is complete has to go first.
+    if (std::ranges::none_of(input.rebalances, [&name](const api::Rebalance& one) {
+            return one.metadata.name == name && one.status.phase == "Completed";
+        })) {
+        actions.emplace_back(ApplyObject{
+            resources::topic_rebalance(*input.cluster, name, {"KafkaTopic", owner.name, owner.uid},
+                                       topic_name(input.topic), replicas)});
+    }
+}
+
+// Deletes the Rebalances that are complete or no longer wanted; the one that is left is what the topic waits for.
+void follow_rebalances(const TopicInput& input, TopicPlan& plan, api::Condition& ready) {
+    const api::Rebalance* wanted = find_rebalance(input);
+    for (const api::Rebalance& one : input.rebalances) {
+        if (&one != wanted && !one.metadata.deleting()) {
+            plan.actions.emplace_back(
+                DeleteObject{"Rebalance", one.metadata.name, one.metadata.uid});
+        }
+    }
+    if (wanted == nullptr || ready.reason == "ChangeRefused") {
+        return;
+    }
+    const bool is_blocked = wanted->status.phase == "Blocked";
+    ready = condition("Ready", false, is_blocked ? "ChangeRefused" : "ChangingReplicas",
+                      fmt::format("Rebalance {}{}", wanted->metadata.name,
+                                  is_blocked ? ": " + wanted->status.proposal.blocked
+                                             : " changes the number of replicas"));
 }
 
 // What can be done about the drift, as actions; and what cannot, as text.
@@ -97,9 +143,7 @@ std::string mend(const TopicInput& input, const std::vector<api::TopicDrift>& dr
                                       input.observed->partitions);
             }
         } else if (item.key == "replicas") {
-            refused =
-                fmt::format("the topic has {} replicas; changing them comes with a later release",
-                            input.observed->replicas);
+            change_replicas(input, actions);
         } else {
             // An empty value is one too: whether the key is there decides.
             const auto wanted = settings.find(item.key);
@@ -237,6 +281,8 @@ void plan_present(const TopicInput& input, TopicPlan& plan, api::Condition& read
     const std::string refused = mend(input, plan.status.drift, plan.actions);
     if (!refused.empty()) {
         ready = condition("Ready", false, "ChangeRefused", refused);
+    } else if (plan.status.drift_summary == "replicas") {
+        ready = condition("Ready", false, "ChangingReplicas", "the number of replicas is changed");
     } else {
         plan.actions.emplace_back(
             Announce{false, "TopicAltered", "Set as declared: " + plan.status.drift_summary + "."});
@@ -275,6 +321,9 @@ TopicPlan plan_topic(const TopicInput& input) {
             plan_missing(input, plan, ready);
         }
         plan.status.observed_generation = topic.metadata.generation;
+    }
+    if (blocked(input).type.empty()) {
+        follow_rebalances(input, plan, ready);
     }
     stamp(plan.status.conditions, std::move(ready), topic.metadata.generation,
           input.environment.now);

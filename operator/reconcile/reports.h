@@ -20,6 +20,7 @@ struct BrokerReport {
     std::int64_t leaders = 0;
     std::int64_t offline_partitions = 0;
     std::int64_t under_replicated = 0;
+    std::optional<NodeIds> cordoned{};  // in rising order; none: its image knows no cordon
 };
 
 // What a member of an ensemble says of itself, and of the ensemble, while it serves.

@@ -8,7 +8,8 @@ namespace millrace::kube_operator::reconcile {
 namespace {
 
 using resources::Node;
-using Nodes = std::vector<const Node*>;
+
+constexpr std::string_view kNoAnswer = "the controller to say what a restart would break";
 
 // broker.rack of the node's pool; empty: none.
 std::string rack_of(const ClusterInput& input, const Node& node) {
@@ -22,7 +23,7 @@ std::string rack_of(const ClusterInput& input, const Node& node) {
 }
 
 // Whether a broker of the node's pool serves with the wanted settings: a bad image or setting must cost one broker, not a rack.
-bool is_proven(const ClusterInput& input, const Nodes& outdated, const Node& node) {
+bool is_proven(const ClusterInput& input, const NodeList& outdated, const Node& node) {
     return std::ranges::any_of(input.pods, [&](const PodView& pod) {
         return pod.pool == node.pool && serves(pod) &&
                std::ranges::count(outdated, pod.node_id, &Node::id) == 0;
@@ -89,24 +90,27 @@ const RestartRisk* find_risk(const ClusterInput& input, const NodeIds& brokers, 
     }
     const auto found = input.risks->find(brokers);
     if (found == input.risks->end()) {
-        plan.risk_questions.push_back(brokers);
+        if (std::ranges::count(plan.risk_questions, brokers) == 0) {
+            plan.risk_questions.push_back(brokers);
+        }
         return nullptr;
     }
     return &found->second;
 }
 
-Turn choose_brokers(const ClusterInput& input, const Nodes& in_turn, ClusterPlan& plan) {
+Turn choose_brokers(const ClusterInput& input, const NodeList& in_turn, const NodeList& outdated,
+                    ClusterPlan& plan) {
     const Node* next = in_turn.front();
     if (!input.risks) {
         return {.nodes = {next}, .blocked_by = health_blocker(input)};
     }
     const std::string rack = rack_of(input, *next);
-    Nodes mates;
+    NodeList mates;
     NodeIds ids;
     for (const Node* node : in_turn) {
         if (node == next ||
             (!rack.empty() && rack_of(input, *node) == rack &&
-             node->id != plan.status.controller_id && is_proven(input, in_turn, *node))) {
+             node->id != plan.status.controller_id && is_proven(input, outdated, *node))) {
             mates.push_back(node);
             ids.push_back(node->id);
         }
@@ -114,7 +118,7 @@ Turn choose_brokers(const ClusterInput& input, const Nodes& in_turn, ClusterPlan
     const RestartRisk* alone = find_risk(input, {next->id}, plan);
     const RestartRisk* together = mates.size() > 1 ? find_risk(input, ids, plan) : alone;
     if (alone == nullptr || together == nullptr) {
-        return {.blocked_by = "the controller to say what a restart would break"};
+        return {.blocked_by = std::string(kNoAnswer)};
     }
     if (std::string blocker = risk_blocker(*alone, next->name()); !blocker.empty()) {
         return {.blocked_by = std::move(blocker)};
@@ -127,6 +131,20 @@ Turn choose_brokers(const ClusterInput& input, const Nodes& in_turn, ClusterPlan
         return {.nodes = std::move(mates)};
     }
     return {.nodes = {next}, .outage = outage_of(*alone)};
+}
+
+std::string eviction_blocker(const ClusterInput& input, ClusterPlan& plan) {
+    if (plan.status.under_replicated == 0 || !std::ranges::all_of(input.pods, serves)) {
+        return "";
+    }
+    std::string blocker;
+    for (const PodView& pod : input.pods) {
+        const RestartRisk* risk = find_risk(input, {pod.node_id}, plan);
+        if (blocker.empty() && input.risks) {
+            blocker = risk == nullptr ? std::string(kNoAnswer) : risk_blocker(*risk, pod.name);
+        }
+    }
+    return blocker;
 }
 
 }  // namespace millrace::kube_operator::reconcile

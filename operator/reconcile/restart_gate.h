@@ -9,8 +9,11 @@ namespace millrace::kube_operator::reconcile {
 const RestartRisk* find_risk(const ClusterInput& input, const NodeIds& brokers, ClusterPlan& plan);
 
 // The next broker with the rest of its rack if that breaks nothing; else alone, if that breaks only what every restart of it breaks.
-// in_turn: the outdated brokers, the next one first.
-Turn choose_brokers(const ClusterInput& input, const std::vector<const resources::Node*>& in_turn,
+// in_turn: those of the outdated brokers that may go, the next one first.
+Turn choose_brokers(const ClusterInput& input, const NodeList& in_turn, const NodeList& outdated,
                     ClusterPlan& plan);
+
+// Why no broker may be evicted now, though all serve; empty: one may. The controller is asked only while partitions are under-replicated.
+std::string eviction_blocker(const ClusterInput& input, ClusterPlan& plan);
 
 }  // namespace millrace::kube_operator::reconcile

@@ -19,13 +19,13 @@ bool has(const NodeIds& ids, std::int64_t id) {
     return std::ranges::find(ids, id) != ids.end();
 }
 
-// Whether the condition has had its status for kSettleMillis.
-bool has_settled(const std::vector<api::Condition>& conditions, std::string_view type,
-                 WallTime now) {
+// Whether the condition has had its status for so long.
+bool has_settled(const std::vector<api::Condition>& conditions, std::string_view type, WallTime now,
+                 std::int64_t millis = kSettleMillis) {
     const api::Condition* found = api::find_condition(conditions, type);
     const auto since =
         found == nullptr ? std::nullopt : api::parse_time(found->last_transition_time);
-    return since && now.millis - since->millis >= kSettleMillis;
+    return since && now.millis - since->millis >= millis;
 }
 
 // Why no broker can be removed; empty: they can.
@@ -60,7 +60,7 @@ const api::Rebalance* find_rebalance(const ClusterInput& input, const std::strin
 
 struct Brokers {
     NodeIds staying;
-    NodeIds leaving;
+    NodeIds leaving;       // also those that are only emptied
     std::string starting;  // one that stays and does not serve; empty: none
 };
 
@@ -68,7 +68,7 @@ Brokers brokers_of(const ClusterInput& input, const std::vector<PoolNodes>& pool
     Brokers brokers;
     for (const PoolNodes& pool : pools) {
         for (const Node& node : pool.nodes) {
-            const bool leaves = pool.leaving.contains(node.id);
+            const bool leaves = pool.leaving.contains(node.id) || pool.emptied.contains(node.id);
             const PodView* pod = find_pod(input.pods, node.name());
             (leaves ? brokers.leaving : brokers.staying).push_back(node.id);
             if (!leaves && (pod == nullptr || !serves(*pod))) {
@@ -101,13 +101,38 @@ void keep_or_delete(const ClusterInput& input, const api::Rebalance& present, bo
     }
 }
 
+// The controller's answer about a broker that a partition names; null for any other, and without an answer.
+const RestartRisk* find_load(const ClusterInput& input, std::int64_t id) {
+    if (!input.risks) {
+        return nullptr;
+    }
+    const auto risk = input.risks->find({id});
+    return risk == input.risks->end() || risk->second.replicas == 0 ? nullptr : &risk->second;
+}
+
+// A broker that is down and that partitions still name. After a complete drain these belong to topics that are being deleted.
+std::optional<std::int64_t> find_awaited(const ClusterInput& input, const NodeIds& ids) {
+    const auto found = std::ranges::find_if(ids, [&input](std::int64_t id) {
+        const RestartRisk* load = find_load(input, id);
+        return load != nullptr && load->registered == 0;
+    });
+    return found == ids.end() ? std::nullopt : std::optional(*found);
+}
+
+void plan_cordon(const ClusterInput& input, const Brokers& brokers, ClusterPlan& plan) {
+    for (const BrokerReport& report : input.reports) {
+        if (report.controller_id == report.broker_id && report.cordoned &&
+            *report.cordoned != brokers.leaving) {
+            plan.requests.cordon = brokers.leaving;
+        }
+    }
+}
+
 void plan_drain(const ClusterInput& input, const Brokers& brokers, ClusterPlan& plan) {
+    constexpr std::int64_t kWhileDownMillis = 60'000;
     const std::string name = drain_name(input.cluster.metadata.name);
-    const bool holds_replicas =
-        input.risks && std::ranges::any_of(brokers.leaving, [&](std::int64_t id) {
-            const auto risk = input.risks->find({id});
-            return risk != input.risks->end() && risk->second.replicas > 0;
-        });
+    const bool holds_replicas = std::ranges::any_of(
+        brokers.leaving, [&input](std::int64_t id) { return find_load(input, id) != nullptr; });
     const api::Rebalance* present = find_rebalance(input, name);
     if (present == nullptr) {
         if (holds_replicas && brokers.starting.empty()) {
@@ -119,7 +144,8 @@ void plan_drain(const ClusterInput& input, const Brokers& brokers, ClusterPlan& 
     // A topic was created on a broker after it had been drained.
     const bool is_outdated =
         holds_replicas && present->status.phase == "Completed" &&
-        has_settled(present->status.conditions, "Ready", input.environment.now);
+        has_settled(present->status.conditions, "Ready", input.environment.now,
+                    find_awaited(input, brokers.leaving) ? kWhileDownMillis : kSettleMillis);
     keep_or_delete(input, *present,
                    !brokers.leaving.empty() && !is_outdated &&
                        std::ranges::all_of(brokers.leaving, is_named) &&
@@ -153,9 +179,10 @@ void plan_fill(const ClusterInput& input, const Brokers& brokers, ClusterPlan& p
     }
 }
 
-void report_drain(const ClusterInput& input, const Brokers& brokers,
+void report_drain(const ClusterInput& input, const Brokers& brokers, const PoolNodes& pool,
                   api::BrokerPoolStatus& status) {
     status.drain_bytes_left.reset();
+    status.drain_seconds_left.reset();
     if (status.draining.empty()) {
         withdraw(status.conditions, "Draining");
         return;
@@ -163,15 +190,27 @@ void report_drain(const ClusterInput& input, const Brokers& brokers,
     const api::Rebalance* drain = find_rebalance(input, drain_name(input.cluster.metadata.name));
     const api::Condition* progress =
         drain == nullptr ? nullptr : api::find_condition(drain->status.conditions, "Ready");
-    std::string state = removal_blocker(input);
+    std::string state = pool.leaving.empty() && input.risks ? "" : removal_blocker(input);
+    const std::optional<std::int64_t> awaited = find_awaited(input, status.draining);
+    if (state.empty() && awaited && drain != nullptr && drain->status.phase == "Completed") {
+        state = fmt::format(
+            "broker {} is down, and the deletion of a topic waits for it; bring it back, with "
+            "new claims if its disks are lost",
+            *awaited);
+    }
     bool is_blocked = !state.empty();
     if (!is_blocked && progress != nullptr) {
         state = progress->message;
         is_blocked = drain->status.phase == "Blocked";
         status.drain_bytes_left = drain->status.progress.bytes_left;
+        status.drain_seconds_left = drain->status.progress.seconds_left;
     } else if (!is_blocked) {
         state = brokers.starting.empty() ? "checking for replicas"
                                          : fmt::format("waiting for {} to serve", brokers.starting);
+    }
+    if (is_blocked && pool.pool->metadata.deleting()) {
+        state += fmt::format("; the annotation {}=true deletes the pool as it is",
+                             api::kAnnotationSkipDrain);
     }
     stamp(status.conditions,
           condition("Draining", true, is_blocked ? "DrainBlocked" : "Draining",
@@ -198,7 +237,55 @@ void delete_objects(const ClusterInput& input, Node node, const api::ClusterNode
         Announce{false, "BrokerRemoved", name + " is removed from the cluster.", node.pool, name});
 }
 
+bool has_finalizer(const api::BrokerPool& pool, std::string_view name) {
+    return std::ranges::count(pool.metadata.finalizers, name) > 0;
+}
+
+// Whether a pool that is being deleted still waits for its drain. A deletion in the foreground takes the pods first, and one that
+// orphans them is to leave them as they are.
+bool awaits_drain(const api::BrokerPool& pool, const std::vector<api::ClusterNode>& nodes) {
+    const auto skip = pool.metadata.annotations.find(std::string(api::kAnnotationSkipDrain));
+    return has_finalizer(pool, kDrainFinalizer) && !has_finalizer(pool, "foregroundDeletion") &&
+           !has_finalizer(pool, "orphan") &&
+           (skip == pool.metadata.annotations.end() || skip->second != "true") &&
+           std::ranges::any_of(nodes, [&pool](const api::ClusterNode& node) {
+               return node.spec.pool == pool.metadata.name;
+           });
+}
+
 }  // namespace
+
+PoolDeletions plan_pool_deletions(const std::vector<api::BrokerPool>& pools,
+                                  const std::vector<api::ClusterNode>& nodes, bool has_cluster) {
+    PoolDeletions plan;
+    for (const api::BrokerPool& pool : pools) {
+        const bool has_heir = std::ranges::any_of(pools, [&pool](const api::BrokerPool& other) {
+            return &other != &pool && !other.metadata.deleting() && other.spec.replicas > 0;
+        });
+        const bool stays = !pool.metadata.deleting();
+        const bool is_held = has_cluster && has_heir && (stays || awaits_drain(pool, nodes));
+        if (is_held != has_finalizer(pool, kDrainFinalizer)) {
+            plan.finalizers.emplace_back(pool.metadata, is_held);
+        }
+        if (stays || is_held) {
+            plan.pools.emplace_back(pool).spec.replicas = stays ? pool.spec.replicas : 0;
+        }
+    }
+    return plan;
+}
+
+std::string drain_phase(const ClusterInput& input, const Node& node, ClusterPlan& plan) {
+    const RestartRisk* risk = find_risk(input, {node.id}, plan);
+    const api::ClusterNode* record = find_record(input.nodes, node.name());
+    const bool was_empty = record != nullptr && record->status.phase == "Drained";
+    const bool is_empty = risk == nullptr ? was_empty : risk->replicas == 0;
+    if (is_empty && !was_empty) {
+        plan.actions.emplace_back(Announce{false, "BrokerDrained",
+                                           node.name() + " holds no replica and keeps running.",
+                                           node.pool});
+    }
+    return is_empty ? "Drained" : "Draining";
+}
 
 std::string drain_name(const std::string& cluster) {
     return cluster + "-scale-down";
@@ -240,12 +327,20 @@ bool remove_if_drained(const ClusterInput& input, const Node& node, const api::C
 void plan_scaling(const ClusterInput& input, const std::vector<PoolNodes>& pools,
                   ClusterPlan& plan) {
     const Brokers brokers = brokers_of(input, pools);
+    plan_cordon(input, brokers, plan);
     plan_drain(input, brokers, plan);
     plan_fill(input, brokers, plan);
     for (std::size_t i = 0; i < pools.size(); ++i) {
         api::BrokerPoolStatus& status = plan.pools.at(i).second;
         status.draining.assign(pools[i].leaving.begin(), pools[i].leaving.end());
-        report_drain(input, brokers, status);
+        for (const std::int64_t id : pools[i].emptied) {
+            const RestartRisk* risk = find_risk(input, {id}, plan);
+            if (risk == nullptr ? !input.risks || has(pools[i].pool->status.draining, id)
+                                : risk->replicas > 0) {
+                status.draining.push_back(id);
+            }
+        }
+        report_drain(input, brokers, pools[i], status);
     }
 }
 

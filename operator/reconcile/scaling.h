@@ -14,7 +14,22 @@ std::string drain_name(const std::string& cluster);
 bool remove_if_drained(const ClusterInput& input, const resources::Node& node,
                        const api::ClusterNode* record, ClusterPlan& plan);
 
-// Creates and deletes the cluster's own Rebalances, and reports drains in plan.pools, which is in the order of pools.
+// Phase of a broker that runs and is to hold no replica: Draining or Drained.
+std::string drain_phase(const ClusterInput& input, const resources::Node& node, ClusterPlan& plan);
+
+// Held by a pool while another one could take its partitions: its deletion drains its brokers first.
+inline constexpr std::string_view kDrainFinalizer = "millrace.dev/drain";
+
+struct PoolDeletions {
+    // The pools to plan for. One that is being drained for its deletion has no replicas; others that are deleted are left out.
+    std::vector<api::BrokerPool> pools;
+    std::vector<std::pair<api::Metadata, bool>> finalizers;  // to add (true) or to remove
+};
+// pools: all that name one cluster; nodes: its brokers. has_cluster: it exists and is not being deleted.
+PoolDeletions plan_pool_deletions(const std::vector<api::BrokerPool>& pools,
+                                  const std::vector<api::ClusterNode>& nodes, bool has_cluster);
+
+// Cordons brokers that are to be empty, creates and deletes the cluster's own Rebalances, and reports drains in plan.pools, which is in the order of pools.
 void plan_scaling(const ClusterInput& input, const std::vector<PoolNodes>& pools,
                   ClusterPlan& plan);
 

@@ -152,7 +152,31 @@ std::string node_selector(std::string_view cluster, Role role, std::string_view 
 }
 
 std::string claim_name(const Node& node) {
-    return node.name() + "-data";
+    return node.volume_id == 0 ? node.name() + "-data"
+                               : fmt::format("{}-data-{}", node.name(), node.volume_id);
+}
+
+std::vector<Node> per_claim(const Node& node) {
+    if (node.storage.type == "Ephemeral") {
+        return {};
+    }
+    std::vector<Node> claims{node};
+    for (const Volume& volume : node.volumes) {
+        Node& one = claims.emplace_back(node);
+        one.volume_id = volume.claim.id;
+        one.storage.size = volume.claim.size;
+        one.storage.storage_class = volume.claim.storage_class;
+        one.is_drained = node.is_drained || volume.is_drained;
+    }
+    return claims;
+}
+
+std::string mount_path(std::int64_t id) {
+    return id == 0 ? std::string(kDataPath) : fmt::format("/mnt/millrace/{}{}", kVolumePrefix, id);
+}
+
+std::string log_directory(std::int64_t id) {
+    return mount_path(id) + (id == 0 ? "/kafka" : fmt::format("/kafka-{}", id));
 }
 
 std::string certificates_name(const Node& node) {

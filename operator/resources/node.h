@@ -35,10 +35,14 @@ inline constexpr std::string_view kLabelRole = "millrace.dev/role";
 inline constexpr std::string_view kLabelNodeId = "millrace.dev/node-id";
 inline constexpr std::string_view kLabelObserver = "millrace.dev/observer";  // only those have it
 inline constexpr std::string_view kLabelListener = "millrace.dev/listener";  // of its Services
+inline constexpr std::string_view kLabelVolume = "millrace.dev/volume";      // of a further claim
 inline constexpr std::string_view kAnnotationHash = "millrace.dev/settings-hash";
 inline constexpr std::string_view kAnnotationDataSince = "millrace.dev/data-since";  // of a claim
 inline constexpr std::string_view kAnnotationMembers = "millrace.dev/members";       // the same
 inline constexpr std::string_view kAnnotationDrained = "millrace.dev/drained";       // the same
+// Of a pod: the values of api::kAnnotationRestart that its cluster or ensemble, and its pool, had when it was made.
+inline constexpr std::string_view kAnnotationClusterRestart = "millrace.dev/cluster-restart";
+inline constexpr std::string_view kAnnotationPoolRestart = "millrace.dev/pool-restart";
 
 // Keys of zoo.cfg that name the members of an ensemble. A member needs them at its first start: their change asks for no restart.
 inline constexpr std::string_view kServerKeys = "server.";
@@ -53,6 +57,14 @@ inline constexpr std::int64_t kElectionPort = 3888;
 inline constexpr std::int64_t kCoordinatorAdminPort = 8080;
 inline constexpr std::int64_t kBrokerAdminPort = 9404;
 
+// A further volume of one broker.
+struct Volume {
+    api::Volume claim;
+    bool is_retired = false;  // its pool no longer names it
+    bool is_drained = false;  // retired and found empty; kept with the claim
+    bool is_mounted = true;
+};
+
 struct Node {
     Role role = Role::broker;
     std::int64_t id = 0;
@@ -66,7 +78,11 @@ struct Node {
     std::string data_since;    // kept with the claim; empty: it may hold nothing
     std::string data_members;  // the same: who votes in the ensemble, "1,2,3"
     bool is_drained = false;   // the same: its broker was emptied and removed
-    std::string resources;     // JSON of container resources, may be empty
+    std::vector<Volume> volumes;
+    std::int64_t volume_id = 0;   // set by per_claim; 0: the volume that every node has
+    std::string cluster_restart;  // for kAnnotationClusterRestart; empty: none
+    std::string pool_restart;     // the same for kAnnotationPoolRestart
+    std::string resources;        // JSON of container resources, may be empty
     api::PodTemplate pod;
     std::map<std::string, std::string> files;  // file name → content, mounted at kConfigPath
     // Environment that may change under a running pod: each start of the container reads it anew, and no restart is asked for.
@@ -94,6 +110,16 @@ std::string claim_name(const Node& node);
 
 // Name of the Secret with a node's key and certificates.
 std::string certificates_name(const Node& node);
+
+// The node once for each of its claims, with the storage, the volume_id and the mark of that claim. None for ephemeral storage.
+std::vector<Node> per_claim(const Node& node);
+
+// Where a broker's volume is mounted, and the log directory on it. id: as Node::volume_id.
+std::string mount_path(std::int64_t id);
+std::string log_directory(std::int64_t id);
+
+// Pods name their further volumes by this and the id.
+inline constexpr std::string_view kVolumePrefix = "volume-";
 
 // Name of the headless Service that gives the nodes of a role their DNS names. A cluster and an ensemble may share a name.
 std::string nodes_service(std::string_view cluster, Role role);

@@ -93,6 +93,21 @@ json data_volume(const Node& node) {
     return {{"name", "data"}, {"persistentVolumeClaim", {{"claimName", claim_name(node)}}}};
 }
 
+void mount_volumes(const Node& node, json& spec) {
+    for (const Volume& volume : node.volumes) {
+        if (!volume.is_mounted) {
+            continue;
+        }
+        Node one = node;
+        one.volume_id = volume.claim.id;
+        const std::string name = fmt::format("{}{}", kVolumePrefix, one.volume_id);
+        spec["volumes"].push_back(
+            {{"name", name}, {"persistentVolumeClaim", {{"claimName", claim_name(one)}}}});
+        spec["containers"][0]["volumeMounts"].push_back(
+            {{"name", name}, {"mountPath", mount_path(one.volume_id)}});
+    }
+}
+
 // What the Pod Security Standard "restricted" asks of a pod; the rest of it is asked of each container.
 json pod_security() {
     return {{"runAsNonRoot", true},
@@ -190,6 +205,22 @@ json ingress_rule(const Ingress& rule, const json& own_nodes) {
     return ingress;
 }
 
+json own_rebalance(const api::KafkaCluster& cluster, const std::string& name, std::string_view mode,
+                   const Owner& owner) {
+    return {{"apiVersion", api::kApiVersion},
+            {"kind", "Rebalance"},
+            {"metadata", service_metadata({.name = name,
+                                           .namespace_name = cluster.metadata.namespace_name,
+                                           .cluster = cluster.metadata.name,
+                                           .owner = owner})},
+            {"spec",
+             {{"clusterRef", {{"name", cluster.metadata.name}}},
+              {"mode", mode},
+              {"approval", "Auto"},
+              {"throttleBytesPerSecond", cluster.spec.move_limits.throttle},
+              {"maxMovesPerBroker", cluster.spec.move_limits.moves_per_broker}}}};
+}
+
 }  // namespace
 
 std::string config_map_name(const Node& node) {
@@ -217,6 +248,9 @@ std::string volume_claim(const Node& node) {
         meta["annotations"] = {{kAnnotationDataSince, node.data_since},
                                {kAnnotationMembers, node.data_members}};
     }
+    if (node.volume_id != 0) {
+        meta["labels"][kLabelVolume] = std::to_string(node.volume_id);
+    }
     if (node.is_drained) {
         meta["annotations"][kAnnotationDrained] = "true";
     }
@@ -234,6 +268,12 @@ std::string pod(const Node& node) {
     meta["labels"].update(own_labels);
     meta["annotations"] = node.pod.annotations;
     meta["annotations"][kAnnotationHash] = node.settings_hash();
+    if (!node.cluster_restart.empty()) {
+        meta["annotations"][kAnnotationClusterRestart] = node.cluster_restart;
+    }
+    if (!node.pool_restart.empty()) {
+        meta["annotations"][kAnnotationPoolRestart] = node.pool_restart;
+    }
     json spec = {{"hostname", node.name()},
                  {"subdomain", nodes_service(node.cluster, node.role)},
                  {"terminationGracePeriodSeconds", 60},
@@ -251,6 +291,7 @@ std::string pod(const Node& node) {
         spec["containers"][0]["volumeMounts"].push_back(
             {{"name", "tls"}, {"mountPath", kCertificatesPath}, {"readOnly", true}});
     }
+    mount_volumes(node, spec);
     for (const auto& [name, text] : node.pod.spec) {
         if (text.empty()) {
             continue;
@@ -285,21 +326,20 @@ std::string cluster_node(const Node& node) {
 
 std::string rebalance(const api::KafkaCluster& cluster, const std::string& name,
                       std::string_view mode, const std::vector<std::int64_t>& brokers) {
-    const api::Metadata& owner = cluster.metadata;
-    return json{{"apiVersion", api::kApiVersion},
-                {"kind", "Rebalance"},
-                {"metadata", service_metadata({.name = name,
-                                               .namespace_name = owner.namespace_name,
-                                               .cluster = owner.name,
-                                               .owner = {"KafkaCluster", owner.name, owner.uid}})},
-                {"spec",
-                 {{"clusterRef", {{"name", owner.name}}},
-                  {"mode", mode},
-                  {"brokers", brokers},
-                  {"approval", "Auto"},
-                  {"throttleBytesPerSecond", cluster.spec.move_limits.throttle},
-                  {"maxMovesPerBroker", cluster.spec.move_limits.moves_per_broker}}}}
-        .dump();
+    json object = own_rebalance(cluster, name, mode,
+                                {"KafkaCluster", cluster.metadata.name, cluster.metadata.uid});
+    object["spec"]["brokers"] = brokers;
+    return object.dump();
+}
+
+std::string topic_rebalance(const api::KafkaCluster& cluster, const std::string& name,
+                            const Owner& owner, const std::string& topic, std::int64_t replicas) {
+    json object = own_rebalance(cluster, name, "Replicas", owner);
+    // To hold up its owner's deletion would take a right on the finalizers of topics.
+    object["metadata"]["ownerReferences"][0].erase("blockOwnerDeletion");
+    object["spec"]["topic"] = topic;
+    object["spec"]["replicas"] = replicas;
+    return object.dump();
 }
 
 std::string service(const ServiceSpec& spec) {

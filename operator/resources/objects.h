@@ -21,6 +21,9 @@ std::string cluster_node(const Node& node);
 // A Rebalance that belongs to the cluster and needs no approval. spec.action is left to people.
 std::string rebalance(const api::KafkaCluster& cluster, const std::string& name,
                       std::string_view mode, const std::vector<std::int64_t>& brokers);
+// The same for the replication factor of a topic. It belongs to the KafkaTopic.
+std::string topic_rebalance(const api::KafkaCluster& cluster, const std::string& name,
+                            const Owner& owner, const std::string& topic, std::int64_t replicas);
 
 // What the Service of one listener has beside the others.
 struct Exposure {

@@ -157,6 +157,16 @@ std::vector<kube::JsonPtr> Caches::same_topic(const nlohmann::json& resource) co
     return resources;
 }
 
+std::map<std::string, std::set<kube::ObjectName>> Caches::topics_of(
+    const kube::ObjectName& cluster) const {
+    std::map<std::string, std::set<kube::ObjectName>> topics;
+    for (auto at = x_topics.lower_bound({cluster, ""});
+         at != x_topics.end() && at->first.first == cluster; ++at) {
+        topics.emplace_hint(topics.end(), at->first.second, at->second);
+    }
+    return topics;
+}
+
 bool Caches::is_left_behind(const nlohmann::json& object) const {
     const nlohmann::json& owner = controller_of(object);
     const kube::JsonPtr present =

@@ -37,6 +37,9 @@ class Caches {
     std::vector<kube::JsonPtr> all(std::string_view kind, const std::string& name_space) const;
     // The KafkaTopics about the same topic of the same cluster as this one, itself included where it is cached.
     std::vector<kube::JsonPtr> same_topic(const nlohmann::json& resource) const;
+    // The names of a cluster's KafkaTopics, by the name of their topic.
+    std::map<std::string, std::set<kube::ObjectName>> topics_of(
+        const kube::ObjectName& cluster) const;
     // Whether the resource that this one belongs to was replaced by another of the same name: the garbage collector is about to take it.
     bool is_left_behind(const nlohmann::json& object) const;
     // The nodes of a cluster or an ensemble.

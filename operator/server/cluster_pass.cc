@@ -1,8 +1,11 @@
 #include <nlohmann/json.hpp>
 
+#include "lib/base/log.h"
 #include "operator/kube/json_text.h"
 #include "operator/reconcile/listeners.h"
 #include "operator/reconcile/nodes.h"
+#include "operator/reconcile/scaling.h"
+#include "operator/server/broker_admin.h"
 #include "operator/server/cluster_certificates.h"
 #include "operator/server/resource_types.h"
 
@@ -33,31 +36,37 @@ BrokerReport report_of(const nlohmann::json& answer) {
     report.leaders = std::max<std::int64_t>(integer_at(answer, "leaders"), 0);
     report.offline_partitions = std::max<std::int64_t>(integer_at(answer, "offlinePartitions"), 0);
     report.under_replicated = std::max<std::int64_t>(integer_at(answer, "underReplicated"), 0);
+    if (const nlohmann::json& ids = kube::value_at(answer, {"cordoned"}); ids.is_array()) {
+        report.cordoned.emplace();
+        for (const nlohmann::json& id : ids) {
+            report.cordoned->push_back(kube::number_at(id, {}, -1));
+        }
+    }
     return report;
 }
 
-std::vector<api::BrokerPool> pools_of(const Caches& caches, const ObjectName& cluster) {
+// The pools to plan for. Their finalizers are changed on the side: a refusal holds up nothing else, and a later pass tries again.
+std::vector<api::BrokerPool> settle_pools(World& world, const ObjectName& cluster,
+                                          const std::vector<api::ClusterNode>& nodes,
+                                          bool has_cluster) {
     std::vector<api::BrokerPool> pools;
-    for (const kube::JsonPtr& object : caches.all("BrokerPool", cluster.name_space)) {
+    for (const kube::JsonPtr& object : world.caches.all("BrokerPool", cluster.name_space)) {
         Result<api::BrokerPool> pool = read_resource<api::BrokerPool>(object);
-        if (pool && pool->spec.cluster == cluster.name && !pool->metadata.deleting()) {
+        if (pool && pool->spec.cluster == cluster.name) {
             pools.push_back(std::move(*pool));
         }
     }
-    return pools;
-}
-
-std::vector<api::Rebalance> own_rebalances(const Caches& caches, const api::Metadata& cluster) {
-    std::vector<api::Rebalance> own;
-    for (const kube::JsonPtr& object : caches.all("Rebalance", cluster.namespace_name)) {
-        if (kube::text_at(controller_of(*object), {"uid"}) != cluster.uid) {
-            continue;
-        }
-        if (Result<api::Rebalance> read = read_resource<api::Rebalance>(object)) {
-            own.push_back(std::move(*read));
-        }
+    reconcile::PoolDeletions plan = reconcile::plan_pool_deletions(pools, nodes, has_cluster);
+    for (const auto& [pool, present] : plan.finalizers) {
+        set_finalizer(world, "BrokerPool", pool, {reconcile::kDrainFinalizer, present},
+                      [name = pool.name](const Status& set) {
+                          if (!set && set.error().code != Errc::conflict) {
+                              log_warning("apply", "finalizer of BrokerPool {}: {}", name,
+                                          set.error().message);
+                          }
+                      });
     }
-    return own;
+    return std::move(plan.pools);
 }
 
 std::map<std::string, reconcile::ServiceView> listener_services(const Caches& caches,
@@ -81,7 +90,9 @@ Duration pause_after(const ClusterPlan& plan) {
                          plan.status.rollout.phase != "Waiting";
     const bool drains = std::ranges::any_of(
         plan.pools, [](const auto& pool) { return !pool.second.draining.empty(); });
-    return settled && !drains ? kWhileSettled : kWhileUnsettled;
+    const bool waits = !plan.requests.empty() ||
+                       api::find_condition(plan.status.conditions, "EvictionsHeld") != nullptr;
+    return settled && !drains && !waits ? kWhileSettled : kWhileUnsettled;
 }
 
 ClusterPlan decide(World& world, const kube::JsonPtr& object, ClusterInput& input) {
@@ -165,15 +176,19 @@ void stop_next(World& world, const ObjectName& cluster, std::vector<kube::JsonPt
 // A cluster that is not cached. Before anything is stopped the API itself is asked: a cache may be behind.
 void settle_absence(World& world, const ObjectName& cluster, PassDone done) {
     std::vector<kube::JsonPtr> pools;
+    bool is_named = false;
     for (const kube::JsonPtr& object : world.caches.all("BrokerPool", cluster.name_space)) {
-        const bool goes = !kube::text_at(*object, {"metadata", "deletionTimestamp"}).empty();
-        if (!goes && kube::text_at(*object, {"spec", "clusterRef", "name"}) == cluster.name) {
+        if (kube::text_at(*object, {"spec", "clusterRef", "name"}) != cluster.name) {
+            continue;
+        }
+        is_named = true;
+        if (kube::text_at(*object, {"metadata", "deletionTimestamp"}).empty()) {
             pools.push_back(object);
         }
     }
     world.links.forget(cluster);
     world.rolls.forget({Subject::cluster, cluster});
-    if (pools.empty()) {
+    if (!is_named) {
         done({});
         return;
     }
@@ -185,6 +200,7 @@ void settle_absence(World& world, const ObjectName& cluster, PassDone done) {
                          } else if (found.error().code != Errc::not_found) {
                              done({fail(found.error()), {}});
                          } else {
+                             settle_pools(world, cluster, {}, false);
                              stop_next(world, cluster, std::move(pools), {}, std::move(done));
                          }
                      });
@@ -274,6 +290,25 @@ void ask_controller(World& world, const std::shared_ptr<RiskRound>& round) {
         });
 }
 
+// Sends what the plan asks of the brokers, and plans again with their answers. The controller is asked last: what it says gets old first.
+void send_and_ask(World& world, const std::shared_ptr<RiskRound>& round,
+                  const reconcile::BrokerRequests& requests) {
+    const api::KafkaCluster& cluster = round->input->cluster;
+    const std::shared_ptr<TopicLink> link = requests.empty() ? nullptr : link_to(world, cluster);
+    // Brokers do not know who leads.
+    if (!link || !world.may_act()) {
+        ask_controller(world, round);
+        return;
+    }
+    send_requests(link, requests,
+                  static_cast<std::size_t>(cluster.spec.move_limits.moves_per_broker),
+                  [&world, round](reconcile::BrokerAnswers answers) {
+                      round->input->answers = std::move(answers);
+                      round->questions = decide(world, round->object, *round->input).risk_questions;
+                      ask_controller(world, round);
+                  });
+}
+
 void ask_brokers(World& world, const kube::JsonPtr& object,
                  const std::shared_ptr<ClusterInput>& input, PassDone done) {
     ask_nodes(
@@ -283,12 +318,13 @@ void ask_brokers(World& world, const kube::JsonPtr& object,
                 input->reports.push_back(report_of(*answer));
             }
             ClusterPlan plan = decide(world, object, *input);
-            if (plan.risk_questions.empty()) {
+            if (plan.risk_questions.empty() && plan.requests.empty()) {
                 act(world, object, input, std::move(plan), std::move(done));
             } else {
-                ask_controller(world,
-                               std::make_shared<RiskRound>(
-                                   object, input, std::move(plan.risk_questions), std::move(done)));
+                send_and_ask(world,
+                             std::make_shared<RiskRound>(
+                                 object, input, std::move(plan.risk_questions), std::move(done)),
+                             plan.requests);
             }
         });
 }
@@ -328,8 +364,8 @@ void run_cluster_pass(World& world, const ObjectName& name, PassDone done) {
     }
     auto input = std::make_shared<ClusterInput>();
     input->cluster = std::move(*cluster);
-    input->pools = pools_of(world.caches, name);
     input->nodes = nodes_of(world.caches, name, resources::Role::broker);
+    input->pools = settle_pools(world, name, input->nodes, !input->cluster.metadata.deleting());
     input->known = knowledge_of(world.caches, name, resources::Role::broker, "server.properties");
     input->pods = world.caches.pods(name, resources::Role::broker);
     input->rebalances = own_rebalances(world.caches, input->cluster.metadata);

@@ -145,7 +145,7 @@ void Node::pump() {
         return;
     }
     for (kube::WorkQueue* queue : {&x_queue, &x_topic_queue}) {
-        while (queue->in_work() < kPassesMax) {
+        while (has_room(*queue)) {
             const std::optional<std::string> key = queue->take(x_runtime.loop.now());
             if (!key) {
                 break;
@@ -161,13 +161,17 @@ kube::WorkQueue& Node::queue_of(const WorkKey& key) {
                                                                                : x_topic_queue;
 }
 
+bool Node::has_room(const kube::WorkQueue& queue) const {
+    return queue.in_work() < (&queue == &x_queue ? kPassesMax : kTopicPassesMax);
+}
+
 void Node::set_timer() {
     x_runtime.loop.cancel(x_timer);
     x_timer = runtime::TimerId::none;
     std::optional<Instant> next;
     for (const kube::WorkQueue* queue : {&x_queue, &x_topic_queue}) {
         const std::optional<Instant> due = queue->next_due();
-        if (due && queue->in_work() < kPassesMax) {
+        if (due && has_room(*queue)) {
             next = std::min(next.value_or(*due), *due);
         }
     }
@@ -198,6 +202,9 @@ void Node::run(const std::string& text) {
         case Subject::user:
             run_user_pass(x_world, key->name, std::move(done));
             break;
+        case Subject::drift:
+            run_drift_pass(x_world, key->name, std::move(done));
+            break;
         case Subject::topic:
             run_topic_pass(x_world, key->name, std::move(done));
             break;
@@ -216,6 +223,9 @@ void Node::take_end(const std::string& text, Instant started, const PassEnd& end
         .histogram("millrace_operator_reconcile_duration_seconds", "How long passes took.",
                    pass_bounds_seconds(), {{"kind", kind}})
         .observe(x_runtime.loop.now() - started);
+    for (const WorkKey& other : end.enqueue) {
+        queue_of(other).add(other.to_string());
+    }
     if (end.status) {
         queue.done(text);
         if (end.again > Duration{}) {

@@ -28,8 +28,9 @@ struct NodeOptions {
 
 class Node {
  public:
-    // Passes under way at once over topics, and over everything else; never two over the same resource.
+    // Passes under way at once; never two over the same resource. Those over topics share their requests to the brokers.
     static constexpr std::size_t kPassesMax = 16;
+    static constexpr std::size_t kTopicPassesMax = 128;
 
     // Runtime, client and metrics outlive the node; metrics takes series of this one node only.
     Node(runtime::Runtime runtime, kube::Client& client, runtime::Metrics& metrics,
@@ -53,6 +54,7 @@ class Node {
     void pump_soon();
     void pump();
     kube::WorkQueue& queue_of(const WorkKey& key);
+    bool has_room(const kube::WorkQueue& queue) const;
     void run(const std::string& key);
     void take_end(const std::string& key, Instant started, const PassEnd& end);
     void set_timer();

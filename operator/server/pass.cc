@@ -70,6 +70,19 @@ std::vector<api::ClusterNode> nodes_of(const Caches& caches, const kube::ObjectN
     return nodes;
 }
 
+std::vector<api::Rebalance> own_rebalances(const Caches& caches, const api::Metadata& owner) {
+    std::vector<api::Rebalance> own;
+    for (const kube::JsonPtr& object : caches.all("Rebalance", owner.namespace_name)) {
+        if (kube::text_at(controller_of(*object), {"uid"}) != owner.uid) {
+            continue;
+        }
+        if (Result<api::Rebalance> read = read_resource<api::Rebalance>(object)) {
+            own.push_back(std::move(*read));
+        }
+    }
+    return own;
+}
+
 namespace {
 
 std::map<std::string, reconcile::ClaimView> claims_of(const Caches& caches,

@@ -45,19 +45,21 @@ struct World {
 struct PassEnd {
     Status status;     // failed: the pass comes again after a growing pause
     Duration again{};  // otherwise: look again after this time; zero: when something changes
+    std::vector<WorkKey> enqueue{};  // other passes that are due now
 };
 using PassDone = std::move_only_function<void(PassEnd)>;
 
 // Pauses between looks when nothing is reported from outside.
 inline constexpr Duration kWhileUnsettled = 1s;  // not ready, or rolling
 inline constexpr Duration kWhileSettled = 10s;
-inline constexpr Duration kTopicDriftCheck = 30s;
 
 // A resource that is gone needs no pass: that is a success. The world outlives the pass; done runs exactly once.
 void run_ensemble_pass(World& world, const kube::ObjectName& name, PassDone done);
 void run_cluster_pass(World& world, const kube::ObjectName& name, PassDone done);
 void run_topic_pass(World& world, const kube::ObjectName& name, PassDone done);
 void run_user_pass(World& world, const kube::ObjectName& name, PassDone done);
+// Looks at all topics of a cluster in a few requests, and enqueues those that are no longer as their own passes saw them.
+void run_drift_pass(World& world, const kube::ObjectName& cluster, PassDone done);
 void run_rebalance_pass(World& world, const kube::ObjectName& cluster, PassDone done);
 
 // A client of the brokers that serve, at the listener that they use among themselves; null when none does.
@@ -74,6 +76,9 @@ void set_finalizer(World& world, std::string_view kind, const api::Metadata& res
 // The ClusterNodes of a role in a cluster or an ensemble.
 std::vector<api::ClusterNode> nodes_of(const Caches& caches, const kube::ObjectName& cluster,
                                        resources::Role role);
+
+// The Rebalances that belong to a resource.
+std::vector<api::Rebalance> own_rebalances(const Caches& caches, const api::Metadata& owner);
 
 // What is stored about the nodes; nothing about refused settings yet. file: the file of settings in their ConfigMaps.
 reconcile::NodeKnowledge knowledge_of(const Caches& caches, const kube::ObjectName& cluster,

@@ -94,6 +94,20 @@ std::vector<resources::Port> ports_of(const json& pod, resources::Role role) {
     return ports;
 }
 
+// What was asked of a pod beside its settings.
+void read_requests(const json& pod, reconcile::PodView& view) {
+    const json& annotations = value_at(pod, {"metadata", "annotations"});
+    view.is_restart_requested = !value_at(annotations, {api::kAnnotationRestart}).is_null();
+    view.cluster_restart = text_at(annotations, {resources::kAnnotationClusterRestart});
+    view.pool_restart = text_at(annotations, {resources::kAnnotationPoolRestart});
+    for (const json& volume : value_at(pod, {"spec", "volumes"})) {
+        const std::string name = text_at(volume, {"name"});
+        if (name.starts_with(resources::kVolumePrefix)) {
+            view.volumes.insert(integer_in(name.substr(resources::kVolumePrefix.size())));
+        }
+    }
+}
+
 }  // namespace
 
 template <class Resource>
@@ -153,6 +167,7 @@ reconcile::PodView read_pod(const json& pod) {
     view.host_ip = text_at(pod, {"status", "hostIP"});
     view.ports = ports_of(pod, view.role);
     view.settings_hash = text_at(pod, {"metadata", "annotations", resources::kAnnotationHash});
+    read_requests(pod, view);
     // Others may add containers to every pod, such as the proxy of a service mesh.
     for (const json& container : value_at(pod, {"status", "containerStatuses"})) {
         if (text_at(container, {"name"}) == name_of(view.role)) {
@@ -177,7 +192,9 @@ reconcile::ClaimView read_claim(const json& claim) {
                           ? api::parse_time(text_at(resized, {"lastTransitionTime"}))
                           : std::nullopt,
         .is_drained =
-            text_at(claim, {"metadata", "annotations", resources::kAnnotationDrained}) == "true"};
+            text_at(claim, {"metadata", "annotations", resources::kAnnotationDrained}) == "true",
+        .volume_id = std::max<std::int64_t>(integer_in(label(claim, resources::kLabelVolume)), 0),
+        .storage_class = text_at(claim, {"spec", "storageClassName"})};
 }
 
 reconcile::ServiceView read_service(const json& service) {

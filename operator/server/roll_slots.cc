@@ -38,7 +38,7 @@ std::string RollSlots::blocker(const WorkKey& who, const api::CoordinatorEnsembl
 void RollSlots::update(const WorkKey& who, const std::string& phase) {
     Roll& roll = x_rolls[who];
     roll.under_way = !phase.empty() && phase != "Idle";
-    roll.has_slot = roll.under_way && (roll.has_slot || phase == "Rolling");
+    roll.has_slot = roll.under_way && phase != "Deferred" && (roll.has_slot || phase == "Rolling");
     roll.is_stalled = phase == "Stalled";
 }
 

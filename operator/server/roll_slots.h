@@ -29,7 +29,7 @@ class RollSlots {
  private:
     struct Roll {
         bool under_way = false;
-        bool has_slot = false;  // since it restarted its first node
+        bool has_slot = false;  // since it restarted its first node, until it is deferred
         bool is_stalled = false;
     };
     std::map<WorkKey, Roll> x_rolls;

@@ -1,6 +1,7 @@
 #include "operator/server/topic_link.h"
 
 #include <algorithm>
+#include <span>
 
 #include "lib/base/log.h"
 #include "lib/kafka/configs.h"
@@ -16,6 +17,7 @@ using kafka::ErrorCode;
 using reconcile::ObservedTopic;
 
 constexpr std::int8_t kTopicResource = 2;
+constexpr std::int8_t kBrokerResource = 4;
 constexpr std::int8_t kSetForTopic =
     1;  // config_source of a value that was set for the topic itself
 constexpr std::int8_t kOperationSet = 0;
@@ -45,6 +47,28 @@ std::expected<void, TopicRefusal> judge(const Items& items, ErrorCode accepted =
     return refused(code, items.front().error_message);
 }
 
+// The item of a response that is about a topic; empty when there is none.
+template <class Item, class Name>
+std::span<const Item> about(const std::vector<Item>& items, const std::string& topic,
+                            Name Item::* name) {
+    const auto found =
+        std::ranges::find_if(items, [&](const Item& item) { return item.*name == topic; });
+    return {found, found == items.end() ? found : found + 1};
+}
+
+// The items at the front that go into one request, which names no topic twice.
+template <class Item>
+std::vector<Item> take_batch(std::deque<Item>& waiting) {
+    std::vector<Item> batch;
+    std::set<std::string> names;
+    while (!waiting.empty() && batch.size() < TopicLink::kBatchMax &&
+           names.insert(waiting.front().name).second) {
+        batch.push_back(std::move(waiting.front()));
+        waiting.pop_front();
+    }
+    return batch;
+}
+
 // Makes the client look for the controller again when the broker asked is none.
 template <class Items>
 ErrorCode controller_error(const Items& items) {
@@ -63,18 +87,62 @@ ObservedTopic observed_of(const kafka::MetadataResponseTopic& topic) {
     for (const auto& partition : topic.partitions) {
         observed.replicas =
             std::max(observed.replicas, static_cast<std::int64_t>(partition.replica_nodes.size()));
+        observed.is_uneven = observed.is_uneven || partition.replica_nodes.size() !=
+                                                       topic.partitions[0].replica_nodes.size();
     }
     return observed;
 }
 
-std::map<std::string, std::string> own_settings(const kafka::DescribeConfigsResponseResource& of) {
-    std::map<std::string, std::string> settings;
-    for (const auto& entry : of.configs) {
+TopicLink::Observation find_topic(const kafka::MetadataResponse& response,
+                                  const std::string& topic) {
+    const auto found = about(response.topics, topic, &kafka::MetadataResponseTopic::name);
+    const ErrorCode code = found.empty() ? ErrorCode::unknown_topic_or_partition
+                                         : kafka::error_from_wire(found.front().error_code);
+    if (code == ErrorCode::unknown_topic_or_partition) {
+        return std::nullopt;
+    }
+    if (code != ErrorCode::none) {
+        return refused(code, std::nullopt);
+    }
+    return observed_of(found.front());
+}
+
+TopicLink::Observation with_config(const kafka::DescribeConfigsResponse& response,
+                                   const std::string& topic, ObservedTopic observed) {
+    const auto found =
+        about(response.results, topic, &kafka::DescribeConfigsResponseResource::resource_name);
+    if (const auto verdict = judge(found); !verdict) {
+        return std::unexpected(verdict.error());
+    }
+    for (const auto& entry : found.front().configs) {
         if (entry.config_source == kSetForTopic) {
-            settings[entry.name] = entry.value.value_or("");
+            observed.config[entry.name] = entry.value.value_or("");
         }
     }
-    return settings;
+    return observed;
+}
+
+kafka::IncrementalAlterConfigsRequest alteration(std::int8_t type, const std::string& name,
+                                                 const reconcile::SettingsChange& change) {
+    kafka::IncrementalAlterConfigsRequest request;
+    kafka::IncrementalAlterConfigsRequestResource& resource = request.resources.emplace_back();
+    resource.resource_type = type;
+    resource.resource_name = name;
+    for (const auto& [key, value] : change) {
+        resource.configs.emplace_back() = {
+            .name = key,
+            .config_operation = value ? kOperationSet : kOperationDelete,
+            .value = value};
+    }
+    return request;
+}
+
+void alter(kafka::ClusterClient& client, const kafka::Target& target,
+           kafka::IncrementalAlterConfigsRequest request, TopicLink::Callback<void> then) {
+    client.call<kafka::IncrementalAlterConfigsRequest>(
+        target, std::move(request), [then = std::move(then)](const auto& response) mutable {
+            response ? then(judge(response->responses)) : then(unreachable(response.error()));
+        });
 }
 
 kafka::ClusterClientOptions client_options() {
@@ -104,6 +172,18 @@ std::string reason_of(ErrorCode code) {
     return reason;
 }
 
+std::size_t digest_of(const std::optional<ObservedTopic>& topic) {
+    std::string text;
+    if (topic) {
+        text = fmt::format("{} {} {} {}", topic->topic_id, topic->partitions, topic->replicas,
+                           topic->is_uneven);
+        for (const auto& [key, value] : topic->config) {
+            text += fmt::format("\n{}={}", key, value);
+        }
+    }
+    return std::hash<std::string>()(text);
+}
+
 TopicLink::TopicLink(runtime::Loop& loop, runtime::Network& network,
                      const std::vector<runtime::Endpoint>& bootstrap,
                      std::unique_ptr<runtime::Network> secure)
@@ -111,73 +191,102 @@ TopicLink::TopicLink(runtime::Loop& loop, runtime::Network& network,
       x_client(loop, x_secure ? *x_secure : network, bootstrap, client_options()) {}
 
 void TopicLink::observe(const std::string& topic, Callback<std::optional<ObservedTopic>> then) {
+    x_looks.push_back({topic, std::move(then)});
+    look_at_next();
+}
+
+void TopicLink::look_at_next() {
+    if (x_looks.empty() || std::exchange(x_is_looking, true)) {
+        return;
+    }
+    std::vector<Look> looks = take_batch(x_looks);
     kafka::MetadataRequest request;
     request.topics.emplace();
-    request.topics->emplace_back().name = topic;
+    for (const Look& look : looks) {
+        request.topics->emplace_back().name = look.name;
+    }
     request.allow_auto_topic_creation = false;
     x_client.call<kafka::MetadataRequest>(
         kafka::TheController{}, std::move(request),
-        [this, topic, then = std::move(then)](const auto& response) mutable {
-            if (!response) {
-                then(unreachable(response.error()));
-                return;
+        [self = shared_from_this(), looks = std::move(looks)](const auto& response) mutable {
+            for (Look& look : looks) {
+                look.found = response ? find_topic(*response, look.name)
+                                      : Observation(unreachable(response.error()));
             }
-            if (response->topics.empty()) {
-                then(std::nullopt);
-                return;
-            }
-            const kafka::MetadataResponseTopic& found = response->topics.front();
-            const ErrorCode code = kafka::error_from_wire(found.error_code);
-            if (code == ErrorCode::unknown_topic_or_partition) {
-                then(std::nullopt);
-            } else if (code != ErrorCode::none) {
-                then(refused(code, std::nullopt));
-            } else {
-                read_config(topic, observed_of(found), std::move(then));
-            }
+            self->read_configs(std::move(looks));
         });
 }
 
-void TopicLink::read_config(const std::string& topic, ObservedTopic observed,
-                            Callback<std::optional<ObservedTopic>> then) {
+void TopicLink::read_configs(std::vector<Look> looks) {
     kafka::DescribeConfigsRequest request;
-    kafka::DescribeConfigsRequestResource& resource = request.resources.emplace_back();
-    resource.resource_type = kTopicResource;
-    resource.resource_name = topic;
-    resource.configuration_keys = std::nullopt;
+    for (const Look& look : looks) {
+        if (look.found && *look.found) {
+            kafka::DescribeConfigsRequestResource& resource = request.resources.emplace_back();
+            resource.resource_type = kTopicResource;
+            resource.resource_name = look.name;
+            resource.configuration_keys = std::nullopt;
+        }
+    }
+    if (request.resources.empty()) {
+        end_looks(std::move(looks));
+        return;
+    }
     x_client.call<kafka::DescribeConfigsRequest>(
         kafka::TheController{}, std::move(request),
-        [observed = std::move(observed), then = std::move(then)](const auto& response) mutable {
-            if (!response) {
-                then(unreachable(response.error()));
-                return;
+        [self = shared_from_this(), looks = std::move(looks)](const auto& response) mutable {
+            for (Look& look : looks) {
+                if (look.found && *look.found) {
+                    look.found = response ? with_config(*response, look.name, **look.found)
+                                          : Observation(unreachable(response.error()));
+                }
             }
-            if (const auto verdict = judge(response->results); !verdict) {
-                then(std::unexpected(verdict.error()));
-                return;
-            }
-            observed.config = own_settings(response->results.front());
-            then(std::move(observed));
+            self->end_looks(std::move(looks));
         },
         // Whether an entry was set for the topic itself is told from version 1 on.
         {.versions = {1, kafka::DescribeConfigsRequest::kMaxVersion}});
 }
 
+// What the callbacks ask for goes into one request.
+void TopicLink::end_looks(std::vector<Look> looks) {
+    for (Look& look : looks) {
+        look.then(std::move(look.found));
+    }
+    x_is_looking = false;
+    look_at_next();
+}
+
 void TopicLink::create(const reconcile::CreateTopic& topic, Callback<void> then) {
+    x_creations.push_back({topic, std::move(then)});
+    create_next();
+}
+
+void TopicLink::create_next() {
+    if (x_creations.empty() || std::exchange(x_is_creating, true)) {
+        return;
+    }
+    std::vector<Creation> batch = take_batch(x_creations);
     kafka::CreateTopicsRequest request;
     request.timeout_ms = kTimeoutMillis;
-    kafka::CreateTopicsRequestTopic& wanted = request.topics.emplace_back();
-    wanted.name = topic.name;
-    wanted.num_partitions = static_cast<std::int32_t>(topic.partitions);
-    wanted.replication_factor = static_cast<std::int16_t>(topic.replicas);
-    for (const auto& [key, value] : topic.config) {
-        wanted.configs.emplace_back() = {.name = key, .value = value};
+    for (const Creation& topic : batch) {
+        kafka::CreateTopicsRequestTopic& wanted = request.topics.emplace_back();
+        wanted.name = topic.name;
+        wanted.num_partitions = static_cast<std::int32_t>(topic.partitions);
+        wanted.replication_factor = static_cast<std::int16_t>(topic.replicas);
+        for (const auto& [key, value] : topic.config) {
+            wanted.configs.emplace_back() = {.name = key, .value = value};
+        }
     }
     x_client.call<kafka::CreateTopicsRequest>(
         kafka::TheController{}, std::move(request),
-        [then = std::move(then)](const auto& response) mutable {
-            response ? then(judge(response->topics, ErrorCode::topic_already_exists))
-                     : then(unreachable(response.error()));
+        [self = shared_from_this(), batch = std::move(batch)](const auto& response) mutable {
+            for (Creation& topic : batch) {
+                response ? topic.then(judge(about(response->topics, topic.name,
+                                                  &kafka::CreateTopicsResponseTopic::name),
+                                            ErrorCode::topic_already_exists))
+                         : topic.then(unreachable(response.error()));
+            }
+            self->x_is_creating = false;
+            self->create_next();
         },
         // The cluster's defaults for counts can be asked for from version 4 on (KIP-464).
         {.versions = {4, kafka::CreateTopicsRequest::kMaxVersion},
@@ -200,21 +309,17 @@ void TopicLink::add_partitions(const reconcile::AddPartitions& change, Callback<
 }
 
 void TopicLink::alter_config(const reconcile::AlterTopicConfig& change, Callback<void> then) {
-    kafka::IncrementalAlterConfigsRequest request;
-    kafka::IncrementalAlterConfigsRequestResource& resource = request.resources.emplace_back();
-    resource.resource_type = kTopicResource;
-    resource.resource_name = change.name;
-    for (const auto& [key, value] : change.changes) {
-        resource.configs.emplace_back() = {
-            .name = key,
-            .config_operation = value ? kOperationSet : kOperationDelete,
-            .value = value};
-    }
-    x_client.call<kafka::IncrementalAlterConfigsRequest>(
-        kafka::TheController{}, std::move(request),
-        [then = std::move(then)](const auto& response) mutable {
-            response ? then(judge(response->responses)) : then(unreachable(response.error()));
-        });
+    alter(x_client, kafka::TheController{}, alteration(kTopicResource, change.name, change.changes),
+          std::move(then));
+}
+
+void TopicLink::alter_broker_config(std::optional<std::int64_t> broker,
+                                    const reconcile::SettingsChange& change, Callback<void> then) {
+    alter(x_client,
+          broker ? kafka::Target(kafka::BrokerId(static_cast<std::int32_t>(*broker)))
+                 : kafka::Target(kafka::TheController{}),
+          alteration(kBrokerResource, broker ? std::to_string(*broker) : "", change),
+          std::move(then));
 }
 
 void TopicLink::remove(const reconcile::DeleteTopic& topic, Callback<void> then) {
@@ -239,7 +344,7 @@ std::shared_ptr<TopicLink> TopicLinks::find(const kube::ObjectName& cluster,
     if (entry.bootstrap == bootstrap && entry.credentials == credentials) {
         return entry.link;
     }
-    entry = {bootstrap, credentials, nullptr};
+    entry = {bootstrap, credentials, nullptr, std::move(entry.seen)};
     std::unique_ptr<runtime::Network> secure;
     if (credentials != LinkCredentials()) {
         tls::Settings settings;

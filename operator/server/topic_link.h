@@ -1,6 +1,7 @@
 // One KafkaCluster as the topics' passes see it: a client of its brokers that observes and changes topics.
 #pragma once
 
+#include <deque>
 #include <expected>
 #include <map>
 #include <memory>
@@ -10,7 +11,7 @@
 #include "lib/kafka/cluster_client.h"
 #include "lib/runtime/runtime.h"
 #include "operator/kube/client.h"
-#include "operator/reconcile/plan.h"
+#include "operator/reconcile/plan_topic.h"
 
 namespace millrace::kube_operator::server {
 
@@ -32,8 +33,16 @@ struct LinkCredentials {
     bool operator==(const LinkCredentials&) const = default;
 };
 
-class TopicLink {
+// Equal for equal observations.
+std::size_t digest_of(const std::optional<reconcile::ObservedTopic>& topic);
+
+// One look and one creation are under way at a time. Those that are asked for meanwhile share the next request; their number is bounded by
+// that of the passes.
+class TopicLink : public std::enable_shared_from_this<TopicLink> {
  public:
+    static constexpr std::size_t kBatchMax = 100;  // topics in one request
+
+    using Observation = std::expected<std::optional<reconcile::ObservedTopic>, TopicRefusal>;
     template <class T>
     using Callback = std::move_only_function<void(std::expected<T, TopicRefusal>)>;
 
@@ -48,6 +57,9 @@ class TopicLink {
     void create(const reconcile::CreateTopic& topic, Callback<void> then);
     void add_partitions(const reconcile::AddPartitions& change, Callback<void> then);
     void alter_config(const reconcile::AlterTopicConfig& change, Callback<void> then);
+    // broker: whose settings; none: the defaults of all.
+    void alter_broker_config(std::optional<std::int64_t> broker,
+                             const reconcile::SettingsChange& change, Callback<void> then);
     // A topic that is gone already counts as deleted.
     void remove(const reconcile::DeleteTopic& topic, Callback<void> then);
 
@@ -55,11 +67,26 @@ class TopicLink {
     kafka::ClusterClient& client() { return x_client; }
 
  private:
-    void read_config(const std::string& topic, reconcile::ObservedTopic observed,
-                     Callback<std::optional<reconcile::ObservedTopic>> then);
+    struct Look {
+        std::string name;
+        Callback<std::optional<reconcile::ObservedTopic>> then;
+        Observation found{};
+    };
+    struct Creation : reconcile::CreateTopic {
+        Callback<void> then;
+    };
+
+    void look_at_next();
+    void read_configs(std::vector<Look> looks);
+    void end_looks(std::vector<Look> looks);
+    void create_next();
 
     std::unique_ptr<runtime::Network> x_secure;
     kafka::ClusterClient x_client;
+    std::deque<Look> x_looks;
+    std::deque<Creation> x_creations;
+    bool x_is_looking = false;
+    bool x_is_creating = false;
 };
 
 // The links of all clusters. A link is made anew when the brokers to start from, or the credentials, change; a pass that still uses the former
@@ -73,12 +100,17 @@ class TopicLinks {
                                     const std::vector<runtime::Endpoint>& bootstrap,
                                     const LinkCredentials& credentials);
     void forget(const kube::ObjectName& cluster) { x_links.erase(cluster); }
+    // digest_of what the last pass over each topic has seen, by the name of the topic.
+    std::map<std::string, std::size_t>& seen(const kube::ObjectName& cluster) {
+        return x_links[cluster].seen;
+    }
 
  private:
     struct Entry {
         std::vector<runtime::Endpoint> bootstrap;
         LinkCredentials credentials;
         std::shared_ptr<TopicLink> link;
+        std::map<std::string, std::size_t> seen;
     };
 
     runtime::Runtime x_runtime;

@@ -18,6 +18,7 @@ using reconcile::TopicPlan;
 constexpr Duration kAfterChange = 300ms;
 // Between changes that did not have the effect wanted: a value that the brokers keep in another spelling, for example.
 constexpr Duration kAfterVainChange = 5s;
+constexpr Duration kWhileNoBrokerServes = 30s;
 
 std::string topic_name(const api::KafkaTopic& topic) {
     return topic.spec.topic_name.empty() ? topic.metadata.name : topic.spec.topic_name;
@@ -62,6 +63,7 @@ class TopicPass : public std::enable_shared_from_this<TopicPass> {
         x_input.topic = std::move(*topic);
         x_input.environment = x_world.environment();
         x_input.earlier_owner = earlier_owner(x_world.caches, *x_object);
+        x_input.rebalances = own_rebalances(x_world.caches, x_input.topic.metadata);
         find_cluster();
         if (!x_link) {
             decide();
@@ -85,14 +87,18 @@ class TopicPass : public std::enable_shared_from_this<TopicPass> {
         x_link = link_to(x_world, *x_input.cluster);
     }
 
-    void take(std::expected<std::optional<reconcile::ObservedTopic>, TopicRefusal>& observed) {
+    void take(TopicLink::Observation& observed) {
         if (observed) {
+            const ObjectName cluster{x_input.topic.metadata.namespace_name,
+                                     x_input.topic.spec.cluster};
+            x_world.links.seen(cluster)[topic_name(x_input.topic)] = digest_of(*observed);
             x_input.cluster_reachable = true;
             x_input.observed = std::move(*observed);
             // A partition that is moving lists its old and its new replicas.
             if (x_input.observed && x_input.topic.status.replicas &&
                 is_rebalancing(x_world.caches, x_input.topic)) {
                 x_input.observed->replicas = *x_input.topic.status.replicas;
+                x_input.observed->is_uneven = false;
             }
         } else if (!observed.error().unreachable) {
             x_refusal = std::move(observed).error();
@@ -106,7 +112,9 @@ class TopicPass : public std::enable_shared_from_this<TopicPass> {
             x_plan.actions.clear();
         }
         x_acts = std::ranges::any_of(x_plan.actions, [](const TopicAction& action) {
-            return !std::holds_alternative<reconcile::Announce>(action);
+            // The watch of a Rebalance leads to the next pass.
+            return !std::holds_alternative<reconcile::Announce>(action) &&
+                   !std::holds_alternative<reconcile::ApplyObject>(action);
         });
         next_action();
     }
@@ -145,6 +153,21 @@ class TopicPass : public std::enable_shared_from_this<TopicPass> {
     void perform(const reconcile::Announce& action) {
         x_news.push_back(action);
         next_action();
+    }
+    void perform(const reconcile::ApplyObject& action) { change_object(action); }
+    void perform(const reconcile::DeleteObject& action) { change_object(action); }
+    void change_object(reconcile::Action action) {
+        x_world.applier.perform(x_object, {std::move(action)},
+                                [self = shared_from_this()](const auto& refusals) {
+                                    if (!refusals) {
+                                        self->x_done({fail(refusals.error()), {}});
+                                        return;
+                                    }
+                                    for (const reconcile::Refusal& refusal : *refusals) {
+                                        self->x_refusal = {false, refusal.reason, refusal.message};
+                                    }
+                                    self->next_action();
+                                });
     }
     void perform(const reconcile::SetFinalizer& action) {
         set_finalizer(x_world, "KafkaTopic", x_input.topic.metadata,
@@ -196,7 +219,10 @@ class TopicPass : public std::enable_shared_from_this<TopicPass> {
                               before->observed_generation == x_input.topic.metadata.generation;
             return vain ? kAfterVainChange : kAfterChange;
         }
-        return x_link && !x_input.cluster_reachable ? kWhileUnsettled : kTopicDriftCheck;
+        // What others change is found by the drift pass.
+        return x_input.cluster_reachable ? Duration{}
+               : x_link                  ? kWhileUnsettled
+                                         : kWhileNoBrokerServes;
     }
 
     World& x_world;

@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include "operator/kube/json_text.h"
+#include "operator/server/resource_reader.h"
 #include "operator/server/secrets.h"
 
 namespace millrace::kube_operator::server {
@@ -62,6 +63,14 @@ void add_of_cluster(const Caches& caches, Subject subject, const kube::ObjectNam
     }
 }
 
+void add_owning_topic(const json& object, std::vector<WorkKey>& keys) {
+    const json& owner = controller_of(object);
+    if (text_at(owner, {"kind"}) == "KafkaTopic") {
+        keys.push_back(
+            {Subject::topic, {kube::name_of(object).name_space, text_at(owner, {"name"})}});
+    }
+}
+
 }  // namespace
 
 std::vector<WorkKey> touched_keys(const Caches& caches, const JsonPtr& before,
@@ -78,6 +87,7 @@ std::vector<WorkKey> touched_keys(const Caches& caches, const JsonPtr& before,
         if (concerns_topics(before, after)) {
             add_of_cluster(caches, Subject::topic, name, keys);
             add_of_cluster(caches, Subject::user, name, keys);
+            keys.push_back({Subject::drift, name});
         }
     } else if (kind == "KafkaTopic") {
         keys.push_back({Subject::topic, name});
@@ -94,6 +104,7 @@ std::vector<WorkKey> touched_keys(const Caches& caches, const JsonPtr& before,
         if (concerns_rebalances(before, after)) {
             const kube::ObjectName cluster{name.name_space, cluster_of(object)};
             keys = {{Subject::rebalance, cluster}, {Subject::cluster, cluster}};
+            add_owning_topic(object, keys);
         }
     } else if (kind == "BrokerPool" || kind == "ClusterNode") {
         const bool is_coordinator = text_at(object, {"spec", "role"}) == kCoordinator;

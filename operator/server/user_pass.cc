@@ -9,6 +9,8 @@ namespace {
 
 using kube::ObjectName;
 
+constexpr Duration kDriftCheck = 30s;  // between looks at a user that is ready
+
 // One pass over one user: its Secret first, then the brokers. Kept alive by the callbacks under way.
 class UserPass : public std::enable_shared_from_this<UserPass> {
  public:
@@ -264,7 +266,7 @@ class UserPass : public std::enable_shared_from_this<UserPass> {
         }
         x_world.applier.write_statuses(
             std::move(writes), [self = shared_from_this(), is_ready](Status written) {
-                self->x_done({std::move(written), is_ready ? kTopicDriftCheck : kWhileSettled});
+                self->x_done({std::move(written), is_ready ? kDriftCheck : kWhileSettled});
             });
     }
 

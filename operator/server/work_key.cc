@@ -18,6 +18,8 @@ std::string_view name_of(Subject subject) {
             return "user";
         case Subject::rebalance:
             return "rebalance";
+        case Subject::drift:
+            return "drift";
     }
     UNREACHABLE();
 }
@@ -29,6 +31,7 @@ std::string_view kind_of(Subject subject) {
         case Subject::cluster:
             return "KafkaCluster";
         case Subject::topic:
+        case Subject::drift:
             return "KafkaTopic";
         case Subject::user:
             return "KafkaUser";
@@ -48,8 +51,8 @@ std::optional<WorkKey> WorkKey::parse(std::string_view text) {
     if (first == std::string_view::npos || second == std::string_view::npos) {
         return std::nullopt;
     }
-    for (const Subject subject :
-         {Subject::ensemble, Subject::cluster, Subject::topic, Subject::user, Subject::rebalance}) {
+    for (const Subject subject : {Subject::ensemble, Subject::cluster, Subject::topic,
+                                  Subject::user, Subject::rebalance, Subject::drift}) {
         if (text.substr(0, first) == server::name_of(subject)) {
             return WorkKey{subject,
                            {std::string(text.substr(first + 1, second - first - 1)),

@@ -118,7 +118,7 @@ class Run:
                 ("invalid is refused", shop.refuse_invalid), ("helm test", self.helm_test),
                 ("port-forward", self.forward), ("broker killed", shop.lose_a_broker), ("pod taken away", shop.lose_a_pod),
                 ("coordinators come and go", self.lose_members), ("eviction", self.evict),
-                ("setting changed, roll", shop.roll), ("kubectl scale", shop.grow),
+                *shop.upkeep(),
                 ("operator replaced", self.replace_operator), ("one namespace only", self.narrow),
                 ("kubectl delete", lambda: shop.delete_all(claims_stay=True)), ("helm uninstall", self.uninstall)]
 

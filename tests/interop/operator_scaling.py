@@ -102,18 +102,22 @@ class Scenario:
             self.cluster.kcat("-P", "-t", "orders", "-p", str(partition), "-X", "batch.num.messages=10", "-X", "max.in.flight=1",
                               text_in="\n".join(RECORDS) + "\n")
 
-    def type_page(self):
-        folder = self.operator.directory.with_name("page")
+    def blocks(self, page):
+        """Types a page, and gives each block when it has run."""
+        folder = self.operator.directory.with_name(pathlib.Path(page).name)
         folder.mkdir()
-        with PageShell(self.page, folder, 180, KUBECONFIG=str(self.cluster.kubeconfig), BOOTSTRAP=self.cluster.bootstrap(),
+        with PageShell(page, folder, 180, KUBECONFIG=str(self.cluster.kubeconfig), BOOTSTRAP=self.cluster.bootstrap(),
                        PATH=f"{self.binaries}:{os.environ['PATH']}") as shell:
             try:
-                for block in shell:
-                    if "--replicas=4" in block:
-                        wait_until("the new broker has partitions", lambda: 3 in self.hosts("orders"))
+                yield from shell
             except RuntimeError:
-                print(shell.shown()[-3000:], self.cluster.kubectl("get", "rbl,bpl").stdout)
+                print(shell.shown()[-3000:], self.cluster.kubectl("get", "kcl,bpl,cnode,ktp,rbl").stdout)
                 raise
+
+    def type_page(self):
+        for block in self.blocks(self.page):
+            if "--replicas=4" in block:
+                wait_until("the new broker has partitions", lambda: 3 in self.hosts("orders"))
         wait_until("nothing names broker 1", lambda: self.hosts("orders") == self.hosts("tight") == {0, 2, 3})
         assert "demo-main-1" not in self.operator.processes()
         assert not self.cluster.get("cnode", "demo-main-1") and not self.cluster.get("configmap", "demo-main-1-config")

@@ -119,7 +119,7 @@ def main():
     steps = [("Ready", life.wait_ready), ("get and describe", life.show), ("produce and consume", life.use),
              ("localhost", life.use_localhost),
              ("invalid is refused", life.refuse_invalid), ("broker killed", life.lose_a_broker),
-             ("pod taken away", life.lose_a_pod), ("coordinators taken away", life.lose_members), ("setting changed, roll", life.roll), ("kubectl scale", life.grow),
+             ("pod taken away", life.lose_a_pod), ("coordinators taken away", life.lose_members), *life.upkeep(),
              ("kubectl delete", life.delete), ("TERM", life.end)]
     try:
         for name, step in steps:

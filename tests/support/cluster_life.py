@@ -4,6 +4,7 @@ and for a real Kubernetes (tests/e2e/run.py). A step knows neither: it speaks th
 import dataclasses
 import json
 import pathlib
+import re
 import time
 import typing
 
@@ -105,6 +106,12 @@ class ClusterLife:
 
     # --- the steps ---
 
+    def upkeep(self):
+        """What is done to the brokers over the years, as named steps."""
+        return [("live setting", self.change_live), ("setting changed, roll", self.roll), ("restart on request", self.restart_pool),
+                ("disk lost", self.lose_a_disk), ("kubectl scale", self.grow), ("rebalance", self.rebalance),
+                ("scale down", self.shrink)]
+
     def show(self):
         """What people look at first says something."""
         table = self.kubectl("get", "millrace").stdout
@@ -159,17 +166,75 @@ class ClusterLife:
 
     def roll(self):
         """A changed setting restarts the brokers one by one, the controller last."""
-        controller = self.broker(self.get("kcl", self.names.cluster)["status"]["controllerId"])
-        self.restart_all(self.brokers(), controller, "kcl", self.names.cluster, {"log.retention.hours": "48"})
+        self.restart_all(self.brokers(), self.controller(), "kcl", self.names.cluster, {"spec": {"config": {"log.retention.hours": "48"}}})
         self.read_back()
 
-    def restart_all(self, pods, last, kind, name, config):
-        """Changes settings, and holds the roll that comes of it to its order."""
+    def controller(self):
+        return self.broker(self.get("kcl", self.names.cluster)["status"]["controllerId"])
+
+    def uids(self):
+        return {name: pod["metadata"]["uid"] for name, pod in self.brokers().items()}
+
+    def partitions(self):
+        """(leader, replicas, in-sync replicas) of each partition of the topic."""
+        told = self.tool("kafka-topics.sh", "--bootstrap-server", self.bootstrap(), "--describe", "--topic", self.names.topic)
+        rows = re.findall(r"Leader: (\S+)\s+Replicas: (\S+)\s+Isr: (\S+)", told)
+        assert rows, told
+        return [(leader, replicas.split(","), isr.split(",")) for leader, replicas, isr in rows]
+
+    def change_live(self):
+        """A setting that needs no restart restarts nobody."""
+        before, taken = self.uids(), self.count_events("SettingsApplied")
+        self.patch("kcl", self.names.cluster, {"spec": {"config": {"message.max.bytes": "2000000"}}})
+        wait_until("every broker has taken it", lambda: self.count_events("SettingsApplied") >= taken + len(before))
+        wait_until("the topic has it", lambda: "max.message.bytes=2000000" in self.tool(
+            "kafka-configs.sh", "--bootstrap-server", self.bootstrap(), "--describe", "--all", "--topic", self.names.topic))
+        assert self.uids() == before, "brokers were replaced"
+
+    def restart_pool(self):
+        """A restart that is asked for goes as a roll does, and ends with the preferred leaders."""
+        self.restart_all(self.brokers(), self.controller(), "bpl", self.names.pool,
+                         {"metadata": {"annotations": {"millrace.dev/restart": str(time.time())}}})
+        wait_until("the preferred leaders lead", lambda: all(leader == replicas[0] for leader, replicas, _ in self.partitions()))
+        self.read_back()
+
+    def lose_a_disk(self):
+        """A broker loses its pod and its claim, as with a machine that is gone: it comes back under its id and copies everything."""
+        self.replace(self.broker(0), with_disk=True)
+        wait_until("every replica is in sync", lambda: all(len(isr) == len(replicas) for _, replicas, isr in self.partitions()))
+        self.read_back()
+
+    def rebalance(self):
+        """A broker is emptied by a plan that waits for its approval; a second plan fills it again."""
+        last = self.get("bpl", self.names.pool)["status"]["nodeIds"][-1]
+        for mode in ("RemoveBrokers", "AddBrokers"):
+            spec = {"clusterRef": {"name": self.names.cluster}, "mode": mode, "brokers": [last]}
+            self.kubectl("apply", "-f", "-", text_in=json.dumps(
+                {"apiVersion": "millrace.dev/v1alpha1", "kind": "Rebalance", "metadata": {"name": "by-hand"}, "spec": spec}))
+            wait_until("there is a plan", lambda: self.get("rbl", "by-hand").get("status", {}).get("phase") == "Proposed")
+            self.patch("rbl", "by-hand", {"spec": {"approvedRevision": 1}})
+            wait_until("it is carried out", lambda: self.settled("rbl", "by-hand"), ROLL_SECONDS)
+            wait_until(f"the topic is as {mode} wants it",
+                       lambda: any(str(last) in replicas for _, replicas, _ in self.partitions()) == (mode == "AddBrokers"))
+            self.kubectl("delete", "rbl", "by-hand", "--timeout=60s")
+        self.read_back()
+
+    def shrink(self):
+        """The broker with the highest id is drained and removed."""
+        staying = self.get("bpl", self.names.pool)["status"]["nodeIds"][:-1]
+        self.kubectl("scale", "brokerpool", self.names.pool, f"--replicas={len(staying)}")
+        wait_until("it is removed", lambda: self.get("bpl", self.names.pool)["status"]["nodeIds"] == staying, ROLL_SECONDS)
+        assert all(int(one) in staying for _, replicas, _ in self.partitions() for one in replicas)
+        self.wait_ready()
+        self.use()
+
+    def restart_all(self, pods, last, kind, name, patch):
+        """Changes a resource, and holds the roll that comes of it to its order."""
         before = {pod: found["metadata"]["uid"] for pod, found in pods.items()}
         completed = self.count_events("RollCompleted")
         path = f"/api/v1/namespaces/{pods[last]['metadata']['namespace']}/pods"
         since = json.loads(self.kubectl("get", "--raw", path).stdout)["metadata"]["resourceVersion"]
-        self.patch(kind, name, {"spec": {"config": config}})
+        self.patch(kind, name, patch)
         wait_until("the end of the roll is an Event", lambda: self.count_events("RollCompleted") > completed, ROLL_SECONDS)
         self.wait_ready()
         order = self.restarts(f"{path}?watch=1&timeoutSeconds=2&resourceVersion={since}", before)
@@ -194,18 +259,18 @@ class ClusterLife:
         """The leader's pod is taken away, then a disk, then all are restarted for a setting, then observers come; brokers notice nothing of
         it. Then the ensemble gets these numbers of members, one after the other. Clients that write all the time lose nothing. addresses:
         where clients reach the ensemble throughout."""
-        brokers = {name: pod["metadata"]["uid"] for name, pod in self.brokers().items()}
+        brokers = self.uids()
         with Workload(addresses, clients=2) as load:
             load.wait_for(WRITES)
             self.replace(self.leader())
             load.wait_for(WRITES)
             self.replace(next(name for name in self.members() if name != self.leader()), with_disk=True)
             load.wait_for(WRITES)
-            self.restart_all(self.members(), self.leader(), "cens", self.names.ensemble, {"tickTime": "1900"})
+            self.restart_all(self.members(), self.leader(), "cens", self.names.ensemble, {"spec": {"config": {"tickTime": "1900"}}})
             load.wait_for(WRITES)
             if observers:
                 self.observe(observers)
-            assert brokers == {name: pod["metadata"]["uid"] for name, pod in self.brokers().items()}, "brokers were replaced"
+            assert brokers == self.uids(), "brokers were replaced"
             for size in sizes:
                 self.resize(size)
                 load.wait_for(WRITES)
@@ -238,7 +303,7 @@ class ClusterLife:
         assert "OBSERVERS" in rows[0] and (f" {count}/{count} " if count else " - ") in rows[1], rows
 
     def replace(self, pod, with_disk=False):
-        """Takes a member away without a warning, and waits until all serve again."""
+        """Takes a node away without a warning, and waits until all serve again."""
         def uid(kind, name):
             return (self.get(kind, name) or {"metadata": {"uid": None}})["metadata"]["uid"]
 

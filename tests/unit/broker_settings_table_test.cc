@@ -125,13 +125,14 @@ TEST_CASE("the settings of topics are those of Kafka 3.9") {
 }
 
 TEST_CASE("what is declared as honoured goes into a field") {
-    // Read by the listeners, which need them as text, and by the link to the coordinators.
+    // Read by the listeners, which need them as text, by the link to the coordinators and by the cordon.
     const std::set<std::string_view> elsewhere{"listeners",
                                                "advertised.listeners",
                                                "listener.security.protocol.map",
                                                "inter.broker.listener.name",
                                                "security.inter.broker.protocol",
-                                               "zookeeper.set.acl"};
+                                               "zookeeper.set.acl",
+                                               "millrace.cordoned.brokers"};
     for (const Setting& setting : all_settings()) {
         INFO(setting.name << " " << setting.topic_name);
         const bool goes = setting.into.broker != nullptr || setting.into.topic != nullptr;

@@ -149,7 +149,8 @@ TEST_CASE("strategy OnDelete restarts nothing and says whom it waits for") {
     input.cluster.spec.config["log.retention.hours"] = "1";
     const ClusterPlan plan = plan_cluster(input);
     REQUIRE(deleted_pods(plan).empty());
-    REQUIRE(plan.status.rollout.phase == "Waiting");
+    REQUIRE(plan.status.rollout.phase == "Deferred");
+    REQUIRE(plan.status.rollout.waiting_for.starts_with("somebody to delete demo-brokers-0"));
 }
 
 TEST_CASE("a pod that ended is replaced") {

@@ -152,7 +152,12 @@ TEST_CASE("a drain is replaced when other brokers leave, or when it ended too ea
         .phase = "Completed",
         .conditions = {{.type = "Ready", .last_transition_time = to_iso8601({})}}};
     input.environment.now.millis += 10'000;
-    (*input.risks)[{2}].replicas = 1;
+    (*input.risks)[{2}] = {.registered = 1, .replicas = 1};
+    REQUIRE(deleted_kinds(plan_cluster(input)) == Names{"Rebalance"});
+    // For a broker that is down it is tried again once a minute.
+    (*input.risks)[{2}].registered = 0;
+    REQUIRE(deleted_kinds(plan_cluster(input)).empty());
+    input.environment.now.millis += 60'000;
     REQUIRE(deleted_kinds(plan_cluster(input)) == Names{"Rebalance"});
 }
 

@@ -1,4 +1,4 @@
-#include "operator/reconcile/plan.h"
+#include "operator/reconcile/plan_topic.h"
 
 namespace millrace::kube_operator::reconcile {
 namespace {
@@ -54,6 +54,27 @@ TEST_CASE("missing partitions are added, surplus ones are refused") {
     const TopicPlan plan = plan_topic(input_of(ObservedTopic{"id", 9, 1, {}}));
     REQUIRE(find<AddPartitions>(plan) == nullptr);
     REQUIRE(ready_reason(plan) == "ChangeRefused");
+}
+
+TEST_CASE("another replication factor is the work of a Rebalance that the topic owns") {
+    TopicInput input = input_of(ObservedTopic{"id", 6, 1, {}});
+    input.topic.spec.replicas = 3;
+    REQUIRE(find<ApplyObject>(plan_topic(input))->json.contains(R"("name":"orders-replicas-3")"));
+    input.rebalances = {{.metadata = {.name = "orders-replicas-3"}, .spec = {.replicas = 3}}};
+    REQUIRE(ready_reason(plan_topic(input)) == "ChangingReplicas");
+    input.rebalances[0].status.phase = "Blocked";
+    REQUIRE(ready_reason(plan_topic(input)) == "ChangeRefused");
+    REQUIRE(find<DeleteObject>(plan_topic(input)) == nullptr);
+    input.topic.spec.replicas = 1;
+    REQUIRE(find<DeleteObject>(plan_topic(input))->name == "orders-replicas-3");
+    input.topic.spec.replicas = 3;
+    input.observed->replicas = 3;
+    input.rebalances[0].status.phase = "Completed";
+    REQUIRE(find<DeleteObject>(plan_topic(input)) != nullptr);
+    REQUIRE(ready_reason(plan_topic(input)) == "InSync");
+    input.rebalances.clear();
+    input.observed->is_uneven = true;
+    REQUIRE(find<ApplyObject>(plan_topic(input)) != nullptr);
 }
 
 TEST_CASE("settings that others changed are set back, or only reported, as the policy says") {

@@ -56,7 +56,7 @@ TEST_CASE("coordinators and brokers are looked after while all topics wait for a
           {{"phase", "Unknown"},  // its admin port is not asked
            {"podIP", "127.0.0.1"},
            {"conditions", {{{"type", "Ready"}, {"status", "True"}}}}}}});
-    for (std::size_t i = 0; i < 2 * Node::kPassesMax; ++i) {
+    for (std::size_t i = 0; i < 2 * Node::kTopicPassesMax; ++i) {
         f.api.put(
             resource("KafkaTopic", fmt::format("t{}", i), {{"clusterRef", {{"name", "demo"}}}}));
     }

@@ -63,7 +63,8 @@ TEST_CASE("figures of a cluster concern no topic, its readiness does") {
     after["status"]["underReplicated"] = 3;
     REQUIRE(f.keys(shared(before), shared(after)) == Keys{"cluster/n/demo"});
     after["status"]["conditions"] = {{{"type", "Ready"}, {"status", "True"}}};
-    REQUIRE(f.keys(shared(before), shared(after)) == Keys{"cluster/n/demo", "topic/n/t"});
+    REQUIRE(f.keys(shared(before), shared(after)) ==
+            Keys{"cluster/n/demo", "topic/n/t", "drift/n/demo"});
 }
 
 TEST_CASE("pools, nodes and pods concern their cluster or ensemble") {

@@ -72,9 +72,9 @@ app.kubernetes.io/part-of: millrace
 - apiGroups: [millrace.dev]
   resources: [coordinatorensembles, kafkaclusters, brokerpools, kafkatopics, kafkausers]
   verbs: [get, list, watch]
-# Finalizers of topics and users.
+# Finalizers of topics, users and pools.
 - apiGroups: [millrace.dev]
-  resources: [kafkatopics, kafkausers]
+  resources: [kafkatopics, kafkausers, brokerpools]
   verbs: [patch]
 - apiGroups: [millrace.dev]
   resources: [clusternodes, rebalances]

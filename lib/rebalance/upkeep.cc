@@ -1,0 +1,205 @@
+#include "lib/rebalance/upkeep.h"
+
+#include <fmt/format.h>
+
+#include <tuple>
+
+namespace millrace::rebalance {
+namespace {
+
+double room_in(const std::optional<std::int64_t>& free_bytes) {
+    return kFreeSpaceShare * static_cast<double>(free_bytes.value_or(INT64_MAX));
+}
+
+// Adds and takes away the replicas of one topic, and keeps count of what each broker has.
+class Replication {
+ public:
+    Replication(const Snapshot& snapshot, const std::string& topic, const BrokerIds& avoided)
+        : x_snapshot(snapshot), x_avoided(avoided) {
+        for (const auto& [name, partition] : snapshot.partitions) {
+            for (const std::int32_t id : partition.replicas) {
+                ++x_loads[id].replicas;
+                x_loads[id].of_topic += name.topic == topic ? 1 : 0;
+            }
+        }
+        for (const auto& [id, broker] : snapshot.brokers) {
+            x_loads[id].room = room_in(broker.free_bytes);
+        }
+    }
+
+    // Errors: conflict, with the reason why the partition has to stay as it is.
+    Result<BrokerIds> resize(const Partition& partition, std::size_t factor) {
+        if (partition.leader < 0) {
+            return fail(Errc::conflict, "it has no leader");
+        }
+        BrokerIds replicas = partition.replicas;
+        while (replicas.size() > factor) {
+            take_away(partition, replicas);
+        }
+        for (const std::int32_t id : replicas) {
+            if (!x_snapshot.brokers.contains(id)) {
+                return fail(Errc::conflict, fmt::format("its replica on broker {} is offline", id));
+            }
+        }
+        while (replicas.size() < factor) {
+            if (!add(partition, replicas)) {
+                return fail(Errc::conflict,
+                            fmt::format("only {} brokers can take a replica", replicas.size()));
+            }
+        }
+        return replicas;
+    }
+
+ private:
+    struct Load {
+        std::int64_t of_topic = 0;
+        std::int64_t replicas = 0;
+        double room = 0;  // bytes
+    };
+
+    // How many of the other replicas are in the broker's rack.
+    std::ptrdiff_t rack_mates(const BrokerIds& replicas, std::int32_t id) const {
+        const auto rack_of = [this](std::int32_t of) {
+            const auto found = x_snapshot.brokers.find(of);
+            return found == x_snapshot.brokers.end() ? "" : found->second.rack;
+        };
+        return std::ranges::count_if(replicas, [&](std::int32_t other) {
+            return other != id && !rack_of(id).empty() && rack_of(other) == rack_of(id);
+        });
+    }
+
+    void count(std::int32_t id, std::int64_t change) {
+        x_loads[id].of_topic += change;
+        x_loads[id].replicas += change;
+    }
+
+    void take_away(const Partition& partition, BrokerIds& replicas) {
+        const std::int32_t worst = std::ranges::max(replicas, {}, [&](std::int32_t id) {
+            return std::tuple(!contains(partition.isr, id), contains(x_avoided, id),
+                              id != replicas.front(), rack_mates(replicas, id),
+                              x_loads[id].of_topic, x_loads[id].replicas);
+        });
+        std::erase(replicas, worst);
+        count(worst, -1);
+    }
+
+    bool add(const Partition& partition, BrokerIds& replicas) {
+        const auto bytes = static_cast<double>(partition.bytes);
+        BrokerIds candidates;
+        for (const auto& [id, broker] : x_snapshot.brokers) {
+            if (!contains(replicas, id) && !contains(x_avoided, id) && x_loads[id].room >= bytes) {
+                candidates.push_back(id);
+            }
+        }
+        if (candidates.empty()) {
+            return false;
+        }
+        const std::int32_t best = std::ranges::min(candidates, {}, [&](std::int32_t id) {
+            return std::tuple(rack_mates(replicas, id), x_loads[id].of_topic, x_loads[id].replicas);
+        });
+        replicas.push_back(best);
+        count(best, 1);
+        x_loads[best].room -= bytes;
+        return true;
+    }
+
+    const Snapshot& x_snapshot;
+    const BrokerIds& x_avoided;
+    std::map<std::int32_t, Load> x_loads;
+};
+
+// The directories that stay and work, by path: the bytes that each may still get.
+std::map<std::string, double> rooms_of(const Directories& directories,
+                                       const std::set<std::string>& named) {
+    std::map<std::string, double> rooms;
+    for (const auto& [path, directory] : directories) {
+        if (!named.contains(path) && !directory.is_offline) {
+            rooms[path] = room_in(directory.free_bytes);
+        }
+    }
+    return rooms;
+}
+
+}  // namespace
+
+Result<Plan> plan_replicas(const Snapshot& snapshot, const std::string& topic, std::size_t factor,
+                           const BrokerIds& avoided) {
+    Replication replication(snapshot, topic, avoided);
+    Plan plan;
+    bool exists = false;
+    for (const auto& [name, partition] : snapshot.partitions) {
+        if (name.topic != topic) {
+            continue;
+        }
+        exists = true;
+        if (partition.is_reassigning) {
+            return fail(Errc::busy, name.to_string() + " is being reassigned");
+        }
+        if (partition.replicas.size() == factor) {
+            continue;
+        }
+        if (Result<BrokerIds> to = replication.resize(partition, factor)) {
+            plan.moves.push_back({name, partition.replicas, std::move(*to)});
+        } else {
+            plan.blocked.push_back(fmt::format("{}: {}", name.to_string(), to.error().message));
+        }
+    }
+    if (!exists) {
+        return fail(Errc::not_found, "there is no topic " + topic);
+    }
+    return plan;
+}
+
+Elections elect_preferred(const Snapshot& snapshot) {
+    Elections elections;
+    for (const auto& [name, partition] : snapshot.partitions) {
+        if (partition.is_reassigning || partition.replicas.empty()) {
+            continue;
+        }
+        const std::int32_t preferred = partition.replicas.front();
+        if (partition.leader == preferred || !snapshot.brokers.contains(preferred)) {
+            continue;
+        }
+        if (contains(partition.isr, preferred) && elections.changes.elect.size() < kBatchMax) {
+            elections.changes.elect.push_back(name);
+        } else {
+            ++elections.left;
+        }
+    }
+    return elections;
+}
+
+DirectoryStep empty_directories(const Directories& directories, const std::set<std::string>& named,
+                                std::size_t moves_max) {
+    std::map<std::string, double> rooms = rooms_of(directories, named);
+    std::map<kafka::TopicPartition, std::int64_t> waiting;
+    for (const auto& [path, directory] : directories) {
+        if (named.contains(path)) {
+            waiting.insert(directory.logs.begin(), directory.logs.end());
+        }
+    }
+    std::size_t under_way = 0;
+    for (auto& [path, room] : rooms) {
+        for (const kafka::TopicPartition& name : directories.at(path).arriving) {
+            if (const auto moving = waiting.extract(name)) {
+                room -= static_cast<double>(moving.mapped());
+                ++under_way;
+            }
+        }
+    }
+    DirectoryStep step;
+    for (const auto& [name, bytes] : waiting) {
+        const auto most =
+            std::ranges::max_element(rooms, {}, [](const auto& entry) { return entry.second; });
+        if (most == rooms.end() || most->second < static_cast<double>(bytes)) {
+            step.problem = fmt::format("no other volume has room for {} ({})", name.to_string(),
+                                       bytes_text(bytes));
+        } else if (under_way + step.moves.size() < moves_max) {
+            most->second -= static_cast<double>(bytes);
+            step.moves[name] = most->first;
+        }
+    }
+    return step;
+}
+
+}  // namespace millrace::rebalance

@@ -1,0 +1,23 @@
+// Settings that a broker takes while it runs. Its file stays as it was at its start; what differs from that is set for this broker over the
+// Kafka protocol (KIP-226), and removed again when its pod has the new file. The broker itself says whether it can.
+#pragma once
+
+#include "operator/reconcile/broker_nodes.h"
+
+namespace millrace::kube_operator::reconcile {
+
+struct LiveSettings {
+    // What the roll compares the pod with: the node with the file that it runs, unless that needs a restart.
+    resources::Node node;
+    bool is_pending = false;  // the broker has yet to take a change, or to refuse it
+    // As in api::ClusterNodeStatus.
+    std::string keys;
+    std::string hash;
+    std::string restart_hash;
+};
+
+// Keys are recorded in the ClusterNode before they are set, so that the next operator finds them. Adds the request and the Events.
+LiveSettings plan_live_settings(const ClusterInput& input, const PoolNodes& pool,
+                                const resources::Node& node, ClusterPlan& plan);
+
+}  // namespace millrace::kube_operator::reconcile
