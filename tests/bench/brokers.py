@@ -69,7 +69,7 @@ class Cluster:
         return wait_for(what, look)
 
     def cpu_seconds(self):
-        return sum(cpu_seconds(broker.process.pid) for broker in self.brokers)
+        return sum(cpu_seconds(broker.process.pid) for broker in self.brokers if broker.process)
 
     def has_leaders(self, topics):
         return metadata(self.first.port, topics)[1].keys() <= {broker.id for broker in self.brokers if broker.process}
