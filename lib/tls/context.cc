@@ -252,6 +252,14 @@ Status OpensslContext::use_trust_store(BytesView content) {
         return fail(Errc::invalid_argument, "it holds no certificate");
     }
     for (const OwnedCertificate& certificate : trusted) {
+        if (trusted.size() <= kNamedAuthoritiesMax &&
+            X509_cmp_current_time(X509_get0_notAfter(certificate.get())) < 0) {
+            const Certificate expired = describe(certificate.get());
+            log_warning(
+                "tls",
+                "the trusted certificate '{}' expired at {}; what it has issued is still accepted, as by Java, but not by clients that use OpenSSL; renew or remove it",
+                expired.subject, to_iso8601(expired.not_after));
+        }
         X509_STORE_add_cert(SSL_CTX_get_cert_store(native()), certificate.get());
         if (trusted.size() <= kNamedAuthoritiesMax) {
             SSL_CTX_add_client_CA(native(), certificate.get());

@@ -51,6 +51,8 @@ std::string explain_verification(int code, const Certificate& certificate, std::
             return "is not made for this end of a connection; a server needs the extended key usage "
                    "serverAuth, a client clientAuth";
         case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
+            return "is not trusted, and names itself as its issuer; add it to the trust store, or, if "
+                   "an authority has signed it, have it issued with a subject other than the authority's";
         case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
         case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT:
         case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY:
@@ -97,6 +99,15 @@ std::string_view advice_for(int reason) {
         default:
             return "see the peer's log";
     }
+}
+
+// Whether the only fault is that the trusted authority at the end of the chain has expired. An anchor is a name and a key (RFC 5280,
+// 6.1.1): Java does not look at its dates, so clusters run on after the 30 days that `openssl req -x509` gives by default.
+bool is_expired_anchor(const X509_STORE_CTX* verification) {
+    const int depth = X509_STORE_CTX_get_error_depth(verification);
+    return X509_STORE_CTX_get_error(verification) == X509_V_ERR_CERT_HAS_EXPIRED && depth > 0 &&
+           depth == sk_X509_num(X509_STORE_CTX_get0_chain(verification)) - 1 &&
+           depth >= X509_STORE_CTX_get_num_untrusted(verification);
 }
 
 Engine& engine_of(const SSL* ssl) {
@@ -188,6 +199,10 @@ int Engine::on_session(SSL* ssl, SSL_SESSION* session) {
 int Engine::on_verify(int is_valid, X509_STORE_CTX* verification) {
     Engine& self = engine_of(static_cast<const SSL*>(
         X509_STORE_CTX_get_ex_data(verification, SSL_get_ex_data_X509_STORE_CTX_idx())));
+    if (is_valid == 0 && is_expired_anchor(verification)) {
+        X509_STORE_CTX_set_error(verification, X509_V_OK);
+        return 1;
+    }
     if (is_valid != 0 &&
         (X509_STORE_CTX_get_error_depth(verification) > 0 || !self.x_expected_host)) {
         return 1;

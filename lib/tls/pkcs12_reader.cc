@@ -1,13 +1,7 @@
 // PKCS#12 (RFC 7292), bag by bag: PKCS12_parse knows one key only, no password of the key's own, and not Java's mark of trust.
-
-// Java 8 and OpenSSL 1 encrypt certificates with RC2. OpenSSL 3 has that only in a loadable module and in its deprecated functions.
-#define OPENSSL_SUPPRESS_DEPRECATED
-
 #include <openssl/pkcs12.h>
-#include <openssl/rc2.h>
 
-#include <array>
-
+#include "lib/tls/password_ciphers.h"
 #include "lib/tls/store_reader.h"
 
 namespace millrace::tls {
@@ -24,33 +18,6 @@ void free_safes(STACK_OF(PKCS7) * safes) {
 }
 using Bags = Owned<STACK_OF(PKCS12_SAFEBAG), free_bags>;
 
-Bags decrypt_rc2(const PKCS7_ENC_CONTENT& sealed, int key_size, const char* password) {
-    const Owned<PBEPARAM, PBEPARAM_free> parameters(static_cast<PBEPARAM*>(
-        ASN1_TYPE_unpack_sequence(ASN1_ITEM_rptr(PBEPARAM), sealed.algorithm->parameter)));
-    if (!parameters || sealed.enc_data == nullptr || sealed.enc_data->length % RC2_BLOCK != 0) {
-        return nullptr;
-    }
-    const auto derive = [&](int purpose, unsigned char* into, int size) {
-        return PKCS12_key_gen_utf8(password, -1, parameters->salt->data, parameters->salt->length,
-                                   purpose, static_cast<int>(ASN1_INTEGER_get(parameters->iter)),
-                                   size, into, EVP_sha1()) == 1;
-    };
-    std::array<unsigned char, 16> key{};
-    std::array<unsigned char, RC2_BLOCK> iv{};
-    if (!derive(PKCS12_KEY_ID, key.data(), key_size) ||
-        !derive(PKCS12_IV_ID, iv.data(), RC2_BLOCK)) {
-        return nullptr;
-    }
-    RC2_KEY schedule;
-    RC2_set_key(&schedule, key_size, key.data(), key_size * 8);
-    std::vector<unsigned char> plain(view_of(sealed.enc_data).size());
-    RC2_cbc_encrypt(sealed.enc_data->data, plain.data(), sealed.enc_data->length, &schedule,
-                    iv.data(), RC2_DECRYPT);
-    const unsigned char* at = plain.data();  // the padding lies behind what DER reads
-    return Bags(reinterpret_cast<STACK_OF(PKCS12_SAFEBAG)*>(
-        ASN1_item_d2i(nullptr, &at, sealed.enc_data->length, ASN1_ITEM_rptr(PKCS12_SAFEBAGS))));
-}
-
 Bags open_safe(PKCS7* safe, const char* password) {
     if (safe->d.ptr == nullptr) {
         return nullptr;
@@ -59,14 +26,16 @@ Bags open_safe(PKCS7* safe, const char* password) {
         return Bags(PKCS12_unpack_p7data(safe));
     }
     const PKCS7_ENC_CONTENT& sealed = *safe->d.encrypted->enc_data;
-    switch (OBJ_obj2nid(sealed.algorithm->algorithm)) {
-        case NID_pbe_WithSHA1And40BitRC2_CBC:
-            return decrypt_rc2(sealed, 5, password);
-        case NID_pbe_WithSHA1And128BitRC2_CBC:
-            return decrypt_rc2(sealed, 16, password);
-        default:
-            return Bags(PKCS12_unpack_p7encdata(safe, password, -1));
+    if (sealed.enc_data == nullptr) {
+        return nullptr;
     }
+    const auto plain = decrypt_with_password(*sealed.algorithm, view_of(sealed.enc_data), password);
+    if (!plain) {
+        return nullptr;
+    }
+    const unsigned char* at = octets(*plain);
+    return Bags(reinterpret_cast<STACK_OF(PKCS12_SAFEBAG)*>(ASN1_item_d2i(
+        nullptr, &at, static_cast<long>(plain->size()), ASN1_ITEM_rptr(PKCS12_SAFEBAGS))));
 }
 
 class Pkcs12Reader {
@@ -120,22 +89,24 @@ class Pkcs12Reader {
         if (!x_access.wants_keys || (kind != NID_keyBag && kind != NID_pkcs8ShroudedKeyBag)) {
             return {};
         }
-        Owned<PKCS8_PRIV_KEY_INFO, PKCS8_PRIV_KEY_INFO_free> opened;
-        if (kind == NID_pkcs8ShroudedKeyBag) {
-            if (x_access.key_password) {
-                opened.reset(PKCS12_decrypt_skey(bag, x_access.key_password->c_str(), -1));
-            }
-            if (!opened) {  // keytool ignores -keypass for this format
-                opened.reset(PKCS12_decrypt_skey(bag, x_password, -1));
-            }
-            if (!opened) {
-                return wrong_key_password(x_access);
+        OwnedKey key;
+        if (kind == NID_keyBag) {
+            key.reset(EVP_PKCS82PKEY(PKCS12_SAFEBAG_get0_p8inf(bag)));
+            if (!key) {
+                return fail(Errc::malformed,
+                            "a private key cannot be read: " + take_openssl_error());
             }
         }
-        if (!x_keys.emplace_back(
-                EVP_PKCS82PKEY(opened ? opened.get() : PKCS12_SAFEBAG_get0_p8inf(bag)))) {
-            return fail(Errc::malformed, "a private key cannot be read: " + take_openssl_error());
+        if (!key && x_access.key_password) {
+            key = decrypt_key(*PKCS12_SAFEBAG_get0_pkcs8(bag), x_access.key_password->c_str());
         }
+        if (!key) {  // keytool ignores -keypass for this format
+            key = decrypt_key(*PKCS12_SAFEBAG_get0_pkcs8(bag), x_password);
+        }
+        if (!key) {
+            return wrong_key_password(x_access);
+        }
+        x_keys.push_back(std::move(key));
         return {};
     }
 

@@ -5,7 +5,7 @@
 
 namespace millrace::tls {
 
-// While a look is under way, the disk pool alone touches seen and found.
+// While a look is under way, the disk pool alone touches seen, found and refused.
 struct ReloadingContext::Watch {
     runtime::Runtime runtime;
     Duration period;
@@ -13,14 +13,19 @@ struct ReloadingContext::Watch {
     runtime::DiskLane lane;
     std::string seen;  // the fingerprint of the files at the last look, or why they were unreadable
     std::optional<Result<std::shared_ptr<const Context>>> found;  // nothing: no change
+    // What the files hold, if it has failed the check. It may pass later: a new certificate may be ahead of this machine's clock.
+    std::shared_ptr<const Context> refused;
 
     void read(const Context& present) {
         const auto files = StoreFiles::read(runtime.files, present.settings());
         const std::string now = files ? files->fingerprint() : files.error().message;
-        if (std::exchange(seen, now) == now || now == OpensslContext::of(present).fingerprint()) {
+        if (std::exchange(seen, now) == now) {
             return;
         }
-        found = files ? OpensslContext::make(present.settings(), *files) : fail(files.error());
+        refused = nullptr;
+        if (now != OpensslContext::of(present).fingerprint()) {
+            found = files ? OpensslContext::make(present.settings(), *files) : fail(files.error());
+        }
     }
 };
 
@@ -56,6 +61,10 @@ void ReloadingContext::look() {
                 return;
             }
             if (!found) {
+                if (x_watch->refused && x_watch->refused->settings() == present->settings() &&
+                    x_watch->check(*present, *x_watch->refused)) {
+                    replace(std::exchange(x_watch->refused, nullptr));
+                }
                 return;
             }
             const Status usable = !*found          ? fail(found->error())
@@ -64,6 +73,7 @@ void ReloadingContext::look() {
             if (usable) {
                 replace(std::move(**found));
             } else {
+                x_watch->refused = found->value_or(nullptr);
                 log_warning("tls", "{}: the changed stores are not used, the earlier ones stay: {}",
                             x_name, usable.error().message);
             }

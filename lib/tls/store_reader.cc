@@ -8,6 +8,7 @@
 
 #include <algorithm>
 
+#include "lib/tls/password_ciphers.h"
 #include "lib/tls/settings.h"
 
 namespace millrace::tls {
@@ -47,10 +48,19 @@ Status read_pem_block(std::string_view label, std::string_view body, const Store
             return fail(Errc::malformed, fmt::format("certificate {} cannot be read: {}",
                                                      certificates.size(), take_openssl_error()));
         }
+    } else if (label == "ENCRYPTED PRIVATE KEY" && access.wants_keys) {
+        const Owned<X509_SIG, X509_SIG_free> sealed(
+            PEM_read_bio_PKCS8(input.get(), nullptr, nullptr, password.data()));
+        if (!sealed) {
+            return fail(Errc::malformed, "the private key cannot be read: " + take_openssl_error());
+        }
+        if (!keys.emplace_back(decrypt_key(*sealed, password.c_str()))) {
+            return wrong_key_password(access);
+        }
     } else if (label.ends_with("PRIVATE KEY") && access.wants_keys) {
         if (!keys.emplace_back(
                 PEM_read_bio_PrivateKey(input.get(), nullptr, nullptr, password.data()))) {
-            if (label.starts_with("ENCRYPTED") || body.contains("ENCRYPTED")) {
+            if (body.contains("ENCRYPTED")) {
                 return wrong_key_password(access);
             }
             return fail(Errc::malformed, "the private key cannot be read: " + take_openssl_error());

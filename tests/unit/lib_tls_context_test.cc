@@ -35,6 +35,48 @@ TEST_CASE("a PEM key store may be one line of text, and its key encrypted") {
     REQUIRE_THAT(load_error(pki.settings("absent")), Contains("absent.pem"));
 }
 
+TEST_CASE("a key may be encrypted with each cipher that Java reads") {
+    const Pki& pki = Pki::get();
+    for (const char* cipher : {"-v2 aes256", "-v1 PBE-MD5-DES", "-v1 PBE-SHA1-RC4-128",
+                               "-v1 PBE-SHA1-RC4-40", "-v1 PBE-SHA1-RC2-128"}) {
+        CAPTURE(cipher);
+        pki.run(fmt::format(
+            "openssl pkcs8 -topk8 {} -provider legacy -provider default -in alice.key -passout pass:k | cat - alice.crt >sealed.pem",
+            cipher));
+        Settings settings = pki.settings("sealed");
+        settings.key_password = "k";
+        REQUIRE(load_error(settings) == "no error");
+        settings.key_password = "other";
+        REQUIRE_THAT(load_error(settings), Contains("the key's password is wrong"));
+    }
+}
+
+TEST_CASE("an authority may have expired only if it is in the trust store") {
+    const Pki& pki = Pki::get();
+    pki.issue("old", "ca", "");
+    pki.issue("heir", "old", "");
+    pki.run(
+        "echo basicConstraints=CA:TRUE >authority; renew='openssl x509 -req -days -1 -extfile authority'; "
+        "openssl req -new -key old.key -subj /CN=old -out old.csr && $renew -in old.csr -key old.key -out root.crt && "
+        "$renew -in old.csr -CA ca.crt -CAkey ca.key -out link.crt && cat old.key root.crt >root.pem");
+    pki.run(
+        "openssl req -new -key heir.key -subj /CN=heir | openssl x509 -req -CA root.crt -CAkey old.key | cat - heir.key >heir.pem");
+    Settings server = pki.settings("server");
+    Settings client = pki.settings("");
+    client.key_store.text = pki.text("heir.pem") + pki.text("link.crt");
+    REQUIRE_THAT(handshake(client, server), Contains("'CN=old' expired at"));
+    client.key_store.text = pki.text("heir.pem") + pki.text("root.crt");
+    REQUIRE_THAT(handshake(client, server), Contains("is not trusted"));
+    server.trust_store.path = pki.path("root.crt");
+    REQUIRE(handshake(client, server) == "no error");
+    REQUIRE_THAT(handshake(pki.settings("root"), server), Contains("'CN=old' expired at"));
+    // The name of the authority, and another key.
+    pki.run(
+        "openssl req -x509 -key alice.key -subj /CN=old -out forged.crt && openssl req -new -key heir.key -subj /CN=heir | "
+        "openssl x509 -req -CA forged.crt -CAkey alice.key | cat - heir.key >forged.pem");
+    REQUIRE_THAT(handshake(pki.settings("forged"), server), Contains("'CN=heir' is refused"));
+}
+
 TEST_CASE("PKCS12 stores are read with old and new ciphers, and their chains are sent") {
     const Pki& pki = Pki::get();
     pki.issue("middle", "ca", "");

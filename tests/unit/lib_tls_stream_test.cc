@@ -236,13 +236,26 @@ TEST_CASE_METHOD(Link, "changed files are loaded for new connections, if they pa
     REQUIRE(connect(*network));
     const auto first = served->current();
     pki.run("cp alice.pem next && mv next live.pem");
-    until([&] { return checks == 1; });
+    until([&] { return checks > 0; });
     REQUIRE(served->current() == first);
     pki.run("cp renewed.pem next && mv next live.pem");
     until([&] { return served->current() != first; });
     exchange();
     REQUIRE(connect(*network));
     REQUIRE(session_of(*client.stream)->peer->subject == "CN=renewed");
+}
+
+TEST_CASE_METHOD(Link, "files that have failed the check are loaded when they pass it") {
+    pki.run("cp server.pem early.pem");
+    serve(pki.settings("early"));
+    const auto first = served->current();
+    pki.run("cp alice.pem early.pem");
+    int checks = 0;
+    served->watch({loop, plain, *pki.files, disk}, 1ms, [&](const Context&, const Context&) {
+        return ++checks < 3 ? fail(Errc::invalid_argument, "not valid yet") : Status();
+    });
+    until([&] { return served->current() != first; });
+    REQUIRE(checks == 3);
 }
 
 }  // namespace
