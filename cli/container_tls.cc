@@ -74,20 +74,22 @@ void translate_bitnami(Variables& variables, const Container::ReadFile& read_fil
         if (!content) {
             continue;
         }
-        if (is_pem) {
+        if (is_pem && !variables.contains("KAFKA_SSL_KEYSTORE_LOCATION")) {
             offer(variables, "KAFKA_SSL_KEYSTORE_CERTIFICATE_CHAIN", *content);
             offer(variables, "KAFKA_SSL_KEYSTORE_KEY",
                   read_file(folder + "kafka.keystore.key").value_or(""));
-        } else {
+        } else if (!is_pem) {
             offer(variables, "KAFKA_SSL_KEYSTORE_LOCATION", key_store);
             offer(variables, "KAFKA_SSL_KEYSTORE_PASSWORD", password);
             offer(variables, "KAFKA_SSL_TRUSTSTORE_PASSWORD", password);
         }
         offer(variables, "KAFKA_SSL_KEY_PASSWORD", password);
-        offer(variables, "KAFKA_SSL_TRUSTSTORE_LOCATION",
-              !trust_store.empty()
-                  ? trust_store
-                  : folder + (is_pem ? "kafka.truststore.pem" : "kafka.truststore.jks"));
+        if (!variables.contains("KAFKA_SSL_TRUSTSTORE_CERTIFICATES")) {
+            offer(variables, "KAFKA_SSL_TRUSTSTORE_LOCATION",
+                  !trust_store.empty()
+                      ? trust_store
+                      : folder + (is_pem ? "kafka.truststore.pem" : "kafka.truststore.jks"));
+        }
         offer(variables, "KAFKA_SSL_CLIENT_AUTH", client_auth.empty() ? "required" : client_auth);
         return;
     }

@@ -75,8 +75,12 @@ Result<tls::ClientAuth> read_client_auth(const Config& config, const Role& role)
 }
 
 Result<tls::Settings> read_settings(const Config& config, const Role& role) {
-    tls::Settings settings = TRY(
-        kafka::read_ssl_properties([&](std::string_view key) { return role.find(config, key); }));
+    tls::Settings settings = TRY(kafka::read_ssl_properties([&](std::string_view key) {
+        // Only connections to other brokers check host names. As in Kafka, any value will do for the other listeners.
+        const bool is_unused =
+            key == "ssl.endpoint.identification.algorithm" && !role.is_inter_broker;
+        return is_unused ? std::nullopt : role.find(config, key);
+    }));
     settings.client_auth = TRY(read_client_auth(config, role));
     return settings;
 }

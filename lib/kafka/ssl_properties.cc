@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <utility>
+
 #include "lib/base/java_values.h"
 
 namespace millrace::kafka {
@@ -33,6 +35,16 @@ Result<tls::Settings> read_ssl_properties(const FindProperty& find) {
     if (key.empty() != chain.empty()) {
         return fail(Errc::invalid_argument,
                     "ssl.keystore.key and ssl.keystore.certificate.chain go together; set both");
+    }
+    // Otherwise a listener with a file of its own would silently use the text that is set for all listeners.
+    for (const auto& [file, inline_pem] :
+         {std::pair{"ssl.keystore.location", "ssl.keystore.key"},
+          std::pair{"ssl.truststore.location", "ssl.truststore.certificates"}}) {
+        if (!text(file).empty() && !text(inline_pem).empty()) {
+            return fail(Errc::invalid_argument,
+                        fmt::format("{} and {} are both set; remove one, or set it to nothing",
+                                    file, inline_pem));
+        }
     }
     const std::string check = find("ssl.endpoint.identification.algorithm").value_or("https");
     if (!check.empty() && !java::equals_ignoring_case(check, "https")) {

@@ -66,6 +66,7 @@ class OneBroker:
             f"ssl.truststore.location={authority.folder}/trust.jks", "ssl.client.auth=required",
             "ssl.principal.mapping.rules=RULE:^CN=(.*?),OU=people$/$1/L,RULE:^CN=broker$/broker/",
             f"listener.name.open.ssl.keystore.location={self.live}", "listener.name.open.ssl.client.auth=none",
+            'ssl.endpoint.identification.algorithm=""',  # as compose files leave it; no listener here connects to brokers
             f"password.encoder.secret=secret-{CANARY}", *([f"num.network.threads={threads}"] if threads else [])])
         self.ports = add_listeners(self.broker, SSL="SSL", OPEN="SSL")
 
