@@ -175,7 +175,7 @@ class OptionParser {
             values.emplace_back(text.substr(equals + 1));
             return {};
         }
-        if (x_next == x_words.size() || is_known_option(x_words[x_next])) {
+        if (x_next == x_words.size() || is_next_option(*option, x_words[x_next])) {
             if (!option->implied) {
                 return fail(Errc::invalid_argument,
                             fmt::format("Option {} requires an argument", option->name));
@@ -187,9 +187,9 @@ class OptionParser {
         return {};
     }
 
-    // Only a whole name: a value may begin with a dash.
-    bool is_known_option(std::string_view word) const {
-        return strip_dashes(word) > 0 && exact(word) != nullptr;
+    // A value that is required may begin with a dash, unless it is the whole name of an option. One that may be left out never does.
+    bool is_next_option(const Option& before, std::string_view word) const {
+        return strip_dashes(word) > 0 && (before.implied || exact(word) != nullptr);
     }
 
     const Option* exact(std::string_view name) const {

@@ -54,8 +54,8 @@ class Cluster:
         stack.callback(self.coordinator.kill)
         self.coordinator.start()
         self.on_znodes = ["--authorizer-properties", f"zookeeper.connect={self.coordinator.address}"]
-        self.acls("--add", "--allow-principal", "User:ANONYMOUS", "--allow-host", "127.0.0.1", "--cluster", "--topic", "*", "--group", "*",
-                  "--transactional-id", "*")
+        self.acls("--add", "--allow-principal", "User:ANONYMOUS", "--allow-host", "127.0.0.1", "--cluster", "kafka-cluster", "--topic", "*",
+                  "--group", "*", "--transactional-id", "*")
 
     def acls(self, *words):
         return must_run("kafka-acls.sh", *self.on_znodes, *words)
@@ -223,6 +223,7 @@ TOOL_LINES = """--add --allow-principal User:a --allow-principal User:b --allow-
 --list --topic c1 --resource-pattern-type match --principal User:a --principal User:b
 --list --topic c --transactional-id c --resource-pattern-type any
 --list --cluster --principal User:a
+--list --cluster kafka-cluster --principal User:a
 --remove --allow-principal User:b --allow-host ::1 --operation Read --topic c1
 --list --topic c1 --group c2
 --remove --force --allow-principal User:a --producer --idempotent --topic c --transactional-id c --resource-pattern-type prefixed

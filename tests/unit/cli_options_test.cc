@@ -89,6 +89,8 @@ TEST_CASE("what is not known is unsupported, what is wrong is invalid") {
 TEST_CASE("a value may be left out where something is implied") {
     REQUIRE(parse({"--codec"})->text("codec") == "gzip");
     REQUIRE(parse({"--codec", "--list"})->text("codec") == "gzip");
+    REQUIRE(parse({"--codec", "--topic=t"})->text("topic") == "t");
+    REQUIRE_FALSE(parse({"--codec", "--tpoic=t"}));
     REQUIRE(parse({"--codec", "zstd"})->text("codec") == "zstd");
 }
 
