@@ -192,8 +192,8 @@ Result<ConsumerPlan> plan_for(const Options& options) {
         TRY(consumer_plan(*options.text("bootstrap-server"), properties, "console-consumer"));
     plan.topic = options.text("topic");
     if (!plan.topic) {
-        plan.include =
-            TRY(JavaPattern::compile(options.text_or("include", options.text_or("whitelist", ""))));
+        plan.include = TRY(kafka::JavaPattern::compile(
+            options.text_or("include", options.text_or("whitelist", ""))));
     }
     if (options.has("from-beginning")) {
         TRY(check_from_beginning(properties));

@@ -10,9 +10,9 @@
 
 #include "cli/event_runner.h"
 #include "cli/group_member.h"
-#include "cli/java_pattern.h"
 #include "cli/kafka_connection.h"
 #include "cli/partition_fetcher.h"
+#include "lib/kafka/java_pattern.h"
 
 namespace millrace::cli {
 
@@ -20,7 +20,7 @@ struct ConsumerPlan {
     std::vector<runtime::Endpoint> bootstrap;
     kafka::ClusterClientOptions cluster;
     std::optional<std::string> topic;  // absent: every topic that `include` matches
-    std::optional<JavaPattern> include;
+    std::optional<kafka::JavaPattern> include;
     bool exclude_internal = true;           // from what it matches
     std::optional<std::int32_t> partition;  // this one only
     std::int64_t start = -1;                // of `partition`; -1 latest, -2 earliest

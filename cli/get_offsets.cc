@@ -8,8 +8,8 @@
 
 #include "cli/admin_session.h"
 #include "cli/command.h"
-#include "cli/java_pattern.h"
 #include "lib/base/java_values.h"
+#include "lib/kafka/java_pattern.h"
 
 namespace millrace::cli {
 namespace {
@@ -39,7 +39,7 @@ constexpr Usage kUsage{
 
 // Partitions of the topics that match: those of the set, or all of it when it is empty, and within the range.
 struct Rule {
-    JavaPattern topic;
+    kafka::JavaPattern topic;
     std::set<std::int32_t> partitions;
     std::int32_t from = 0;
     std::int32_t to = INT32_MAX;  // not included
@@ -53,7 +53,7 @@ std::unexpected<Error> wrong_rule(std::string_view text) {
 Result<Rule> parse_rule(std::string_view text) {
     const std::size_t colon = std::min(text.find(':'), text.size());
     const std::string_view name = text.substr(0, colon);
-    Rule rule{.topic = TRY(topic_filter(name.empty() ? ".*" : name)), .partitions = {}};
+    Rule rule{.topic = TRY(kafka::topic_filter(name.empty() ? ".*" : name)), .partitions = {}};
     const std::string_view range = text.substr(std::min(text.size(), colon + 1));
     if (range.empty()) {
         return rule;
@@ -93,7 +93,7 @@ Result<std::vector<Rule>> rules_of(const Options& options) {
         }
         return rules;
     }
-    Rule rule{.topic = TRY(topic_filter(options.text_or("topic", ".*"))), .partitions = {}};
+    Rule rule{.topic = TRY(kafka::topic_filter(options.text_or("topic", ".*"))), .partitions = {}};
     const std::string partitions = options.text_or("partitions", "");
     for (const std::string_view part : java::parse_list(partitions)) {
         const auto number = java::parse_int32(part);

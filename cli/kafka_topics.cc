@@ -6,12 +6,12 @@
 
 #include "cli/command.h"
 #include "cli/event_runner.h"
-#include "cli/java_pattern.h"
 #include "cli/kafka_connection.h"
 #include "cli/output/topic_lines.h"
 #include "cli/topic_options.h"
 #include "cli/zookeeper_brokers.h"
 #include "lib/kafka/configs.h"
+#include "lib/kafka/java_pattern.h"
 #include "lib/kafka/topic_name.h"
 
 namespace millrace::cli {
@@ -81,7 +81,8 @@ Result<std::vector<kafka::MetadataResponse::Topic>> matching_topics(Target& targ
     for (const auto& broker : response.brokers) {
         target.brokers.insert(broker.node_id);
     }
-    const JavaPattern pattern = TRY(topic_filter(target.options.text_or("topic", ".*")));
+    const kafka::JavaPattern pattern =
+        TRY(kafka::topic_filter(target.options.text_or("topic", ".*")));
     std::vector<kafka::MetadataResponse::Topic> topics;
     for (const auto& topic : response.topics) {
         const bool wanted = TRY(pattern.matches(topic.name.value_or("")));

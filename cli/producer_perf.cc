@@ -5,12 +5,12 @@
 #include <cmath>
 #include <filesystem>
 
-#include "cli/java_pattern.h"
 #include "cli/load_tools.h"
 #include "cli/output/perf_report.h"
 #include "cli/producer_run.h"
 #include "lib/base/java_values.h"
 #include "lib/base/random.h"
+#include "lib/kafka/java_pattern.h"
 #include "lib/runtime/posix/posix_file_system.h"
 
 namespace millrace::cli {
@@ -65,7 +65,7 @@ class Payloads {
                                   std::filesystem::absolute(*file).string()));
             x_text =
                 to_text(TRY(runtime::make_posix_file_system()->read_file(*file, kPayloadBytesMax)));
-            x_pieces = TRY(java_split(x_text, options.text_or("payload-delimiter", "\\n")));
+            x_pieces = TRY(kafka::java_split(x_text, options.text_or("payload-delimiter", "\\n")));
             if (x_pieces.empty()) {
                 return fail(Errc::invalid_argument, fmt::format("{} holds no payload", *file));
             }

@@ -16,7 +16,7 @@ class PrincipalMapper {
     // "DEFAULT" and "RULE:pattern/replacement/[L|U]", separated by commas; nothing means DEFAULT. Errors: invalid_argument.
     static Result<PrincipalMapper> parse(std::string_view rules);
 
-    // By the first rule whose pattern matches the whole subject. Errors: not_found.
+    // By the first rule whose pattern matches the whole subject. Errors: not_found, and those of kafka::JavaPattern.
     Result<std::string> name_of(std::string_view subject) const;
 
  private:

@@ -1,4 +1,4 @@
 millrace_module(LINK lib_base lib_wire lib_runtime lib_tls lib_sasl
-  PRIVATE_LINK ZLIB::ZLIB PkgConfig::snappy PkgConfig::lz4 PkgConfig::zstd)
+  PRIVATE_LINK ZLIB::ZLIB PkgConfig::snappy PkgConfig::lz4 PkgConfig::zstd PkgConfig::pcre2)
 file(GLOB schemas CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.schema)
 millrace_schemas(${schemas} API_TABLE lib/kafka/api_table)

@@ -21,6 +21,12 @@ TEST_CASE("the first rule that matches the whole subject names the user") {
     REQUIRE(mapped("", "CN=a") == "CN=a");
 }
 
+TEST_CASE("a pattern is read as Java reads it") {
+    REQUIRE(mapped("RULE:^CN=([\\w-.]+).*$/$1/", "CN=a-b.c,O=d") == "a-b.c");
+    REQUIRE(mapped("RULE:^CN=(\\p{Alnum}+)$/$1/", "CN=a1") == "a1");
+    REQUIRE(mapped("RULE:^CN=([a-z&&[^x]]+).*$/$1/", "CN=abx") == "ab");
+}
+
 TEST_CASE("a replacement is read as Java reads it") {
     REQUIRE(mapped("RULE:CN=(.)\\/(.)/$2\\/$10\\$/", "CN=a/b") == "b/a0$");
     REQUIRE(mapped("RULE:CN=(?<user>.+)/${user}$2/", "CN=a") == "a$2");

@@ -1,8 +1,8 @@
-#include "cli/java_pattern.h"
+#include "lib/kafka/java_pattern.h"
 
 #include <catch2/catch.hpp>
 
-namespace millrace::cli {
+namespace millrace::kafka {
 namespace {
 
 bool matches(std::string_view expression, std::string_view text) {
@@ -34,6 +34,7 @@ TEST_CASE("what only Java writes so is understood") {
     REQUIRE(matches("[a-z&&[^bc]]+", "xyz"));
     REQUIRE_FALSE(matches("[a-z&&[^bc]]+", "abc"));
     REQUIRE(matches("[a-c[x-z]]+", "axz"));
+    REQUIRE(matches("[\\w-.]+", "a-b.c"));
     REQUIRE_FALSE(matches("[^a-c[x-z]]+", "a"));
     REQUIRE(matches("[^a-c[x-z]]+", "mn"));
     REQUIRE(matches("\\p{Lower}+\\p{Digit}", "abc1"));
@@ -64,4 +65,4 @@ TEST_CASE("in a topic filter a comma means or, and quotes at the ends are none")
 }
 
 }  // namespace
-}  // namespace millrace::cli
+}  // namespace millrace::kafka

@@ -11,7 +11,7 @@
 
 #include "lib/base/result.h"
 
-namespace millrace::cli {
+namespace millrace::kafka {
 
 class JavaPattern {
  public:
@@ -20,6 +20,12 @@ class JavaPattern {
 
     // Matcher.matches(): the whole text. Errors: too_large, when the expression takes too many steps on this text.
     Result<bool> matches(std::string_view text) const;
+
+    enum class Case { kept, lower, upper };
+    // Matcher.replaceAll(), and then the case of the whole result. As in Kafka's rules for principals, a reference to a group that
+    // does not exist stays as it stands. Errors: invalid_argument, also for too many steps and for a result above 16 KiB.
+    Result<std::string> replace_all(std::string_view text, std::string_view replacement,
+                                    Case letters = Case::kept) const;
 
  private:
     explicit JavaPattern(std::shared_ptr<const void> code) : x_code(std::move(code)) {}
@@ -36,4 +42,4 @@ Result<std::vector<std::string_view>> java_split(std::string_view text,
 // Errors: invalid_argument, in Kafka's words.
 Result<JavaPattern> topic_filter(std::string_view text);
 
-}  // namespace millrace::cli
+}  // namespace millrace::kafka

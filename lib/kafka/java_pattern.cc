@@ -1,4 +1,4 @@
-#include "cli/java_pattern.h"
+#include "lib/kafka/java_pattern.h"
 
 #include <fmt/format.h>
 
@@ -7,15 +7,18 @@
 
 #include <algorithm>
 #include <array>
+#include <cctype>
+#include <optional>
 #include <vector>
 
-namespace millrace::cli {
+namespace millrace::kafka {
 namespace {
 
 // Enough for every sensible expression on the 249 bytes of a topic's name, and less than a tenth of a second.
 constexpr std::uint32_t kStepsMax = 1'000'000;
 constexpr std::uint32_t kHeapKibibytesMax = 4096;
 constexpr int kNestingMax = 32;
+constexpr std::size_t kReplacedBytesMax = 16 * 1024;
 
 struct NamedClass {
     std::string_view java;   // within \p{…}
@@ -233,7 +236,10 @@ class Translator {
                 x_at += 2;
                 end_side();
             } else if (next_is("\\")) {
+                // No range begins at a class such as \w: Java takes a '-' behind one as a letter, and PCRE2 refuses it.
+                const bool is_class = rest().find_first_of("dDhHsSvVwWpP") == 1;
                 letters += TRY(escape(true));
+                letters += is_class && next_is("-") ? "\\" : "";
             } else {
                 // In Perl these may mean more: not, the end, a class by name.
                 letters += next_is("^") || next_is("]") || next_is(":") ? "\\" : "";
@@ -263,8 +269,13 @@ class Translator {
     std::string x_out;
 };
 
-Result<std::shared_ptr<const void>> compile_code(std::string_view expression,
-                                                 std::uint32_t options) {
+std::string message_of(int error) {
+    std::array<char, 256> text{};
+    pcre2_get_error_message(error, reinterpret_cast<PCRE2_UCHAR*>(text.data()), text.size());
+    return text.data();
+}
+
+Result<std::shared_ptr<const void>> compile_code(std::string_view expression) {
     const std::string translated = TRY(Translator(expression).run());
     const std::shared_ptr<pcre2_compile_context> context(pcre2_compile_context_create(nullptr),
                                                          pcre2_compile_context_free);
@@ -272,37 +283,84 @@ Result<std::shared_ptr<const void>> compile_code(std::string_view expression,
     int error = 0;
     std::size_t at = 0;
     std::shared_ptr<const void> code(
-        pcre2_compile(reinterpret_cast<PCRE2_SPTR>(translated.data()), translated.size(),
-                      options | PCRE2_UTF, &error, &at, context.get()),
+        pcre2_compile(reinterpret_cast<PCRE2_SPTR>(translated.data()), translated.size(), PCRE2_UTF,
+                      &error, &at, context.get()),
         [](const void* made) {
             pcre2_code_free(static_cast<pcre2_code*>(const_cast<void*>(made)));
         });
     if (code == nullptr) {
-        std::array<PCRE2_UCHAR, 256> text{};
-        pcre2_get_error_message(error, text.data(), text.size());
         return fail(Errc::invalid_argument,
-                    fmt::format("{} near index {}: {}", reinterpret_cast<const char*>(text.data()),
+                    fmt::format("{} near index {}: {}", message_of(error),
                                 std::min(at, expression.size()), expression));
     }
     return code;
 }
 
+std::shared_ptr<pcre2_match_context> bounds() {
+    std::shared_ptr<pcre2_match_context> context(pcre2_match_context_create(nullptr),
+                                                 pcre2_match_context_free);
+    pcre2_set_match_limit(context.get(), kStepsMax);
+    pcre2_set_heap_limit(context.get(), kHeapKibibytesMax);
+    return context;
+}
+
+// A replacement of Java in the words of PCRE2. A reference takes digits as long as they name a group; Kafka leaves one that names
+// none as it stands.
+std::string translate_replacement(std::string_view java, std::uint32_t groups) {
+    const auto digit_at = [java](std::size_t i) {
+        return i < java.size() && std::isdigit(static_cast<unsigned char>(java[i])) != 0
+                   ? std::optional(static_cast<std::uint32_t>(java[i] - '0'))
+                   : std::nullopt;
+    };
+    std::string text;
+    for (std::size_t i = 0; i < java.size(); ++i) {
+        if (java.substr(i).starts_with("${")) {
+            text += '$';
+        } else if (java[i] == '$' && digit_at(i + 1).value_or(groups + 1) <= groups) {
+            std::uint32_t group = *digit_at(++i);
+            while (digit_at(i + 1) && group * 10 + *digit_at(i + 1) <= groups) {
+                group = group * 10 + *digit_at(++i);
+            }
+            text += fmt::format("${{{}}}", group);
+        } else {
+            const char literal = java[i] == '\\' && i + 1 < java.size() ? java[++i] : java[i];
+            text += literal == '$' || literal == '\\' ? std::string{'\\', literal}
+                                                      : std::string{literal};
+        }
+    }
+    return text;
+}
+
+// The replacement is in the words of PCRE2.
+Result<std::string> substitute(const void* code, std::string_view text,
+                               std::string_view replacement) {
+    std::string result(kReplacedBytesMax, '\0');
+    std::size_t size = result.size();
+    const int count = pcre2_substitute(
+        static_cast<const pcre2_code*>(code), reinterpret_cast<PCRE2_SPTR>(text.data()),
+        text.size(), 0,
+        PCRE2_SUBSTITUTE_GLOBAL | PCRE2_SUBSTITUTE_EXTENDED | PCRE2_SUBSTITUTE_UNSET_EMPTY, nullptr,
+        bounds().get(), reinterpret_cast<PCRE2_SPTR>(replacement.data()), replacement.size(),
+        reinterpret_cast<PCRE2_UCHAR*>(result.data()), &size);
+    if (count < 0) {
+        return fail(Errc::invalid_argument,
+                    fmt::format("cannot replace in '{}': {}", text, message_of(count)));
+    }
+    return result.substr(0, size);
+}
+
 }  // namespace
 
 Result<JavaPattern> JavaPattern::compile(std::string_view expression) {
-    return JavaPattern(TRY(compile_code(expression, PCRE2_ANCHORED | PCRE2_ENDANCHORED)));
+    return JavaPattern(TRY(compile_code(expression)));
 }
 
 Result<bool> JavaPattern::matches(std::string_view text) const {
-    const std::shared_ptr<pcre2_match_context> context(pcre2_match_context_create(nullptr),
-                                                       pcre2_match_context_free);
-    pcre2_set_match_limit(context.get(), kStepsMax);
-    pcre2_set_heap_limit(context.get(), kHeapKibibytesMax);
     const auto* const code = static_cast<const pcre2_code*>(x_code.get());
     const std::shared_ptr<pcre2_match_data> data(
         pcre2_match_data_create_from_pattern(code, nullptr), pcre2_match_data_free);
     const int result = pcre2_match(code, reinterpret_cast<PCRE2_SPTR>(text.data()), text.size(), 0,
-                                   0, data.get(), context.get());
+                                   PCRE2_ANCHORED | PCRE2_ENDANCHORED, data.get(), bounds().get());
     if (result >= 0) {
         return true;
     }
@@ -315,9 +373,23 @@ Result<bool> JavaPattern::matches(std::string_view text) const {
                 fmt::format("the regular expression takes too many steps on '{}'", text));
 }
 
+Result<std::string> JavaPattern::replace_all(std::string_view text, std::string_view replacement,
+                                             Case letters) const {
+    std::uint32_t groups = 0;
+    pcre2_pattern_info(static_cast<const pcre2_code*>(x_code.get()), PCRE2_INFO_CAPTURECOUNT,
+                       &groups);
+    std::string result =
+        TRY(substitute(x_code.get(), text, translate_replacement(replacement, groups)));
+    if (letters == Case::kept) {
+        return result;
+    }
+    static const std::shared_ptr<const void> kEverything = *compile_code("(?s).+");
+    return substitute(kEverything.get(), result, letters == Case::lower ? "\\L$0" : "\\U$0");
+}
+
 Result<std::vector<std::string_view>> java_split(std::string_view text,
                                                  std::string_view expression) {
-    const std::shared_ptr<const void> code = TRY(compile_code(expression, 0));
+    const std::shared_ptr<const void> code = TRY(compile_code(expression));
     const std::shared_ptr<pcre2_match_data> data(pcre2_match_data_create(1, nullptr),
                                                  pcre2_match_data_free);
     const std::size_t* const match = pcre2_get_ovector_pointer(data.get());
@@ -361,4 +433,4 @@ Result<JavaPattern> topic_filter(std::string_view text) {
     return pattern;
 }
 
-}  // namespace millrace::cli
+}  // namespace millrace::kafka
