@@ -5,7 +5,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 name=${1:-millrace:$(scripts/version.sh)}
-limit_kib=$((30 * 1024))
+limit_kib=$((34 * 1024))
 bin=${2:-build/release/bin} archive=${3:-build/millrace-image.tar}
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT

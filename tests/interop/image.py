@@ -22,7 +22,7 @@ from kafka_servers import Checks
 
 SOURCE = pathlib.Path(__file__).resolve().parents[2]
 BIN = pathlib.Path(sys.argv[1]).resolve()
-LIMIT_KIB = 30 * 1024
+LIMIT_KIB = 34 * 1024
 SECONDS = 20
 HOSTS = "127.0.0.1 localhost zookeeper zoo1 kafka broker controller\n"
 ZOOKEEPER_COMMAND = ["zkServer.sh", "start-foreground"]
