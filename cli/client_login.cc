@@ -1,10 +1,9 @@
 #include "cli/client_login.h"
 
-#include <cstdlib>
-
 #include "cli/event_runner.h"
 #include "lib/base/java_values.h"
 #include "lib/runtime/posix/posix_file_system.h"
+#include "lib/sasl/jvm_flags.h"
 #include "lib/sasl/kafka_properties.h"
 
 namespace millrace::cli {
@@ -41,10 +40,9 @@ Result<std::shared_ptr<sasl::Login>> client_login(const Config& properties) {
     const auto find = [&properties](std::string_view key) {
         return properties.has(key) ? std::optional(properties.text(key)) : std::nullopt;
     };
-    const char* flags = std::getenv("KAFKA_OPTS");
     auto login = std::make_shared<ToolLogin>();
     TRY(login->open(find("sasl.mechanism").value_or("GSSAPI"),
-                    {.find = find, .jvm_flags = flags == nullptr ? "" : flags}));
+                    {.find = find, .jvm_flags = sasl::kafka_jvm_flags()}));
     return login;
 }
 

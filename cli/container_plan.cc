@@ -81,7 +81,7 @@ bool tells_of_service(std::string_view name, std::string_view value) {
     const bool is_port = name.find("_PORT_") != std::string_view::npos &&
                          (name.find("_TCP") != std::string_view::npos ||
                           name.find("_UDP") != std::string_view::npos);
-    return is_port || name.find("_SERVICE_") != std::string_view::npos ||
+    return is_port || name.ends_with("_SERVICE_HOST") || name.contains("_SERVICE_PORT") ||
            value.starts_with("tcp://") || value.starts_with("udp://");
 }
 
@@ -288,13 +288,19 @@ class Planner {
         return folder.data.empty() ? fmt::format("{}/kafka", kHome) : std::string(folder.data);
     }
 
-    Status plan_broker() {
-        TRY(complete_listeners(x_container.host_name));
+    Status plan_logins(const std::string& coordinators) {
         std::vector<std::string> names;
         for (const ListenerText& listener : TRY(listeners_of("KAFKA_LISTENERS"))) {
             names.push_back(listener.name);
         }
-        x_plan.afterwards = TRY(translate_bitnami_logins(x_variables, names));
+        x_plan.afterwards =
+            TRY(translate_bitnami_logins(x_variables, names, coordinators, x_container.read_file));
+        return {};
+    }
+
+    Status plan_broker() {
+        TRY(complete_listeners(x_container.host_name));
+        TRY(plan_logins(x_variables["KAFKA_ZOOKEEPER_CONNECT"]));
         TRY(plan_topics());
         const std::string data = broker_data();
         x_variables["KAFKA_LOG_DIRS"] = data;
@@ -371,6 +377,7 @@ class Planner {
     // together.
     Status plan_dev(const std::string& coordinator_port) {
         TRY(complete_listeners("localhost"));
+        TRY(plan_logins("localhost:" + coordinator_port));
         TRY(plan_topics());
         std::string data = std::string(java::parse_list(broker_data()).front());
         data = data.starts_with(kHome) ? std::string(kHome) : data;

@@ -5,6 +5,7 @@
 #include "cli/zoo_settings.h"
 #include "lib/base/properties.h"
 #include "lib/runtime/posix/posix_file_system.h"
+#include "lib/sasl/jvm_flags.h"
 
 namespace millrace::cli {
 namespace {
@@ -30,7 +31,7 @@ ZkSecurity ZkSecurity::of_zookeeper_script() {
 }
 
 ZkSecurity ZkSecurity::of_kafka_script() {
-    return of_flags(from_environment("KAFKA_OPTS"));
+    return of_flags(sasl::kafka_jvm_flags());
 }
 
 Status ZkSecurity::add_zookeeper_file(const std::string& path) {

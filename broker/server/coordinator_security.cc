@@ -1,15 +1,13 @@
 #include "broker/server/coordinator_security.h"
 
-#include <cstdlib>
-
+#include "lib/sasl/jvm_flags.h"
 #include "lib/zk/kafka_acl.h"
 
 namespace millrace::broker::server {
 
 Result<std::unique_ptr<zk::ClientSecurity>> load_coordinator_security(
     const runtime::Runtime& runtime, const Config& config) {
-    const char* const variable = std::getenv("KAFKA_OPTS");
-    const std::string_view jvm_flags = variable == nullptr ? "" : variable;
+    const std::string jvm_flags = sasl::kafka_jvm_flags();
     zk::Properties properties = zk::properties_of(jvm_flags);
     for (const auto& [key, value] : config.values()) {
         if (config.is_set(key)) {

@@ -5,10 +5,10 @@
 #include <algorithm>
 #include <array>
 #include <cctype>
-#include <cstdlib>
 
 #include "lib/base/java_values.h"
 #include "lib/base/log.h"
+#include "lib/sasl/jvm_flags.h"
 
 namespace millrace::broker::server {
 namespace {
@@ -61,15 +61,15 @@ sasl::KafkaProperties properties_of(const Config& config, const std::string& lis
         }
         return value;
     };
-    const char* flags = std::getenv("KAFKA_OPTS");
     return {.find = find,
-            .jvm_flags = flags == nullptr ? "" : flags,
+            .jvm_flags = sasl::kafka_jvm_flags(),
             .sections = {lower(listener) + ".KafkaServer", "KafkaServer"}};
 }
 
+// Whatever has failed, it is the configuration that must be corrected.
 std::unexpected<Error> of_mechanism(const Error& error, const std::string& listener,
                                     const std::string& mechanism) {
-    return fail(error.code,
+    return fail(Errc::invalid_argument,
                 fmt::format("listener {}, mechanism {} (settings {}{}.sasl.*): {}", listener,
                             mechanism, prefix_of(listener), lower(mechanism), error.message));
 }

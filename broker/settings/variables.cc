@@ -8,6 +8,7 @@
 
 #include "broker/settings/table.h"
 #include "lib/base/java_values.h"
+#include "lib/base/properties.h"
 
 namespace millrace::broker::settings {
 namespace {
@@ -60,6 +61,17 @@ std::string key_of_variable(std::string_view name) {
         return java::equals_ignoring_case(each.name, key);
     });
     return declared == schema().keys.end() ? key : std::string(declared->name);
+}
+
+// The images write a value into server.properties as it is, so a backslash continues a line or
+// escapes a character. Compose files use that for JAAS entries. Other line ends are kept.
+std::string unescaped(const std::string& value) {
+    std::string entry = "value=";
+    for (const char c : value) {
+        entry += c == '\n' && !entry.ends_with('\\') ? "\\n" : std::string(1, c);
+    }
+    const auto parsed = parse_properties(entry);
+    return parsed && parsed->size() == 1 ? parsed->front().value : value;
 }
 
 // Null: not there, or empty, as images leave variables that are not to count.
@@ -133,7 +145,8 @@ ConfigSource environment_source(const Variables& environment) {
         if (key.ends_with("listeners") && java::trim(value).empty()) {
             continue;
         }
-        (is_bitnami ? bitnami : source.entries).push_back({key, value, 0});
+        (is_bitnami ? bitnami : source.entries)
+            .push_back({key, key.ends_with("sasl.jaas.config") ? unescaped(value) : value, 0});
     }
     std::ranges::move(bitnami, std::back_inserter(source.entries));
     add_listeners(environment, source);

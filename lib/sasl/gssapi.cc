@@ -9,7 +9,6 @@
 #include "lib/runtime/worker_threads.h"
 #include "lib/sasl/crypto.h"
 #include "lib/sasl/gss_library.h"
-#include "lib/sasl/text.h"
 
 namespace millrace::sasl {
 namespace {
@@ -110,8 +109,8 @@ class Context {
         return to_bytes(x_library.take(output));
     }
 
-    // Unwraps the peer's message about security layers, and returns what follows its four bytes.
-    Result<std::string> take_layers(BytesView token) {
+    // Unwraps the peer's message about security layers, which must allow for none.
+    Status check_layers(BytesView token) {
         Code minor = 0;
         const Buffer input = buffer_of(as_text(token));
         Buffer output;
@@ -123,7 +122,7 @@ class Context {
         if (message.size() < kNoLayer.size() || (message[0] & kNoLayer[0]) == 0) {
             return fail(Errc::unsupported, "the peer wants a GSSAPI security layer; use TLS");
         }
-        return message.substr(kNoLayer.size());
+        return {};
     }
 
  private:
@@ -155,7 +154,7 @@ class GssapiClient final : public ClientExchange {
         if (!x_is_established) {
             return TRY(initiate(challenge));
         }
-        TRY(x_context.take_layers(challenge));
+        TRY(x_context.check_layers(challenge));
         x_is_complete = true;
         // ZooKeeper's server wants the authorization id spelled out.
         return TRY(x_context.wrap(std::string(kNoLayer) + x_principal));
@@ -292,12 +291,10 @@ class GssapiExchange final : public ServerExchange {
         return offer;
     }
 
+    // The user is the ticket's. Kafka and ZooKeeper ignore the authorization id behind the choice,
+    // and clients rely on that: kafka-python sends the name of the service there.
     Result<Bytes> finish(BytesView choice) {
-        const std::string wanted = TRY(x_context.take_layers(choice));
-        if (!wanted.empty() && wanted != x_identity.name) {
-            return fail(Errc::invalid_argument,
-                        fmt::format("{} may not act as {}", shown(x_identity.name), shown(wanted)));
-        }
+        TRY(x_context.check_layers(choice));
         x_state = State::complete;
         return Bytes{};
     }

@@ -237,6 +237,23 @@ Result<std::unique_ptr<ServerMechanism>> kerberos_server(const Reader& reader,
     return std::make_unique<MappedServer>(std::move(kerberos), std::move(rules));
 }
 
+// Kafka also starts with a section that is written for SCRAM alone.
+Result<std::map<std::string, std::string>> plain_users(runtime::FileSystem& files,
+                                                       const Reader& reader) {
+    constexpr std::string_view kModule = "PlainLoginModule";
+    std::map<std::string, std::string> passwords;
+    for (const JaasEntry& entry : TRY(reader.entries(files, {kModule, "ScramLoginModule"}))) {
+        if (entry.short_name() == kModule) {
+            passwords.merge(entry.users());
+        }
+    }
+    if (passwords.empty()) {
+        log_warning("sasl", "PLAIN lets nobody in: no JAAS entry of {} has an option user_<name>",
+                    kModule);
+    }
+    return passwords;
+}
+
 Result<TokenValidator> validator_of(runtime::Loop& loop, runtime::FileSystem& files,
                                     const Reader& reader) {
     const JaasEntry entry = TRY(reader.entry(files, "OAuthBearerLoginModule"));
@@ -304,11 +321,7 @@ Result<std::unique_ptr<ServerMechanism>> make_kafka_server(runtime::Loop& loop,
     const Reader reader(mechanism, properties);
     if (mechanism == "PLAIN") {
         TRY(reader.known_class(kServerHandler, {"PlainServerCallbackHandler"}));
-        std::map<std::string, std::string> passwords;
-        for (const JaasEntry& entry : TRY(reader.entries(files, {"PlainLoginModule"}))) {
-            passwords.merge(entry.users());
-        }
-        return make_plain_server(std::move(passwords));
+        return make_plain_server(TRY(plain_users(files, reader)));
     }
     if (const ScramKind* kind = find_scram(mechanism)) {
         TRY(reader.known_class(kServerHandler, {"ScramServerCallbackHandler"}));

@@ -54,14 +54,15 @@ class Cluster:
         self.bob = client_file(self.folder, "bob", "PLAIN", username="bob", password="bob-secret")
 
     def add_tls(self, broker):
-        """A third listener, with SASL_SSL on network threads. Its users are in a JAAS file."""
+        """A third listener, with SASL_SSL on network threads. Its users are in a JAAS file, named where many tutorials name it."""
         self.pem, port = self.folder / "broker.pem", free_port()
         self.tls = f"localhost:{port}"
         self.pem.write_bytes(openssl("req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-keyout", "-",
                                      "-subj", "/CN=localhost", "-addext", "subjectAltName=DNS:localhost"))
         (self.folder / "jaas.conf").write_text(f"tls.KafkaServer {{ {jaas('PLAIN', user_tim='tim-secret')} }};\n"
                                                f"KafkaClient {{ {jaas('PLAIN', username='tim', password='tim-secret')} }};\n")
-        os.environ["KAFKA_OPTS"] = f"-Djava.security.auth.login.config={self.folder}/jaas.conf"
+        os.environ.pop("KAFKA_OPTS", None)
+        os.environ["KAFKA_HEAP_OPTS"] = f"-Xmx1G -Djava.security.auth.login.config={self.folder}/jaas.conf"
         for line, more in enumerate((f",TLS://127.0.0.1:{port}", f",TLS://{self.tls}", ",TLS:SASL_SSL")):
             broker.settings[line] += more
         broker.settings += ["listener.name.tls.sasl.enabled.mechanisms=PLAIN", "ssl.keystore.type=PEM", f"ssl.keystore.location={self.pem}",
@@ -249,11 +250,20 @@ def delegation(cluster):
     checks.check("the brokers' logs have no HMAC", all(hmac not in broker.log_text(10 ** 8) for broker in cluster.brokers))
 
 
+def entry_for_scram(cluster):
+    broker = cluster.brokers[1]
+    broker.stop()
+    broker.settings.append(mechanism_line("PLAIN", "sasl.jaas.config", jaas("SCRAM-SHA-256", user_ann="ann-secret")))
+    broker.start()
+    with Wire(broker.secure_port) as wire:
+        checks.equal("PLAIN with an entry for SCRAM lets nobody in", error_of(log_in(wire, "PLAIN", b"\0ann\0ann-secret")), LOGIN_FAILED)
+
+
 def main(binaries):
     require("kcat", "openssl")
     with contextlib.ExitStack() as stack:
         cluster = Cluster(stack, binaries)
-        for part in credentials, clients, over_tls, states, bearer_tokens, quotas, delegation:
+        for part in credentials, clients, over_tls, states, bearer_tokens, quotas, delegation, entry_for_scram:
             part(cluster)
         log = cluster.first.log_text(10 ** 8)
         checks.check("the log names user and reason", "wrong password for user 'ann'" in log)

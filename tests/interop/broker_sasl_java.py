@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """A Java broker and one of ours in one cluster with SASL: what either stores the other reads, Java's client logs in at both, and
 Java's tools print what ours print. With the word kerberos the brokers log in at each other by GSSAPI, at a KDC of MIT (Debian's
-krb5-kdc and krb5-admin-server).
+krb5-kdc, krb5-admin-server and python3-gssapi).
 
 Usage: broker_sasl_java.py BIN_DIRECTORY [kerberos]
 """
@@ -13,6 +13,8 @@ import struct
 import subprocess
 import sys
 import tempfile
+
+import kafka
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "support"))
 from java_tools import JavaTools  # noqa: E402
@@ -168,6 +170,13 @@ def kerberos(cluster):
     for name, broker in cluster.brokers.items():
         made = cluster.by_ours("delegation-tokens", broker, "--create", "--max-life-time-period", "-1", user=dora)
         checks.check(f"{name} applies the rule to her principal", "User:DORIS" in made[1], made)
+    # kafka-python sends the name of the service as its authorization id.
+    os.environ.update(KRB5_CONFIG=f"{cluster.folder}/krb5.conf", KRB5_CLIENT_KTNAME=f"{cluster.folder}/all.keytab", KRB5CCNAME="MEMORY:")
+    for name, broker in cluster.brokers.items():
+        consumer = kafka.KafkaConsumer(bootstrap_servers=broker.secure, security_protocol="SASL_PLAINTEXT", sasl_mechanism="GSSAPI",
+                                       api_version=(2, 5))
+        checks.check(f"kafka-python logs in at {name}", consumer.topics())
+        consumer.close()
 
 
 def main(binaries, variant=""):

@@ -41,6 +41,15 @@ TEST_CASE("variables of confluentinc/cp-kafka and apache/kafka") {
                 .at("listeners") == "A://0.0.0.0:2");
 }
 
+TEST_CASE("a JAAS entry in a variable is read as a line of server.properties") {
+    const auto entry = [](const std::string& value) {
+        return read({{"KAFKA_LISTENER_NAME_A_PLAIN_SASL_JAAS_CONFIG", value}}).begin()->second;
+    };
+    REQUIRE(entry("M required \\\n  a=\\\"1\\\" \\ b=\"2\\\\\\\\\";\n") ==
+            "M required a=\"1\"  b=\"2\\\\\";\n");
+    REQUIRE(entry("M required\na=1;") == "M required\na=1;");
+}
+
 TEST_CASE("variables of bitnami/kafka") {
     REQUIRE(read({{"KAFKA_CFG_ZOOKEEPER_CONNECT", "z:2181"},
                   {"KAFKA_CFG_ZOOKEEPER_CLIENTCNXNSOCKET", "c"},

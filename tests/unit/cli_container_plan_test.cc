@@ -76,13 +76,56 @@ TEST_CASE("bitnami: users become JAAS entries and SCRAM credentials") {
          {"KAFKA_CLIENT_PASSWORDS", "a,b\"c"}});
     REQUIRE(plan.environment.at("KAFKA_LISTENER_NAME_MY__APPS_PLAIN_SASL_JAAS_CONFIG") ==
             "org.apache.kafka.common.security.plain.PlainLoginModule required "
-            R"("user_ann"="a" "user_bob"="b\"c";)");
+            R"("user_ann"="a" "user_bob"="b\\"c";)");
     REQUIRE_FALSE(plan.environment.contains("KAFKA_LISTENER_NAME_IN_PLAIN_SASL_JAAS_CONFIG"));
     REQUIRE_FALSE(plan.environment.contains("KAFKA_CLIENT_PASSWORDS"));
     REQUIRE(plan.afterwards.size() == 4);
     REQUIRE(joined(plan.afterwards.front()) ==
             "kafka-configs.sh --zookeeper zoo:2181 --alter --user ann --add-config "
             "SCRAM-SHA-256=[password=a]");
+}
+
+TEST_CASE("bitnami: who logs in where") {
+    Container container{.environment = {{"KAFKA_CFG_PROCESS_ROLES", "controller,broker"},
+                                        {"KAFKA_CFG_CONTROLLER_QUORUM_VOTERS", "0@kafka:9093"},
+                                        {"KAFKA_CFG_LISTENERS", "IN://:9091,SASL_SSL://:9092"},
+                                        {"KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP",
+                                         "IN:SASL_SSL,SASL_SSL:SASL_SSL"},
+                                        {"KAFKA_CFG_INTER_BROKER_LISTENER_NAME", "IN"},
+                                        {"KAFKA_CFG_SASL_MECHANISM_INTER_BROKER_PROTOCOL", "PLAIN"},
+                                        {"KAFKA_CLIENT_PASSWORDS", "a"}}};
+    Variables& given = container.environment;
+    const auto plan = [&] { return plan_container(container).value(); };
+    const std::string inner = "KAFKA_LISTENER_NAME_IN_PLAIN_SASL_JAAS_CONFIG";
+    const std::string outer = "KAFKA_LISTENER_NAME_SASL__SSL_PLAIN_SASL_JAAS_CONFIG";
+    SECTION("in one container with the coordinator, brokers as the first client") {
+        REQUIRE(plan().environment.at(inner).contains(R"(username="user" password="a")"));
+        REQUIRE(plan().afterwards.at(0).at(2) == "localhost:9093");
+    }
+    SECTION("the brokers' user only on their listener") {
+        given["KAFKA_INTER_BROKER_USER"] = "root";
+        REQUIRE_FALSE(plan_container(container));
+        given["KAFKA_INTER_BROKER_PASSWORD"] = "r";
+        REQUIRE(plan().environment.at(inner).contains(R"("user_root"="r")"));
+        REQUIRE_FALSE(plan().environment.at(outer).contains("root"));
+        REQUIRE(plan().afterwards.size() == 2);
+        given["KAFKA_CFG_SASL_MECHANISM_INTER_BROKER_PROTOCOL"] = "SCRAM-SHA-512";
+        REQUIRE(plan().afterwards.size() == 4);
+    }
+    SECTION("settings that are given stay") {
+        given["KAFKA_CFG_LISTENER_NAME_SASL_SSL_PLAIN_SASL_JAAS_CONFIG"] = "mine";
+        given["KAFKA_CFG_SASL_KERBEROS_SERVICE_NAME"] = "kafka";
+        REQUIRE(plan().environment.at(outer) == "mine");
+        REQUIRE(plan().environment.contains("KAFKA_SASL_KERBEROS_SERVICE_NAME"));
+    }
+    SECTION("a mounted JAAS file takes the place of the entries") {
+        const std::string file = "/opt/bitnami/kafka/config/kafka_jaas.conf";
+        container.read_file = [&](const std::string& path) {
+            return path == file ? Result<std::string>("") : fail(Errc::not_found, path);
+        };
+        REQUIRE(plan().environment.at("KAFKA_OPTS").contains("login.config=" + file));
+        REQUIRE_FALSE(plan().environment.contains(outer));
+    }
 }
 
 TEST_CASE("cp-kafka: listeners follow what is advertised") {
