@@ -419,6 +419,8 @@ class Planner {
                                     "offered by this version; allowed: one controller",
                                     quorum));
         }
+        // Kafka without ZooKeeper passes over a section Client that is left in the JAAS file.
+        x_variables["KAFKA_OPTS"].insert(0, "-Dzookeeper.sasl.client=false ");
         if (!node.empty()) {
             x_variables["KAFKA_BROKER_ID"] = node;
         }

@@ -6,6 +6,7 @@
 #include "lib/base/properties.h"
 #include "lib/runtime/posix/posix_file_system.h"
 #include "lib/sasl/jvm_flags.h"
+#include "lib/zk/bitnami.h"
 
 namespace millrace::cli {
 namespace {
@@ -27,11 +28,16 @@ ZkSecurity of_flags(const std::string& flags) {
 }  // namespace
 
 ZkSecurity ZkSecurity::of_zookeeper_script() {
-    return of_flags(from_environment("CLIENT_JVMFLAGS") + " " + from_environment("JVMFLAGS"));
+    ZkSecurity security =
+        of_flags(from_environment("CLIENT_JVMFLAGS") + " " + from_environment("JVMFLAGS"));
+    zk::add_bitnami_zookeeper(security.properties);
+    return security;
 }
 
 ZkSecurity ZkSecurity::of_kafka_script() {
-    return of_flags(sasl::kafka_jvm_flags());
+    ZkSecurity security = of_flags(sasl::kafka_jvm_flags());
+    zk::add_bitnami_kafka(*runtime::make_posix_file_system(), security.properties);
+    return security;
 }
 
 Status ZkSecurity::add_zookeeper_file(const std::string& path) {

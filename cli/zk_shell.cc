@@ -15,6 +15,7 @@
 #include "cli/zk_requests.h"
 #include "cli/zoo_settings.h"
 #include "lib/base/java_values.h"
+#include "lib/runtime/posix/posix_file_system.h"
 #include "lib/runtime/version.h"
 #include "lib/zk/path.h"
 
@@ -367,6 +368,13 @@ int run_shell(const Invocation& invocation, ZkSecurity security) {
         if (const Status added = file ? (security.*add)(*file) : Status(); !added) {
             return failure(invocation, added.error().message);
         }
+    }
+    // JVMFLAGS is also the server's, whose JAAS file the user of a shell often may not read.
+    if (const auto jaas =
+            sasl::load_jaas_file(*runtime::make_posix_file_system(), security.jvm_flags);
+        !jaas) {
+        fmt::print(stderr, "Warning: {}; going on without a SASL login\n", jaas.error().message);
+        security.properties["sasl.client"] = "false";
     }
     Shell shell(
         {.servers = half_width(options->text_or("server", "localhost:2181")),

@@ -197,7 +197,10 @@ void add_image_defaults(const ConfigInput& input, std::vector<ConfigSource>& sou
     const bool lines_have_ports =
         servers != input.environment.end() && servers->second.find(';') != std::string::npos;
     // Confluent's image opens no port that it is not told.
-    if (!lines_have_ports && !input.environment.contains("ZOOKEEPER_SECURE_CLIENT_PORT")) {
+    const auto secure = input.environment.find("ZOOKEEPER_SECURE_CLIENT_PORT");
+    const bool has_secure_port =
+        secure != input.environment.end() && setting_of(secure->first, secure->second) != nullptr;
+    if (!lines_have_ports && !has_secure_port) {
         add_value("default without zoo.cfg", "clientPort", "2181", sources);
     }
     for (const Variable& limit : kImageLimits) {
@@ -451,6 +454,7 @@ Result<Config> read_config(const ConfigInput& input) {
         sources.push_back({.name = {}, .entries = {std::move(entry)}, .origin = origin});
     }
     for (ConfigSource& source : sources) {
+        read_security_switches(source);
         std::ranges::move(read_properties_as_java(config_schema(), source),
                           std::back_inserter(warnings));
     }

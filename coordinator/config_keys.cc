@@ -261,7 +261,8 @@ void add_tuning(std::vector<ConfigKey>& keys) {
     ignore(keys, kCache, {"maxResponseCacheSize", "maxGetChildrenResponseCacheSize"});
     ignore(keys, "a session ends by its timeout when its client is gone", {"clientTcpKeepAlive"});
     ignore(keys, "it is about clients",
-           {"clientCnxnSocket", "client.secure", "disableAutoWatchReset", "request.timeout"});
+           {"clientCnxnSocket", "client.secure", "sasl.client", "sasl.clientconfig",
+            "disableAutoWatchReset", "request.timeout"});
 }
 
 void add_members(std::vector<ConfigKey>& keys) {

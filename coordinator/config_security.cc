@@ -72,6 +72,11 @@ class SecurityReader {
         return found == x_environment.end() ? "" : found->second;
     }
 
+    // Bitnami's image keeps others out by an access list on the root, which it writes at its first start.
+    bool variables_require_login() const {
+        return is_yes(variable("ZOO_ENABLE_AUTH")) && !is_yes(variable("ALLOW_ANONYMOUS_LOGIN"));
+    }
+
     Status read_jaas() {
         for (const std::string_view name : kJvmVariables) {
             x_jvm_flags += variable(name) + " ";
@@ -86,7 +91,13 @@ class SecurityReader {
             return refuse(x_config, kJaasKey, jaas.error().message);
         }
         x_jaas = std::move(*jaas);
-        if (is_yes(variable("ZOO_ENABLE_AUTH"))) {
+        if (x_jvm_flags.contains("-Dquorum.auth.")) {
+            x_config.add_warning(
+                "the options -Dquorum.auth.* have no effect, as in ZooKeeper: logins between "
+                "servers are turned on in zoo.cfg");
+        }
+        if (variables_require_login() ||
+            (is_yes(variable("ZOO_ENABLE_AUTH")) && !variable("ZOO_SERVER_USERS").empty())) {
             TRY(add_users("Server", "ZOO_SERVER"));
         }
         if (is_yes(variable("ZOO_ENABLE_QUORUM_AUTH"))) {
@@ -200,7 +211,7 @@ class SecurityReader {
                                     : "",
                 .port = static_cast<std::uint16_t>(x_config.int64("secureClientPort"))};
         } else if (has_address) {
-            return refuse(x_config, "secureClientPortAddress", "secureClientPort is missing");
+            x_config.add_warning("secureClientPortAddress has no effect without secureClientPort");
         }
         options.x509_super_user = x_config.text("X509AuthenticationProvider.superUser");
         options.tls.allows_plaintext = is_on("client.portUnification");
@@ -213,8 +224,20 @@ class SecurityReader {
         }
         const std::string_view key =
             options.secure_port ? "secureClientPort" : "client.portUnification";
-        const tls::Settings settings = TRY(read_settings("ssl.", key));
+        tls::Settings settings = TRY(read_settings("ssl.", key));
+        // The authorities of the system sign for everybody. ZooKeeper accepts no certificate of a client then.
+        const bool trusts_nobody = settings.trust_store.empty();
+        if (trusts_nobody && settings.client_auth == tls::ClientAuth::requested) {
+            x_config.add_warning(
+                "ssl.clientAuth=want has no effect without ssl.trustStore.location");
+            settings.client_auth = tls::ClientAuth::none;
+        }
         options.tls.context = TRY(load(settings, key));
+        if (trusts_nobody && settings.client_auth == tls::ClientAuth::required) {
+            return refuse(x_config, key,
+                          "clients need a certificate, and no authority is trusted; name its file "
+                          "in ssl.trustStore.location, or set ssl.clientAuth=none");
+        }
         options.tls.checks_callers = checks_callers("ssl.", false);
         options.tls.reloads = is_on("client.certReload");
         return {};
@@ -277,6 +300,8 @@ class SecurityReader {
             if (required.empty()) {
                 return refuse(x_config, "enforce.auth.enabled", "enforce.auth.schemes is missing");
             }
+        } else if (variables_require_login() && !x_config.is_set("enforce.auth.enabled")) {
+            required = {std::string(zk::kSaslScheme)};
         }
         for (const std::string& scheme : required) {
             if (!access.offers(scheme)) {
@@ -297,6 +322,11 @@ class SecurityReader {
         }
         const std::string_view key = options.calls_with_tls ? "sslQuorum" : "portUnification";
         tls::Settings settings = TRY(read_settings("ssl.quorum.", key));
+        if (settings.trust_store.empty()) {
+            x_config.add_warning(
+                "without ssl.quorum.trustStore.location, every authority of the system can issue "
+                "certificates for servers of this ensemble");
+        }
         // A server is also called by its address, so names are checked against all the members.
         options.checks_called = std::exchange(settings.verify_server_name, false);
         options.tls.context = TRY(load(settings, key));

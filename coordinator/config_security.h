@@ -15,6 +15,10 @@ using Environment = std::map<std::string, std::string>;
 
 void add_security_keys(std::vector<ConfigKey>& keys);
 
+// Reads an empty value, no, off and 0 as false for the keys that turn a protection on, and drops an empty secureClientPort. Other words
+// than these and true stay errors there, where Java takes them for false: a slip must not open a server.
+void read_security_switches(ConfigSource& layer);
+
 // The settings that the variables of Bitnami's and Confluent's images stand for.
 void add_security_variables(const Environment& environment, std::vector<ConfigSource>& sources);
 

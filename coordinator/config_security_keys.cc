@@ -1,11 +1,13 @@
 // The keys of zoo.cfg that are about TLS and SASL, and the variables of container images that stand for them.
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <array>
 #include <deque>
 
 #include "coordinator/config_security.h"
 #include "coordinator/config_values.h"
+#include "lib/base/java_values.h"
 
 namespace millrace::coordinator {
 
@@ -26,7 +28,7 @@ constexpr auto kTlsRows = std::to_array<Row>({
     {"keyStore.password", T::password, {}, "its password"},
     {"keyStore.passwordPath", T::text, {}, "file of that password"},
     {"keyStore.type", T::text, {}, "PEM, PKCS12 or JKS; the content of the file counts"},
-    {"trustStore.location", T::text, {}, "file of trusted certificates; the system's without it"},
+    {"trustStore.location", T::text, {}, "file of trusted certificates"},
     {"trustStore.password", T::password, {}, "its password"},
     {"trustStore.passwordPath", T::text, {}, "file of that password"},
     {"trustStore.type", T::text, {}, "PEM, PKCS12 or JKS; the content of the file counts"},
@@ -109,9 +111,21 @@ std::string_view keep(std::string name) {
     return names.emplace_back(std::move(name));
 }
 
-// Other words than true and false are errors, where Java takes them for false: a slip must not open a server.
+// Whether true turns a protection on.
+bool protects(std::string_view key) {
+    constexpr auto kEndings = std::to_array<std::string_view>(
+        {"sslQuorum", "ostnameVerification", ".crl", ".ocsp", "admin.forceHttps",
+         "admin.needClientAuth", "sessionRequireClientSASLAuth", "enforce.auth.enabled",
+         ".enableSasl", "RequireSasl"});
+    return std::ranges::any_of(kEndings, [key](auto ending) { return key.ends_with(ending); });
+}
+
 ConfigKey key_of(std::string_view name, const Row& row) {
-    return {.name = name, .type = row.type, .default_value = row.value, .doc = row.doc};
+    return {.name = name,
+            .type = row.type,
+            .default_value = row.value,
+            .doc = row.doc,
+            .is_decoded = row.type == T::boolean && !protects(name)};
 }
 
 ConfigKey key_of(std::string_view name, const Unused& unused) {
@@ -142,9 +156,13 @@ constexpr auto kConfluentTls = std::to_array<Variable>({
     {"HOSTNAME_VERIFICATION", "hostnameVerification"},
     {"CRL", "crl"},
     {"OCSP", "ocsp"},
+    {"OCPS", "ocsp"},  // as the image spells it
+    {"CONTEXT_SUPPLIER_CLASS", "context.supplier.class"},
 });
 constexpr auto kConfluent = std::to_array<Variable>({
     {"AUTH_PROVIDER_X509", "authProvider.x509"},
+    {"X509_AUTHENTICATION_PROVIDER_SUPER_USER", "X509AuthenticationProvider.superUser"},
+    {"SSL_AUTH_PROVIDER", "ssl.authProvider"},
     {"SSL_QUORUM", "sslQuorum"},
     {"PORT_UNIFICATION", "portUnification"},
     {"CLIENT_PORT_UNIFICATION", "client.portUnification"},
@@ -208,6 +226,19 @@ void add_security_keys(std::vector<ConfigKey>& keys) {
         }
         for (const Unused& unused : kUnusedOfTls) {
             keys.push_back(key_of(keep(fmt::format("{}{}", prefix, unused.name)), unused));
+        }
+    }
+}
+
+void read_security_switches(ConfigSource& layer) {
+    std::erase_if(layer.entries, [](const Property& entry) {
+        return entry.key == "secureClientPort" && java::trim(entry.value).empty();
+    });
+    for (Property& entry : layer.entries) {
+        for (const std::string_view no : {"", "no", "off", "0"}) {
+            if (protects(entry.key) && java::equals_ignoring_case(java::trim(entry.value), no)) {
+                entry.value = "false";
+            }
         }
     }
 }

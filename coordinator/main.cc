@@ -65,6 +65,7 @@ std::map<std::string, std::string> own_variables() {
         const std::size_t equals = text.find('=');
         const std::string_view name = text.substr(0, equals);
         const bool ours = name.starts_with("ZOO_") || name.starts_with("ZOOKEEPER_") ||
+                          name == "ALLOW_ANONYMOUS_LOGIN" ||
                           std::ranges::find(kJvmVariables, name) != kJvmVariables.end();
         if (ours && equals != std::string_view::npos) {
             variables.emplace(name, text.substr(equals + 1));

@@ -1,6 +1,7 @@
 #include "broker/server/coordinator_security.h"
 
 #include "lib/sasl/jvm_flags.h"
+#include "lib/zk/bitnami.h"
 #include "lib/zk/kafka_acl.h"
 
 namespace millrace::broker::server {
@@ -14,6 +15,7 @@ Result<std::unique_ptr<zk::ClientSecurity>> load_coordinator_security(
             zk::set_from_kafka(properties, key, value.text);
         }
     }
+    zk::add_bitnami_kafka(runtime.files, properties);
     auto security = zk::ClientSecurity::load(runtime.loop, runtime.network, runtime.files,
                                              properties, jvm_flags);
     if (!security) {

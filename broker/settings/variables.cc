@@ -37,10 +37,14 @@ bool is_setting(std::string_view name) {
         "KAFKA_HOST_NAME",
         "KAFKA_ADVERTISED_HOST_NAME",
         "KAFKA_ADVERTISED_PORT",
+        "KAFKA_ZOOKEEPER_PROTOCOL",
+        "KAFKA_ZOOKEEPER_USER",
+        "KAFKA_ZOOKEEPER_PASSWORD",
     };
     // Kubernetes describes a service "kafka" by KAFKA_PORT, KAFKA_PORT_9092_TCP_ADDR, KAFKA_SERVICE_HOST and so on.
     return name.starts_with(kPrefix) && !name.starts_with("KAFKA_PORT") &&
-           !name.starts_with("KAFKA_SERVICE_") && !kNoSettings.contains(name);
+           !name.starts_with("KAFKA_SERVICE_") && !name.starts_with("KAFKA_ZOOKEEPER_TLS_") &&
+           !kNoSettings.contains(name);
 }
 
 std::string key_of_variable(std::string_view name) {

@@ -7,6 +7,7 @@
 #include "coordinator/server/admin.h"
 #include "coordinator/server/logins.h"
 #include "coordinator/server/node.h"
+#include "lib/tls/context.h"
 #include "lib/zk/acl.h"
 
 namespace millrace::coordinator::server {
@@ -30,8 +31,24 @@ bool authenticate(Node& node, const AdminRequest& request, tree::Identities& who
            add_credentials(node.options(), scheme, as_bytes(credentials), who);
 }
 
+// Whether a client with these identities would be served on one of the ports for clients.
+bool would_be_served(const ServerOptions& options, const tree::Identities& who) {
+    const bool needs_certificate =
+        !options.has_client_port &&
+        options.security.tls.context->settings().client_auth == tls::ClientAuth::required;
+    return is_admitted(options.security, who) &&
+           (!needs_certificate ||
+            std::ranges::find(who, zk::kX509Scheme, &tree::Identity::scheme) != who.end());
+}
+
 bool may_do_all(Node& node, const tree::Identities& who, std::string_view path) {
-    const tree::AclList& list = node.nodes().acls().get(node.nodes().find(path)->acl);
+    tree::AclList list = node.nodes().acls().get(node.nodes().find(path)->acl);
+    // On a server that requires a login, world:anyone means anyone who has one. The root is usually left open there.
+    if (!would_be_served(node.options(), who)) {
+        for (tree::AclEntry& entry : list) {
+            entry.perms = entry.scheme == "world" ? 0 : entry.perms;
+        }
+    }
     return std::ranges::all_of(
         std::array{zk::Permission::kRead, zk::Permission::kWrite, zk::Permission::kCreate,
                    zk::Permission::kDelete, zk::Permission::kAdmin},

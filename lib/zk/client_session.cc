@@ -234,6 +234,11 @@ void ClientSession::on_reply(wire::Reader& in) {
             x_wants_drop = true;
             return;
         }
+        if (error == ErrorCode::session_closed_require_sasl_auth) {
+            log_error("zookeeper client",
+                      "the server requires a login or a certificate; a login is the section Client "
+                      "of the file in -Djava.security.auth.login.config");
+        }
         Sent request = std::move(x_sent.front());
         x_sent.pop_front();
         if (x_state == State::closing && x_sent.empty()) {

@@ -9,6 +9,7 @@
 #include "lib/sasl/digest_md5.h"
 #include "lib/sasl/gssapi.h"
 #include "lib/tls/network.h"
+#include "lib/zk/bitnami.h"
 
 namespace millrace::zk {
 namespace {
@@ -190,6 +191,7 @@ Result<std::unique_ptr<ClientSecurity>> ClientSecurity::load(runtime::Loop& loop
     if (all.flag("client.secure", false)) {
         tls::Settings settings = TRY(read_tls_settings(files, properties, "ssl."));
         settings.client_auth = tls::ClientAuth::none;
+        settings.key_store.text = all.text(kKeyStoreText);
         security->x_context = std::make_shared<tls::ReloadingContext>(
             "connections to ZooKeeper", TRY(tls::Context::load(files, settings)));
         security->x_tls = tls::make_network(loop, plain, security->x_context);
@@ -201,6 +203,11 @@ Result<std::unique_ptr<ClientSecurity>> ClientSecurity::load(runtime::Loop& loop
     const std::string name = all.text("sasl.clientconfig", "Client");
     const auto section = jaas.find(name);
     if (section == jaas.end() || section->second.empty()) {
+        if (const std::string user = all.text(kLoginUser); !user.empty()) {
+            security->x_login = sasl::make_digest_md5_login(
+                {std::string(kSaslProtocol), std::string(kSaslServerName)}, user,
+                all.text(kLoginPassword));
+        }
         return security;
     }
     SaslTarget target;

@@ -200,6 +200,11 @@ def tools(rig):
     file.write_text("\n".join(rig.kafka_tls_lines()))
     code, shown = rig.tool("zookeeper-shell.sh", secure, "-zk-tls-config-file", file, "getAcl", "/carol")
     checks.check("-zk-tls-config-file", code == 0 and "CN=carol" in shown, shown)
+    code, shown = rig.tool("zkCli.sh", "-server", plain, "ls", "/", JVMFLAGS=f"-Djava.security.auth.login.config={rig.folder}/absent")
+    checks.check("zkCli.sh does without a JAAS file that it cannot read", code == 0 and "without a SASL login" in shown, shown)
+    code, shown = rig.tool("zkCli.sh", "-server", plain, "whoami", ZOO_ENABLE_AUTH="yes", ZOO_CLIENT_USER="alice",
+                           ZOO_CLIENT_PASSWORD=USERS["alice"])
+    checks.check("and logs in by the variables of bitnami/zookeeper", "sasl: alice" in shown, shown)
     only_secure = rig.folder / "status.cfg"
     only_secure.write_text(f"dataDir={rig.folder}\nsecureClientPort={rig.secure}\n")
     code, shown = rig.tool("zkServer.sh", "status", only_secure, CLIENT_JVMFLAGS=" ".join(f"-D{line}" for line in properties))
@@ -226,6 +231,28 @@ def required_login(rig):
         checks.equal("a failed login is not forgiven where one is required", client.ask(SASL, text(b"x"))[1], LOGIN_REQUIRED)
 
 
+def bitnami_broker(rig):
+    """On a server that requires a login and has TLS on its client port."""
+    variables = ["KAFKA_ZOOKEEPER_PROTOCOL=SASL_SSL", "KAFKA_ZOOKEEPER_USER=kafka", f"KAFKA_ZOOKEEPER_PASSWORD={USERS['kafka']}",
+                 f"KAFKA_ZOOKEEPER_TLS_TRUSTSTORE_FILE={rig.ca.file}"]
+    broker = Broker([shutil.which("env"), *variables, str(rig.binaries / "millrace-broker")], rig.folder / "bitnami",
+                    f"localhost:{rig.secure}/bitnami", 0, ["zookeeper.set.acl=true"])
+    try:
+        broker.start()
+        with rig.kazoo("root") as root:
+            rig.checks.check("a broker takes TLS and its login from the variables of bitnami/kafka",
+                             (31, "sasl", "kafka") in entries(root, "/bitnami/brokers"))
+    finally:
+        broker.kill()
+
+
+def without_trust_store(rig):
+    file = rig.folder / "untrusting.cfg"
+    file.write_text(f"dataDir={rig.folder}\nsecureClientPort=0\nssl.keyStore.location={rig.own}\n")
+    code, shown = rig.tool("millrace-coordinator", "--check-config", file)
+    rig.checks.check("the system's authorities do not vouch for clients", code == 2 and "ssl.trustStore.location" in shown, shown)
+
+
 def admin_server(rig, port):
     def status(command, identity, scheme="https", **headers):
         request = urllib.request.Request(f"{scheme}://localhost:{port}/commands/{command}", headers=headers)
@@ -237,6 +264,9 @@ def admin_server(rig, port):
         except (OSError, http.client.HTTPException):
             return None
 
+    if not rig.is_java:
+        rig.checks.equal("an open root gives no snapshot to who would not be served",
+                         [status("snapshot", rig.carol, Authorization=login) for login in ("ip", "digest any:body")], [403, 403])
     with rig.kazoo("alice") as alice:
         alice.set_acls("/", [make_acl("x509", "CN=carol", all=True), make_acl("world", "anyone", read=True)])
     rig.checks.equal("the AdminServer has TLS, wants a certificate, and has no plain HTTP",
@@ -312,7 +342,9 @@ def main(binaries, kind="ours"):
                          "client.portUnification=true", "ssl.clientAuth=want", "admin.enableServer=true", f"admin.serverPort={admin}",
                          "admin.forceHttps=true", "admin.needClientAuth=true", *rig.ca.settings("ssl.quorum.", rig.own)):
             required_login(rig)
+            bitnami_broker(rig)
             admin_server(rig, admin)
+        without_trust_store(rig)
         return rig.checks.exit_code()
 
 

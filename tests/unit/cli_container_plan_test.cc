@@ -141,6 +141,12 @@ TEST_CASE("cp-kafka: listeners follow what is advertised") {
     REQUIRE(plan.data == std::vector<std::string>{"/var/lib/kafka/data"});
 }
 
+TEST_CASE("Kafka without ZooKeeper does not log in at the coordinator that stands in for it") {
+    const ContainerPlan plan =
+        plan_of({{"KAFKA_PROCESS_ROLES", "broker,controller"}, {"KAFKA_OPTS", "-Dx=y"}});
+    REQUIRE(plan.environment.at("KAFKA_OPTS") == "-Dzookeeper.sasl.client=false -Dx=y");
+}
+
 TEST_CASE("debezium/kafka: its name of the coordinators") {
     const ContainerPlan plan = plan_of({{"ZOOKEEPER_CONNECT", "zookeeper:2181"}});
     REQUIRE(joined(plan.command) == "millrace-broker");

@@ -129,10 +129,25 @@ TEST_CASE("settings of security that cannot hold are errors that name their key"
     }
 }
 
+TEST_CASE("a server without security starts whatever the keys of security leave empty or deny") {
+    for (const std::string line :
+         {"secureClientPort=", "secureClientPortAddress=0.0.0.0",
+          "enforce.auth.enabled=", "sessionRequireClientSASLAuth=no",
+          "ssl.hostnameVerification=Off", "ssl.quorum.crl=0", "allowSaslFailedClients=no",
+          "sslQuorumReloadCertFiles=yes", "kerberos.removeHostFromPrincipal=true # as in HDFS"}) {
+        INFO(line);
+        REQUIRE(options_of(kLeast + line + "\n").has_value());
+    }
+}
+
 TEST_CASE("users and stores may stand in the variables of an image") {
     std::map<std::string, std::string> bitnami{
         {"ZOO_ENABLE_AUTH", "yes"}, {"ZOO_SERVER_USERS", "a,b"}, {"ZOO_SERVER_PASSWORDS", "x,y"}};
     REQUIRE(options_of(kLeast, bitnami).value().access.sasl);
+    REQUIRE(options_of(kLeast, bitnami)->security.required_schemes ==
+            std::vector<std::string>{"sasl"});
+    bitnami["ALLOW_ANONYMOUS_LOGIN"] = "yes";
+    REQUIRE(options_of(kLeast, bitnami).value().security.required_schemes.empty());
     bitnami["ZOO_SERVER_PASSWORDS"] = "x";
     REQUIRE(
         options_of(kLeast, bitnami).error().message.starts_with("environment ZOO_SERVER_USERS"));
