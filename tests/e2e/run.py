@@ -145,7 +145,7 @@ class Run:
         self.kubectl("label", "namespace", OPERATORS, RESTRICTED)
         repository, tag = IMAGE.split(":")
         run(self.helm, "install", "millrace", ROOT / "charts" / "millrace", "--namespace", OPERATORS, "--wait", "--timeout",
-            "90s", "--set", f"image.repository={repository},image.tag={tag},rbac.secrets=false")
+            "90s", "--set", f"image.repository={repository},image.tag={tag}")
 
     def apply(self):
         self.kubectl("create", "namespace", SHOP)
@@ -176,9 +176,9 @@ class Run:
 
     def check_rights(self):
         """It may do what it does, and not what would let it, or who takes it over, do more."""
-        for verb, kind in (("create", "pods"), ("delete", "pods"), ("create", "persistentvolumeclaims")):
+        for verb, kind in (("create", "pods"), ("delete", "pods"), ("create", "persistentvolumeclaims"), ("get", "secrets")):
             assert self.may(verb, kind), f"the operator may not {verb} {kind}"
-        for verb, *kind in (("get", "secrets"), ("delete", "persistentvolumeclaims"), ("create", "pods", "--subresource=exec"),
+        for verb, *kind in (("delete", "persistentvolumeclaims"), ("create", "pods", "--subresource=exec"),
                             ("get", "nodes"), ("delete", "kafkaclusters.millrace.dev"), ("create", "clusterrolebindings"),
                             ("delete", "namespaces"), ("update", "customresourcedefinitions.apiextensions.k8s.io"), ("*", "*")):
             assert not self.may(verb, *kind), f"the operator may {verb} {kind}"
@@ -246,10 +246,11 @@ class Run:
         assert told.count("Leader:") == partitions, told
 
     def narrow(self):
-        """With watchNamespace a Role in that namespace is enough, and all there is."""
+        """With watchNamespace a Role in that namespace is enough, and all there is. Without TLS and logins it needs no Secrets."""
         self.check_log()
         run(self.helm, "upgrade", "millrace", ROOT / "charts" / "millrace", "--namespace", OPERATORS, "--reuse-values", "--wait",
-            "--timeout", "90s", "--set", f"watchNamespace={SHOP}")
+            "--timeout", "90s", "--set", f"watchNamespace={SHOP},rbac.secrets=false")
+        assert not self.may("get", "secrets")
         assert self.may("create", "pods") and not self.may("create", "pods", space="default")
         self.widen_topic(9)
         self.check_log()
