@@ -88,7 +88,7 @@ TEST_CASE("An untouched folder ends at its snapshot only where the checkpoint sa
     REQUIRE(world.open_files.open_count() == (checkpoint == 30 ? 0 : 3));
     REQUIRE(log->active_producers().front().last_sequence == 29);
     REQUIRE(append(*log, make_batch()).first_offset == 30);
-    REQUIRE(log->offset_of_max_timestamp().value().value().offset == 29);
+    REQUIRE(log->offset_of_max_timestamp().value().value().offset == 25);  // later ones share its time
 }
 
 TEST_CASE("A folder that a Java broker left at a crash is recovered from the recovery point") {
