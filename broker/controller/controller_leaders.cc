@@ -24,6 +24,22 @@ PartitionOutcome no_candidate(const kafka::TopicPartition& at, ElectionKind kind
                                                 : "OfflinePartitionLeaderElectionStrategy(true)")};
 }
 
+// What a comparison of logs decides when the replicas that are down are given up: the longest of the other logs still leads.
+// Empty when it does not wait for those, or has not heard all others.
+std::vector<std::int32_t> isr_without_waiting(const PartitionInfo& partition,
+                                              const ElectionInput& input,
+                                              const std::vector<std::int32_t>& live_isr) {
+    // A copy, because its queries are not sent.
+    std::optional<LogComparison> comparison = partition.comparison;
+    if (!comparison || !comparison->awaits_return() ||
+        comparison->leader_epoch() != partition.state->leader_epoch) {
+        return {};
+    }
+    std::vector<std::int32_t> live = partition.assignment.replicas;
+    std::erase_if(live, [&](std::int32_t id) { return !input.is_online(id); });
+    return comparison->decide(live, live_isr, {}).isr;
+}
+
 }  // namespace
 
 ControlEffects Controller::elect_leaders(ControlToken token, ElectionKind kind,
@@ -87,15 +103,16 @@ std::optional<PartitionOutcome> Controller::elect_leader(const kafka::TopicParti
     if (!next || next->leader == kNoLeader) {
         return no_candidate(at, kind);
     }
-    const bool is_stuck = partition->comparison && partition->comparison->awaits_return() &&
-                          partition->comparison->leader_epoch() == state.leader_epoch;
-    if (!is_preferred && !is_stuck && std::ranges::count(state.isr, next->leader) > 0) {
-        // A member of the ISR is back: the comparison of logs that is under way elects.
-        is_written = true;
-        return std::nullopt;
+    is_written = true;
+    if (!is_preferred && std::ranges::count(state.isr, next->leader) > 0) {
+        // A member of the ISR is back: the comparison of logs that is under way elects, unless it waits for replicas that are down.
+        next->isr = isr_without_waiting(*partition, input, next->isr);
+        if (next->isr.empty()) {
+            return std::nullopt;
+        }
+        next->leader = next->isr.front();
     }
     writes[at.topic].emplace_back(at.partition.value(), *std::move(next));
-    is_written = true;
     return std::nullopt;
 }
 

@@ -51,6 +51,10 @@ std::optional<PartitionState> Controller::compare_logs(const kafka::TopicPartiti
         if (x_state.has_restarted(next.leader, partition)) {
             next.leader = kNoLeader;
             next.isr = partition.state->isr;
+        } else {
+            // Members whose restart no controller saw leave, as they would have at their death: the leader may be dead, too.
+            std::erase_if(next.isr,
+                          [&](std::int32_t id) { return x_state.has_restarted(id, partition); });
         }
         return next;
     }

@@ -151,7 +151,12 @@ std::optional<PartitionState> Controller::wanted_state(const TopicInfo& topic,
     // A controller of Kafka writes an assignment first and tells the leader later: it may have come no further.
     const bool is_perhaps_untold =
         is_reassigned(partition.assignment) && partition.state->controller_epoch != x_epoch;
-    if (is_perhaps_untold || x_state.has_restarted_leader(partition)) {
+    const std::int32_t leader = partition.state->leader;
+    const bool has_restarted_follower =
+        leader != kNoLeader && std::ranges::any_of(partition.state->isr, [&](std::int32_t id) {
+            return id != leader && x_state.has_restarted(id, partition);
+        });
+    if (is_perhaps_untold || has_restarted_follower || x_state.has_restarted_leader(partition)) {
         return renewed_state(*partition.state, input);
     }
     if (has_strangers(*partition.state, partition.assignment)) {

@@ -91,9 +91,10 @@ LogComparison::Decision LogComparison::decide(const std::vector<std::int32_t>& l
         return decision;
     }
     const LogEnd longest = *end_of(std::ranges::max(members, {}, end_of));
-    // An empty log does not win against a member that is merely slow.
+    // An empty log does not win against a member that is merely slow, nor a lost one against any replica that is.
     if (longest.offset == 0 && std::ranges::any_of(live, [&](std::int32_t id) {
-            return std::ranges::count(isr, id) > 0 && !ends.contains(id);
+            return !ends.contains(id) &&
+                   (std::ranges::count(isr, id) > 0 || (all_lost && !has_records));
         })) {
         return decision;
     }

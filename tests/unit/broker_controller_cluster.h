@@ -98,6 +98,7 @@ class Cluster : public Brokers {
         Node& node = zk.nodes.at(paths::partition_state(topic, partition));
         node.data = encode(state);
         ++node.version;
+        node.mzxid = ++zk.zxid;
         fire(Watched::topic, topic);
     }
     // The replica has caught up with the leader.

@@ -168,8 +168,42 @@ TEST_CASE("a member without a log waits for the others of the ISR, whose end no 
     cluster.start(1);
     cluster.run();
     REQUIRE(cluster.zk.state("t", 0)->leader == kNoLeader);
+    SECTION("until they are back") {
+        cluster.start(2);
+        REQUIRE(cluster.elected() == Ids{2});
+    }
+    SECTION("an unclean election keeps the records of those that run") {
+        cluster.active()->take(cluster.active()->controller.elect_leaders(
+            ControlToken(1), ElectionKind::unclean, {{"t", kafka::PartitionId(0)}}));
+        REQUIRE(cluster.elected() == Ids{3});
+    }
+}
+
+TEST_CASE("a member without a log waits for a silent replica outside the ISR") {
+    Outage cluster({1});
+    cluster.logs = {{2, {1}}, {3, {}}};
+    cluster.wiped = {1};
+    cluster.silent = {2};
+    cluster.restart_replicas();
+    cluster.run();
+    REQUIRE(cluster.zk.state("t", 0)->leader == kNoLeader);
+    cluster.silent.clear();
+    cluster.kill(2);
     cluster.start(2);
     REQUIRE(cluster.elected() == Ids{2});
+}
+
+TEST_CASE("a follower whose restart no controller saw does not succeed its leader") {
+    Outage cluster({1, 2});
+    cluster.logs = {{1, {5}}, {2, {}}};
+    for (const std::int32_t id : {9, 2, 3}) {
+        cluster.kill(id);
+    }
+    cluster.start(2);
+    REQUIRE(cluster.elected() == Ids{1});
+    cluster.kill(1);
+    cluster.run();
+    REQUIRE(cluster.zk.state("t", 0)->leader == kNoLeader);
 }
 
 TEST_CASE("a leader whose restart no controller saw is compared with its followers") {
