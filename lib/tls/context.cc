@@ -121,9 +121,22 @@ Status use_crls(SSL_CTX* native, BytesView content) {
     return {};
 }
 
-void set_rules(SSL_CTX* native) {
-    // Level 1 takes keys from 1024 bits on, as Java does. Signatures with SHA-1 or MD5 stay refused.
+// Level 1 takes keys from 1024 bits on, as Java does, and no signature with MD5 or SHA-1. The one exception made here is that this
+// end may show certificates signed with SHA-1. Engine::on_verify decides about those of peers.
+void set_strength(SSL_CTX* native) {
+    static const auto by_level = SSL_CTX_get_security_callback(native);
     SSL_CTX_set_security_level(native, 1);
+    SSL_CTX_set_security_callback(
+        native, [](const SSL* connection, const SSL_CTX* context, int question, int bits,
+                   int algorithm, void* subject, void* data) {
+            return question == SSL_SECOP_CA_MD && algorithm == NID_sha1
+                       ? 1
+                       : by_level(connection, context, question, bits, algorithm, subject, data);
+        });
+}
+
+void set_rules(SSL_CTX* native) {
+    set_strength(native);
     SSL_CTX_set_options(
         native, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION | SSL_OP_CIPHER_SERVER_PREFERENCE);
     SSL_CTX_set_mode(native, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN);

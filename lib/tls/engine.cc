@@ -47,6 +47,8 @@ std::string explain_verification(int code, const Certificate& certificate, std::
         case X509_V_ERR_CRL_HAS_EXPIRED:
             return fmt::format("cannot be checked: add a current revocation list of {}",
                                quoted(certificate.issuer));
+        case X509_V_ERR_CA_MD_TOO_WEAK:
+            return "is signed with a digest that is too weak; have it issued again with SHA-256";
         case X509_V_ERR_INVALID_PURPOSE:
             return "is not made for this end of a connection; a server needs the extended key usage "
                    "serverAuth, a client clientAuth";
@@ -108,6 +110,16 @@ bool is_expired_anchor(const X509_STORE_CTX* verification) {
     return X509_STORE_CTX_get_error(verification) == X509_V_ERR_CERT_HAS_EXPIRED && depth > 0 &&
            depth == sk_X509_num(X509_STORE_CTX_get0_chain(verification)) - 1 &&
            depth >= X509_STORE_CTX_get_num_untrusted(verification);
+}
+
+// Whether the only fault is a signature with SHA-1. Java takes those unless they come from a public authority.
+bool is_private_sha1(const X509_STORE_CTX* verification, const Settings& settings) {
+    int digest = NID_undef;
+    return X509_STORE_CTX_get_error(verification) == X509_V_ERR_CA_MD_TOO_WEAK &&
+           !settings.trust_store.empty() &&
+           X509_get_signature_info(X509_STORE_CTX_get_current_cert(verification), &digest, nullptr,
+                                   nullptr, nullptr) == 1 &&
+           digest == NID_sha1;
 }
 
 Engine& engine_of(const SSL* ssl) {
@@ -199,7 +211,8 @@ int Engine::on_session(SSL* ssl, SSL_SESSION* session) {
 int Engine::on_verify(int is_valid, X509_STORE_CTX* verification) {
     Engine& self = engine_of(static_cast<const SSL*>(
         X509_STORE_CTX_get_ex_data(verification, SSL_get_ex_data_X509_STORE_CTX_idx())));
-    if (is_valid == 0 && is_expired_anchor(verification)) {
+    if (is_valid == 0 && (is_expired_anchor(verification) ||
+                          is_private_sha1(verification, self.x_context.settings()))) {
         X509_STORE_CTX_set_error(verification, X509_V_OK);
         return 1;
     }

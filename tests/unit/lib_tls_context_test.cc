@@ -1,3 +1,4 @@
+#include "lib/tls/openssl_context.h"
 #include "tests/unit/lib_tls_fixture.h"
 
 namespace millrace::tls {
@@ -75,6 +76,48 @@ TEST_CASE("an authority may have expired only if it is in the trust store") {
         "openssl req -x509 -key alice.key -subj /CN=old -out forged.crt && openssl req -new -key heir.key -subj /CN=heir | "
         "openssl x509 -req -CA forged.crt -CAkey alice.key | cat - heir.key >forged.pem");
     REQUIRE_THAT(handshake(pki.settings("forged"), server), Contains("'CN=heir' is refused"));
+}
+
+TEST_CASE("SHA-1 may sign below a trust store; MD5 and short keys stay refused") {
+    const Pki& pki = Pki::get();
+    pki.run(
+        "openssl req -x509 -newkey rsa:1024 -nodes -sha1 -subj /CN=aged -keyout aged.key -out aged.crt && "
+        "openssl req -x509 -newkey rsa:768 -nodes -sha1 -subj /CN=short -keyout short.key -out short.crt -CA aged.crt -CAkey aged.key");
+    pki.issue("branch", "aged", "-sha1");
+    pki.issue("twig", "branch", "-sha1");
+    pki.issue("broken", "aged", "-md5");
+    pki.issue("below-short", "short", "-sha1");
+    Settings both{.key_store = {.text = pki.text("twig.pem") + pki.text("branch.crt")},
+                  .trust_store = {.text = pki.text("aged.crt")}};
+    for (const char* version : {"TLSv1.2", "TLSv1.3"}) {
+        both.protocols = {version};
+        REQUIRE(handshake(both, both) == "no error");
+    }
+    REQUIRE_THAT(handshake(both, pki.settings("server")), Contains("is not trusted"));
+
+    Settings other = both;
+    other.trust_store = {};
+    ::setenv("SSL_CERT_FILE", pki.path("aged.crt").c_str(), 1);
+    const std::string by_system = handshake(other, both);
+    ::unsetenv("SSL_CERT_FILE");
+    REQUIRE_THAT(by_system, Contains("'CN=twig' is signed with a digest that is too weak"));
+
+    REQUIRE_THAT(load_error(pki.settings("broken")), Contains("cannot be used"));
+    // A peer without our rules shows it all the same.
+    const auto lax = pki.load(both);
+    SSL_CTX* const native = OpensslContext::of(*lax).native();
+    SSL_CTX_set_security_level(native, 0);
+    SSL_CTX_use_certificate_file(native, pki.path("broken.crt").c_str(), SSL_FILETYPE_PEM);
+    SSL_CTX_use_PrivateKey_file(native, pki.path("broken.key").c_str(), SSL_FILETYPE_PEM);
+    REQUIRE_THAT(error_of(pki.load(both)->check_handshake_with(*lax)),
+                 Contains("'CN=broken' is signed with a digest that is too weak"));
+
+    other = both;
+    other.key_store.text = pki.text("short.key") + pki.text("short.crt");
+    REQUIRE_THAT(load_error(other), Contains("cannot be used"));
+    other.key_store.text = pki.text("below-short.pem");
+    both.trust_store.text += pki.text("short.crt");
+    REQUIRE_THAT(handshake(other, both), Contains("key too weak"));
 }
 
 TEST_CASE("PKCS12 stores are read with old and new ciphers, and their chains are sent") {
