@@ -6,10 +6,12 @@
 #include <exception>
 
 #include "broker/server/admin.h"
+#include "broker/server/coordinator_security.h"
 #include "broker/server/metrics.h"
 #include "broker/server/network_threads.h"
 #include "broker/server/node.h"
 #include "broker/server/restart_risk_route.h"
+#include "broker/server/sasl_setup.h"
 #include "broker/settings/listener_limits.h"
 #include "broker/settings/providers.h"
 #include "broker/settings/variables.h"
@@ -127,7 +129,8 @@ std::unexpected<Error> refuse(const Config& config, std::string_view key, std::s
 }
 
 // What the type of a key does not say.
-Status check_settings(runtime::FileSystem& files, const Config& config) {
+Status check_settings(const runtime::Runtime& runtime, const Config& config,
+                      const Arguments& arguments) {
     const settings::BrokerSettings settings = settings::fill(config);
     if (settings.coordinators.empty()) {
         return refuse(config, "zookeeper.connect",
@@ -148,7 +151,11 @@ Status check_settings(runtime::FileSystem& files, const Config& config) {
     TRY(settings::read_listener_limits(config));
     const server::Listeners listeners =
         TRY(server::read_listeners(config, runtime::canonical_host_name));
-    TRY(server::ListenerTls::check(files, config, listeners));
+    TRY(server::ListenerTls::check(runtime.files, config, listeners));
+    if (arguments.check_config) {  // a start makes the logins itself, and would warn twice
+        TRY(server::check_logins(runtime, config, listeners));
+        TRY(server::load_coordinator_security(runtime, config));
+    }
     return {};
 }
 
@@ -242,7 +249,7 @@ int run(const Arguments& arguments) {
     for (const std::string& warning : config->warnings()) {
         log_warning("config", "{}", warning);
     }
-    if (const Status settings = check_settings(posix->get().files, *config); !settings) {
+    if (const Status settings = check_settings(posix->get(), *config, arguments); !settings) {
         return report(settings.error(), exit_config);
     }
     if (arguments.print_config) {

@@ -28,8 +28,8 @@ struct DelegationToken {
 // The tokens of the cluster. A change is in all() before its callback runs.
 class DelegationTokens {
  public:
-    // Errors: delegation_token_not_found, invalid_request (a token too large, or one too many),
-    // unknown_server_error (the coordinators have failed).
+    // Errors: delegation_token_not_found, invalid_request (a token too large), policy_violation (one too many),
+    // throttling_quota_exceeded (too many changes), unknown_server_error (the coordinators have failed).
     using Then = std::function<void(kafka::ErrorCode)>;
 
     virtual ~DelegationTokens() = default;

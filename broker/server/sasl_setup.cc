@@ -127,4 +127,18 @@ Result<std::shared_ptr<sasl::Login>> make_inter_broker_login(runtime::Runtime ru
     return std::move(*login);
 }
 
+Status check_logins(runtime::Runtime runtime, const Config& config, const Listeners& listeners) {
+    const auto nobody = [](const auto&...) { return std::optional<sasl::ScramAccount>(); };
+    for (const ListenerAddress& listener : listeners.all) {
+        if (!listener.has_sasl()) {
+            continue;
+        }
+        TRY(make_listener_logins(runtime, config, listener.name, nobody));
+        if (listener.name == listeners.inter_broker) {
+            TRY(make_inter_broker_login(runtime, config, listener.name));
+        }
+    }
+    return {};
+}
+
 }  // namespace millrace::broker::server

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "broker/server/authenticator.h"
+#include "broker/server/listeners.h"
 #include "lib/base/config.h"
 #include "lib/sasl/kafka_properties.h"
 
@@ -20,5 +21,8 @@ Result<ListenerLogins> make_listener_logins(runtime::Runtime runtime, const Conf
 Result<std::shared_ptr<sasl::Login>> make_inter_broker_login(runtime::Runtime runtime,
                                                              const Config& config,
                                                              const std::string& listener);
+
+// Makes what a start would make by the two functions above, and drops it. Errors: theirs.
+Status check_logins(runtime::Runtime runtime, const Config& config, const Listeners& listeners);
 
 }  // namespace millrace::broker::server

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 
+#include "broker/quota/entity.h"
 #include "broker/server/token_nodes.h"
 #include "broker/settings/broker_settings.h"
 #include "lib/base/log.h"
@@ -49,6 +50,7 @@ TokenLink::TokenLink(runtime::Loop& loop, std::string secret_key, Duration check
       x_check_interval(check_interval),
       x_is_controller(std::move(is_controller)) {
     x_loop.run_after(x_check_interval, x_life.guard([this] { check_expiry(); }));
+    begin_window();
 }
 
 void TokenLink::attach(zk::Client& client, std::function<void()> on_loaded) {
@@ -129,12 +131,28 @@ void TokenLink::keep(api::DelegationToken token) {
     const std::string id = token.id;
     token.hmac = hmac_of(id);
     x_ids[search_key(token.hmac)] = id;
+    release_bytes(id);
+    x_bytes[token.requester] += encode_token(token).size();
     x_tokens[id] = std::move(token);
+}
+
+void TokenLink::release_bytes(const std::string& id) {
+    const auto known = x_tokens.find(id);
+    if (known == x_tokens.end()) {
+        return;
+    }
+    const api::DelegationToken& token = known->second;
+    std::size_t& held = x_bytes[token.requester];
+    held -= encode_token(token).size();
+    if (held == 0) {
+        x_bytes.erase(token.requester);
+    }
 }
 
 void TokenLink::forget(const std::string& id) {
     x_ids.erase(search_key(hmac_of(id)));
     x_credentials.erase(id);
+    release_bytes(id);
     x_tokens.erase(id);
 }
 
@@ -167,20 +185,57 @@ std::string TokenLink::hmac_of(std::string_view id) const {
 
 void TokenLink::create(const api::DelegationToken& token, Then then) {
     Bytes data = encode_token(token);
-    if (data.size() > kNodeBytesMax || x_tokens.size() >= kTokensMax) {
-        log_warning("token",
-                    "a delegation token of {} bytes beside {} others is refused; allowed are {} "
-                    "bytes and {} tokens",
-                    data.size(), x_tokens.size(), kNodeBytesMax, kTokensMax);
+    const auto held = x_bytes.find(token.requester);
+    if (data.size() > kNodeBytesMax) {
+        warn_once(token.requester,
+                  fmt::format("one has {} bytes, allowed are {}; name fewer renewers", data.size(),
+                              kNodeBytesMax));
         then(ErrorCode::invalid_request);
-        return;
+    } else if (x_tokens.size() >= kTokensMax) {
+        warn_once(token.requester,
+                  fmt::format("the cluster has {} tokens; expire some", x_tokens.size()));
+        then(ErrorCode::policy_violation);
+    } else if (held != x_bytes.end() && held->second + data.size() > kUserBytesMax) {
+        warn_once(token.requester,
+                  fmt::format("this user's tokens take {} of {} bytes; expire some", held->second,
+                              kUserBytesMax));
+        then(ErrorCode::policy_violation);
+    } else if (!admit_change(token.requester)) {
+        then(ErrorCode::throttling_quota_exceeded);
+    } else {
+        write(zk::CreateOp{path_of(token.id), std::move(data), zk::open_acl()}, token.id, token,
+              std::move(then));
     }
-    write(zk::CreateOp{path_of(token.id), std::move(data), zk::open_acl()}, token.id, token,
-          std::move(then));
 }
 
 void TokenLink::update(const api::DelegationToken& token, Then then) {
+    if (!admit_change(token.requester)) {
+        then(ErrorCode::throttling_quota_exceeded);
+        return;
+    }
     write(zk::SetDataOp{path_of(token.id), encode_token(token)}, token.id, token, std::move(then));
+}
+
+bool TokenLink::admit_change(const kafka::Principal& requester) {
+    if (++x_window[requester].changes <= kUserChangesMax) {
+        return true;
+    }
+    warn_once(requester,
+              fmt::format("more than {} creations and renewals in {} minutes; try again later",
+                          kUserChangesMax, kWindow.count()));
+    return false;
+}
+
+void TokenLink::warn_once(const kafka::Principal& requester, std::string_view why) {
+    if (!std::exchange(x_window[requester].is_logged, true)) {
+        log_warning("token", "delegation tokens of {} are refused: {}",
+                    quota::sanitize(requester.name), why);
+    }
+}
+
+void TokenLink::begin_window() {
+    x_window.clear();
+    x_loop.run_after(kWindow, x_life.guard([this] { begin_window(); }));
 }
 
 void TokenLink::remove(const std::string& id, Then then) {

@@ -18,6 +18,11 @@ class TokenLink final : public api::DelegationTokens {
     // The names of all tokens must fit one answer of the coordinators.
     static constexpr std::size_t kTokensMax = 100'000;
     static constexpr std::size_t kNodeBytesMax = 64 << 10;
+    // For the znodes of the tokens that one user has requested: about 4,000 ordinary ones.
+    static constexpr std::size_t kUserBytesMax = 1 << 20;
+    // Creations and renewals of one user's tokens in a window. Each leaves a notice in the coordinators.
+    static constexpr std::size_t kUserChangesMax = 1000;
+    static constexpr std::chrono::minutes kWindow{10};
 
     // Null if the settings have no secret key. The controller removes expired tokens.
     static std::unique_ptr<TokenLink> make(runtime::Loop& loop, const Config& config,
@@ -48,6 +53,11 @@ class TokenLink final : public api::DelegationTokens {
     void finish_read();
     void keep(api::DelegationToken token);
     void forget(const std::string& id);
+    // Counts a creation or renewal of the requester's tokens; false if it is one too many.
+    bool admit_change(const kafka::Principal& requester);
+    void warn_once(const kafka::Principal& requester, std::string_view why);
+    void begin_window();
+    void release_bytes(const std::string& id);
     // `token` is the state after the operation; nullopt if it is gone then.
     void write(zk::MultiOp operation, std::string id, std::optional<api::DelegationToken> token,
                Then then);
@@ -64,6 +74,12 @@ class TokenLink final : public api::DelegationTokens {
     std::map<std::string, std::string> x_ids;
     // By id and mechanism. They are costly, and made for the first login that needs them.
     std::map<std::string, std::map<std::int8_t, sasl::ScramCredential>> x_credentials;
+    std::map<kafka::Principal, std::size_t> x_bytes;  // of x_tokens, by requester
+    struct Activity {
+        std::size_t changes = 0;
+        bool is_logged = false;
+    };
+    std::map<kafka::Principal, Activity> x_window;  // by requester
 
     // What belongs to one session.
     struct Session {
