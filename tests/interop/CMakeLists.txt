@@ -128,6 +128,7 @@ millrace_interop_test(broker_reassign.java_controls 300 FOREIGN LONG ${BIN} $<TA
 millrace_interop_test(broker_reassign.java_follows 300 FOREIGN LONG ${BIN} $<TARGET_FILE:rdkafka_load> 0 1 2)
 millrace_interop_test(broker_transactions 400 FOREIGN ${BIN})
 millrace_interop_test(broker_transactions.java 900 FOREIGN LONG ${BIN} java)
+millrace_interop_test(broker_transactions.java_secure 900 FOREIGN LONG ${BIN} java-secure)
 millrace_interop_test(broker_transactions.java_copiers 900 FOREIGN LONG ${BIN} java-copiers 12)
 millrace_interop_test(page_walk.transactions 70 FOREIGN ${CMAKE_SOURCE_DIR}/docs/operations/transactions.md ${BIN} StartOffset)
 millrace_interop_test(broker_directories 300 FOREIGN ${BIN} $<TARGET_FILE:rdkafka_load>)

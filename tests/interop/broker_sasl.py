@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
-"""SASL on two brokers that log in at each other by SCRAM: librdkafka, kafka-python, our tools and single frames.
+"""SASL on two brokers that log in at each other by SCRAM: librdkafka, kafka-python, our tools and single frames. Then three
+brokers with SASL_SSL and the authorizer.
 
 Usage: broker_sasl.py BIN_DIRECTORY
 """
@@ -15,13 +16,16 @@ import time
 import kafka
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "support"))
+import rdkafka  # noqa: E402
 from kafka_servers import Checks, eventually, require  # noqa: E402
 from kafka_wire import API_VERSIONS, Wire, array, fetch, text  # noqa: E402
 from sasl_cluster import Provider, client_file, created_token, jaas, mechanism_line, openssl, run, sasl_broker  # noqa: E402
+from secure_cluster import MECHANISM, SecureCluster  # noqa: E402
 from zk_servers import Server, free_port  # noqa: E402
 
 METADATA = 3, 1, array([])
 UNSUPPORTED_MECHANISM, BAD_STATE, LOGIN_FAILED = 33, 34, 58
+INVALID_REQUEST, POLICY_VIOLATION, THROTTLED = 42, 44, 89
 SCRAMS = "SCRAM-SHA-256", "SCRAM-SHA-512"
 checks = Checks("broker_sasl")
 
@@ -250,6 +254,82 @@ def delegation(cluster):
     checks.check("the brokers' logs have no HMAC", all(hmac not in broker.log_text(10 ** 8) for broker in cluster.brokers))
 
 
+def token_limits(cluster):
+    @contextlib.contextmanager
+    def session(user, broker):
+        with Wire(broker.secure_port) as wire:
+            log_in(wire, "PLAIN", f"\0{user}\0{user}-secret".encode())
+            yield wire
+
+    def create(wire, renewers=0):
+        return wire.ask(38, 1, array([text("User") + text("r" * 30_000)] * renewers) + struct.pack(">q", -1))
+
+    def set_expiry(wire, created, period):
+        """The answer to a creation ends with the HMAC and the throttle time."""
+        return error_of(wire.ask(40, 1, created[-72:-4] + struct.pack(">q", period)))
+
+    with session("bob", cluster.first) as bob:
+        checks.equal("a token of 90 kB is refused", error_of(create(bob, 3)), INVALID_REQUEST)
+        large = [create(bob, 2) for _ in range(18)]
+        checks.equal("a user's tokens take 1 MiB at most", list(map(error_of, large)), [0] * 17 + [POLICY_VIOLATION])
+    checks.equal("the log says so once", cluster.first.log_text(10 ** 8).count("delegation tokens of bob are refused"), 1)
+    for broker in cluster.brokers:
+        broker.stop()
+        broker.settings.append("delegation.token.expiry.check.interval.ms=3600000")  # each check reads all notices
+        broker.start()
+    with session("bob", cluster.brokers[1]) as bob, session("ann", cluster.brokers[1]) as ann:
+        checks.equal("also at another broker, after a restart", error_of(create(bob, 2)), POLICY_VIOLATION)
+        checks.equal("a removal makes room", (set_expiry(bob, large[0], -1), error_of(create(bob, 2))), (0, 0))
+        small = create(bob)
+        checks.equal("a user makes 1,000 changes at most", [set_expiry(bob, small, 600_000) for _ in range(999)], [0] * 998 + [THROTTLED])
+        checks.equal("then no creation, but a removal", (error_of(create(bob)), set_expiry(bob, small, -1)), (THROTTLED, 0))
+        checks.equal("other users go on", error_of(create(ann, 2)), 0)
+
+
+def checked_settings(cluster):
+    def check_config(*settings):
+        return run(*cluster.first.command, "--check-config", cluster.first.config, *(f"--override={each}" for each in settings))
+
+    for what, *settings in (["as they are"], ["while the provider is down", f"sasl.oauthbearer.jwks.endpoint.url=http://127.0.0.1:{free_port()}/"]):
+        done = check_config(*settings)
+        checks.check(f"--check-config takes the settings {what}", done.returncode == 0, done)
+    for setting, told in (("sasl.enabled.mechanisms=SCRAM-SHA-1", "no SASL mechanism 'SCRAM-SHA-1'"),
+                          ("sasl.mechanism.inter.broker.protocol=GSSAPI", "must be one of sasl.enabled.mechanisms"),
+                          (mechanism_line("PLAIN", "sasl.jaas.config", jaas("PLAIN", user_ann="ann-secret")[:-1]), "sasl.jaas.config: line 1"),
+                          (mechanism_line("SCRAM-SHA-512", "sasl.jaas.config", jaas("SCRAM-SHA-512")), "needs username and password"),
+                          ("zookeeper.set.acl=true", "zookeeper.set.acl")):
+        done = check_config(setting)
+        checks.check(f"--check-config says: {told}", done.returncode == 2 and told in done.stderr and "-secret" not in done.stderr, done)
+
+
+def all_security(binaries):
+    def read():
+        return sorted(cluster.kcat("-C", "-t", "t", "-e", "-q", "-X", "fetch.wait.max.ms=20").stdout.split())
+
+    os.environ.pop("KAFKA_HEAP_OPTS")  # names the JAAS file of the other cluster
+    with tempfile.TemporaryDirectory(prefix="broker-sasl-ssl-") as folder, SecureCluster(binaries, folder, [
+            "zookeeper.session.timeout.ms=5000", "transaction.state.log.num.partitions=1"]) as cluster:
+        cluster.start(controller=0)
+        checks.check("SASL_SSL: a topic is made, and all replicas are in sync", eventually(
+            lambda: cluster.topics("--create", "--if-not-exists", "--topic", "t", "--partitions", "3").returncode == 0) and cluster.in_sync("t", cluster.all))
+        refused = cluster.kcat("-L", "-t", "t")
+        checks.check("a user without ACLs is refused", "Topic authorization failed" in refused.stdout, refused)
+        cluster.allow("t")
+        checks.check("with them kcat writes", eventually(lambda: cluster.kcat("-P", "-t", "t", "-X", "acks=all", lines="0\n").returncode == 0))
+        producer = rdkafka.Producer(cluster.addresses, "id", more=cluster.client_settings)
+        producer.begin("t", 3, [1, 2, 3])
+        producer.commit()
+        checks.check("a transaction spans the brokers", eventually(lambda: read() == list("0123")), read())
+        checks.check("a broker hands over when it stops", cluster.brokers[2].stop() == 0 and cluster.in_sync("t", {0, 1}))
+        consumer = kafka.KafkaConsumer("t", bootstrap_servers=cluster.addresses.split(",")[0], security_protocol="SASL_SSL", api_version=(2, 5),
+                                       ssl_context=cluster.authority.client(), sasl_mechanism=MECHANISM, sasl_plain_username="app",
+                                       sasl_plain_password="app-secret", auto_offset_reset="earliest", consumer_timeout_ms=30000)
+        checks.check("kafka-python reads", next(consumer).value.decode() in list("0123"))
+        consumer.close()
+        logs = "".join(broker.log_text(10 ** 8) for broker in cluster.brokers)
+        checks.equal("no broker was denied anything", re.findall(r"User:broker is Denied.*", logs), [])
+
+
 def entry_for_scram(cluster):
     broker = cluster.brokers[1]
     broker.stop()
@@ -263,11 +343,12 @@ def main(binaries):
     require("kcat", "openssl")
     with contextlib.ExitStack() as stack:
         cluster = Cluster(stack, binaries)
-        for part in credentials, clients, over_tls, states, bearer_tokens, quotas, delegation, entry_for_scram:
+        for part in credentials, clients, over_tls, states, bearer_tokens, quotas, delegation, token_limits, checked_settings, entry_for_scram:
             part(cluster)
         log = cluster.first.log_text(10 ** 8)
         checks.check("the log names user and reason", "wrong password for user 'ann'" in log)
         checks.equal("and no secret, nor do the metrics", re.findall(r"\w+-secret|eyJ\w+", log + cluster.first.admin("/metrics")), [])
+    all_security(binaries)
     return checks.exit_code()
 
 

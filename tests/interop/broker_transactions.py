@@ -4,7 +4,8 @@ copiers consume, produce and commit their offsets in transactions while they and
 killed. Each input is copied exactly once.
 
 Usage: broker_transactions.py BIN [KIND [ROUNDS]]. KIND java: broker 0 is Apache Kafka, so that coordinators move between both kinds, and
-one copier is Java's TransactionalMessageCopier; java-copiers: all copiers are, on our brokers. Each round kills a broker and a copier.
+one copier is Java's TransactionalMessageCopier; java-copiers: all copiers are, on our brokers; java-secure: the brokers of java, with
+SASL_SSL and ACLs for everybody, and no copier of Java's, which cannot log in. Each round kills a broker and a copier.
 Exit 77 (skipped) without kcat, or Java's broker.
 """
 import contextlib
@@ -21,6 +22,7 @@ import rdkafka  # noqa: E402
 from broker_answers import Peer, array, batch, int16, text  # noqa: E402
 from kafka_cluster import PARTITIONS, Cluster  # noqa: E402
 from kafka_servers import SKIPPED, Checks, eventually, kafka_jars, kafka_logging, require  # noqa: E402
+from secure_cluster import SecureCluster  # noqa: E402
 from zk_servers import java_command  # noqa: E402
 
 SECONDS = 90
@@ -34,8 +36,12 @@ FENCED = {"_FENCED", "PRODUCER_FENCED", "INVALID_PRODUCER_EPOCH"}
 
 
 def read(cluster, topic, isolation="read_committed"):
-    words = ["kcat", "-b", cluster.addresses, "-C", "-t", topic, "-e", "-q", "-X", f"isolation.level={isolation}", "-X", "fetch.wait.max.ms=20"]
-    return sorted(map(int, subprocess.run(words, capture_output=True, timeout=SECONDS).stdout.split()))
+    done = cluster.kcat("-C", "-t", topic, "-e", "-q", "-X", f"isolation.level={isolation}", "-X", "fetch.wait.max.ms=20", seconds=SECONDS)
+    return sorted(map(int, done.stdout.split()))
+
+
+def producer_of(cluster, name, **options):
+    return rdkafka.Producer(cluster.addresses, name, more=cluster.client_settings, **options)
 
 
 def error_of(action):
@@ -51,7 +57,7 @@ def single_transactions(cluster, checks):
         holds = eventually(lambda: read(cluster, "plain", isolation) == wanted, SECONDS, 0.1)
         checks.check(what, holds, holds or read(cluster, "plain", isolation))
 
-    first = rdkafka.Producer(cluster.addresses, "one")
+    first = producer_of(cluster, "one")
     first.begin("plain", PARTITIONS, [0, 1, 2])
     shows("read_uncommitted shows an open transaction", [0, 1, 2], "read_uncommitted")
     checks.equal("read_committed does not", read(cluster, "plain"), [])
@@ -60,7 +66,7 @@ def single_transactions(cluster, checks):
     first.begin("plain", PARTITIONS, [3, 4, 5])
     first.abort()
     first.begin("plain", PARTITIONS, [6, 7, 8])
-    second = rdkafka.Producer(cluster.addresses, "one")
+    second = producer_of(cluster, "one")
     error = error_of(first.commit)
     checks.check("a second producer with the id fences the first", error in FENCED, error)
     second.begin("plain", PARTITIONS, [9, 10, 11])
@@ -70,7 +76,7 @@ def single_transactions(cluster, checks):
 
     def left_open():
         """The time-out also limits the delivery, so a busy machine may need several attempts."""
-        late.append(rdkafka.Producer(cluster.addresses, "late", timeout_ms=2000))
+        late.append(producer_of(cluster, "late", timeout_ms=2000))
         error_of(lambda: late[-1].begin("plain", PARTITIONS, [12]))
         return 12 in read(cluster, "plain", "read_uncommitted")
     late = []
@@ -80,7 +86,7 @@ def single_transactions(cluster, checks):
     shows("its time-out lets consumers read on", [0, 1, 2, 9, 10, 11, 15])
     checks.check("it cannot be committed any more", error_of(late[-1].commit) is not None)
     checks.equal("a time-out above transaction.max.timeout.ms is refused",
-                 error_of(lambda: rdkafka.Producer(cluster.addresses, "long", timeout_ms=900_001)), "INVALID_TRANSACTION_TIMEOUT")
+                 error_of(lambda: producer_of(cluster, "long", timeout_ms=900_001)), "INVALID_TRANSACTION_TIMEOUT")
 
 
 def tool(cluster, *words):
@@ -111,7 +117,7 @@ def hanging_transaction(cluster, checks):
     verification("false")
     checks.check("without verification it is appended", eventually(lambda: stray_batch() == 0, SECONDS))
     verification("true")
-    producer = rdkafka.Producer(cluster.addresses, "open")
+    producer = producer_of(cluster, "open")
     producer.begin("plain", PARTITIONS, [18])
     described = tool(cluster, "describe", "--transactional-id", "open")[0]
     checks.equal("describe shows the transaction", (described["TransactionState"], described["TopicPartitions"]), ("Ongoing", "plain-0"))
@@ -133,14 +139,15 @@ class Copier:
         self.numbers = range(partition * inputs, (partition + 1) * inputs)
         self.output = cluster.folder / self.name
         self.errors = cluster.folder / f"{self.name}.errors"
-        self.words = [sys.executable, rdkafka.__file__, cluster.addresses, self.name, "input", str(partition), "output", str(PARTITIONS)]
+        self.words = [sys.executable, rdkafka.__file__, cluster.addresses, self.name, "input", str(partition), "output", str(PARTITIONS),
+                      *cluster.client_settings]
         if jars:
             self.words = [*java_command(jars, "org.apache.kafka.tools.TransactionalMessageCopier", kafka_logging(cluster.folder)),
                           "--broker-list", cluster.addresses, "--transactional-id", self.name, "--consumer-group", self.name,
                           "--input-topic", "input", "--input-partition", str(partition), "--output-topic", "output",
                           "--transaction-size", "2", "--enable-random-aborts"]
-        subprocess.run(["kcat", "-b", cluster.addresses, "-P", "-t", "input", "-p", str(partition), "-X", "enable.idempotence=true"],
-                       input="\n".join(map(str, self.numbers)), text=True, check=True, timeout=SECONDS)
+        cluster.kcat("-P", "-t", "input", "-p", str(partition), "-X", "enable.idempotence=true", lines="\n".join(map(str, self.numbers)),
+                     seconds=SECONDS).check_returncode()
         self.start()
 
     def start(self):
@@ -170,8 +177,13 @@ def all_in_sync(cluster):
         raise RuntimeError(f"not all replicas are in sync: {cluster.topics('--describe').stdout}")
 
 
+def java_coordinates(cluster):
+    """For each partition of the transaction log, whether Java's broker leads it."""
+    return [leader in cluster.java for leader, _ in cluster.partitions("__transaction_state")]
+
+
 def copy_under_kills(cluster, checks, jars, java_copiers, rounds):
-    copiers = []
+    copiers, moves = [], set()
     with contextlib.ExitStack() as running:
         for partition in range(PARTITIONS):
             copiers.append(Copier(cluster, partition, jars if partition < java_copiers else None, INPUTS * math.ceil(rounds / 3)))
@@ -181,13 +193,17 @@ def copy_under_kills(cluster, checks, jars, java_copiers, rounds):
             broker = cluster.brokers[number % len(cluster.brokers)]
             copier = copiers[(number + number // len(copiers)) % len(copiers)]
             all_in_sync(cluster)
+            before = java_coordinates(cluster)
             broker.kill()
             copier.kill()
             copying_goes_on(copiers, f"without {cluster.name(broker.id)}")
+            moves.update(zip(before, java_coordinates(cluster)))
             broker.start()
         all_in_sync(cluster)
+    if cluster.java and rounds >= len(cluster.brokers):
+        checks.check("coordinators have moved from Java's broker to ours and back", moves >= {(True, False), (False, True)}, moves)
     for copier in copiers:
-        rdkafka.Producer(cluster.addresses, copier.name)  # completes or aborts what the copier has left
+        producer_of(cluster, copier.name)  # completes or aborts what the copier has left
 
     def committed(copier):
         shown = cluster.tool("kafka-consumer-groups.sh", "--describe", "--group", copier.name).stdout
@@ -210,22 +226,27 @@ def copy_under_kills(cluster, checks, jars, java_copiers, rounds):
 def main(binaries, kind="ours", rounds=3):
     require("kcat")
     jars = kafka_jars() if kind != "ours" else ""
-    java_brokers = [0] if kind == "java" else []
+    java_brokers = [0] if kind in ("java", "java-secure") else []
+    is_secure = kind == "java-secure"
+    make_cluster = SecureCluster if is_secure else Cluster
     if jars is None:
         print("skipped: Java's broker cannot be had here")
         return SKIPPED
     checks = Checks("broker_transactions")
     with tempfile.TemporaryDirectory(prefix="broker-transactions-") as folder, \
-            Cluster(binaries, folder, [*SETTINGS, f"zookeeper.session.timeout.ms={6000 if jars else 2500}"], java_brokers, jars) as cluster:
+            make_cluster(binaries, folder, [*SETTINGS, f"zookeeper.session.timeout.ms={6000 if jars else 2500}"], java_brokers, jars) as cluster:
         try:
             cluster.start()
+            if is_secure:
+                cluster.allow(*TOPICS)
             for topic in TOPICS:
                 made = eventually(lambda: cluster.topics("--create", "--if-not-exists", "--topic", topic, "--partitions",
                                                          str(PARTITIONS)).returncode == 0, SECONDS)
                 checks.check(f"the topic {topic} is made", made and cluster.in_sync(topic, cluster.all))
             single_transactions(cluster, checks)
-            hanging_transaction(cluster, checks)
-            copy_under_kills(cluster, checks, jars, PARTITIONS if kind == "java-copiers" else 1, int(rounds))
+            if not is_secure:  # its stray batch comes without a login
+                hanging_transaction(cluster, checks)
+            copy_under_kills(cluster, checks, jars, {"java-copiers": PARTITIONS, "java-secure": 0}.get(kind, 1), int(rounds))
         except (RuntimeError, subprocess.SubprocessError) as error:
             checks.check("the test comes to its end", False, error)
         if checks.failures:

@@ -31,6 +31,7 @@ class Cluster:
                             [*SETTINGS, f"zookeeper.session.timeout.ms={session_millis}", *settings])
             self.brokers.append(JavaBroker(jars, broker, kafka_logging(broker.folder)) if number in self.java else broker)
         self.all = {broker.id for broker in self.brokers}
+        self.client_settings = []  # what librdkafka needs to connect, each as name=value
 
     def __enter__(self):
         self.zookeeper.start()
@@ -63,6 +64,10 @@ class Cluster:
     def tool(self, name, *arguments, lines=None):
         return subprocess.run([self.binaries / name, "--bootstrap-server", self.addresses, *arguments], input=lines,
                               capture_output=True, text=True, timeout=PROGRESS_SECONDS)
+
+    def kcat(self, *arguments, lines=None, seconds=PROGRESS_SECONDS):
+        return subprocess.run(["kcat", "-b", self.addresses, *(f"-X{each}" for each in self.client_settings), *arguments], input=lines,
+                              capture_output=True, text=True, timeout=seconds)
 
     def shell(self, *words):
         """One command of zkCli.sh."""

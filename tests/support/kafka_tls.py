@@ -25,10 +25,10 @@ class Authority:
         if done.returncode != 0:
             raise RuntimeError(f"{command}: {done.stdout}{done.stderr}")
 
-    def issue(self, name, subject=None, names=NAMES, days=2):
+    def issue(self, name, subject=None, names=NAMES, days=2, digest="sha256"):
         self.run(f"openssl req -new -utf8 -newkey {self.key} -nodes -subj '{subject or '/CN=' + name}' -addext subjectAltName={names} "
                  f"-keyout {name}.key -out {name}.csr && "
-                 f"openssl x509 -req -in {name}.csr -CA ca.crt -CAkey ca.key -days {days} -copy_extensions copy -out {name}.crt && "
+                 f"openssl x509 -req -in {name}.csr -CA ca.crt -CAkey ca.key -days {days} -{digest} -copy_extensions copy -out {name}.crt && "
                  f"cat {name}.key {name}.crt >{name}.pem")
         return self.folder / f"{name}.pem"
 

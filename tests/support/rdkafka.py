@@ -1,7 +1,8 @@
 """The transactional producer and the consumer of the system's librdkafka, through ctypes.
 
-As a program, rdkafka.py BROKERS ID INPUT PARTITION OUTPUT PARTITIONS copies numbers from one partition to a topic, number n to partition
-n % PARTITIONS, in transactions with their offsets; before each third one it aborts a copy. Any error ends it, and it is started again.
+As a program, rdkafka.py BROKERS ID INPUT PARTITION OUTPUT PARTITIONS [NAME=VALUE…] copies numbers from one partition to a topic, number n
+to partition n % PARTITIONS, in transactions with their offsets; before each third one it aborts a copy.
+Any error ends it, and it is started again.
 """
 import ctypes
 import itertools
@@ -32,9 +33,10 @@ def call(name, *arguments, returns=Handle):
     return function(*(each.encode() if isinstance(each, str) else each for each in arguments))
 
 
-def client(kind, brokers, settings):
+def client(kind, brokers, more, settings):
+    """more: further settings, each as name=value."""
     conf, why = call("conf_new"), ctypes.create_string_buffer(512)
-    for name, value in {"bootstrap.servers": brokers, **QUICK, **settings}.items():
+    for name, value in {"bootstrap.servers": brokers, **QUICK, **settings, **dict(each.split("=", 1) for each in more)}.items():
         if call("conf_set", conf, name, str(value), why, c_size_t(len(why)), returns=c_int):
             raise ValueError(why.value)
     handle = call("new", kind, conf, why, c_size_t(len(why)))
@@ -46,9 +48,9 @@ def client(kind, brokers, settings):
 class Producer:
     """With its transactions initialised. Calls raise ClientError, at the latest after wait_ms."""
 
-    def __init__(self, brokers, transactional_id, timeout_ms=120_000, wait_ms=60_000):
-        self.handle = client(PRODUCER, brokers, {"transactional.id": transactional_id, "transaction.timeout.ms": timeout_ms,
-                                                 "linger.ms": 1, "retry.backoff.ms": 20})
+    def __init__(self, brokers, transactional_id, timeout_ms=120_000, wait_ms=60_000, more=()):
+        self.handle = client(PRODUCER, brokers, more, {"transactional.id": transactional_id, "transaction.timeout.ms": timeout_ms,
+                                                       "linger.ms": 1, "retry.backoff.ms": 20})
         self.wait_ms = wait_ms
         self.checked("init_transactions", wait_ms)
 
@@ -80,9 +82,9 @@ class Producer:
 class Consumer:
     """Reads one partition from the committed offset of its group on."""
 
-    def __init__(self, brokers, group, topic, partition):
-        self.handle = client(CONSUMER, brokers, {"group.id": group, "enable.auto.commit": "false", "auto.offset.reset": "earliest",
-                                                 "fetch.error.backoff.ms": 50})
+    def __init__(self, brokers, group, topic, partition, more=()):
+        self.handle = client(CONSUMER, brokers, more, {"group.id": group, "enable.auto.commit": "false", "auto.offset.reset": "earliest",
+                                                       "fetch.error.backoff.ms": 50})
         self.assigned = call("topic_partition_list_new", 1)
         call("topic_partition_list_add", self.assigned, topic, partition)
         call("assign", self.handle, self.assigned, returns=c_int)
@@ -97,9 +99,9 @@ class Consumer:
             yield int(payload)
 
 
-def copy(brokers, name, source, partition, target, partitions):
-    producer = Producer(brokers, name, wait_ms=10_000)
-    consumer = Consumer(brokers, name, source, int(partition))
+def copy(brokers, name, source, partition, target, partitions, *more):
+    producer = Producer(brokers, name, wait_ms=10_000, more=more)
+    consumer = Consumer(brokers, name, source, int(partition), more)
     for turn in itertools.count():
         if numbers := list(itertools.islice(consumer.numbers(), 3)):
             for end in [producer.abort] * (turn % 3 == 0) + [producer.commit]:
