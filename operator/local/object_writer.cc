@@ -51,20 +51,27 @@ void isolate(const WriteRequest& request, const Json* live, Json& next) {
 }
 
 bool spec_changed(const Json& before, const Json& after) {
-    Json old_rest = before;
-    Json new_rest = after;
-    for (Json* one : {&old_rest, &new_rest}) {
-        for (const char* apart : {"metadata", "status", "apiVersion"}) {
-            one->erase(apart);
+    const auto has_more = [](const Json& one, const Json& other) {
+        for (const auto& [name, value] : one.items()) {
+            if (name != "metadata" && name != "status" && name != "apiVersion" &&
+                (!other.contains(name) || other[name] != value)) {
+                return true;
+            }
         }
-    }
-    return old_rest != new_rest;
+        return false;
+    };
+    return has_more(before, after) || has_more(after, before);
 }
 
 // Kinds without a spec have no generation (ConfigMap, Secret, Event, …).
 bool has_generation(const ResourceInfo& resource, const Json& object) {
     return resource.custom ||
            (object.contains("spec") && resource.kind != "Namespace" && resource.kind != "Lease");
+}
+
+const Json& or_null(const JsonPtr& object) {
+    static const Json kNull;
+    return object ? *object : kNull;
 }
 
 void drop_nulls(Json& managed) {
@@ -228,7 +235,7 @@ ApiResult<JsonPtr> ObjectWriter::commit(const WriteRequest& request, const JsonP
         if (live && value_at(next, {"metadata", "managedFields"}).is_null()) {
             next["metadata"]["managedFields"] = value_at(*live, {"metadata", "managedFields"});
         }
-        record_update(live ? *live : Json(), next,
+        record_update(or_null(live), next,
                       {request.manager, resource.api_version(), request.subresource, request.now},
                       shape_of(resource));
     }
@@ -236,8 +243,9 @@ ApiResult<JsonPtr> ObjectWriter::commit(const WriteRequest& request, const JsonP
     if (next["metadata"]["managedFields"].is_null()) {
         next["metadata"].erase("managedFields");
     }
-    auto checked = std::make_shared<const Json>(next);
+    const auto checked = std::make_shared<Json>(std::move(next));
     API_TRY(validate(request, checked, live));
+    next = std::move(*checked);
     if (live && *live == next) {
         return live;
     }
@@ -371,7 +379,7 @@ ApiResult<JsonPtr> ObjectWriter::apply(const WriteRequest& request, const nlohma
     }
     API_TRY(prune(request, part));
     Json next = API_TRY(apply_configuration(
-        live ? *live : Json(), part,
+        or_null(live), part,
         {request.manager, request.resource->api_version(), request.subresource, request.now}, force,
         shape_of(*request.resource)));
     return commit(request, live, std::move(next), true);

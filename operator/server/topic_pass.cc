@@ -108,12 +108,14 @@ class TopicPass : public std::enable_shared_from_this<TopicPass> {
 
     void decide() {
         x_plan = reconcile::plan_topic(x_input);
+        x_next = 0;
         if (x_refusal) {
             x_plan.actions.clear();
         }
         x_acts = std::ranges::any_of(x_plan.actions, [](const TopicAction& action) {
             // The watch of a Rebalance leads to the next pass.
             return !std::holds_alternative<reconcile::Announce>(action) &&
+                   !std::holds_alternative<reconcile::SetFinalizer>(action) &&
                    !std::holds_alternative<reconcile::ApplyObject>(action);
         });
         next_action();
@@ -121,7 +123,7 @@ class TopicPass : public std::enable_shared_from_this<TopicPass> {
 
     void next_action() {
         if (x_refusal || x_next == x_plan.actions.size()) {
-            finish();
+            !x_refusal&& std::exchange(x_has_created, false) ? look_at_created() : finish();
             return;
         }
         // Brokers do not know who leads.
@@ -130,6 +132,18 @@ class TopicPass : public std::enable_shared_from_this<TopicPass> {
             return;
         }
         std::visit([this](const auto& action) { perform(action); }, x_plan.actions[x_next++]);
+    }
+
+    // The controller usually shows a new topic at once. Then its first status is the final one, which saves a write and a pass.
+    void look_at_created() {
+        x_link->observe(topic_name(x_input.topic), [self = shared_from_this()](auto observed) {
+            if (!observed || !*observed) {
+                self->finish();
+                return;
+            }
+            self->x_input.topic.status = self->x_plan.status;
+            self->take(observed);
+        });
     }
 
     void took(const std::expected<void, TopicRefusal>& answer) {
@@ -142,7 +156,10 @@ class TopicPass : public std::enable_shared_from_this<TopicPass> {
         return [self = shared_from_this()](const auto& result) { self->took(result); };
     }
 
-    void perform(const reconcile::CreateTopic& action) { x_link->create(action, answer()); }
+    void perform(const reconcile::CreateTopic& action) {
+        x_has_created = true;
+        x_link->create(action, answer());
+    }
     void perform(const reconcile::AddPartitions& action) {
         x_link->add_partitions(action, answer());
     }
@@ -170,8 +187,13 @@ class TopicPass : public std::enable_shared_from_this<TopicPass> {
                                 });
     }
     void perform(const reconcile::SetFinalizer& action) {
-        set_finalizer(x_world, "KafkaTopic", x_input.topic.metadata,
-                      {reconcile::kTopicFinalizer, action.present},
+        // A second plan in this pass must not ask for it again.
+        api::Metadata& metadata = x_input.topic.metadata;
+        std::erase(metadata.finalizers, reconcile::kTopicFinalizer);
+        if (action.present) {
+            metadata.finalizers.emplace_back(reconcile::kTopicFinalizer);
+        }
+        set_finalizer(x_world, "KafkaTopic", metadata, {reconcile::kTopicFinalizer, action.present},
                       [self = shared_from_this()](const Status& set) {
                           set ? self->next_action() : self->x_done({set, {}});
                       });
@@ -235,6 +257,7 @@ class TopicPass : public std::enable_shared_from_this<TopicPass> {
     std::vector<reconcile::Announce> x_news;  // told once what they announce was done
     std::size_t x_next = 0;
     bool x_acts = false;
+    bool x_has_created = false;
 };
 
 }  // namespace

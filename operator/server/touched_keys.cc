@@ -44,6 +44,15 @@ bool concerns_rebalances(const JsonPtr& before, const JsonPtr& after) {
            text_at(*before, {"status", "phase"}) != text_at(*after, {"status", "phase"});
 }
 
+// Whether a topic has only got what its first pass writes: the finalizer, or the first status.
+bool is_first_write(const JsonPtr& before, const JsonPtr& after) {
+    const auto is_same = [&](std::string_view field) {
+        return value_at(*before, {"metadata", field}) == value_at(*after, {"metadata", field});
+    };
+    return before && after && !before->contains("status") && is_same("uid") &&
+           is_same("generation") && is_same("deletionTimestamp");
+}
+
 void add_clusters_of_ensemble(const Caches& caches, const kube::ObjectName& ensemble,
                               std::vector<WorkKey>& keys) {
     for (const JsonPtr& cluster : caches.all("KafkaCluster", ensemble.name_space)) {
@@ -90,7 +99,9 @@ std::vector<WorkKey> touched_keys(const Caches& caches, const JsonPtr& before,
             keys.push_back({Subject::drift, name});
         }
     } else if (kind == "KafkaTopic") {
-        keys.push_back({Subject::topic, name});
+        if (!is_first_write(before, after)) {
+            keys.push_back({Subject::topic, name});
+        }
         if (!after) {
             // Another resource for the same topic may take over.
             for (const JsonPtr& other : caches.same_topic(object)) {

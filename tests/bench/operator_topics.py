@@ -2,6 +2,7 @@
 """Figures of the operator with many KafkaTopics: how fast they become ready, and what they cost when nothing changes.
 
 Usage: operator_topics.py OPERATOR [TOPICS]. One broker; the embedded API server is part of the operator's process, and of its figures.
+It syncs four files for each topic, so the disk bounds the rate; with TMPDIR=/dev/shm the CPU does.
 """
 import concurrent.futures
 import json
@@ -16,6 +17,7 @@ from operator_cluster import is_ready, run_steps, wait_until  # noqa: E402
 from operator_scaling import resource  # noqa: E402
 
 IDLE_SECONDS = 60
+CLIENTS = 32  # each waits for its answer
 
 
 def cpu_seconds(pid):
@@ -42,7 +44,7 @@ def measure(operator, cluster, count):
         work()
         return time.monotonic() - began, {name: cpu_seconds(pid) - before[name] for name, pid in pids.items()}
 
-    with concurrent.futures.ThreadPoolExecutor(4) as pool:
+    with concurrent.futures.ThreadPoolExecutor(CLIENTS) as pool:
         seconds, cpu = timed(lambda: [list(pool.map(step, range(count))) for step in (create, wait_ready)])
     print(f"{count} topics: {count / seconds:.0f} a second; CPU for each: " +
           ", ".join(f"{name} {used / count * 1000:.1f} ms" for name, used in cpu.items()), flush=True)

@@ -82,6 +82,22 @@ TEST_CASE("pools, nodes and pods concern their cluster or ensemble") {
     REQUIRE(f.keys(nullptr, shared(resource("Pod", "stranger", {}))).empty());
 }
 
+TEST_CASE("what the first pass over a topic writes leads to no second one") {
+    Fixture f({});
+    const json fresh = topic("t", "t");
+    json written = fresh;
+    written["metadata"]["finalizers"] = {"millrace.dev/topic"};
+    REQUIRE(f.keys(shared(fresh), shared(written)).empty());
+    written["status"]["observedGeneration"] = 1;
+    REQUIRE(f.keys(shared(fresh), shared(written)).empty());
+    REQUIRE(f.keys(shared(written), shared(fresh)) == Keys{"topic/n/t"});
+    for (const char* field : {"uid", "generation", "deletionTimestamp"}) {
+        json changed = written;
+        changed["metadata"][field] = "other";
+        REQUIRE(f.keys(shared(fresh), shared(changed)) == Keys{"topic/n/t"});
+    }
+}
+
 TEST_CASE("the end of a topic's resource concerns others for the same topic") {
     Fixture f({topic("second", "orders"), topic("unrelated", "payments")});
     REQUIRE(f.keys(shared(topic("first", "orders")), nullptr) ==
