@@ -10,12 +10,13 @@ namespace {
 
 using nlohmann::json;
 
-constexpr std::string_view kCollection = "/apis/millrace.dev/v1alpha1/namespaces/default/";
-constexpr std::array<std::pair<std::string_view, std::string_view>, 4> kKinds{{
+constexpr std::string_view kCollection = "/apis/millrace.dev/v1alpha1/";
+constexpr std::array<std::pair<std::string_view, std::string_view>, 5> kKinds{{
     {"coordinatorensembles", "CoordinatorEnsemble"},
     {"kafkaclusters", "KafkaCluster"},
     {"brokerpools", "BrokerPool"},
     {"kafkatopics", "KafkaTopic"},
+    {"kafkausers", "KafkaUser"},
 }};
 
 // The text at a JSON pointer; empty when there is none.
@@ -112,7 +113,9 @@ std::vector<std::string> declared_resources(std::string_view yaml) {
         if (!line.empty() && line.front() != ' ' && line.front() != '#') {
             in_metadata = line.starts_with("metadata:");
         }
-        if (in_metadata && line.starts_with("  name:") && !kind.empty()) {
+        // Other kinds, such as the Secret with a password, never say that they are ready.
+        if (in_metadata && line.starts_with("  name:") &&
+            std::ranges::any_of(kKinds, [&kind](const auto& one) { return one.second == kind; })) {
             found.push_back(fmt::format("{} {}", kind, trimmed(line.substr(7))));
         }
     }

@@ -26,7 +26,7 @@ class LocalApi {
     // url: "http://127.0.0.1:PORT".
     LocalApi(EventRunner& runner, std::string url);
 
-    // Every resource of Millrace, coordinators first, topics last. Errors: connection_lost, malformed.
+    // The resources of all namespaces, coordinators first, topics and users last. Errors: connection_lost, malformed.
     Result<std::vector<ResourceState>> resources();
 
  private:
@@ -37,7 +37,7 @@ class LocalApi {
     std::unique_ptr<runtime::HttpClient> x_client;
 };
 
-// "Kind name" of each document of a YAML file that has both as plain scalars.
+// "Kind name" of each document of a YAML file that has both as plain scalars, and is of a kind that resources() tells of.
 std::vector<std::string> declared_resources(std::string_view yaml);
 
 }  // namespace millrace::cli

@@ -143,7 +143,8 @@ class Process {
           x_metrics(std::string(kBinary)) {}
 
     int run() {
-        auto manifests = server::read_manifests(x_runtime.files, x_arguments.apply);
+        auto manifests =
+            server::read_manifests(x_runtime.files, x_arguments.apply, x_arguments.is_local());
         if (!manifests) {
             return report(manifests.error(), exit_usage);
         }

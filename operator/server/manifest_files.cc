@@ -4,6 +4,7 @@
 
 #include <memory>
 #include <nlohmann/json.hpp>
+#include <set>
 
 #include "lib/base/log.h"
 #include "operator/kube/json_text.h"
@@ -67,8 +68,10 @@ void next_object(const std::shared_ptr<Run>& run) {
 }  // namespace
 
 Result<std::vector<ManifestObject>> read_manifests(runtime::FileSystem& files,
-                                                   const std::vector<std::string>& paths) {
+                                                   const std::vector<std::string>& paths,
+                                                   bool adds_namespaces) {
     std::vector<ManifestObject> manifests;
+    std::set<std::string> namespaces{"default"};
     for (const std::string& path : paths) {
         const Result<Bytes> bytes = files.read_file(path, kFileBytesMax);
         if (!bytes) {
@@ -80,7 +83,18 @@ Result<std::vector<ManifestObject>> read_manifests(runtime::FileSystem& files,
                         fmt::format("{}: {}", path, objects.error().message));
         }
         for (json& object : *objects) {
-            manifests.push_back(TRY(manifest_of(path, std::move(object))));
+            ManifestObject manifest = TRY(manifest_of(path, std::move(object)));
+            const kube::ObjectName name = kube::name_of(*manifest.object);
+            if (manifest.type.kind == "Namespace") {
+                namespaces.insert(name.name);
+            } else if (adds_namespaces && manifest.type.namespaced &&
+                       namespaces.insert(name.name_space).second) {
+                const json space = {{"apiVersion", "v1"},
+                                    {"kind", "Namespace"},
+                                    {"metadata", {{"name", name.name_space}}}};
+                manifests.push_back(TRY(manifest_of(path, space)));
+            }
+            manifests.push_back(std::move(manifest));
         }
     }
     return manifests;

@@ -17,10 +17,11 @@ struct ManifestObject {
     kube::JsonPtr object;
 };
 
-// In the order of files and documents. Objects without a namespace go to "default". Errors: invalid_argument, with the file and
-// what is wrong.
+// In the order of files and documents. Objects without a namespace go to "default". With adds_namespaces, one that the files do not
+// declare comes before its first object. Errors: invalid_argument, with the file and what is wrong.
 Result<std::vector<ManifestObject>> read_manifests(runtime::FileSystem& files,
-                                                   const std::vector<std::string>& paths);
+                                                   const std::vector<std::string>& paths,
+                                                   bool adds_namespaces);
 
 // One after the other; the first refusal ends it. The client outlives the work.
 void apply_manifests(kube::Client& client, std::vector<ManifestObject> objects,

@@ -46,9 +46,9 @@ class Local(unittest.TestCase):
         for pid, _ in processes_of(self.folder):
             os.kill(pid, signal.SIGKILL)
 
-    def up(self):
+    def up(self, *files):
         """A cluster that stays, as a child; returns when it is ready."""
-        cluster = subprocess.Popen([BIN / "millrace", "up", "--dir", self.folder], stdout=subprocess.PIPE, text=True)
+        cluster = subprocess.Popen([BIN / "millrace", "up", "--dir", self.folder, *files], stdout=subprocess.PIPE, text=True)
         self.addCleanup(cluster.stdout.close)
         self.addCleanup(cluster.kill)
         self.shown = ""
@@ -124,6 +124,20 @@ class Local(unittest.TestCase):
         self.assertEqual(processes_of(self.folder), [])
         told = run("millrace", "status", "--dir", self.folder)
         self.assertEqual(told.stdout, f"Nothing runs in {self.folder}; the operator there has died.\n")
+
+    def test_users_and_secrets_in_another_namespace(self):
+        mine = {"clusterRef": {"name": "shop"}}
+        login = {"type": "scram-sha-512", "password": {"valueFrom": {"secretKeyRef": {"name": "word", "key": "word"}}}}
+        documents = [("millrace.dev/v1alpha1", kind, name, f"spec: {json.dumps(spec)}") for kind, name, spec in (
+            ("CoordinatorEnsemble", "shop", {"members": 1}), ("KafkaCluster", "shop", {"ensembleRef": {"name": "shop"}}),
+            ("BrokerPool", "main", mine), ("KafkaUser", "teller", {**mine, "authentication": login}))]
+        file = pathlib.Path(self.folder, "shop.yaml")
+        file.write_text("".join(f"---\napiVersion: {version}\nkind: {kind}\nmetadata:\n  name: {name}\n  namespace: kafka\n{rest}\n"
+                                for version, kind, name, rest in [("v1", "Secret", "word", "data: {word: b3Blbg==}"), *documents]))
+        cluster = self.up(file)
+        self.assertRegex(self.shown, "KafkaUser teller +ready")
+        cluster.terminate()
+        self.assertEqual(cluster.wait(LONG), 0)
 
     def test_a_taken_port(self):
         with socket.socket() as taken:
