@@ -54,10 +54,49 @@ json member_like(const Source& source, std::string_view kind, const std::string&
     return made;
 }
 
-void import_config(const Source& config, Prefixes reserved, json& spec) {
+// Settings that Strimzi ignores have had no effect, and must not get one here (FORBIDDEN_PREFIXES and their exceptions in its API).
+bool is_ignored_for_brokers(std::string_view key) {
+    return begins_with_any(key, {"listener",
+                                 "advertised.",
+                                 "broker.",
+                                 "host.name",
+                                 "port",
+                                 "log.dir",
+                                 "inter.broker.listener.name",
+                                 "control.plane.listener.name",
+                                 "sasl.",
+                                 "ssl.",
+                                 "security.",
+                                 "password.",
+                                 "zookeeper.connect",
+                                 "zookeeper.set.acl",
+                                 "zookeeper.ssl",
+                                 "zookeeper.clientCnxnSocket",
+                                 "zookeeper.metadata.migration.",
+                                 "authorizer.",
+                                 "super.user",
+                                 "cruise.control.",
+                                 "node.id",
+                                 "process.roles",
+                                 "controller.",
+                                 "metadata.log.dir"}) &&
+           !begins_with_any(key, {"zookeeper.connection.timeout.ms", "sasl.server.max.receive.size",
+                                  "ssl.cipher.suites", "ssl.protocol", "ssl.enabled.protocols"});
+}
+
+// Its exceptions are about TLS between members, which they do not speak here.
+bool is_ignored_for_coordinators(std::string_view key) {
+    return begins_with_any(key, {"server.", "dataDir", "dataLogDir", "clientPort", "authProvider",
+                                 "quorum.auth", "requireClientAuthScheme", "snapshot.trust.empty",
+                                 "standaloneEnabled", "reconfigEnabled", "4lw.commands.whitelist",
+                                 "secureClientPort", "ssl", "serverCnxnFactory"});
+}
+
+void import_config(const Source& config, json& spec,
+                   bool (*is_ignored)(std::string_view key) = nullptr) {
     for (const std::string& key : config.keys()) {
-        if (begins_with_any(key, reserved)) {
-            config[key].drop("the operator sets it");
+        if (is_ignored != nullptr && is_ignored(key)) {
+            config[key].drop("it is up to the operator, as in Strimzi");
         } else if (!config[key].items().empty()) {
             std::vector<std::string> parts;
             for (const Source& item : config[key].items()) {
@@ -163,8 +202,7 @@ json import_ensemble(const Source& kafka, const std::vector<Source>& pools) {
     if (zookeeper.exists()) {
         import_storage(zookeeper["storage"], false, spec);
         import_pods(zookeeper, spec);
-        import_config(zookeeper["config"], {"server.", "dataDir", "dataLogDir", "clientPort"},
-                      spec);
+        import_config(zookeeper["config"], spec, is_ignored_for_coordinators);
     } else {
         zookeeper.note("a CoordinatorEnsemble takes the place of the KRaft controllers");
         for (const Source& pool : pools) {
@@ -221,10 +259,7 @@ json import_cluster(const Source& source) {
     }
     kafka["listeners"].note(
         fmt::format("clients start from {0}-bootstrap, not {0}-kafka-bootstrap", name));
-    import_config(kafka["config"],
-                  {"listener", "advertised.", "broker.id", "log.dirs", "zookeeper.connect",
-                   "inter.broker.listener.name", "control.plane.listener.name"},
-                  spec);
+    import_config(kafka["config"], spec, is_ignored_for_brokers);
     import_security(source["spec"], spec);
     if (source["metadata"]["annotations"]["strimzi.io/pause-reconciliation"].text() == "true") {
         spec["paused"] = true;
@@ -257,7 +292,7 @@ json import_topic(const Source& source) {
     for (const char* field : {"topicName", "partitions", "replicas"}) {
         source["spec"][field].move_to(topic, {"spec", field});
     }
-    import_config(source["spec"]["config"], {}, topic["spec"]);
+    import_config(source["spec"]["config"], topic["spec"]);
     const Source annotations = source["metadata"]["annotations"];
     if (annotations["strimzi.io/managed"].text() == "false" ||
         annotations["strimzi.io/pause-reconciliation"].text() == "true") {

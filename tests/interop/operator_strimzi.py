@@ -16,7 +16,7 @@ SOURCE = (pathlib.Path(__file__).parent / "data" / "strimzi.yaml").read_text()
 NOTED = {"Kafka bank": {"spec.zookeeper", "spec.zookeeper.replicas", "spec.kafka.listeners", "spec.kafka.listeners[2].type",
                         "spec.kafka.listeners[3]", "spec.kafka.listeners[1].configuration.preferredNodePortAddressType",
                         "spec.kafka.config.advertised.listeners", "spec.kafka.authorization.type", "spec.kafka.authorization.url",
-                        "spec.kafka.version", "spec.kafka.rack"},
+                        "spec.kafka.config.log.dir", "spec.kafka.config.authorizer.class.name", "spec.kafka.version", "spec.kafka.rack"},
          "KafkaNodePool data": {"spec.template.pod.terminationGracePeriodSeconds"},
          "KafkaNodePool votes": {"it has no brokers; the CoordinatorEnsemble of its Kafka takes its place"},
          "KafkaUser teller": {"spec.quotas.controllerMutationRate"}, "KafkaTopic stray": {"left out"}, "KafkaConnect feeds": {"left out"}}
@@ -41,7 +41,7 @@ def decisions(cluster):
     assert ports["brokers"] == [{"id": 0, "host": "b0.example.org", "nodePort": 31001}] and ports["certificate"]["key"] == "key.pem"
     assert web["type"] == "cluster-ip" and web["advertised"] == {"hostTemplate": "web-{nodeId}.example.org", "portTemplate": "443"}
     assert kafka["authorization"] == {"type": "simple", "superUsers": ["CN=root"]} and kafka["paused"]
-    assert kafka["config"] == {"auto.create.topics.enable": "false", "num.partitions": "6"}
+    assert kafka["config"] == {"auto.create.topics.enable": "false", "num.partitions": "6", "zookeeper.connection.timeout.ms": "6000"}
     assert kafka["certificates"] == {"clientsCa": {"generate": False}, "validityDays": 90}
     assert pool["replicas"] == 4 and pool["storage"]["size"] == "1536Gi" and pool["volumes"] == [{"id": 1, "size": "200Gi"}]
     assert pool["resources"] == {"requests": {"memory": "2Gi"}} and pool["podTemplate"] == {"priorityClassName": "high"}

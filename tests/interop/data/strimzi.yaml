@@ -37,7 +37,8 @@ spec:
       tls: true
       authentication: {type: oauth, validIssuerUri: "https://login.example.org"}
     authorization: {type: opa, url: "http://opa", superUsers: [CN=root]}
-    config: {auto.create.topics.enable: false, num.partitions: 6, advertised.listeners: x}
+    config: {auto.create.topics.enable: false, num.partitions: 6, advertised.listeners: x,
+             log.dir: /x, authorizer.class.name: x, zookeeper.connection.timeout.ms: 6000}
     rack: {topologyKey: zone}
   clientsCa: {generateCertificateAuthority: false, validityDays: 90}
 ---
