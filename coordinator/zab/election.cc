@@ -9,7 +9,7 @@
 namespace millrace::coordinator::zab {
 namespace {
 
-// Everything in the vote of an observer, which proposes nobody.
+// Everything in the vote of a server that may not lead, and so proposes nobody.
 constexpr std::int64_t kNobody = std::numeric_limits<std::int64_t>::min();
 // The zxid of a server that has no database.
 constexpr std::int64_t kNoDatabase = -1;
@@ -92,7 +92,9 @@ ElectionStep Election::receive(ServerId from, const Notification& notification, 
         x_vote.election_epoch = notification.vote.election_epoch;
         x_vote = own_vote();
     }
-    if (!x_views.is_voter(notification.vote.leader)) {
+    // A voter that may not lead begins with a vote for nobody. Its round counts all the same: it supports no candidate of an earlier one.
+    const bool abstains = looks && notification.vote.leader == kNobody;
+    if (!abstains && !x_views.is_voter(notification.vote.leader)) {
         return step;
     }
     if (looks) {
@@ -195,7 +197,12 @@ void Election::hear_vote(ServerId from, const Vote& vote, ElectionStep& step) {
         // It may have followed the former leader still when it was told, and passed over it.
         say({from}, step);
     }
-    x_heard[from] = {ServerState::looking, vote};
+    // Votes for nobody make no quorum.
+    if (vote.leader == kNobody) {
+        x_heard.erase(from);
+    } else {
+        x_heard[from] = {ServerState::looking, vote};
+    }
 }
 
 std::optional<QuorumView> Election::newer_view(const Notification& notification) const {

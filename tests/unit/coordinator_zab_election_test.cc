@@ -289,9 +289,8 @@ TEST_CASE("while a reconfiguration is proposed a server is elected that everybod
 }
 
 TEST_CASE("who alone has logged a reconfiguration finds the leader that goes on without it") {
-    Election election({.me = 2},
-                      {view_of("server.2=b:1:2:observer\nserver.3=c:1:2"),
-                       view_of("server.2=b:1:2\nserver.3=c:1:2\nversion=400000004")});
+    Election election({.me = 2}, {view_of("server.2=b:1:2:observer\nserver.3=c:1:2"),
+                                  view_of("server.2=b:1:2\nserver.3=c:1:2\nversion=400000004")});
     (void)election.look({.epoch = 4, .zxid = 0x400000004}, at(0s));
     const Vote leader{.leader = 3, .zxid = 0x400000003, .election_epoch = 1, .peer_epoch = 5};
     REQUIRE(election.receive(3, says(ServerState::leading, leader), at(1ms)).over);
@@ -324,6 +323,49 @@ TEST_CASE("a server that is no member supports a candidate of an earlier round, 
     REQUIRE(support.to == std::vector<ServerId>{2});
     REQUIRE(two.receive(3, support.notification, at(2ms)).over);
     REQUIRE(two.state() == ServerState::leading);
+}
+
+TEST_CASE("a server that a proposed configuration needs is heard, though it votes for nobody") {
+    const std::string one = "server.1=a:1:2\n";
+    const auto proposed = view_of(one + "server.2=b:1:2\nversion=2\n");
+    // Server 2 is no member yet, or an observer; it has logged the proposal or not; its round is that of server 1, or later.
+    const std::string line = GENERATE("", "server.2=b:1:2:observer\n");
+    const bool has_logged = GENERATE(true, false);
+    const int rounds = GENERATE(1, 3);
+    CAPTURE(line, has_logged, rounds);
+    const auto committed = view_of(one + line + "version=1\n");
+    Election member({.me = 1}, {committed, proposed});
+    Election joiner({.me = 2}, {committed, has_logged ? proposed : nullptr});
+    // The first vote of server 1 is lost on server 2, which does not look yet.
+    REQUIRE_FALSE(member.look({.epoch = 0, .zxid = 5}, at(0s)).over);
+    ElectionStep step;
+    for (int round = 0; round < rounds; ++round) {
+        step = joiner.look({.epoch = 0, .zxid = 5}, at(1ms));
+    }
+
+    step = member.receive(2, step.notification, at(2ms));
+    REQUIRE_FALSE(step.over);
+    REQUIRE(step.to == Ids{2});
+    REQUIRE(step.notification.vote == Vote{1, 5, rounds, 0});
+    step = joiner.receive(1, step.notification, at(3ms));
+    REQUIRE(step.to == Ids{1});
+    REQUIRE(member.receive(2, step.notification, at(4ms)).over);
+    REQUIRE(member.state() == ServerState::leading);
+    member.invariants();
+    joiner.invariants();
+}
+
+TEST_CASE("votes for nobody elect nobody") {
+    // Server 2 takes server 1 for the whole ensemble; server 1 does not know yet that it is a member.
+    const std::string one = "server.1=a:1:2\n";
+    Election joiner({.me = 2},
+                    {view_of(one + "version=1\n"), view_of(one + "server.2=b:1:2\nversion=2\n")});
+    const ElectionStep own = joiner.look({.epoch = 0, .zxid = 5}, at(0s));
+    const ElectionStep step = joiner.receive(1, own.notification, at(1ms));
+    REQUIRE(step.to.empty());
+    REQUIRE_FALSE(step.over);
+    REQUIRE_FALSE(joiner.tick(at(1s)).over);
+    joiner.invariants();
 }
 
 TEST_CASE("an ensemble of one leads at once") {
