@@ -151,7 +151,9 @@ Status check_settings(const runtime::Runtime& runtime, const Config& config,
     TRY(settings::read_listener_limits(config));
     const server::Listeners listeners =
         TRY(server::read_listeners(config, runtime::canonical_host_name));
-    TRY(server::ListenerTls::check(runtime.files, config, listeners));
+    if (const auto stores = server::ListenerTls::check(runtime.files, config, listeners); !stores) {
+        return refuse(config, "listeners", stores.error().message);
+    }
     if (arguments.check_config) {  // a start makes the logins itself, and would warn twice
         TRY(server::check_logins(runtime, config, listeners));
         TRY(server::load_coordinator_security(runtime, config));

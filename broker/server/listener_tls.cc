@@ -40,7 +40,7 @@ struct Role {
     Result<T> named(Result<T> result) const {
         if (!result) {
             return fail(Errc::invalid_argument,
-                        fmt::format("listeners: {}: {}", name, result.error().message));
+                        fmt::format("listener {}: {}", name, result.error().message));
         }
         return result;
     }
