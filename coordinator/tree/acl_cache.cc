@@ -39,7 +39,7 @@ Result<AclList> decode_acl(BytesView encoded) {
     wire::Reader in(encoded);
     const std::int32_t announced = in.int32();
     AclList acl;
-    if (announced != -1) {
+    if (announced > 0) {
         const std::size_t count = in.checked_count(announced, kAclEntryBytesMin);
         acl.reserve(count);
         for (std::size_t i = 0; i < count && in.ok(); ++i) {

@@ -11,8 +11,8 @@ namespace {
 BytesView read_acl(wire::Reader& in) {
     wire::Reader ahead = in;
     const std::int32_t announced = ahead.int32();
-    const std::size_t count =
-        announced == -1 ? 0 : ahead.checked_count(announced, kAclEntryBytesMin);
+    // For jute every negative count is a list without entries.
+    const std::size_t count = announced < 0 ? 0 : ahead.checked_count(announced, kAclEntryBytesMin);
     for (std::size_t i = 0; i < count && ahead.ok(); ++i) {
         ahead.skip(4);
         (void)read_text(ahead);
