@@ -10,6 +10,9 @@ namespace {
 
 using Json = nlohmann::json;
 
+// How long a repetition waits when an earlier write has no answer yet, or too many have none.
+constexpr Duration kBusyPause = 1s;
+
 const ResourceType& event_type() {
     static const ResourceType type = {"", "v1", "events", "Event", true};
     return type;
@@ -33,12 +36,14 @@ Json reference_to(const Json& about) {
 // One message about one object.
 struct EventSeries {
     ObjectName name;  // of the Event
+    Json event;       // as it was first written
     std::uint64_t count = 0;
     bool created = false;
     bool writing = false;
-    bool owed = false;  // repetitions that are not written yet
-    std::optional<Instant> written;
-    Instant last{};
+    runtime::TimerId flush = runtime::TimerId::none;  // set while repetitions wait to be written
+    Instant written{};
+    Instant last{};  // of the latest repetition
+    WallTime last_wall{};
 };
 
 struct EventRecorder::State : std::enable_shared_from_this<EventRecorder::State> {
@@ -54,24 +59,48 @@ struct EventRecorder::State : std::enable_shared_from_this<EventRecorder::State>
             }
         }
         if (oldest != series.end()) {
-            series.erase(oldest);
+            forget(oldest);
         }
     }
 
-    void create(const std::string& key, EventSeries& one, Json event) {
-        one.writing = true;
-        ++in_flight;
-        client.create(event_type(), std::make_shared<const Json>(std::move(event)), answer_to(key));
+    void forget(std::map<std::string, EventSeries>::iterator one) {
+        loop.cancel(one->second.flush);
+        series.erase(one);
     }
 
-    void repeat(const std::string& key, EventSeries& one) {
-        one.owed = false;
+    // Creates the Event, or brings its count up to date.
+    void write(const std::string& key, EventSeries& one) {
         one.writing = true;
         one.written = loop.now();
         ++in_flight;
-        const Json patch = {{"count", one.count}, {"lastTimestamp", to_iso8601(loop.wall_now())}};
-        client.merge_patch(event_type(), one.name, std::make_shared<const Json>(patch),
-                           Subresource::none, answer_to(key));
+        Json body = one.created ? Json::object() : one.event;
+        body["count"] = one.count;
+        body["lastTimestamp"] = to_iso8601(one.last_wall);
+        auto shared = std::make_shared<const Json>(std::move(body));
+        if (one.created) {
+            client.merge_patch(event_type(), one.name, std::move(shared), Subresource::none,
+                               answer_to(key));
+        } else {
+            client.create(event_type(), std::move(shared), answer_to(key));
+        }
+    }
+
+    // Writes the repetitions now, or as soon as the limits allow it.
+    void flush(const std::string& key, EventSeries& one) {
+        const Instant due = one.written + limits.repeat_pause;
+        const bool is_early = loop.now() < due;
+        if (!is_early && !one.writing && in_flight < limits.in_flight_max) {
+            write(key, one);
+            return;
+        }
+        one.flush =
+            loop.run_at(is_early ? due : loop.now() + kBusyPause, [self = weak_from_this(), key] {
+                if (auto state = self.lock()) {
+                    EventSeries& waiting = state->series.at(key);
+                    waiting.flush = runtime::TimerId::none;
+                    state->flush(key, waiting);
+                }
+            });
     }
 
     Client::Reply answer_to(const std::string& key) {
@@ -97,9 +126,13 @@ struct EventRecorder::State : std::enable_shared_from_this<EventRecorder::State>
         found->second.writing = false;
         if (answer) {
             found->second.created = true;
+        } else if (found->second.created && answer.error().code == Errc::not_found) {
+            // Kubernetes removes an Event after an hour.
+            found->second.created = false;
+            write(key, found->second);
         } else {
-            // Removed meanwhile, or never made: the next message begins anew.
-            series.erase(found);
+            // The next message begins anew.
+            forget(found);
         }
     }
 
@@ -130,10 +163,9 @@ void EventRecorder::record(const nlohmann::json& about, EventSeverity severity,
         EventSeries& one = found->second;
         ++one.count;
         one.last = now;
-        one.owed = true;
-        const bool quiet = !one.written || now - *one.written >= state.limits.repeat_pause;
-        if (one.created && !one.writing && quiet && state.in_flight < state.limits.in_flight_max) {
-            state.repeat(key, one);
+        one.last_wall = state.loop.wall_now();
+        if (one.flush == runtime::TimerId::none) {
+            state.flush(key, one);
         }
         return;
     }
@@ -150,23 +182,20 @@ void EventRecorder::record(const nlohmann::json& about, EventSeverity severity,
                 fmt::format("{}.{:016x}", target.name, state.loop.random().next())};
     one.count = 1;
     one.last = now;
-    one.written = now;
-    const std::string time = to_iso8601(state.loop.wall_now());
-    Json event = {{"apiVersion", "v1"},
-                  {"kind", "Event"},
-                  {"metadata", {{"name", one.name.name}, {"namespace", one.name.name_space}}},
-                  {"involvedObject", reference_to(about)},
-                  {"type", severity == EventSeverity::warning ? "Warning" : "Normal"},
-                  {"reason", reason},
-                  {"message", message},
-                  {"source", {{"component", state.component}}},
-                  {"reportingComponent", state.component},
-                  {"reportingInstance", ""},
-                  {"firstTimestamp", time},
-                  {"lastTimestamp", time},
-                  {"count", 1}};
+    one.last_wall = state.loop.wall_now();
+    one.event = {{"apiVersion", "v1"},
+                 {"kind", "Event"},
+                 {"metadata", {{"name", one.name.name}, {"namespace", one.name.name_space}}},
+                 {"involvedObject", reference_to(about)},
+                 {"type", severity == EventSeverity::warning ? "Warning" : "Normal"},
+                 {"reason", reason},
+                 {"message", message},
+                 {"source", {{"component", state.component}}},
+                 {"reportingComponent", state.component},
+                 {"reportingInstance", ""},
+                 {"firstTimestamp", to_iso8601(one.last_wall)}};
     EventSeries& kept = state.series.emplace(key, std::move(one)).first->second;
-    state.create(key, kept, std::move(event));
+    state.write(key, kept);
 }
 
 std::uint64_t EventRecorder::written() const {

@@ -235,7 +235,12 @@ class ClusterLife:
         path = f"/api/v1/namespaces/{pods[last]['metadata']['namespace']}/pods"
         since = json.loads(self.kubectl("get", "--raw", path).stdout)["metadata"]["resourceVersion"]
         self.patch(kind, name, patch)
-        wait_until("the end of the roll is an Event", lambda: self.count_events("RollCompleted") > completed, ROLL_SECONDS)
+        # A count of Events may still rise for an earlier roll, so it alone does not say that this one is over.
+        wait_until("every pod is replaced", lambda: not set(before.values()) & {p["metadata"]["uid"] for p in self.items("pods")},
+                   ROLL_SECONDS)
+        rolled = ("cens", name) if kind == "cens" else ("kcl", self.names.cluster)
+        wait_until("the roll is over", lambda: self.get(*rolled)["status"]["rollout"]["phase"] == "Idle", ROLL_SECONDS)
+        wait_until("the end of the roll is an Event", lambda: self.count_events("RollCompleted") > completed)
         self.wait_ready()
         order = self.restarts(f"{path}?watch=1&timeoutSeconds=2&resourceVersion={since}", before)
         assert sorted(order) == sorted(before) and order[-1] == last, f"restarted {order}; {last} was to be the last one"

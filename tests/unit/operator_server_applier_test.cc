@@ -46,6 +46,13 @@ struct Fixture {
         return ended && ended->empty();
     }
     std::vector<std::string> new_calls() { return std::exchange(api.calls, {}); }
+
+    void announce() { events.record(*about, kube::EventSeverity::normal, "Done", "It is done."); }
+    // The count of the only Event.
+    int event_count() const {
+        REQUIRE(api.objects.size() == 1);
+        return api.objects.begin()->second.at("count").get<int>();
+    }
 };
 
 }  // namespace
@@ -270,6 +277,33 @@ TEST_CASE("a status reaches a resource that has changed, and no other one of its
     };
     REQUIRE(write_after("first"));
     REQUIRE_FALSE(write_after("second"));
+}
+
+TEST_CASE("an event that is repeated within the pause is counted when the pause is over") {
+    Fixture f;
+    f.announce();
+    if (GENERATE(true, false)) {
+        f.loop.run_until_idle();  // otherwise the first write has no answer yet
+    }
+    f.announce();
+    f.announce();
+    f.loop.advance(9s);
+    REQUIRE(f.event_count() == 1);
+    f.loop.advance(1s);
+    REQUIRE(f.event_count() == 3);
+    f.loop.advance(60s);
+    REQUIRE(f.new_calls().size() == 2);
+}
+
+TEST_CASE("an event that is repeated after Kubernetes has expired it is created again") {
+    Fixture f;
+    f.announce();
+    f.loop.advance(7200s);
+    f.api.next_error = Error{Errc::not_found, "no such object"};
+    f.announce();
+    f.api.objects.clear();
+    f.loop.run_until_idle();
+    REQUIRE(f.event_count() == 2);
 }
 
 TEST_CASE("a status of an object that is gone is no failure") {
