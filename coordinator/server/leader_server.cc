@@ -94,6 +94,10 @@ bool LeaderServer::write(const ClientRequest& request, tree::SessionOwner from) 
     if (single && !tree::parse_write(static_cast<tree::TxnType>(request.op), in, op)) {
         return false;
     }
+    std::optional<Result<zk::ReconfigRequest>> members;
+    if (request.op == OpCode::reconfig && !members.emplace(zk::ReconfigRequest::decode(in))) {
+        return false;
+    }
     tree::Asking asking = next(request.session, request.cxid, &request.who);
     const tree::SessionStanding standing = x_sessions.standing(request.session, from);
     // The first byte of a session is the id of the server that made it: one of this leader's has ended when it is not known.
@@ -111,7 +115,7 @@ bool LeaderServer::write(const ClientRequest& request, tree::SessionOwner from) 
     } else if (request.op == OpCode::multi) {
         prepared = x_prepare.multi(asking, request.body);
     } else {
-        prepared = reconfigure(asking, request.body);
+        prepared = reconfigure(asking, members->value());
     }
     if (prepared.breach) {
         note_breach(*prepared.breach);
@@ -120,19 +124,15 @@ bool LeaderServer::write(const ClientRequest& request, tree::SessionOwner from) 
     return true;
 }
 
-tree::Prepared LeaderServer::reconfigure(const tree::Asking& asking, BytesView body) {
+tree::Prepared LeaderServer::reconfigure(const tree::Asking& asking,
+                                         const zk::ReconfigRequest& request) {
     if (!x_options.reconfig_enabled) {
         return x_prepare.refuse(asking, ErrorCode::reconfig_disabled);
     }
     if (!x_followers.reconfigure) {
         return x_prepare.refuse(asking, ErrorCode::unimplemented);  // a server that stands alone
     }
-    wire::Reader in(body);
-    const Result<zk::ReconfigRequest> request = zk::ReconfigRequest::decode(in);
-    if (!request) {
-        return x_prepare.refuse(asking, ErrorCode::marshalling_error);
-    }
-    const auto config = x_followers.reconfigure(*request, asking.zxid);
+    const auto config = x_followers.reconfigure(request, asking.zxid);
     return config ? x_prepare.reconfigure(asking, *config)
                   : x_prepare.refuse(asking, config.error());
 }

@@ -85,7 +85,7 @@ class LeaderServer final : public RequestProcessor {
     tree::Asking next(std::int64_t session, std::int32_t cxid, const tree::Identities* who) const;
     bool write(const ClientRequest& request, tree::SessionOwner from);
     void propose(tree::Prepared prepared);
-    tree::Prepared reconfigure(const tree::Asking& asking, BytesView body);
+    tree::Prepared reconfigure(const tree::Asking& asking, const zk::ReconfigRequest& request);
     void note_breach(const tree::QuotaBreach& breach);
     void restart_session_timeouts();
     void close_dead_sessions();

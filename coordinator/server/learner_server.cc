@@ -11,10 +11,13 @@ using zk::OpCode;
 namespace {
 
 bool is_readable(const ClientRequest& request) {
-    if (request.op == OpCode::multi || request.op == OpCode::reconfig) {
+    if (request.op == OpCode::multi) {
         return true;  // the leader answers it, and takes a zxid for it
     }
     wire::Reader in(request.body);
+    if (request.op == OpCode::reconfig) {
+        return zk::ReconfigRequest::decode(in).has_value();
+    }
     tree::WriteOp op;
     return tree::parse_write(static_cast<tree::TxnType>(request.op), in, op);
 }

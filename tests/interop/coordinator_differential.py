@@ -414,6 +414,7 @@ def malformed(ask):
     ask(CREATE, text("/negative") + text(b"") + number(-7) + number(0))  # as the count of the access list
     ask(SET_ACL, text("/") + number(-7) + number(-1))
     ask(RECONFIG, text("") * 3 + struct.pack(">q", -1))
+    ask(RECONFIG, text("") * 2 + number(1000))
     for op in (CREATE, DELETE, EXISTS, GET, SET, GET_ACL, SET_ACL, CHILDREN, SYNC, CHILDREN2, MULTI, CREATE2,
                CHECK_WATCHES, REMOVE_WATCHES, CREATE_CONTAINER, CREATE_TTL, MULTI_READ, SET_WATCHES, EPHEMERALS,
                ALL_CHILDREN, SET_WATCHES2, ADD_WATCH):
