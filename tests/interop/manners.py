@@ -349,13 +349,14 @@ def check_coordinator(coordinator, folder, checks):
 
 
 def check_damaged_coordinator(server, data, checks):
-    logs = sorted(data.glob("log.*"), key=lambda path: path.stat().st_size)
-    log = logs[-1]
+    log = data / "log.1"  # it has many batches, and logs behind it
     whole = log.read_bytes()
     # Nobody reads a log that a later snapshot covers.
     for snapshot in data.glob("snapshot.*"):
         if int(snapshot.suffix[1:], 16) >= int(log.suffix[1:], 16):
             snapshot.unlink()
+    for unfinished in data.glob("*.tmp"):  # of a snapshot that the last stop has cut short; any start removes it
+        unfinished.unlink()
     for what, damage in (("a log with a wrong header", b"XXXX" + whole[4:]),
                          ("a log with a wrong record in its midst", whole[:2000] + bytes([whole[2000] ^ 0xff]) + whole[2001:])):
         log.write_bytes(damage)
