@@ -15,6 +15,7 @@
 #include "lib/base/check.h"
 #include "lib/base/log.h"
 #include "lib/zk/acl.h"
+#include "lib/zk/path.h"
 #include "lib/zk/session_password.h"
 #include "lib/zk/watch.h"
 
@@ -406,7 +407,7 @@ void ClientConnection::restore_watches(const Slot& slot, BytesView body) {
         return;
     }
     for (const auto& missed : x_service.watches().restore(x_id, *former, x_service.nodes())) {
-        notify({.type = missed.type, .path = missed.path}, -1);
+        notify({.type = missed.type, .path = zk::replace_malformed(missed.path)}, -1);
     }
     reply_error(slot, zxid, 0);
 }

@@ -6,6 +6,7 @@
 #include "coordinator/tree/txn.h"
 #include "lib/base/check.h"
 #include "lib/zk/acl.h"
+#include "lib/zk/path.h"
 #include "lib/zk/watch.h"
 #include "lib/zk/zookeeper.h"
 
@@ -210,8 +211,9 @@ ErrorCode answer_all_children_number(BytesView body, const Reader& reader, wire:
     if (!may(reader, *node, zk::Permission::kRead)) {
         return ErrorCode::no_auth;
     }
-    const bool root = node->path() == "/";
-    out.int32(root ? static_cast<std::int32_t>(reader.nodes.node_count()) - 1 : count_below(*node));
+    // Java counts the paths that begin with this one and a slash. For the empty path that takes in the root.
+    const auto all = static_cast<std::int32_t>(reader.nodes.node_count());
+    out.int32(path.empty() ? all : path == "/" ? all - 1 : count_below(*node));
     return ErrorCode::ok;
 }
 
@@ -268,7 +270,7 @@ ErrorCode answer_sync(BytesView body, const Reader&, wire::Writer& out) {
     if (!in.ok()) {
         return ErrorCode::marshalling_error;
     }
-    write_text(out, path);
+    write_text(out, zk::replace_malformed(path));
     return ErrorCode::ok;
 }
 

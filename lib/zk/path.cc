@@ -84,6 +84,21 @@ Status validate_path(std::string_view path, bool sequential) {
     return validate_characters(path);
 }
 
+std::string replace_malformed(std::string_view path) {
+    std::string text;
+    for (std::size_t at = 0; at < path.size();) {
+        const std::size_t start = at;
+        if (static_cast<unsigned char>(path[at]) < 0x80) {
+            text += path[at++];
+        } else if (read_character(path, at) == kMalformed) {
+            text += "\ufffd";
+        } else {
+            text += path.substr(start, at - start);
+        }
+    }
+    return text;
+}
+
 std::string_view parent_of(std::string_view path) {
     if (path == "/") {
         return {};

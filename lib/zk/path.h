@@ -15,6 +15,9 @@ namespace millrace::zk {
 // Error: invalid_argument with the reason and the byte offset.
 Status validate_path(std::string_view path, bool sequential = false);
 
+// The path as a Java server repeats it: U+FFFD stands for each sequence of bytes that is not UTF-8.
+std::string replace_malformed(std::string_view path);
+
 // "/a/b" -> "/a", "/a" -> "/", "/" -> "". The path must start with '/'.
 std::string_view parent_of(std::string_view path);
 

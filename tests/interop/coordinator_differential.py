@@ -414,6 +414,9 @@ def malformed(ask):
     ask(CREATE, text("/negative") + text(b"") + number(-7) + number(0))  # as the count of the access list
     ask(SET_ACL, text("/") + number(-7) + number(-1))
     ask(RECONFIG, text("") * 3 + struct.pack(">q", -1))
+    ask(SYNC, text(b"/\xff\xc3\xa9\xe2\x82"))
+    ask(SET_WATCHES, struct.pack(">q", 1) + texts([b"/\xc9/gone"]) + texts([]) + texts([]), -8)
+    ask(ALL_CHILDREN, text(""))
     ask(RECONFIG, text("") * 2 + number(1000))
     for op in (CREATE, DELETE, EXISTS, GET, SET, GET_ACL, SET_ACL, CHILDREN, SYNC, CHILDREN2, MULTI, CREATE2,
                CHECK_WATCHES, REMOVE_WATCHES, CREATE_CONTAINER, CREATE_TTL, MULTI_READ, SET_WATCHES, EPHEMERALS,
