@@ -2,7 +2,7 @@
 """Takes the place of a coordinator for test suites of others that start a single server: it becomes a member of an ensemble of three, and
 the other two end with it.
 
-Usage: trio.py COMMAND… zoo.cfg, with the command of a coordinator or of a Java server. A file that names its servers is left as it is.
+Usage: trio.py COMMAND… zoo.cfg, with the command of a coordinator or of a Java server. A file that names its servers, or their file, is left as it is.
 """
 import ctypes
 import os
@@ -51,7 +51,7 @@ def join(text, folder):
 def main(*words):
     *command, config = words
     text = pathlib.Path(config).read_text()
-    if not re.search(r"^\s*server\.\d", text, re.MULTILINE):
+    if not re.search(r"^\s*(server\.\d|dynamicConfigFile)", text, re.MULTILINE):
         folder = pathlib.Path(value(text, "dataDir")).with_suffix(".trio")
         folder.mkdir(parents=True, exist_ok=True)
         config, *others = join(text, folder)
