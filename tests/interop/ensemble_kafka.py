@@ -62,26 +62,24 @@ class TopicWork(threading.Thread):
         self.insist(lambda: self.admin.create_partitions({topic: NewPartitions(3)}), errors.InvalidPartitionsError)
         self.insist(lambda: self.admin.alter_configs([ConfigResource(ConfigResourceType.TOPIC, topic, {"retention.ms": "86400000"})]))
         if self.rounds % 4:
-            self.insist(lambda: self.admin.delete_topics([topic]))
+            self.insist(lambda: self.admin.delete_topics([topic]), errors.UnknownTopicOrPartitionError)
         else:
             self.kept.add(topic)
 
     def insist(self, action, done=()):
         """done is what the second try may say when the first one got no answer."""
         deadline = time.monotonic() + PROGRESS_SECONDS
-        tries = 0
+        may_be_done = False
         while True:
             try:
                 return action()
-            except TRY_AGAIN:
-                if time.monotonic() > deadline:
+            except Exception as error:
+                if may_be_done and isinstance(error, done):
+                    return None
+                if not isinstance(error, TRY_AGAIN) or time.monotonic() > deadline:
                     raise
-                tries += 1
+                may_be_done = not isinstance(error, done)
                 time.sleep(0.05)
-            except done:
-                if tries == 0:
-                    raise
-                return None
 
     def wait_for(self, count):
         """Until so many further topics have been made."""
