@@ -76,7 +76,8 @@ def administer(java, classes, lost):
     check.check("the others lead everything", str(lost) not in {leader for _, leader in leaders}, shown)
     java.run(classes["topics"], "--delete", "--topic", "made")
     shown = java.run(classes["groups"], "--describe", "--group", "verifiers", "--timeout", PATIENCE_SECONDS * 1000)
-    members = re.findall(r"^verifiers +verified +\d+ +\d+ +\d+ +\d+ +consumer-", shown, re.MULTILINE)
+    # Java's producer stays with a partition for 16 KiB, so others may be empty, and have neither an offset nor a lag.
+    members = re.findall(r"^verifiers +verified +\d+ +(?:\d+ +\d+ +\d+|- +0 +-) +consumer-", shown, re.MULTILINE)
     check.check("the group is shown with its member", len(members) == PARTITIONS, shown)
 
 
