@@ -2637,11 +2637,11 @@ spec:
   template:
     metadata:
       labels:
-        app.kubernetes.io/name: millrace-operator
         app.kubernetes.io/instance: millrace
-        app.kubernetes.io/version: "0.1.0"
         app.kubernetes.io/managed-by: Helm
+        app.kubernetes.io/name: millrace-operator
         app.kubernetes.io/part-of: millrace
+        app.kubernetes.io/version: 0.1.0
     spec:
       serviceAccountName: millrace
       securityContext:

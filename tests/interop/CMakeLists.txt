@@ -172,6 +172,7 @@ millrace_interop_test(operator_members 120 ${OPERATOR})
 millrace_interop_test(operator_kubectl 180 FOREIGN ${API_SERVER})
 millrace_interop_test(operator_clients 180 FOREIGN ${API_SERVER})
 millrace_interop_test(chart 300 FOREIGN ${OPERATOR})
+millrace_interop_test(chart_objects 400 FOREIGN)
 
 millrace_interop_test(cli_tools 200 ALONE ${BIN})
 millrace_interop_test(cli_load 300 ${BIN})

@@ -57,7 +57,7 @@ imagePullSecrets:
 
 {{- define "millrace.selector" -}}
 app.kubernetes.io/name: millrace-operator
-app.kubernetes.io/instance: {{ .Release.Name }}
+app.kubernetes.io/instance: {{ toYaml .Release.Name }}
 {{- end }}
 
 {{- define "millrace.labels" -}}

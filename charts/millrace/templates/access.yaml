@@ -29,8 +29,8 @@ roleRef:
   name: {{ include "millrace.wideName" $ }}
 subjects:
 - kind: ServiceAccount
-  name: {{ include "millrace.serviceAccount" $ }}
-  namespace: {{ $.Release.Namespace }}
+  name: {{ include "millrace.serviceAccount" $ | toYaml }}
+  namespace: {{ toYaml $.Release.Namespace }}
 ---
 {{- end }}
 {{- if not $watched }}
@@ -66,8 +66,8 @@ roleRef:
   name: {{ include "millrace.wideName" . }}-definitions
 subjects:
 - kind: ServiceAccount
-  name: {{ include "millrace.serviceAccount" . }}
-  namespace: {{ .Release.Namespace }}
+  name: {{ include "millrace.serviceAccount" . | toYaml }}
+  namespace: {{ toYaml .Release.Namespace }}
 ---
 {{- end }}
 # The operator fills it at its first start. What it holds opens every ensemble: it stays for the next release.
@@ -75,7 +75,7 @@ apiVersion: v1
 kind: Secret
 metadata:
   name: {{ include "millrace.name" . }}-operator
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ toYaml .Release.Namespace }}
   labels:
     {{- include "millrace.labels" . | nindent 4 }}
   annotations:
@@ -86,7 +86,7 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
   name: {{ include "millrace.name" . }}-lease
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ toYaml .Release.Namespace }}
   labels:
     {{- include "millrace.labels" . | nindent 4 }}
 rules:
@@ -109,7 +109,7 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata:
   name: {{ include "millrace.name" . }}-lease
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ toYaml .Release.Namespace }}
   labels:
     {{- include "millrace.labels" . | nindent 4 }}
 roleRef:
@@ -118,5 +118,5 @@ roleRef:
   name: {{ include "millrace.name" . }}-lease
 subjects:
 - kind: ServiceAccount
-  name: {{ include "millrace.serviceAccount" . }}
-  namespace: {{ .Release.Namespace }}
+  name: {{ include "millrace.serviceAccount" . | toYaml }}
+  namespace: {{ toYaml .Release.Namespace }}

@@ -23,8 +23,8 @@
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
-  name: {{ include "millrace.name" . }}
-  namespace: {{ .Release.Namespace }}
+  name: {{ include "millrace.name" . | toYaml }}
+  namespace: {{ toYaml .Release.Namespace }}
   labels:
     {{- include "millrace.labelsWith" (list . $values.labels) | nindent 4 }}
 spec:

@@ -6,7 +6,7 @@ apiVersion: v1
 kind: ConfigMap
 metadata:
   name: {{ include "millrace.wideName" $ }}-dashboard-{{ base $path | trimPrefix "millrace-" | trimSuffix ".json" }}
-  namespace: {{ default $.Release.Namespace $values.namespace }}
+  namespace: {{ default $.Release.Namespace $values.namespace | toYaml }}
   labels:
     {{- include "millrace.labelsWith" (list $ $values.labels) | nindent 4 }}
   {{- with $values.annotations }}

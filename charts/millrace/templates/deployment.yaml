@@ -2,7 +2,7 @@ apiVersion: apps/v1
 kind: Deployment
 metadata:
   name: {{ include "millrace.name" . }}-operator
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ toYaml .Release.Namespace }}
   labels:
     {{- include "millrace.labels" . | nindent 4 }}
 spec:
@@ -13,16 +13,13 @@ spec:
   template:
     metadata:
       labels:
-        {{- include "millrace.labels" . | nindent 8 }}
-        {{- with .Values.podLabels }}
-        {{- toYaml . | nindent 8 }}
-        {{- end }}
+        {{- include "millrace.labelsWith" (list . (merge (include "millrace.selector" . | fromYaml) (.Values.podLabels | default dict))) | nindent 8 }}
       {{- with .Values.podAnnotations }}
       annotations:
         {{- toYaml . | nindent 8 }}
       {{- end }}
     spec:
-      serviceAccountName: {{ include "millrace.serviceAccount" . }}
+      serviceAccountName: {{ include "millrace.serviceAccount" . | toYaml }}
       {{- include "millrace.podAccess" . | nindent 6 }}
       terminationGracePeriodSeconds: 30
       containers:

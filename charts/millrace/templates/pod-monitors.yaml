@@ -4,7 +4,7 @@ apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:
   name: {{ include "millrace.name" . }}-nodes
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ toYaml .Release.Namespace }}
   labels:
     {{- include "millrace.labelsWith" (list . $values.labels) | nindent 4 }}
 spec:
@@ -34,7 +34,7 @@ apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:
   name: {{ include "millrace.name" . }}-operator
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ toYaml .Release.Namespace }}
   labels:
     {{- include "millrace.labelsWith" (list . $values.labels) | nindent 4 }}
 spec:

@@ -2,8 +2,8 @@
 apiVersion: v1
 kind: ServiceAccount
 metadata:
-  name: {{ include "millrace.serviceAccount" . }}
-  namespace: {{ .Release.Namespace }}
+  name: {{ include "millrace.serviceAccount" . | toYaml }}
+  namespace: {{ toYaml .Release.Namespace }}
   labels:
     {{- include "millrace.labels" . | nindent 4 }}
   {{- with .Values.serviceAccount.annotations }}

@@ -3,10 +3,10 @@ apiVersion: v1
 kind: Pod
 metadata:
   name: {{ include "millrace.name" . }}-test
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ toYaml .Release.Namespace }}
   labels:
     app.kubernetes.io/name: millrace-test
-    app.kubernetes.io/instance: {{ .Release.Name }}
+    app.kubernetes.io/instance: {{ toYaml .Release.Name }}
   annotations:
     helm.sh/hook: test
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
