@@ -3,7 +3,7 @@ PRESET ?= release
 JOBS   ?= $(shell nproc)
 BIN     = build/$(PRESET)/bin
 
-.PHONY: help build run test interop lint bench e2e dist deb image fmt packages test-packages clean
+.PHONY: help build run test interop lint bench e2e pictures dist deb image fmt packages test-packages clean
 
 help:
 	@echo "make run      build, start the quickstart on this machine, send messages through it"
@@ -12,6 +12,7 @@ help:
 	@echo "make build    binaries in build/release/bin"
 	@echo "make bench    our figures beside the Java servers"
 	@echo "make e2e      the operator on a real Kubernetes that is installed and started for it (root, micromamba, pip)"
+	@echo "make pictures the pictures of the dashboards in docs/, from a cluster that runs for three minutes"
 	@echo "make dist     an archive in build/ that runs where it is unpacked"
 	@echo "make deb      a Debian package in build/, with units for systemd"
 	@echo "make image    the container image as an archive in build/"
@@ -50,6 +51,10 @@ bench: test-packages
 e2e: build
 	@scripts/install_packages.sh image e2e
 	@tests/e2e/run.py
+
+pictures: build
+	@scripts/install_packages.sh test pictures
+	@scripts/dashboard_pictures.py $(BIN)
 
 dist: build
 	@scripts/dist.sh

@@ -43,6 +43,10 @@ def lines(expression, by="pod", name="", top=None):
     return {"expr": f"topk({top}, {summed})" if top else summed, "legendFormat": f"{legend} {name}".strip()}
 
 
+def total(expression, name):
+    return {"expr": f"sum({expression})", "legendFormat": name}
+
+
 def rate(metric, matchers="{@}"):
     return f"rate({metric}{matchers}[])"
 
@@ -69,10 +73,10 @@ COORDINATORS = [
     graph("Outstanding requests", "short", lines("outstanding_requests{@}")),
     graph("Mean latency", "ms", lines(mean("updatelatency"), name="write"), lines(mean("readlatency"), name="read")),
     graph("Mean time of a sync", "ms", lines(mean("fsynctime"))),
-    graph("Elections", "short", lines("increase(looking_count{@}[])")),
+    graph("Elections", "short", lines("round(increase(looking_count{@}[]))")),
     graph("Connections", "short", lines("num_alive_connections{@}")),
     graph("Watches", "short", lines("watch_count{@}")),
-    graph("Expired sessions", "short", lines("increase(stale_sessions_expired{@}[])")),
+    graph("Expired sessions", "short", lines("round(increase(stale_sessions_expired{@}[]))")),
     *PROCESS,
 ]
 
@@ -87,14 +91,19 @@ BROKERS = [
     graph("Bytes out", "Bps", lines(rate(TOPICS + "bytesout_total", '{@,topic=""}'))),
     graph("Replication in", "Bps", lines(rate(TOPICS + "replicationbytesin_total"))),
     graph("Requests", "reqps", lines(rate(REQUESTS + "requests_total", '{@,request!="Fetch"}'), "request", top=8)),
-    graph("Errors", "ops", lines(rate(REQUESTS + "errors_total", '{@,error!="NONE"}'), "request,error", top=8)),
+    # Every member of a group hears MEMBER_ID_REQUIRED once.
+    graph("Errors", "ops", lines(rate(REQUESTS + "errors_total", '{@,error!~"NONE|MEMBER_ID_REQUIRED"}'), "request,error", top=8)),
     graph("Produce, 99th percentile", "ms", lines(REQUESTS + 'totaltimems{@,request="Produce",quantile="0.99"}')),
-    graph("Partitions", "short", lines(REPLICAS + "leadercount{@}", name="leads"), lines(REPLICAS + "partitioncount{@}", name="holds")),
+    graph("Leaders", "short", lines(REPLICAS + "leadercount{@}")),
+    graph("Replicas", "short", lines(REPLICAS + "partitioncount{@}")),
+    graph("Uptime", "s", lines("time() - process_start_time_seconds{@}")),
+    graph("Partitions at risk", "short", total(REPLICAS + "underreplicatedpartitions{@}", "under-replicated"),
+          total(REPLICAS + "underminisrpartitioncount{@}", "under min ISR"), total(CONTROLLER + "offlinepartitionscount{@}", "offline")),
     graph("ISR changes", "ops", lines(rate(REPLICAS + "isrshrinks_total"), name="shrinks"),
           lines(rate(REPLICAS + "isrexpands_total"), name="expands")),
     graph("Follower lag, in records", "short", lines("kafka_server_replicafetchermanager_maxlag{@}")),
     graph("Size of logs", "bytes", lines("millrace_broker_log_directory_size_bytes{@}")),
-    graph("Free disk space", "bytes", lines("millrace_broker_log_directory_usable_bytes{@}", "pod,directory")),
+    graph("Free space of the fullest disk", "bytes", lines("min by (pod) (millrace_broker_log_directory_usable_bytes{@})")),
     graph("Disk traffic", "Bps", lines(rate("kafka_server_kafkaserver_linux_disk_write_bytes"), name="written"),
           lines(rate("kafka_server_kafkaserver_linux_disk_read_bytes"), name="read")),
     graph("Event loop busy", "percentunit", lines(rate("millrace_broker_loop_cpu_seconds_total"))),
@@ -111,13 +120,13 @@ TOPICS_AND_GROUPS = [
     stat("Size with replicas", f"sum(kafka_log_log_size{TOPIC})", unit="bytes"),
     stat("Groups", f"count(count by (consumergroup) (kafka_consumergroup_current_offset{GROUP}))"),
     stat("Lag", f"sum(kafka_consumergroup_lag{GROUP})"),
-    graph("Records in", "ops", lines(rate(TOPICS + "messagesin_total", TOPIC), "topic", top=20)),
+    graph("Records in", "recps", lines(rate(TOPICS + "messagesin_total", TOPIC), "topic", top=20)),
     graph("Bytes in", "Bps", lines(rate(TOPICS + "bytesin_total", TOPIC), "topic", top=20)),
     graph("Bytes out", "Bps", lines(rate(TOPICS + "bytesout_total", TOPIC), "topic", top=20)),
     graph("Lag by group", "short", lines("kafka_consumergroup_lag" + GROUP, "consumergroup,topic", top=20)),
     graph("Lag by partition", "short", lines("kafka_consumergroup_lag" + GROUP, "consumergroup,topic,partition", top=10)),
     # Not rate(): an offset that is set back is no counter that began again.
-    graph("Records committed", "ops",
+    graph("Records committed", "recps",
           lines(f"clamp_min(deriv(kafka_consumergroup_current_offset{GROUP}[]), 0)", "consumergroup,topic", top=20)),
     graph("Members", "short", lines('kafka_consumergroup_members{@,consumergroup=~"$group"}', "consumergroup", top=20)),
     graph("Size with replicas", "bytes", lines("kafka_log_log_size" + TOPIC, "topic", top=20)),

@@ -83,6 +83,11 @@ class Prometheus:
             return [float(series["value"][1]) for series in found["data"]["result"]]
         return []
 
+    def history(self, query, start, end):
+        """(labels, [(time, number)]) of each series, second by second."""
+        found = json.loads(get(self.port, "/api/v1/query_range", query=query, start=start, end=end, step=1))
+        return [(series["metric"], [(at, float(value)) for at, value in series["values"]]) for series in found["data"]["result"]]
+
     def names(self, job):
         with contextlib.suppress(OSError):
             return set(json.loads(get(self.port, "/api/v1/label/__name__/values", **{"match[]": f'{{job="{job}"}}'}))["data"])

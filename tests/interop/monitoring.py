@@ -36,10 +36,10 @@ def job_of(monitor, pods):
             "relabel_configs": [{key.replace("Label", "_label"): value for key, value in rule.items()} for rule in endpoint["relabelings"]]}
 
 
-def filled(expression):
+def filled(expression, rate_interval="5m"):
     """With the values that Grafana puts in for the variables."""
     namespace, cluster = CHOICES[re.search(r'millrace_role="(\w+)"', expression).group(1)]
-    values = {"namespace": namespace, "cluster": cluster, "topic": ".+", "group": ".+", "__rate_interval": "5m"}
+    values = {"namespace": namespace, "cluster": cluster, "topic": ".+", "group": ".+", "__rate_interval": rate_interval}
     return re.sub(r"\$(\w+)", lambda found: values[found.group(1)], expression)
 
 
