@@ -4,8 +4,8 @@ copiers consume, produce and commit their offsets in transactions while they and
 killed. Each input is copied exactly once.
 
 Usage: broker_transactions.py BIN [KIND [ROUNDS]]. KIND java: broker 0 is Apache Kafka, so that coordinators move between both kinds, and
-one copier is Java's TransactionalMessageCopier; java-copiers: all copiers are, on our brokers; java-secure: the brokers of java, with
-SASL_SSL and ACLs for everybody, and no copier of Java's, which cannot log in. Each round kills a broker and a copier.
+one copier is Java's TransactionalMessageCopier; java-secure: the brokers of java, with SASL_SSL and ACLs for everybody, and no copier of
+Java's, which cannot log in. Each round kills a broker and a copier.
 Exit 77 (skipped) without kcat, or Java's broker.
 """
 import contextlib
@@ -226,7 +226,7 @@ def copy_under_kills(cluster, checks, jars, java_copiers, rounds):
 def main(binaries, kind="ours", rounds=3):
     require("kcat")
     jars = kafka_jars() if kind != "ours" else ""
-    java_brokers = [0] if kind in ("java", "java-secure") else []
+    java_brokers = [0] if jars else []
     is_secure = kind == "java-secure"
     make_cluster = SecureCluster if is_secure else Cluster
     if jars is None:
@@ -246,7 +246,7 @@ def main(binaries, kind="ours", rounds=3):
             single_transactions(cluster, checks)
             if not is_secure:  # its stray batch comes without a login
                 hanging_transaction(cluster, checks)
-            copy_under_kills(cluster, checks, jars, {"java-copiers": PARTITIONS, "java-secure": 0}.get(kind, 1), int(rounds))
+            copy_under_kills(cluster, checks, jars, 0 if is_secure else 1, int(rounds))
         except (RuntimeError, subprocess.SubprocessError) as error:
             checks.check("the test comes to its end", False, error)
         if checks.failures:

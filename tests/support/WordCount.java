@@ -7,7 +7,10 @@ import org.apache.kafka.streams.StreamsConfig;
 import org.apache.kafka.streams.kstream.KStream;
 import org.apache.kafka.streams.kstream.Materialized;
 
-/** Counts the words of a topic with Kafka Streams, at least once: "word count" for each change. Arguments: BROKERS TOPIC OUTPUT FOLDER. */
+/**
+ * Counts the words of a topic with Kafka Streams: "word count" for each change. Arguments: BROKERS TOPIC OUTPUT FOLDER, and further settings
+ * as NAME=VALUE.
+ */
 public class WordCount {
     public static void main(String[] args) {
         Properties settings = new Properties();
@@ -18,6 +21,10 @@ public class WordCount {
         settings.put(StreamsConfig.DEFAULT_KEY_SERDE_CLASS_CONFIG, Serdes.StringSerde.class);
         settings.put(StreamsConfig.DEFAULT_VALUE_SERDE_CLASS_CONFIG, Serdes.StringSerde.class);
         settings.put("auto.offset.reset", "earliest");
+        for (int i = 4; i < args.length; i++) {
+            String[] setting = args[i].split("=", 2);
+            settings.put(setting[0], setting[1]);
+        }
         StreamsBuilder builder = new StreamsBuilder();
         KStream<String, String> lines = builder.stream(args[1]);
         lines.flatMapValues(line -> List.of(line.split(" ")))
