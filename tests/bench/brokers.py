@@ -1,7 +1,10 @@
-"""The rows of `make bench` about replication and many partitions: each function measures our brokers or Apache Kafka's, and returns figures
-by name. Messages have 1 KiB and acks=all. Both run on a coordinator of ours, and acknowledge from the page cache unless a row says "sync"."""
+"""The rows of `make bench` about replication and many partitions: each function starts our brokers or Apache Kafka's and gives
+figures by name. Most yield them for one pair after the other: the JVMs stay warm, and idle while ours are measured. Messages
+have 1 KiB and acks=all. Both run on a coordinator of ours, and acknowledge from the page cache unless a row says "sync"."""
 import contextlib
+import itertools
 import json
+import math
 import os
 import pathlib
 import resource
@@ -13,17 +16,18 @@ import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "support"))
 from kafka_servers import Broker, JavaBroker, Server, kafka_logging  # noqa: E402
-from kafka_load import (MESSAGE_BYTES, SECONDS, Connection, Group, create_topics, metadata, produce, produce_frame,  # noqa: E402
-                        record_batch, serves, wait_for)
+from kafka_load import (MESSAGE_BYTES, SECONDS, Connection, Group, create_topics, delete_topics, metadata, produce,  # noqa: E402
+                        produce_frame, record_batch, serves, wait_for)
 from processes import cpu_seconds, rss_mib, thread_cpu_seconds  # noqa: E402
 from zk_client import EXISTS, NO_NODE, Client, read  # noqa: E402
 
 SETTINGS = ["zookeeper.session.timeout.ms=6000", "auto.create.topics.enable=false", "auto.leader.rebalance.enable=false",
-            "group.initial.rebalance.delay.ms=1000",
+            "group.initial.rebalance.delay.ms=1000", "log.segment.delete.delay.ms=0", "log.initial.task.delay.ms=0",
             "socket.send.buffer.bytes=-1", "socket.receive.buffer.bytes=-1", "replica.socket.receive.buffer.bytes=-1"]
 # Those of Kafka's start script.
 JVM = ["java", "-Xms1g", "-Xmx1g", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", "-XX:InitiatingHeapOccupancyPercent=35"]
 WIDTH = 100  # partitions of one topic, where there are many
+SPREAD = [[0, 1, 2], [1, 2, 0], [2, 0, 1]] * 4
 CONNECTIONS = 5
 
 
@@ -41,13 +45,14 @@ class Cluster:
         stack.callback(self.zookeeper.kill)
         self.zookeeper.start()
         self.brokers = []
+        self.serial = itertools.count()
         for number in range(size):
             broker = Broker([binaries / "millrace-broker"], self.folder / f"broker-{number}", self.zookeeper.address, number,
                             [*SETTINGS, f"offsets.topic.replication.factor={size}", *settings])
             if jars:
                 broker = JavaBroker(jars, broker)
                 broker.command = [*JVM, kafka_logging(broker.folder), "-cp", jars + "/*", "kafka.Kafka"]
-                broker.settings += ["log.flush.interval.messages=1"] if sync else []
+                broker.settings += ["num.recovery.threads.per.data.dir=4", *(["log.flush.interval.messages=1"] if sync else [])]
             else:
                 broker.settings.append(f"millrace.flush.before.ack={str(sync).lower()}")
             stack.callback(broker.kill)
@@ -75,7 +80,9 @@ class Cluster:
         return metadata(self.first.port, topics)[1].keys() <= {broker.id for broker in self.brokers if broker.process}
 
     def is_served(self, topics):
-        return all(leader >= 0 and serves(self.brokers[leader].port, led) for leader, led in metadata(self.first.port, topics)[1].items())
+        """A Java broker leads a partition a moment before its metadata has the topic, and takes no records until then."""
+        return all(leader >= 0 and serves(self.brokers[leader].port, led) and -1 not in metadata(self.brokers[leader].port, list(led)[-1:])[1]
+                   for leader, led in metadata(self.first.port, topics)[1].items())
 
     def wait_all(self, holds, topics):
         """The time at which it held. Polls for one topic first: asking for all would keep the brokers from their work."""
@@ -91,6 +98,15 @@ class Cluster:
         produce(self.streams(topics, 1, WIDTH))
         self.settle()
         return topics
+
+    @contextlib.contextmanager
+    def scratch(self, name, count, replicas):
+        """As create(), for one measurement: what is written does not pile up in the page cache and on the disk."""
+        topics = self.create(f"{name}-{next(self.serial)}", count, replicas)
+        yield topics
+        with Connection(self.first.port) as controller:
+            delete_topics(controller, topics)
+        self.settle()
 
     def settle(self, seconds=20):
         """Waits until the brokers have finished what they do in the background, at most so long, and their files are on the disk."""
@@ -139,7 +155,7 @@ class Brokers:
     def __init__(self, binaries, jars, quick):
         self.binaries = binaries
         self.jars = jars
-        self.seconds = 1 if quick else 5
+        self.seconds = 1 if quick else 3
         self.java_warm_up_seconds = 1 if quick else 20
         self.many = 300 if quick else 10_000
         self.gigabytes = 0.1 if quick else 20
@@ -150,7 +166,8 @@ class Brokers:
 
     def rows(self):
         return {"brokers, 3 replicas": self.replicated, "brokers, small batches": self.small_batches, "brokers, memory": self.memory,
-                "brokers, many partitions": self.many_partitions, "brokers, 500 busy, sync": self.busy, "brokers, recovery": self.recovery,
+                "brokers, many partitions": self.many_partitions, "brokers, clean start": self.clean_start,
+                "brokers, 500 busy, sync": self.busy, "brokers, recovery": self.recovery,
                 "brokers, a leader goes": self.leader_goes, "brokers, topics and groups": self.topics_and_groups}
 
     @contextlib.contextmanager
@@ -158,49 +175,49 @@ class Brokers:
         with contextlib.ExitStack() as stack:
             yield Cluster(stack, self.binaries, None if ours else self.jars, size, sync, settings)
 
-    def warm_up(self, ours, cluster, topics):
+    def warm_up(self, ours, cluster, replicas):
         """For the JIT: many requests and few bytes."""
-        produce(cluster.streams(topics, 1, 1), 1 if ours else self.java_warm_up_seconds)
-        os.sync()
+        with cluster.scratch("warm", 1, replicas) as topics:
+            produce(cluster.streams(topics, 1, 1), 1 if ours else self.java_warm_up_seconds)
 
     def replicated(self, ours):
-        """Twelve partitions, each with a connection that has two batches of 128 messages in flight. At the end the followers also
-        fetch many partitions that nobody writes to."""
-        figures = {}
-        for sync, name in ((False, ""), (True, "sync, ")):
-            with self.cluster(ours, 3, sync) as cluster:
-                topics = cluster.create("load", 1, [[0, 1, 2], [1, 2, 0], [2, 0, 1]] * 4)
-                self.warm_up(ours, cluster, topics)
-                _, single = produce(cluster.streams(topics, 1, 1)[:1], self.seconds)
-                streams, before = cluster.streams(topics, 128, 1), cluster.cpu_seconds()
-                rate, requests = produce(streams, self.seconds, 2)
-                figures |= {f"{name}msg/s": rate * 128,
-                            f"{name}cpu s/GB": (cluster.cpu_seconds() - before) / (len(requests) * 128 * MESSAGE_BYTES) * 1e9,
-                            f"{name}loaded RSS MiB": max(rss_mib(broker.process.pid) for broker in cluster.brokers),
-                            f"{name}one in flight, p50 us": percentile(single, 0.5) * 1e6,
-                            f"{name}one in flight, p99 us": percentile(single, 0.99) * 1e6}
-                if not sync:
-                    idle = cluster.create("idle", max(self.many // 10 // WIDTH, 1), [[0, 1, 2]] * WIDTH)
-                    _, single = produce(cluster.streams(topics, 1, 1)[:1], self.seconds)
-                    figures[f"the same beside {len(idle) * WIDTH} idle, p50 us"] = percentile(single, 0.5) * 1e6
-        return figures | {"msg/s with sync / without": figures["sync, msg/s"] / figures["msg/s"]}
+        """Twelve partitions, each with a connection that has two batches of 128 messages in flight."""
+        with self.cluster(ours, 3) as cached, self.cluster(ours, 3, sync=True) as synced:
+            for cluster in (cached, synced):
+                self.warm_up(ours, cluster, SPREAD)
+            while True:
+                figures = self.replicated_load(cached) | {f"sync, {name}": value for name, value in self.replicated_load(synced).items()}
+                yield figures | {"msg/s with sync / without": figures["sync, msg/s"] / figures["msg/s"]}
+
+    def replicated_load(self, cluster):
+        with cluster.scratch("load", 1, SPREAD) as topics:
+            _, single = produce(cluster.streams(topics, 1, 1)[:1], self.seconds)
+            streams, before = cluster.streams(topics, 128, 1), cluster.cpu_seconds()
+            rate, requests = produce(streams, self.seconds, 2)
+            return {"msg/s": rate * 128,
+                    "cpu s/GB": (cluster.cpu_seconds() - before) / (len(requests) * 128 * MESSAGE_BYTES) * 1e9,
+                    "loaded RSS MiB": max(rss_mib(broker.process.pid) for broker in cluster.brokers),
+                    "one in flight, p50 us": percentile(single, 0.5) * 1e6,
+                    "one in flight, p99 us": percentile(single, 0.99) * 1e6}
 
     def small_batches(self, ours):
         """Requests of ten batches of one message, with the sockets on other threads. The state loop is our first thread. With many
         partitions nearly every batch costs it a write to a file; with few, those of one turn share it."""
-        figures = {}
         with self.cluster(ours, 1, settings=["num.network.threads=1"] if ours else []) as cluster:
-            pid, wide = cluster.first.process.pid, cluster.wide("wide", WIDTH)
-            self.warm_up(ours, cluster, wide)
-            for partitions, topics in ((WIDTH, wide), (10, cluster.create("narrow", 1, [[0]] * 10))):
-                streams = cluster.streams(topics, 1, 10)
-                before, loop_before = cpu_seconds(pid), thread_cpu_seconds(pid)[str(pid)]
-                rate, requests = produce(streams * (CONNECTIONS // len(streams)), self.seconds, 5)
-                micros = 1e6 / (len(requests) * 10)
-                figures |= {f"to {partitions}, batches/s": rate * 10, f"to {partitions}, cpu us a batch": (cpu_seconds(pid) - before) * micros}
-                if ours:
-                    figures[f"to {partitions}, us of the state loop"] = (thread_cpu_seconds(pid)[str(pid)] - loop_before) * micros
-        return figures
+            self.warm_up(ours, cluster, [[0]] * WIDTH)
+            while True:
+                yield self.small_batches_to(WIDTH, ours, cluster) | self.small_batches_to(10, ours, cluster)
+
+    def small_batches_to(self, partitions, ours, cluster):
+        with cluster.scratch("load", 1, [[0]] * partitions) as topics:
+            pid, streams = cluster.first.process.pid, cluster.streams(topics, 1, 10)
+            before, loop_before = cpu_seconds(pid), thread_cpu_seconds(pid)[str(pid)]
+            rate, requests = produce(streams * (CONNECTIONS // len(streams)), self.seconds, 5)
+            micros = 1e6 / (len(requests) * 10)
+            figures = {"batches/s": rate * 10, "cpu us a batch": (cpu_seconds(pid) - before) * micros}
+            if ours:
+                figures["us of the state loop"] = (thread_cpu_seconds(pid)[str(pid)] - loop_before) * micros
+        return {f"to {partitions}, {name}": value for name, value in figures.items()}
 
     def messages_per_second(self, cluster, topics):
         """In requests of ten batches of 16 messages."""
@@ -208,6 +225,7 @@ class Brokers:
         return produce(cluster.streams(topics, 16, 10), self.seconds, 2)[0] * 160
 
     def memory(self, ours):
+        """A new process for each pair."""
         with self.cluster(ours, 1) as cluster:
             topics = cluster.wide("load", 1000)
             idle = rss_mib(cluster.first.process.pid)
@@ -215,45 +233,64 @@ class Brokers:
             return {"1000 partitions, RSS MiB": idle, "loaded, RSS MiB": rss_mib(cluster.first.process.pid)}
 
     def many_partitions(self, ours):
+        """Against a broker that has few. The starts are measured on a row of their own, since they would cool the JVM."""
+        with self.cluster(ours, 1) as small, self.cluster(ours, 1) as large:
+            topics = large.wide("load", self.many)
+            for cluster in (small, large):
+                self.warm_up(ours, cluster, [[0]] * WIDTH)
+            while True:
+                with small.scratch("few", 1, [[0]] * WIDTH) as few:
+                    alone = self.messages_per_second(small, few)
+                with large.scratch("few", 1, [[0]] * WIDTH) as few:
+                    rates = {WIDTH: self.messages_per_second(large, few)}
+                rates[self.many] = self.messages_per_second(large, topics)
+                figures = {f"{WIDTH} of {WIDTH} busy, msg/s": alone}
+                for busy, rate in rates.items():
+                    figures |= {f"{busy} of {self.many} busy, msg/s": rate, f"{busy} of {self.many} busy, loss %": 100 * (1 - rate / alone)}
+                yield figures
+
+    def clean_start(self, ours):
+        """Every partition was written to before the stop."""
         with self.cluster(ours, 1) as cluster:
-            few = cluster.wide("few", WIDTH)
-            self.warm_up(ours, cluster, few)
-            alone = self.messages_per_second(cluster, few)
-            topics = few + cluster.wide("more", self.many - WIDTH)
-            figures = {f"{WIDTH} of {WIDTH} busy, msg/s": alone}
-            for busy in (few, topics):
-                name, rate = f"{len(busy) * WIDTH} of {self.many} busy", self.messages_per_second(cluster, busy)
-                figures |= {f"{name}, msg/s": rate, f"{name}, loss %": 100 * (1 - rate / alone)}
-            figures[f"stop with {self.many}, ms"] = cluster.stop(cluster.first) * 1000
-            return figures | {f"clean start with {self.many}, ms": cluster.start_millis(topics)}
+            topics = cluster.wide("load", self.many)
+            while True:
+                yield {f"stop with {self.many}, ms": cluster.stop(cluster.first) * 1000,
+                       f"start with {self.many}, ms": cluster.start_millis(topics)}
+                produce(cluster.streams(topics, 1, WIDTH))
+                cluster.settle()
 
     def busy(self, ours):
         """Each partition has one message in flight. The disk is the machine's, so the time of its sync stands beside the figures."""
-        with self.cluster(ours, 1, sync=True) as cluster:
+        with self.cluster(ours, 1, sync=True) as cluster, open(cluster.folder / "probe", "wb", buffering=0) as probe:
+            self.warm_up(ours, cluster, [[0]] * WIDTH)
             topics = cluster.wide("load", 500)
-            self.warm_up(ours, cluster, topics)
-            rate, latencies = produce(cluster.streams(topics, 1, WIDTH), self.seconds)
-            with open(cluster.folder / "probe", "wb", buffering=0) as probe:
+            while True:
+                rate, latencies = produce(cluster.streams(topics, 1, WIDTH), self.seconds)
                 began = time.monotonic()
                 for _ in range(self.repetitions):
                     probe.write(bytes(MESSAGE_BYTES))
                     os.fdatasync(probe)
                 sync = (time.monotonic() - began) / self.repetitions
-            return {"msg/s": rate * WIDTH, "acknowledgement, p50 ms": percentile(latencies, 0.5) * 1000,
-                    "acknowledgement, max ms": latencies[-1] * 1000, "one sync of this disk, ms": sync * 1000}
+                yield {"msg/s": rate * WIDTH, "acknowledgement, p50 ms": percentile(latencies, 0.5) * 1000,
+                       "acknowledgement, p99 ms": percentile(latencies, 0.99) * 1000,
+                       "acknowledgement, max ms": latencies[-1] * 1000, "one sync of this disk, ms": sync * 1000}
 
     def recovery(self, ours):
-        """Ten partitions; the broker is killed right after its last acknowledgement. Each has its default: ours syncs, Java's does not."""
+        """Ten partitions, to which a fortieth is added before each further kill; that comes right after the last acknowledgement.
+        Each has its default: ours syncs, Java's does not."""
         with self.cluster(ours, 1, sync=ours) as cluster:
             topics = cluster.create("load", 1, [[0]] * 10)
-            rounds = round(self.gigabytes * 1e9 / (10 * 512 * MESSAGE_BYTES))
-            produce([(port, frames * rounds) for port, frames in cluster.streams(topics, 512, 1)], in_flight=5)
-            cluster.kill(cluster.first)
-            return {f"start after kill -9, {self.gigabytes} GB, ms": cluster.start_millis(topics)}
+            for gigabytes in itertools.chain([self.gigabytes], itertools.repeat(self.gigabytes / 40)):
+                rounds = math.ceil(gigabytes * 1e9 / (10 * 512 * MESSAGE_BYTES))
+                produce([(port, frames * rounds) for port, frames in cluster.streams(topics, 512, 1)], in_flight=5)
+                cluster.kill(cluster.first)
+                millis = cluster.start_millis(topics)
+                cluster.settle()
+                yield {f"start after kill -9, {self.gigabytes} GB, ms": millis}
 
     def leader_goes(self, ours):
         """Broker 1 leads all partitions and is stopped; broker 2 leads them then and is killed. Times of the failover count from the end
-        of its session."""
+        of its session. A new cluster for each pair: Java's brokers take longer to come back than to be made."""
         with self.cluster(ours, 3) as cluster:
             topics = cluster.create("load", self.many // WIDTH, [[1, 2, 0]] * WIDTH)
             figures = self.controlled_shutdown(cluster, topics)
@@ -283,18 +320,24 @@ class Brokers:
         return {f"stop with {self.many} leaders, ms": seconds * 1000, "stop, failed messages": counts["sent"] - counts["acked"]}
 
     def topics_and_groups(self, ours):
-        """Topics have one partition with three replicas, and count when they are served. Each figure is that of a second round."""
-        figures = {}
+        """Topics have one partition with three replicas, and count when they are served. A first round warms up."""
         with self.cluster(ours, 3) as cluster, contextlib.ExitStack() as stack:
             controller = stack.enter_context(Connection(cluster.first.port))
-            for turn, together in enumerate((1, self.repetitions) * 2):
-                topics, began = [f"made-{turn}-{number}" for number in range(self.repetitions)], time.monotonic()
-                for at in range(0, len(topics), together):
-                    create_topics(controller, topics[at:at + together], [[0, 1, 2]])
-                figures[f"topics/s, {together} a request"] = len(topics) / (cluster.wait_all(cluster.is_served, topics) - began)
             group = Group(stack, cluster.first.port, 100)
-            for _ in range(2):
-                before = cluster.cpu_seconds()
-                figures["rebalance of 100, ms"] = statistics.median(group.rebalance() for _ in range(self.repetitions)) * 1000
-                figures["rebalance of 100, cpu ms"] = (cluster.cpu_seconds() - before) / self.repetitions * 1000
+            rounds = (self.topics_per_second(cluster, controller) | self.rebalances(cluster, group) for _ in itertools.count())
+            yield from itertools.islice(rounds, 1, None)
+
+    def topics_per_second(self, cluster, controller):
+        figures = {}
+        for together in (1, self.repetitions):
+            topics, began = [f"made-{next(cluster.serial)}" for _ in range(self.repetitions)], time.monotonic()
+            for at in range(0, len(topics), together):
+                create_topics(controller, topics[at:at + together], [[0, 1, 2]])
+            figures[f"topics/s, {together} a request"] = len(topics) / (cluster.wait_all(cluster.is_served, topics) - began)
+            cluster.settle()
         return figures
+
+    def rebalances(self, cluster, group):
+        before = cluster.cpu_seconds()
+        return {"rebalance of 100, ms": statistics.median(group.rebalance() for _ in range(self.repetitions)) * 1000,
+                "rebalance of 100, cpu ms": (cluster.cpu_seconds() - before) / self.repetitions * 1000}

@@ -8,7 +8,7 @@ import socket
 import struct
 import time
 
-from kafka.protocol.admin import CreateTopicsRequest
+from kafka.protocol.admin import CreateTopicsRequest, DeleteTopicsRequest
 from kafka.protocol.commit import GroupCoordinatorRequest
 from kafka.protocol.group import HeartbeatRequest, JoinGroupRequest, SyncGroupRequest
 from kafka.record.default_records import DefaultRecordBatchBuilder
@@ -155,6 +155,11 @@ def create_topics(controller, topics, replicas):
     request = CreateTopicsRequest[0]([(topic, -1, -1, list(enumerate(replicas)), []) for topic in topics], SECONDS * 1000)
     for topic, code in controller.send(request)().topic_errors:
         expect(f"the creation of {topic}", code)
+
+
+def delete_topics(controller, topics):
+    for topic, code in controller.send(DeleteTopicsRequest[0](topics, SECONDS * 1000))().topic_error_codes:
+        expect(f"the deletion of {topic}", code)
 
 
 def produce(streams, seconds=None, in_flight=1):

@@ -2,10 +2,13 @@
 """Measures our servers and the Java servers in one run, in turn (ours, Java, ours, Java, …), and prints medians and the median
 of the ratios of the pairs. CPU is user plus system time of the server process, from /proc.
 
-Usage: run.py --bin DIR --zookeeper JARS --kafka JARS [--pairs N] [--quick] [--only TITLE] [--ours]. Exit 1 when a row failed.
+Usage: run.py --bin DIR --zookeeper JARS --kafka JARS [--pairs N] [--quick] [--only REGEX] [--ours]. Exit 1 when a row failed.
 """
 import argparse
+import contextlib
+import inspect
 import pathlib
+import re
 import shutil
 import signal
 import socket
@@ -202,20 +205,27 @@ class Bench:
 
         return Server(folder, command, 0, serves_resources)
 
-    def attempt(self, title, measure, ours):
-        """The figures of one side; none when it fails, which is said."""
+    def attempt(self, title, rounds, ours):
+        """The next figures of one side; none when it fails, which is said, or has failed."""
         try:
-            return measure(ours)
+            return next(rounds, {})
         except Exception as error:  # whatever it is, the other rows are still worth having
             self.failed = True
             print(f"{title:28} FAILED ({'ours' if ours else 'Java'}): {type(error).__name__}: {error}", flush=True)
             return {}
 
     def compare(self, title, measure):
-        if self.only not in title:
+        """measure(ours) returns figures by name. One that is a generator yields them for each pair, from servers that it keeps."""
+        if not re.search(self.only, title):
             return
-        pairs = [(self.attempt(title, measure, True), self.attempt(title, measure, False) if self.with_java else {})
-                 for _ in range(self.pairs)]
+
+        def rounds(ours):
+            while ours or self.with_java:
+                figures = measure(ours)
+                yield from figures if inspect.isgenerator(figures) else [figures]
+
+        with contextlib.closing(rounds(True)) as of_ours, contextlib.closing(rounds(False)) as of_java:
+            pairs = [(self.attempt(title, of_ours, True), self.attempt(title, of_java, False)) for _ in range(self.pairs)]
         for key in dict.fromkeys(key for pair in pairs for side in pair for key in side):
             ours, java = (median([pair[side][key] for pair in pairs if key in pair[side]], 2) for side in (0, 1))
             ratio = median([one[key] / other[key] for one, other in pairs if key in one and other.get(key, 0) > 0], 3)
@@ -250,7 +260,7 @@ def main():
         arguments.add_argument(name, required=True)
     arguments.add_argument("--pairs", type=int, default=5)
     arguments.add_argument("--quick", action="store_true")
-    arguments.add_argument("--only", default="", help="rows whose title holds this")
+    arguments.add_argument("--only", default="", help="rows in whose title this regular expression is found")
     arguments.add_argument("--ours", action="store_true", help="leave the Java servers out")
     return Bench(arguments.parse_args()).run()
 
