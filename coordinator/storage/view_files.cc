@@ -7,6 +7,7 @@
 #include <memory>
 
 #include "lib/base/properties.h"
+#include "lib/runtime/file_rights.h"
 
 namespace millrace::coordinator::storage {
 namespace {
@@ -64,7 +65,13 @@ Status keep_original(runtime::FileSystem& files, const ViewFiles& where) {
         return {};
     }
     const Bytes original = TRY(files.read_file(where.config_file, kPropertiesBytesMax));
-    return files.replace_file(where.config_file + ".bak", original);
+    // zoo.cfg may hold passwords. A file keeps its rights when it is replaced.
+    const std::string copy = where.config_file + ".bak";
+    if (!files.exists(copy)) {
+        const auto empty = TRY(files.open(copy, runtime::OpenMode::create));
+        TRY(runtime::copy_rights(where.config_file, *empty));
+    }
+    return files.replace_file(copy, original);
 }
 
 Status check_folder(runtime::FileSystem& files, const ViewFiles& where) {

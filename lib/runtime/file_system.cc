@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include "lib/runtime/file_rights.h"
+
 namespace millrace::runtime {
 
 std::string parent_of(const std::string& path) {
@@ -46,6 +48,7 @@ Status FileSystem::replace_file(const std::string& path, BytesView bytes) {
     const std::string beside = path + ".tmp";
     {
         const auto file = TRY(open(beside, OpenMode::truncate));
+        TRY(copy_rights(path, *file));  // before there is anything to read
         TRY(file->write_at(0, bytes));
         TRY(file->sync_data());
     }
