@@ -219,7 +219,7 @@ void plan_value(const Subject& subject, const kafka::AlterConfigsRequest::Resour
     }
 }
 
-// Tries the changes of this broker's own settings on a copy: new stores must load and fit the present ones.
+// Tries the changes of this broker's own settings on a copy: new stores and logins must load, and fit the present ones.
 void try_out(const Services& services, bool replace, Planned& plan) {
     if (plan.entity != controller::paths::broker_entity(services.broker_id)) {
         return;

@@ -27,10 +27,8 @@ class Acceptor {
     Status bind(Listeners& listeners);
     // Errors: address_in_use, io_error.
     Status serve(api::Services& services);
-    // Makes the clients of a listener log in. Before serve().
-    void require_login(const std::string& listener, ListenerLogins logins) {
-        x_logins.emplace(listener, std::move(logins));
-    }
+    // By name, for the owner to fill before serve(): each listener with SASL needs an entry, and keeps it.
+    std::map<std::string, ListenerLogins>& logins() { return x_logins; }
     // Takes no more connections and closes those without a request under way.
     void stop();
 

@@ -39,21 +39,6 @@ bool has_key(BytesView frame, ApiKey key) {
 
 }  // namespace
 
-std::optional<std::uint64_t> ListenerLogins::admit_log_line(Instant now) {
-    constexpr int kLinesMax = 100;
-    constexpr Duration kWindow = 10s;
-    if (now >= x_window_end) {
-        x_window_end = now + kWindow;
-        x_logged = 0;
-    }
-    if (x_logged == kLinesMax) {
-        ++x_unlogged;
-        return std::nullopt;
-    }
-    ++x_logged;
-    return std::exchange(x_unlogged, 0);
-}
-
 Authenticator::Step Authenticator::take(BytesView frame, Instant now, WallTime wall_now) {
     x_now = now;
     x_wall_now = wall_now;
@@ -71,10 +56,8 @@ Authenticator::Step Authenticator::take(BytesView frame, Instant now, WallTime w
 }
 
 Authenticator::Step Authenticator::greet(BytesView frame) {
-    const auto kerberos = x_listener.mechanisms.find("GSSAPI");
-    if (kerberos != x_listener.mechanisms.end() && !frame.empty() && frame[0] == kGssapiTag) {
-        x_mechanism = kerberos->first;
-        x_exchange = kerberos->second.server->begin(x_wall_now);
+    if (!frame.empty() && frame[0] == kGssapiTag && x_listener.mechanisms.contains("GSSAPI")) {
+        choose("GSSAPI");
         x_state = State::bare_tokens;
         return take_bare(frame);
     }
@@ -128,7 +111,7 @@ Authenticator::Step Authenticator::shake_hands(kafka::RequestFrame request) {
     if (chosen == x_listener.mechanisms.end() || (x_identity && chosen->first != x_mechanism)) {
         response.error_code = kafka::to_wire(ErrorCode::unsupported_sasl_mechanism);
         return refuse(
-            x_identity
+            x_identity && handshake->mechanism != x_mechanism
                 ? "the mechanism may not change"
                 : fmt::format("the client asks for the mechanism {}; sasl.enabled.mechanisms "
                               "has {}",
@@ -136,10 +119,17 @@ Authenticator::Step Authenticator::shake_hands(kafka::RequestFrame request) {
                               fmt::join(response.mechanisms, ", ")),
             kafka::response_frame(request.header, response));
     }
-    x_mechanism = chosen->first;
-    x_exchange = chosen->second.server->begin(x_wall_now);
+    choose(chosen->first);
     x_state = request.header.version == 0 ? State::bare_tokens : State::framed_tokens;
     return {.answer = kafka::response_frame(request.header, response)};
+}
+
+void Authenticator::choose(const std::string& name) {
+    const ListenerLogins::Mechanism& mechanism = x_listener.mechanisms.at(name);
+    x_mechanism = name;
+    x_exchange = mechanism.server->begin(x_wall_now);
+    x_server = mechanism.server;
+    x_session_ms_max = mechanism.session_ms_max;
 }
 
 Authenticator::Step Authenticator::take_framed(BytesView frame) {
@@ -195,6 +185,7 @@ Result<Bytes> Authenticator::evaluate(BytesView token) {
     if (const sasl::Identity* identity = x_exchange->identity()) {
         TRY(begin_session(*identity));
         x_exchange.reset();
+        x_server.reset();
     }
     return challenge;
 }
@@ -210,8 +201,8 @@ Status Authenticator::begin_session(const sasl::Identity& identity) {
     x_identity = identity;
     x_state = State::complete;
     std::int64_t lifetime = kSessionMsMax;
-    if (const std::int64_t most = x_listener.mechanisms.at(x_mechanism).session_ms_max; most > 0) {
-        lifetime = std::min(lifetime, most);
+    if (x_session_ms_max > 0) {
+        lifetime = std::min(lifetime, x_session_ms_max);
     }
     if (identity.expiry) {
         lifetime =

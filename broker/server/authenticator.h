@@ -16,9 +16,11 @@ namespace millrace::broker::server {
 // The SASL settings of one listener, and what has come of its logins.
 struct ListenerLogins {
     struct Mechanism {
-        std::unique_ptr<sasl::ServerMechanism> server;
+        std::shared_ptr<sasl::ServerMechanism> server;
         std::int64_t session_ms_max = 0;  // connections.max.reauth.ms; 0: no limit
+        std::string settings;             // that it was made of; they may hold passwords
     };
+    // They may change at any time. A login that has begun goes on with the one it chose.
     std::map<std::string, Mechanism> mechanisms;
     std::size_t frame_bytes_max = 524'288;  // sasl.server.max.receive.size
     Duration failure_delay = 100ms;         // connection.failed.authentication.delay.ms
@@ -30,15 +32,6 @@ struct ListenerLogins {
     Counts authentications;
     Counts reauthentications;
     std::uint64_t expired_connections = 0;
-
-    // Strangers must not flood the log. nullopt if a failure is not to be logged now; otherwise the
-    // number of those left out since the last line.
-    std::optional<std::uint64_t> admit_log_line(Instant now);
-
- private:
-    Instant x_window_end;
-    int x_logged = 0;  // in the window
-    std::uint64_t x_unlogged = 0;
 };
 
 class Authenticator {
@@ -68,6 +61,7 @@ class Authenticator {
     Step greet(BytesView frame);
     Step take_in_session(BytesView frame);
     Step shake_hands(kafka::RequestFrame request);
+    void choose(const std::string& name);
     Step take_framed(BytesView frame);
     Step take_bare(BytesView token);
     Result<Bytes> evaluate(BytesView token);
@@ -78,6 +72,8 @@ class Authenticator {
     State x_state = State::greeting;
     int x_greetings = 0;
     std::string x_mechanism;
+    std::shared_ptr<sasl::ServerMechanism> x_server;  // outlives the exchange
+    std::int64_t x_session_ms_max = 0;
     std::unique_ptr<sasl::ServerExchange> x_exchange;
     std::optional<sasl::Identity> x_identity;
     std::optional<Instant> x_session_end;

@@ -8,7 +8,7 @@
 
 #include "broker/server/authenticator.h"
 #include "lib/base/check.h"
-#include "lib/base/log.h"
+#include "lib/base/limited_log.h"
 
 namespace millrace::broker::server {
 namespace {
@@ -215,11 +215,8 @@ bool Connection::handle_login(BytesView frame) {
 void Connection::fail_login(const Error& why, std::optional<wire::Writer> answer) {
     hold_requests(true);
     ++x_counters.refused;
-    if (const auto unlogged = x_options.logins->admit_log_line(x_services.loop.now())) {
-        log_info("connection", "closing {} on {}: {}{}", x_stream->peer().to_string(),
-                 x_options.listener, why.message,
-                 *unlogged == 0 ? "" : fmt::format("; {} such lines were left out", *unlogged));
-    }
+    log_limited(LogLevel::info, "connection", x_services.loop.now(), "closing {} on {}: {}",
+                x_stream->peer().to_string(), x_options.listener, why.message);
     x_services.loop.cancel(x_login_timer);
     x_login_timer = x_services.loop.run_after(x_options.logins->failure_delay,
                                               [this, answer = std::move(answer)]() mutable {
@@ -281,7 +278,8 @@ void Connection::refuse(const Error& why) {
         return;
     }
     ++x_counters.refused;
-    log_info("connection", "closing {}: {}", x_stream->peer().to_string(), why.message);
+    log_limited(LogLevel::info, "connection", x_services.loop.now(), "closing {}: {}",
+                x_stream->peer().to_string(), why.message);
     close();
 }
 

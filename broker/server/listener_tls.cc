@@ -5,6 +5,7 @@
 #include "broker/server/principal_mapper.h"
 #include "broker/settings/broker_config.h"
 #include "lib/base/java_values.h"
+#include "lib/base/limited_log.h"
 #include "lib/base/log.h"
 #include "lib/kafka/ssl_properties.h"
 #include "lib/runtime/threaded_network.h"
@@ -18,7 +19,6 @@ using SharedContext = std::shared_ptr<const tls::Context>;
 
 // How often the files of the stores are compared with what is loaded.
 constexpr Duration kWatchPeriod = 2s;
-constexpr int kLoggedPerSecond = 10;
 
 // What does not change about a listener with TLS.
 struct Role {
@@ -311,14 +311,8 @@ std::shared_ptr<const kafka::Principal> ListenerTls::secure(
 void ListenerTls::note_failure(const std::string& listener, const runtime::Endpoint& peer,
                                const Error& why) {
     ++x_failed;
-    if (x_runtime.loop.now() >= x_window_end) {
-        x_window_end = x_runtime.loop.now() + 1s;
-        x_logged = 0;
-    }
-    if (x_logged++ < kLoggedPerSecond) {
-        log_warning("tls", "listener {}: client {}: {} ({} failed so far)", listener,
-                    peer.to_string(), why.message, x_failed);
-    }
+    log_limited(LogLevel::warning, "tls", x_runtime.loop.now(), "listener {}: client {}: {}",
+                listener, peer.to_string(), why.message);
 }
 
 }  // namespace millrace::broker::server

@@ -59,8 +59,6 @@ class ListenerTls {
     std::map<std::string, std::shared_ptr<Secured>> x_listeners;
     bool x_is_loaded = false;
     std::uint64_t x_failed = 0;
-    Instant x_window_end;  // of the second whose failures are being counted
-    int x_logged = 0;      // in that second
     runtime::Life x_life;
 };
 

@@ -358,6 +358,9 @@ void Node::settings_loaded() {
         x_cleaner->set_config(settings().cleaner);
         Status serving = x_tls.load(config());
         if (serving) {
+            serving = load_logins();
+        }
+        if (serving) {
             serving = x_acceptor.serve(*x_services);
         }
         if (!serving) {
@@ -401,7 +404,7 @@ void Node::config_changed(const std::string& entity) {
         }
     } else {
         set_broker_config();
-        x_tls.reconfigure(config());
+        reconfigure_security();
     }
 }
 

@@ -24,7 +24,9 @@ class ClientSecurity;
 namespace millrace::broker::server {
 
 class AclLink;
+class PeerLogin;
 class TokenLink;
+struct LoginSources;
 
 // The states of Kafka's BrokerState metric.
 enum class BrokerState : std::int8_t {
@@ -109,8 +111,13 @@ class Node {
     void take_step(const controller::RegistrationStep& step);
     void take_reply(const controller::ZkReply& reply);
     void registered(const controller::Registered& result);
-    // The mechanisms of the listeners with SASL, and this broker's own login.
+    // The mechanisms of the listeners with SASL, and this broker's own login: by its file, then by the settings in force.
     Status prepare_logins();
+    Status load_logins();
+    LoginSources login_sources(const Config& config) const;
+    // Whether stores and logins can be made of these settings; and making them of those in force.
+    Status check_security(const Config& next);
+    void reconfigure_security();
     // then runs when the delegation tokens are known, if there can be any.
     void load_tokens(std::function<void()> then);
     void make_services();
@@ -143,6 +150,7 @@ class Node {
     BrokerState x_state = BrokerState::not_running;
     Listeners x_listeners;
     ListenerTls x_tls;
+    std::shared_ptr<PeerLogin> x_peer_login;
     kafka::ClientOptions x_peer_client;
     runtime::RecentLatency x_sync_times;  // of the logs
     std::vector<std::unique_ptr<log::LogDirectory>> x_directories;

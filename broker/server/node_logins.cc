@@ -2,10 +2,11 @@
 #include "broker/server/node.h"
 #include "broker/server/sasl_setup.h"
 #include "broker/server/token_link.h"
+#include "lib/base/log.h"
 
 namespace millrace::broker::server {
 
-Status Node::prepare_logins() {
+LoginSources Node::login_sources(const Config& config) const {
     const auto accounts = [this](const sasl::ScramKind& kind, const std::string& name,
                                  bool is_token) -> std::optional<sasl::ScramAccount> {
         if (is_token) {
@@ -20,17 +21,39 @@ Status Node::prepare_logins() {
         }
         return sasl::ScramAccount{std::move(*credential), {.name = name, .expiry = std::nullopt}};
     };
+    return {x_runtime, config, x_listeners, accounts};
+}
+
+Status Node::prepare_logins() {
+    x_peer_login = std::make_shared<PeerLogin>();
     for (const ListenerAddress& listener : x_listeners.all) {
-        if (!listener.has_sasl()) {
-            continue;
-        }
-        x_acceptor.require_login(
-            listener.name, TRY(make_listener_logins(x_runtime, config(), listener.name, accounts)));
-        if (listener.name == x_listeners.inter_broker) {
-            x_peer_client.login = TRY(make_inter_broker_login(x_runtime, config(), listener.name));
+        if (listener.has_sasl() && listener.name == x_listeners.inter_broker) {
+            x_peer_client.login = x_peer_login;
         }
     }
-    return {};
+    return excuse_if_stored(config(), load_logins());
+}
+
+Status Node::load_logins() {
+    return update_logins(login_sources(config()), x_acceptor.logins(), *x_peer_login);
+}
+
+Status Node::check_security(const Config& next) {
+    TRY(x_tls.check_change(next));
+    auto logins = x_acceptor.logins();
+    PeerLogin own = *x_peer_login;
+    return update_logins(login_sources(next), logins, own);
+}
+
+void Node::reconfigure_security() {
+    x_tls.reconfigure(config());
+    if (x_state != BrokerState::running) {
+        return;
+    }
+    if (const Status loaded = load_logins(); !loaded) {
+        log_warning("sasl", "the new settings are not used, the earlier ones stay: {}",
+                    loaded.error().message);
+    }
 }
 
 void Node::load_tokens(std::function<void()> then) {

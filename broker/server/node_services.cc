@@ -114,7 +114,7 @@ void Node::make_services() {
                       .tokens = x_tokens.get(),
                       .fetch_sessions = {settings().fetch_sessions_max, x_runtime.loop.random()},
                       .on_metadata = [this] { metadata_changed(); }});
-    x_services->check_settings = [this](const Config& next) { return x_tls.check_change(next); };
+    x_services->check_settings = [this](const Config& next) { return check_security(next); };
 }
 
 // The metadata cannot tell the number: they lack partitions that have never had a leader.

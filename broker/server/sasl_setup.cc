@@ -6,6 +6,7 @@
 #include <array>
 #include <cctype>
 
+#include "broker/settings/table.h"
 #include "lib/base/java_values.h"
 #include "lib/base/log.h"
 #include "lib/sasl/jvm_flags.h"
@@ -18,6 +19,10 @@ constexpr std::array<std::string_view, 4> kOfOneMechanism{
     "sasl.jaas.config", "sasl.server.callback.handler.class", "sasl.login.callback.handler.class",
     "sasl.login.class"};
 
+constexpr std::string_view kEnabled = "sasl.enabled.mechanisms";
+constexpr std::string_view kAmongBrokers = "sasl.mechanism.inter.broker.protocol";
+constexpr std::string_view kSessionMax = "connections.max.reauth.ms";
+
 std::string lower(std::string text) {
     std::ranges::transform(text, text.begin(),
                            [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
@@ -26,6 +31,11 @@ std::string lower(std::string text) {
 
 std::string prefix_of(const std::string& listener) {
     return fmt::format("listener.name.{}.", lower(listener));
+}
+
+std::string key_of(const std::string& listener, const std::string& mechanism,
+                   std::string_view name) {
+    return fmt::format("{}{}.{}", prefix_of(listener), lower(mechanism), name);
 }
 
 std::optional<std::string> of_listener(const Config& config, const std::string& listener,
@@ -49,7 +59,7 @@ Result<std::int64_t> number_of(const sasl::KafkaProperties& properties, std::str
 sasl::KafkaProperties properties_of(const Config& config, const std::string& listener,
                                     const std::string& mechanism) {
     const auto find = [&config, listener, mechanism](std::string_view name) {
-        const std::string key = fmt::format("{}{}.{}", prefix_of(listener), lower(mechanism), name);
+        const std::string key = key_of(listener, mechanism, name);
         if (config.has(key)) {
             return std::optional(config.text(key));
         }
@@ -75,70 +85,127 @@ std::unexpected<Error> of_mechanism(const Error& error, const std::string& liste
 }
 
 std::vector<std::string> mechanisms_of(const Config& config, const std::string& listener) {
-    const std::string text = of_listener(config, listener, "sasl.enabled.mechanisms").value_or("");
+    const std::string text = of_listener(config, listener, kEnabled).value_or("");
     const std::vector<std::string_view> names = java::parse_list(text);
     return {names.begin(), names.end()};
 }
 
-}  // namespace
+// All that a mechanism of a listener can be made of, to be compared.
+std::string settings_of(const Config& config, const std::string& listener,
+                        const std::string& mechanism) {
+    std::string all = mechanism;
+    for (const ConfigKey& declared : settings::schema().keys) {
+        const std::string_view name = declared.name;
+        if (name == kSessionMax ||
+            (name.starts_with("sasl.") && name != kEnabled && name != kAmongBrokers)) {
+            const std::string key = key_of(listener, mechanism, name);
+            const std::string value = config.has(key)
+                                          ? "own " + config.text(key)
+                                          : of_listener(config, listener, name).value_or("");
+            all += fmt::format(" {}:{}", value.size(), value);
+        }
+    }
+    return all;
+}
 
-Result<ListenerLogins> make_listener_logins(runtime::Runtime runtime, const Config& config,
-                                            const std::string& listener,
-                                            const sasl::ScramDirectory& accounts) {
-    ListenerLogins logins;
-    logins.failure_delay =
+Status update_listener(const LoginSources& sources, const std::string& listener,
+                       ListenerLogins& logins) {
+    const auto& [runtime, config, listeners, accounts] = sources;
+    ListenerLogins next = logins;
+    next.mechanisms.clear();
+    next.failure_delay =
         std::chrono::milliseconds(config.int32("connection.failed.authentication.delay.ms"));
     for (const std::string& name : mechanisms_of(config, listener)) {
         const sasl::KafkaProperties properties = properties_of(config, listener, name);
+        next.frame_bytes_max =
+            static_cast<std::size_t>(TRY(number_of(properties, "sasl.server.max.receive.size")));
+        std::string settings = settings_of(config, listener, name);
+        if (const auto known = logins.mechanisms.find(name);
+            known != logins.mechanisms.end() && known->second.settings == settings) {
+            next.mechanisms.insert(*known);
+            continue;
+        }
         auto mechanism =
             sasl::make_kafka_server(runtime.loop, runtime.files, name, properties, accounts);
         if (!mechanism) {
             return of_mechanism(mechanism.error(), listener, name);
         }
-        logins.mechanisms[name] = {std::move(*mechanism),
-                                   TRY(number_of(properties, "connections.max.reauth.ms"))};
-        logins.frame_bytes_max =
-            static_cast<std::size_t>(TRY(number_of(properties, "sasl.server.max.receive.size")));
+        const std::int64_t session_ms_max = TRY(number_of(properties, kSessionMax));
+        next.mechanisms[name] = {std::move(*mechanism), session_ms_max, std::move(settings)};
     }
-    if (logins.mechanisms.empty()) {
-        return fail(
-            Errc::invalid_argument,
-            fmt::format("sasl.enabled.mechanisms: listener {} needs at least one", listener));
+    if (next.mechanisms.empty()) {
+        return fail(Errc::invalid_argument,
+                    fmt::format("{}: listener {} needs at least one", kEnabled, listener));
     }
-    return logins;
+    logins = std::move(next);
+    return {};
 }
 
-Result<std::shared_ptr<sasl::Login>> make_inter_broker_login(runtime::Runtime runtime,
-                                                             const Config& config,
-                                                             const std::string& listener) {
-    constexpr std::string_view kKey = "sasl.mechanism.inter.broker.protocol";
-    const std::string name = config.text(kKey);
+}  // namespace
+
+Status PeerLogin::update(runtime::Runtime runtime, const Config& config,
+                         const std::string& listener) {
+    const std::string name = config.text(kAmongBrokers);
     if (std::ranges::count(mechanisms_of(config, listener), name) == 0) {
         return fail(Errc::invalid_argument,
                     fmt::format("{}={}: must be one of sasl.enabled.mechanisms of the inter-broker "
                                 "listener {}",
-                                kKey, name, listener));
+                                kAmongBrokers, name, listener));
+    }
+    std::string settings = settings_of(config, listener, name);
+    if (settings == x_settings) {
+        return {};
     }
     auto login = sasl::make_kafka_login(runtime.loop, runtime.files, name,
                                         properties_of(config, listener, name));
     if (!login) {
         return of_mechanism(login.error(), listener, name);
     }
-    return std::move(*login);
+    x_mechanism = name;
+    x_settings = std::move(settings);
+    x_login = std::move(*login);
+    return {};
+}
+
+void PeerLogin::begin(const std::string& host, Callback then) {
+    if (x_login == nullptr) {
+        then(
+            fail(Errc::busy, "the broker's own login has not been read from the coordinators yet"));
+        return;
+    }
+    x_login->begin(host, std::move(then));
+}
+
+Status update_logins(const LoginSources& sources, std::map<std::string, ListenerLogins>& logins,
+                     PeerLogin& own) {
+    for (const ListenerAddress& listener : sources.listeners.all) {
+        if (!listener.has_sasl()) {
+            continue;
+        }
+        TRY(update_listener(sources, listener.name, logins[listener.name]));
+        if (listener.name == sources.listeners.inter_broker) {
+            TRY(own.update(sources.runtime, sources.config, listener.name));
+        }
+    }
+    return {};
+}
+
+Status excuse_if_stored(const Config& file, Status updated) {
+    if (updated || !file.has("password.encoder.secret")) {
+        return updated;
+    }
+    log_warning("sasl",
+                "{}; the broker starts only if its settings in the coordinators make up for that",
+                updated.error().message);
+    return {};
 }
 
 Status check_logins(runtime::Runtime runtime, const Config& config, const Listeners& listeners) {
     const auto nobody = [](const auto&...) { return std::optional<sasl::ScramAccount>(); };
-    for (const ListenerAddress& listener : listeners.all) {
-        if (!listener.has_sasl()) {
-            continue;
-        }
-        TRY(make_listener_logins(runtime, config, listener.name, nobody));
-        if (listener.name == listeners.inter_broker) {
-            TRY(make_inter_broker_login(runtime, config, listener.name));
-        }
-    }
-    return {};
+    std::map<std::string, ListenerLogins> logins;
+    PeerLogin own;
+    return excuse_if_stored(config,
+                            update_logins({runtime, config, listeners, nobody}, logins, own));
 }
 
 }  // namespace millrace::broker::server

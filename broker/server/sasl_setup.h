@@ -2,6 +2,7 @@
 // looked up as listener.name.<listener>.<mechanism>.<key>, listener.name.<listener>.<key>, <key>.
 #pragma once
 
+#include <map>
 #include <memory>
 #include <string>
 
@@ -12,17 +13,40 @@
 
 namespace millrace::broker::server {
 
-// Errors of both: invalid_argument, malformed, unsupported. They name the listener and the setting.
-Result<ListenerLogins> make_listener_logins(runtime::Runtime runtime, const Config& config,
-                                            const std::string& listener,
-                                            const sasl::ScramDirectory& accounts);
+// How this broker logs in at others: by sasl.mechanism.inter.broker.protocol. Connections hold this object while its credentials
+// change.
+class PeerLogin final : public sasl::Login {
+ public:
+    // Takes the settings of the inter-broker listener, if they have changed. Errors: invalid_argument; the login stays as it was.
+    Status update(runtime::Runtime runtime, const Config& config, const std::string& listener);
 
-// How this broker logs in at others over that listener: by sasl.mechanism.inter.broker.protocol.
-Result<std::shared_ptr<sasl::Login>> make_inter_broker_login(runtime::Runtime runtime,
-                                                             const Config& config,
-                                                             const std::string& listener);
+    std::string_view mechanism() const override { return x_mechanism; }
+    void begin(const std::string& host, Callback then) override;
 
-// Makes what a start would make by the two functions above, and drops it. Errors: theirs.
+ private:
+    std::string x_mechanism;
+    std::string x_settings;                // that the login was made of
+    std::shared_ptr<sasl::Login> x_login;  // null before the first update
+};
+
+// What logins are made of.
+struct LoginSources {
+    runtime::Runtime runtime;
+    const Config& config;
+    const Listeners& listeners;
+    sasl::ScramDirectory accounts;
+};
+
+// Brings the mechanisms of all listeners with SASL, by name, and the broker's own login to what the settings say. Only those whose
+// settings have changed are made anew; counts stay. Errors: invalid_argument, naming listener and setting; that listener stays as it was.
+Status update_logins(const LoginSources& sources, std::map<std::string, ListenerLogins>& logins,
+                     PeerLogin& own);
+
+// Whether a broker may go on towards the coordinators with this outcome of update_logins on its file alone. With
+// password.encoder.secret it may, with a warning: its JAAS entries may be stored there.
+Status excuse_if_stored(const Config& file, Status updated);
+
+// Makes what a start would make of the file, and drops it. Errors: those of update_logins, unless they are excused.
 Status check_logins(runtime::Runtime runtime, const Config& config, const Listeners& listeners);
 
 }  // namespace millrace::broker::server

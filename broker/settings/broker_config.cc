@@ -32,11 +32,23 @@ Status refuse_all(std::string_view why, const std::vector<std::string_view>& key
     return fail(Errc::invalid_argument, fmt::format("{}: Set({})", why, fmt::join(keys, ", ")));
 }
 
-// The TLS settings of one listener, which its next connection takes.
+// The settings of logins that the next one takes, also behind the prefix of a listener or of its mechanism. An address is not among
+// them: who may change settings could have any file or URL read by the broker (CVE-2025-27817).
+bool is_of_logins(std::string_view name) {
+    if (name.ends_with(".connections.max.reauth.ms")) {
+        return true;
+    }
+    const std::size_t dot = name.rfind(".sasl.");
+    const ConfigKey* const key =
+        find_key(dot == std::string_view::npos ? name : name.substr(dot + 1));
+    return key != nullptr && key->name.starts_with("sasl.") && !key->name.ends_with(".url");
+}
+
+// The settings of one broker that need no restart: those of logins, and the TLS settings of one listener.
 bool is_reloaded(std::string_view name) {
     const ConfigKey* const key = find_listener_key(name);
-    return key != nullptr && key->name.contains("ssl.") &&
-           change_of(key->name) == Change::for_one_broker;
+    return is_of_logins(name) || (key != nullptr && key->name.contains("ssl.") &&
+                                  change_of(key->name) == Change::for_one_broker);
 }
 
 }  // namespace

@@ -13,7 +13,7 @@
 #include "coordinator/server/reads.h"
 #include "coordinator/server/write_answers.h"
 #include "lib/base/check.h"
-#include "lib/base/log.h"
+#include "lib/base/limited_log.h"
 #include "lib/zk/acl.h"
 #include "lib/zk/path.h"
 #include "lib/zk/session_password.h"
@@ -83,8 +83,8 @@ std::size_t ClientConnection::on_bytes(BytesView bytes) {
         }
         const std::int32_t length = int32_at(rest);
         if (length < 0 || static_cast<std::size_t>(length) > x_service.options().frame_bytes_max) {
-            log_warning("client", "{} announces a frame of {} bytes, closing", x_peer.to_string(),
-                        length);
+            log_limited(LogLevel::warning, "client", x_service.loop().now(),
+                        "{} announces a frame of {} bytes, closing", x_peer.to_string(), length);
             end();
             break;
         }
@@ -135,8 +135,8 @@ void ClientConnection::regulate_reading() {
 std::size_t ClientConnection::on_first_bytes(BytesView bytes) {
     const std::string_view word = as_text(bytes.first(kLengthSize));
     if (word.starts_with("\x16\x03")) {
-        log_warning(
-            "client",
+        log_limited(
+            LogLevel::warning, "client", x_service.loop().now(),
             "{} speaks TLS, which takes secureClientPort or client.portUnification=true; closing",
             x_peer.to_string());
         end();
@@ -156,7 +156,8 @@ void ClientConnection::on_connect(BytesView frame) {
     const auto connect = zk::ConnectRequestFrame::decode(in);
     x_service.statistics().connection_requests += 1;
     if (!connect) {
-        log_warning("client", "{}: {}", x_peer.to_string(), connect.error().message);
+        log_limited(LogLevel::warning, "client", x_service.loop().now(), "{}: {}",
+                    x_peer.to_string(), connect.error().message);
         end();
         return;
     }
@@ -171,8 +172,9 @@ void ClientConnection::on_connect(BytesView frame) {
         return;
     }
     if (request.last_zxid_seen > x_service.newest_zxid()) {
-        log_info("client", "{} has seen zxid {:#x}, this server is at {:#x}; it must try another",
-                 x_peer.to_string(), request.last_zxid_seen, x_service.newest_zxid());
+        log_limited(LogLevel::info, "client", x_service.loop().now(),
+                    "{} has seen zxid {:#x}, this server is at {:#x}; it must try another",
+                    x_peer.to_string(), request.last_zxid_seen, x_service.newest_zxid());
         end();
         return;
     }
@@ -560,7 +562,8 @@ void ClientConnection::on_writable() {
 
 void ClientConnection::on_closed(const Status& why) {
     if (!why && why.error().code == Errc::too_large) {
-        log_warning("client", "{}: {}", x_peer.to_string(), why.error().message);
+        log_limited(LogLevel::warning, "client", x_service.loop().now(), "{}: {}",
+                    x_peer.to_string(), why.error().message);
     } else if (!why && x_state == State::fresh &&
                (why.error().code == Errc::invalid_argument ||
                 why.error().code == Errc::timed_out)) {

@@ -4,7 +4,7 @@
 #include "coordinator/server/client_connection.h"
 #include "coordinator/server/client_service.h"
 #include "coordinator/server/logins.h"
-#include "lib/base/log.h"
+#include "lib/base/limited_log.h"
 #include "lib/tls/stream.h"
 #include "lib/zk/acl.h"
 
@@ -48,7 +48,8 @@ void ClientConnection::on_auth(const Slot& slot, BytesView body) {
         add_credentials(x_service.options(), packet->scheme,
                         packet->auth ? BytesView(*packet->auth) : BytesView(), x_identities);
     if (!accepted) {
-        log_warning("client", "{} failed to authenticate", x_peer.to_string());
+        log_limited(LogLevel::warning, "client", x_service.loop().now(),
+                    "{} failed to authenticate", x_peer.to_string());
         send_away(slot, ErrorCode::auth_failed);
         return;
     }
@@ -73,7 +74,8 @@ void ClientConnection::on_sasl(const Slot& slot, BytesView body) {
         if (token) {
             response.token = std::move(*token);
         } else {
-            log_warning("client", "{} failed to log in by SASL: {}", x_peer.to_string(),
+            log_limited(LogLevel::warning, "client", x_service.loop().now(),
+                        "{} failed to log in by SASL: {}", x_peer.to_string(),
                         token.error().message);
             if (is_required || !options.keeps_failed_clients) {
                 send_away(slot, is_required ? ErrorCode::session_closed_require_sasl_auth
@@ -117,8 +119,8 @@ Result<std::optional<Bytes>> ClientConnection::step_sasl(BytesView token) {
 }
 
 void ClientConnection::refuse_anonymous(const Slot& slot) {
-    log_warning("client", "{} has not authenticated by {}, which is required; closing",
-                x_peer.to_string(),
+    log_limited(LogLevel::warning, "client", x_service.loop().now(),
+                "{} has not authenticated by {}, which is required; closing", x_peer.to_string(),
                 fmt::join(x_service.options().security.required_schemes, " or "));
     send_away(slot, ErrorCode::session_closed_require_sasl_auth);
 }
@@ -135,7 +137,8 @@ void ClientConnection::send_away(const Slot& slot, ErrorCode error) {
 }
 
 void ClientConnection::note_failed_handshake(const Error& error) {
-    log_warning("client", "{}: {}", x_peer.to_string(), error.message);
+    log_limited(LogLevel::warning, "client", x_service.loop().now(), "{}: {}", x_peer.to_string(),
+                error.message);
     x_service.statistics().auth_failed += 1;
     x_service.statistics().handshakes_failed += 1;
 }

@@ -4,7 +4,7 @@
 
 #include "coordinator/server/audit.h"
 #include "lib/base/check.h"
-#include "lib/base/log.h"
+#include "lib/base/limited_log.h"
 #include "lib/zk/acl.h"
 
 namespace millrace::coordinator::server {
@@ -100,14 +100,14 @@ void ClientService::accept(std::unique_ptr<runtime::Stream> stream) {
     const runtime::Endpoint peer = stream->peer();
     const auto open = static_cast<std::int64_t>(x_connections.size());
     if (x_options.connections_max > 0 && open >= x_options.connections_max) {
-        log_warning("server", "{} connections are open, {} is refused (maxCnxns)", open,
-                    peer.to_string());
+        log_limited(LogLevel::warning, "server", x_loop.now(),
+                    "{} connections are open, {} is refused (maxCnxns)", open, peer.to_string());
         x_statistics.connections_rejected += 1;
         return;
     }
     std::int32_t& from_there = x_per_address[peer.host];
     if (x_options.connections_per_ip_max > 0 && from_there >= x_options.connections_per_ip_max) {
-        log_warning("server",
+        log_limited(LogLevel::warning, "server", x_loop.now(),
                     "{} connections from {} are open, one more is refused "
                     "(maxClientCnxns)",
                     from_there, peer.host);

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "lib/base/check.h"
+#include "lib/base/limited_log.h"
 #include "lib/base/log.h"
 
 namespace millrace::coordinator::server {
@@ -82,8 +83,9 @@ class ElectionPort::Connection final : public runtime::StreamHandler {
     std::size_t on_bytes(BytesView bytes) override {
         BytesView rest = bytes;
         if (const Status heard = hear(rest); !heard) {
-            log_warning("election", "{}: {}; the connection is closed",
-                        x_stream->peer().to_string(), heard.error().message);
+            log_limited(LogLevel::warning, "election", x_port.x_runtime.loop.now(),
+                        "{}: {}; the connection is closed", x_stream->peer().to_string(),
+                        heard.error().message);
             x_stream->close();
             return bytes.size();
         }
@@ -104,8 +106,8 @@ class ElectionPort::Connection final : public runtime::StreamHandler {
             if (notification) {
                 x_port.notified(x_id, *notification);
             } else {
-                log_warning("election", "{}: {}", x_stream->peer().to_string(),
-                            notification.error().message);
+                log_limited(LogLevel::warning, "election", x_port.x_runtime.loop.now(), "{}: {}",
+                            x_stream->peer().to_string(), notification.error().message);
             }
         }
         return {};
@@ -113,7 +115,8 @@ class ElectionPort::Connection final : public runtime::StreamHandler {
 
     void on_closed(const Status& why) override {
         if (!why && why.error().code == Errc::invalid_argument) {
-            log_warning("election", "{}: {}", x_stream->peer().to_string(), why.error().message);
+            log_limited(LogLevel::warning, "election", x_port.x_runtime.loop.now(), "{}: {}",
+                        x_stream->peer().to_string(), why.error().message);
         }
         x_port.closed(x_id);
     }

@@ -1,6 +1,7 @@
 #include "coordinator/server/learner_port.h"
 
 #include "coordinator/storage/snapshot_encoder.h"
+#include "lib/base/limited_log.h"
 #include "lib/base/log.h"
 
 namespace millrace::coordinator::server {
@@ -57,7 +58,8 @@ class LearnerPort::Connection final : public runtime::StreamHandler {
             const Result<std::optional<zab::Packet>> packet =
                 zab::take_packet(rest, packet_bytes_max());
             if (!packet) {
-                log_warning("quorum", "{}: {}; the connection is closed", peer().to_string(),
+                log_limited(LogLevel::warning, "quorum", x_port.x_context.runtime.loop.now(),
+                            "{}: {}; the connection is closed", peer().to_string(),
                             packet.error().message);
                 x_stream->close();
                 return bytes.size();
@@ -70,7 +72,8 @@ class LearnerPort::Connection final : public runtime::StreamHandler {
     }
     void on_closed(const Status& why) override {
         if (!why && why.error().code == Errc::invalid_argument) {
-            log_warning("quorum", "{}: {}", peer().to_string(), why.error().message);
+            log_limited(LogLevel::warning, "quorum", x_port.x_context.runtime.loop.now(), "{}: {}",
+                        peer().to_string(), why.error().message);
         }
         x_port.closed(x_id);
     }

@@ -16,6 +16,20 @@ bool is_local(const std::string& host) {
     return host == "localhost" || host == "::1" || host.starts_with("127.");
 }
 
+bool is_open_to_strangers(const EnsembleOptions& ensemble, const zab::QuorumView& view) {
+    const QuorumSecurityOptions& security = ensemble.security;
+    const TlsOptions& tls = security.tls;
+    if (security.requires_login ||
+        (tls.context && !tls.allows_plaintext &&
+         tls.context->settings().client_auth == tls::ClientAuth::required)) {
+        return false;
+    }
+    return ensemble.listen_on_all || std::ranges::any_of(view.servers(), [](const auto& server) {
+               return !std::ranges::all_of(server.second.addresses, is_local,
+                                           &zab::PeerAddress::host);
+           });
+}
+
 // ssl.clientHostnameVerification
 Status check_client_host(const tls::Session& session, const runtime::Endpoint& peer) {
     if (!session.peer || names_address(*session.peer, peer.host)) {
@@ -136,6 +150,11 @@ void Node::take_over(std::unique_ptr<tree::NodeTree> backup, Restored then) {
 Status Node::join_ensemble() {
     x_transport = std::make_unique<QuorumTransport>(x_runtime, x_options, x_database);
     TRY(x_transport->start());
+    if (is_open_to_strangers(*x_options.ensemble, *x_database.views().committed)) {
+        log_info(
+            "quorum",
+            "whoever reaches the election port and the quorum port can join the ensemble without a login; sslQuorum or quorum.auth.serverRequireSasl ends that");
+    }
     x_peer = std::make_unique<QuorumPeer>(
         *x_transport, x_options, x_statistics, x_database,
         QuorumPeer::Events{.renew_clients = [this]() -> ClientService& {
@@ -161,6 +180,12 @@ Status Node::open_client_ports() {
         x_secure_listener = TRY(open_port(*security.secure_port, true));
         log_info("server", "serving clients with TLS on {}",
                  x_secure_listener->local().to_string());
+        if (security.required_schemes.empty() && !is_local(security.secure_port->host) &&
+            security.tls.context->settings().client_auth != tls::ClientAuth::required) {
+            log_info(
+                "server",
+                "whoever reaches secureClientPort is served without a login; ssl.clientAuth=need or enforce.auth.enabled ends that");
+        }
     }
     if (!x_options.has_client_port) {
         return {};

@@ -330,6 +330,59 @@ def all_security(binaries):
         checks.equal("no broker was denied anything", re.findall(r"User:broker is Denied.*", logs), [])
 
 
+def changed_logins(cluster):
+    """Both brokers get another login among themselves, and the second one other users."""
+    def alter(broker, *settings, how="--add-config"):
+        return run(cluster.binaries / "kafka-configs.sh", "--bootstrap-server", broker.address, "--alter", "--broker", broker.id, how, ",".join(settings))
+
+    def users(*names):
+        entry = jaas("PLAIN", username="peer", password="peer-secret", **{f"user_{name}": f"{name}-secret" for name in ("peer", *names)})
+        return mechanism_line("PLAIN", "sasl.jaas.config", f"[{entry}]")
+
+    def is_taken(user):
+        with Wire(second.secure_port) as wire:
+            return error_of(log_in(wire, "PLAIN", f"\0{user}\0{user}-secret".encode())) == 0
+
+    def is_offered(mechanism):
+        with Wire(second.secure_port) as wire:
+            return error_of(wire.ask(17, 1, text(mechanism))) == 0
+
+    first, second = cluster.brokers
+    for broker in cluster.brokers:
+        broker.stop()
+        broker.settings.append("password.encoder.secret=encoder-secret")
+        broker.start()
+    with Wire(second.secure_port) as session, Wire(second.secure_port) as begun:
+        log_in(session, "PLAIN", b"\0bob\0bob-secret")
+        begun.ask(17, 1, text("PLAIN"))
+        changed = [alter(broker, users("ann", "cy")) for broker in cluster.brokers]
+        checks.check("kafka-configs.sh changes the users of PLAIN", eventually(lambda: is_taken("cy")) and not is_taken("bob"), changed)
+        checks.check("a session goes on, and so does a login that has begun",
+                     session.ask(*METADATA) and error_of(begun.ask(36, 1, struct.pack(">i", 15) + b"\0bob\0bob-secret")) == 0)
+    for setting, told in ((mechanism_line("PLAIN", "sasl.jaas.config", "[com.sun.security.auth.module.JndiLoginModule required;]"), "needs a JAAS entry of"),
+                          ("listener.name.secure.sasl.enabled.mechanisms=PLAIN", "must be one of sasl.enabled.mechanisms"),
+                          (mechanism_line("OAUTHBEARER", "sasl.oauthbearer.jwks.endpoint.url", "file:/etc/passwd"), "at start only")):
+        done = alter(second, setting)
+        checks.check(f"a change is refused: {told}", told in done.stdout + done.stderr and is_taken("cy"), done)
+    for setting in "sasl.mechanism.inter.broker.protocol=PLAIN", "listener.name.secure.sasl.enabled.mechanisms=PLAIN":
+        changed = [alter(broker, setting) for broker in cluster.brokers]
+    checks.check("a mechanism is switched off", eventually(lambda: not is_offered("SCRAM-SHA-512")), changed)
+    second.stop()
+    second.settings.append(mechanism_line("PLAIN", "sasl.jaas.config", ""))
+    second.start()
+    checks.check("what is stored holds after a start, without an entry in the file", is_taken("cy") and not is_offered("SCRAM-SHA-512"))
+    checks.check("the broker that ran on logs in by its new mechanism",
+                 cluster.kcat("PLAIN", "cy", "cy-secret", "-P", "-t", "t", "-X", "acks=all", "-X", "retry.backoff.ms=20", stdin="x\n").returncode == 0)
+    second.settings.pop()
+    for broker in first, second:
+        alter(broker, "listener.name.secure.sasl.enabled.mechanisms", "sasl.mechanism.inter.broker.protocol", how="--delete-config")
+    checks.check("the file counts again for what is deleted", eventually(lambda: is_offered("SCRAM-SHA-512")))
+    second.stop()
+    second.start()
+    alter(second, mechanism_line("PLAIN", "sasl.jaas.config", "")[:-1], how="--delete-config")
+    checks.check("also its users", eventually(lambda: is_taken("bob")))
+
+
 def entry_for_scram(cluster):
     broker = cluster.brokers[1]
     broker.stop()
@@ -343,7 +396,8 @@ def main(binaries):
     require("kcat", "openssl")
     with contextlib.ExitStack() as stack:
         cluster = Cluster(stack, binaries)
-        for part in credentials, clients, over_tls, states, bearer_tokens, quotas, delegation, token_limits, checked_settings, entry_for_scram:
+        for part in (credentials, clients, over_tls, states, bearer_tokens, quotas, delegation, token_limits, checked_settings, changed_logins,
+                     entry_for_scram):
             part(cluster)
         log = cluster.first.log_text(10 ** 8)
         checks.check("the log names user and reason", "wrong password for user 'ann'" in log)

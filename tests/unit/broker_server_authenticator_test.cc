@@ -76,6 +76,13 @@ TEST_CASE_METHOD(SaslClient, "no request but ApiVersions is served before a logi
     REQUIRE(listener.authentications.failed == 1);
 }
 
+TEST_CASE_METHOD(SaslClient, "a login that has begun outlives its mechanism") {
+    REQUIRE_FALSE(shake("PLAIN").failure);
+    listener.mechanisms.clear();
+    REQUIRE_FALSE(show(plain("ann", "a")).failure);
+    REQUIRE(login.identity()->name == "ann");
+}
+
 TEST_CASE_METHOD(SaslClient, "a login without a limit lasts as long as its connection") {
     REQUIRE(log_in("PLAIN", plain("ann", "a")) == 0);
     REQUIRE(login.identity()->name == "ann");

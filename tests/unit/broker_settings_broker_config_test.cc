@@ -115,3 +115,18 @@ TEST_CASE("clients are told in Kafka's words what cannot change at run time") {
     // For plug-ins: every broker takes keys that it does not know.
     REQUIRE(told({{"my.plugin", "x"}}, true) == "ok");
 }
+
+TEST_CASE(
+    "logins change at run time for one broker, but not the addresses that it reads (CVE-2025-27817)") {
+    for (const char* key : {"sasl.enabled.mechanisms", "listener.name.sasl.sasl.enabled.mechanisms",
+                            "listener.name.a.scram-sha-256.sasl.jaas.config",
+                            "listener.name.a.plain.connections.max.reauth.ms"}) {
+        REQUIRE(check_dynamic({{key, "1"}}, false));
+        REQUIRE_FALSE(check_dynamic({{key, "1"}}, true));
+    }
+    for (const char* key : {"sasl.oauthbearer.token.endpoint.url",
+                            "listener.name.a.sasl.oauthbearer.jwks.endpoint.url",
+                            "listener.name.a.oauthbearer.sasl.oauthbearer.token.endpoint.url"}) {
+        REQUIRE_FALSE(check_dynamic({{key, "file:/etc/passwd"}}, false));
+    }
+}
