@@ -1,5 +1,5 @@
-// Stores in the formats that we parse ourselves, JKS and PEM, and the names in their certificates. The first byte chooses whether keys
-// are read. There is no store password, so the digest of a JKS file does not stand in the way.
+// Stores in all three formats, and the names in their certificates. The first byte chooses whether keys are read. There is no store
+// password, so the digest of a JKS file does not stand in the way. A store names its own rounds of hashing; those of the corpus have one.
 #include "lib/base/check.h"
 #include "lib/tls/store_reader.h"
 #include "tests/fuzz/fuzz_input.h"
@@ -9,10 +9,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     fuzz::Input input(data, size);
     const tls::StoreAccess access{.wants_keys = input.choice(2) == 1};
     const BytesView store = input.take(size);
-    // Encrypted PEM keys and PKCS12 are OpenSSL's to read, and name their own number of rounds.
-    const bool is_pem =
-        as_text(store).starts_with("-----BEGIN ") && !as_text(store).contains("ENCRYPTED");
-    const auto content = is_pem ? tls::read_store(store, access) : tls::read_jks(store, access);
+    const auto content = tls::read_store(store, access);
     if (!content) {
         return 0;
     }

@@ -531,7 +531,12 @@ def tls_stores():
     entries = (struct.pack(">IH2sq", 2, 2, b"ca", 0) + certificate +
                struct.pack(">IH3sqI", 1, 3, b"own", 0, len(sealed)) + sealed + struct.pack(">I", 1) + certificate)
     jks = struct.pack(">III", 0xfeedfeed, 2, 2) + entries + bytes(20)
-    return {"jks-trust": choose(0, jks), "jks-key": choose(1, jks), "pem": choose(0, pem), "pem-line": choose(1, pem.replace(b"\n", b" "))}
+    seeds = {"jks-trust": choose(0, jks), "jks-key": choose(1, jks), "pem": choose(0, pem), "pem-line": choose(1, pem.replace(b"\n", b" "))}
+    for cipher in "NONE", "PBE-SHA1-RC2-40", "PBE-SHA1-RC4-128", "PBE-MD5-DES", "AES-128-CBC":
+        store = subprocess.run(f"openssl pkcs12 -export -legacy -nokeys -iter 1 -nomac -certpbe {cipher} -passout pass:", shell=True, input=pem,
+                               capture_output=True, check=True).stdout
+        seeds[f"pkcs12-{cipher.lower()}"] = choose(1, store)
+    return seeds
 
 
 def main():

@@ -9,6 +9,7 @@ import pathlib
 import re
 import subprocess
 import sys
+import tarfile
 import tempfile
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "support"))
@@ -81,6 +82,9 @@ STEPS = [
         bin/kafka-topics.sh --bootstrap-server localhost:9092 --create --topic dev
         kill %1; wait %1; echo "ended: $?" """, ["Created topic dev.\n", "ended: 0\n"]),
 ]
+# Each library is code whose advisories have to be followed.
+LIBRARIES = {"brotlicommon", "brotlidec", "brotlienc", "cpp-httplib", "crypto", "fmt", "gcc_s", "isal", "jemalloc", "lz4", "pcre2-8",
+             "prometheus-cpp-core", "re2", "snappy", "spdlog", "ssl", "stdc++", "yaml-cpp", "z", "zstd"}
 
 
 def main():
@@ -93,6 +97,9 @@ def main():
         made = subprocess.run([SOURCE / "scripts/dist.sh", binaries, root.path / "tmp"], capture_output=True, text=True, check=False)
         version = re.search(r"project\(millrace VERSION ([\d.]+)", (SOURCE / "CMakeLists.txt").read_text())[1]
         checks.check("packed under its version", f"/millrace-{version}-linux-{os.uname().machine}.tar.gz" in made.stdout, made.stdout + made.stderr)
+        with tarfile.open(next(root.path.glob("tmp/*.tar.gz"))) as archive:
+            found = {name for path in archive.getnames() for name in re.findall(r"/lib/lib([^/]+)\.so", path)}
+        checks.equal("no library comes along unnoticed", found - LIBRARIES, set())
         for what, typed, wanted in STEPS:
             shown = root.run("bash", "-c", typed).stdout
             missing = [text for text in wanted if text not in shown]

@@ -160,14 +160,14 @@ class JavaBroker(Broker):
 
 class RecordLoad:
     """An idempotent producer, the program rdkafka_load, and the comparison of what it had acknowledged with what the topic holds. For a
-    with statement."""
+    with statement. settings: of librdkafka, each as name=value."""
 
     LINE = 20  # bytes of an acknowledgement in the file
 
-    def __init__(self, program, addresses, topic, partitions, file):
+    def __init__(self, program, addresses, topic, partitions, file, settings=()):
         self.program = program
         self.file = file
-        self.arguments = [addresses, topic, str(partitions), file]
+        self.arguments = [addresses, topic, str(partitions), file, *settings]
         self.process = None
 
     def __enter__(self):

@@ -17,10 +17,10 @@ logging.disable(logging.CRITICAL)
 class Witness:
     """A client of others with an ephemeral node and a watch, both of which have to outlive its servers."""
 
-    def __init__(self, hosts):
+    def __init__(self, hosts, **options):
         self.states = []
         self.seen = []
-        self.client = KazooClient(hosts=hosts, timeout=20)
+        self.client = KazooClient(hosts=hosts, timeout=20, **options)
         self.client.add_listener(self.states.append)
         self.client.start(30)
         self.session = self.client.client_id[0]

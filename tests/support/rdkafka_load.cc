@@ -3,6 +3,7 @@
 //       n % PARTITIONS; each acknowledged one becomes a line "number offset" of FILE. TERM ends it once everything is acknowledged.
 //   rdkafka_load verify ADDRESS TOPIC PARTITIONS FILE  reads the topic to its end: every line of FILE must be there with its
 //       offset, and the numbers of a partition must rise without gaps or repetitions.
+// Further words are settings of librdkafka, each NAME=VALUE.
 #include <librdkafka/rdkafkacpp.h>
 
 #include <array>
@@ -31,7 +32,12 @@ constexpr int kSilenceMax = 200;  // polls without a message until the end count
 
 using Settings = std::map<std::string, std::string>;
 
-std::unique_ptr<RdKafka::Conf> configuration(const Settings& settings) {
+Settings further_settings;
+
+std::unique_ptr<RdKafka::Conf> configuration(Settings settings) {
+    for (const auto& [name, value] : further_settings) {
+        settings[name] = value;
+    }
     std::unique_ptr<RdKafka::Conf> conf(RdKafka::Conf::create(RdKafka::Conf::CONF_GLOBAL));
     for (const auto& [name, value] : settings) {
         std::string error;
@@ -196,9 +202,15 @@ int verify(const std::string& address, const std::string& topic, int partitions,
 
 int main(int argc, char** argv) {
     const std::vector<std::string> words(argv + 1, argv + argc);
-    if (words.size() != 5 || (words[0] != "write" && words[0] != "verify")) {
-        std::cerr << "usage: rdkafka_load write|verify ADDRESS TOPIC PARTITIONS FILE\n";
+    if (words.size() < 5 || (words[0] != "write" && words[0] != "verify")) {
+        std::cerr
+            << "usage: rdkafka_load write|verify ADDRESS TOPIC PARTITIONS FILE [NAME=VALUE...]\n";
         return 2;
+    }
+    for (std::size_t i = 5; i < words.size(); ++i) {
+        const std::size_t equals = words[i].find('=');
+        millrace::testing::further_settings[words[i].substr(0, equals)] =
+            words[i].substr(equals + 1);
     }
     const auto run = words[0] == "write" ? millrace::testing::write : millrace::testing::verify;
     return run(words[1], words[2], std::atoi(words[3].c_str()), words[4].c_str());

@@ -46,8 +46,8 @@ def sasl_broker(program, folder, zookeeper, broker_id, settings):
     return broker
 
 
-def mechanism_line(mechanism, key, value):
-    return f"listener.name.secure.{mechanism.lower()}.{key}={value}"
+def mechanism_line(mechanism, key, value, listener="secure"):
+    return f"listener.name.{listener}.{mechanism.lower()}.{key}={value}"
 
 
 def created_token(output):
@@ -86,10 +86,10 @@ class Provider(http.server.ThreadingHTTPServer):
             signature = b"".join(number[-32:].rjust(32, b"\0") for number in (first, second))
         return f"{text}.{encoded(signature)}"
 
-    def broker_lines(self):
-        return [mechanism_line("OAUTHBEARER", "sasl.jaas.config", jaas("OAUTHBEARER")),
+    def broker_lines(self, listener="secure"):
+        return [mechanism_line("OAUTHBEARER", "sasl.jaas.config", jaas("OAUTHBEARER"), listener),
                 mechanism_line("OAUTHBEARER", "sasl.server.callback.handler.class",
-                               f"{PACKAGE}.oauthbearer.OAuthBearerValidatorCallbackHandler"),
+                               f"{PACKAGE}.oauthbearer.OAuthBearerValidatorCallbackHandler", listener),
                 f"sasl.oauthbearer.jwks.endpoint.url={self.url}/keys", "sasl.oauthbearer.expected.issuer=idp",
                 "sasl.oauthbearer.expected.audience=kafka"]
 

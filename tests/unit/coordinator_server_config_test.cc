@@ -306,6 +306,11 @@ TEST_CASE("the environment is below the file, -D above it") {
     REQUIRE(options_of(kLeast + "readonlymode.enabled=true\n")->four_letter.allows("isro"));
 }
 
+TEST_CASE("no header of HTTP can name a client's address (CVE-2024-51504)") {
+    REQUIRE(error_of(kLeast + "IPAuthenticationProvider.usexforwardedfor=true\n")
+                .contains("usexforwardedfor"));
+}
+
 TEST_CASE("secrets are not among the settings shown") {
     const auto options =
         options_of(kLeast + "DigestAuthenticationProvider.superDigest=super:secret\n");

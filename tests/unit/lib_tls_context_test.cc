@@ -167,6 +167,11 @@ TEST_CASE("a refused certificate is named with the reason") {
         "printf '[ca]\\ndefault_ca=d\\n[d]\\ndatabase=index\\ndefault_md=sha256\\n' >cnf; : >index; "
         "ca='openssl ca -config cnf -cert ca.crt -keyfile ca.key'; "
         "$ca -revoke alice.crt >&2 && $ca -gencrl -crldays 1 -out ca.crl");
+    pki.run(
+        "printf 'policy=p\\nserial=serial\\nnew_certs_dir=.\\n[p]\\ncommonName=supplied\\n' >>cnf; echo 01 >serial; "
+        "openssl req -new -key alice.key -subj /CN=early -out early.csr && openssl ca -batch -notext -config cnf -cert ca.crt -keyfile ca.key "
+        "-startdate 20990101000000Z -enddate 20990102000000Z -in early.csr | cat - alice.key >early.pem");
+    REQUIRE_THAT(handshake(pki.settings("early"), server), Contains("'CN=early' is not valid yet"));
     server.crl_paths = {pki.path("ca.crl")};
     REQUIRE_THAT(handshake(pki.settings("alice"), server), Contains("'CN=alice' is revoked"));
     REQUIRE(handshake(pki.settings("server"), server) == "no error");
