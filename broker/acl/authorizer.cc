@@ -84,29 +84,79 @@ Shape shape_of(const ResourcePattern& pattern) {
 
 // A principal that ACLs or super.users name.
 struct Holder {
+    std::uint64_t id = 0;  // never used again
     bool is_super_user = false;
     // How many of its patterns have each shape. A decision makes one look-up for each.
     boost::container::small_flat_map<Shape, std::uint32_t, 3> shapes;
     std::set<const ResourcePattern*, ByValue> patterns;  // keys of Authorizer::x_acls
 };
 
-struct GrantKey {
-    const Holder* holder = nullptr;
-    ResourceType type = ResourceType::unknown;
-    PatternType pattern_type = PatternType::unknown;
-    std::string_view name;  // in a key of Authorizer::x_acls
+// A name within a scope. That of a principal has its type as the scope; that of a pattern, a holder and the pattern's types.
+template <class Scope>
+struct Key {
+    Scope scope;
+    std::string_view name;
 
-    bool operator==(const GrantKey&) const = default;
+    bool operator==(const Key&) const = default;
 };
 
-struct Hash {
-    std::size_t operator()(const kafka::Principal& principal) const {
-        return std::hash<std::string_view>()(principal.name);
+// A key as a table holds it. With many ACLs a decision waits for memory most of its time, once for each pointer that it follows.
+// So names of the usual length lie in the table itself.
+template <class Scope, class StoredScope = Scope>
+struct StoredKey {
+    explicit StoredKey(const Key<Scope>& key)
+        : scope(key.scope), name(key.name.begin(), key.name.end()) {}
+    Key<Scope> view() const { return {scope, {name.data(), name.size()}}; }
+
+    StoredScope scope;
+    boost::container::small_vector<char, 40> name;
+};
+
+struct GrantScope {
+    std::uint64_t holder = 0;
+    ResourceType type = ResourceType::unknown;
+    PatternType pattern_type = PatternType::unknown;
+
+    bool operator==(const GrantScope&) const = default;
+};
+
+using HolderKey = Key<std::string_view>;
+using StoredHolderKey = StoredKey<std::string_view, std::string>;
+using GrantKey = Key<GrantScope>;
+using StoredGrantKey = StoredKey<GrantScope>;
+
+HolderKey key_of(const kafka::Principal& principal) {
+    return {principal.type, principal.name};
+}
+
+GrantKey key_of(const Holder& holder, const ResourcePattern& pattern) {
+    return {{holder.id, pattern.type, pattern.pattern_type}, pattern.name};
+}
+
+// Hash and equality of keys, stored or not.
+struct ByKey {
+    using is_transparent = void;
+
+    std::size_t operator()(const HolderKey& key) const {
+        return std::hash<std::string_view>()(key.name);
     }
     std::size_t operator()(const GrantKey& key) const {
-        return std::hash<std::string_view>()(key.name) + std::hash<const Holder*>()(key.holder) +
-               (2 * static_cast<std::size_t>(key.type)) +
-               static_cast<std::size_t>(key.pattern_type);
+        const auto& [holder, type, pattern_type] = key.scope;
+        return std::hash<std::string_view>()(key.name) + (holder << 16U) +
+               (static_cast<std::size_t>(type) << 8U) + static_cast<std::size_t>(pattern_type);
+    }
+    template <class... Scopes>
+    std::size_t operator()(const StoredKey<Scopes...>& key) const {
+        return (*this)(key.view());
+    }
+
+    template <class Scope, class Stored>
+    bool operator()(const Key<Scope>& a, const Stored& b) const {
+        return a == b.view();
+    }
+    template <class... Scopes>
+    bool operator()(const StoredKey<Scopes...>& a, const StoredKey<Scopes...>& b) const {
+        return a.view() == b.view();
     }
 };
 
@@ -114,15 +164,17 @@ struct Hash {
 
 class Authorizer::Index {
  public:
-    explicit Index(const std::vector<kafka::Principal>& super_users) {
-        for (const kafka::Principal& principal : super_users) {
+    explicit Index(const Options& options) : x_tracks_cover(options.allow_without_acl) {
+        for (const kafka::Principal& principal : options.super_users) {
             obtain(principal).is_super_user = true;
         }
     }
 
     // The pattern stays where it is until remove is called with the same entries.
     void add(const ResourcePattern& pattern, const Entries& entries) {
-        link(x_covered, pattern);
+        if (x_tracks_cover) {
+            link(x_covered, pattern);
+        }
         for (const kafka::AclEntry& entry : entries) {
             if (const auto principal = kafka::parse_principal(entry.principal)) {
                 Grant& grant =
@@ -138,11 +190,11 @@ class Authorizer::Index {
         unlink(x_everybody, pattern);
         for (const kafka::AclEntry& entry : entries) {
             const auto principal = kafka::parse_principal(entry.principal);
-            const auto found = principal ? x_holders.find(*principal) : x_holders.end();
+            const auto found = principal ? x_holders.find(key_of(*principal)) : x_holders.end();
             if (found == x_holders.end()) {
                 continue;
             }
-            Holder& holder = *found->second;
+            Holder& holder = found->second;
             unlink(holder, pattern);
             if (holder.patterns.empty() && !holder.is_super_user) {
                 x_holders.erase(found);
@@ -152,8 +204,8 @@ class Authorizer::Index {
 
     // One without patterns for a principal that nothing names.
     const Holder& holder_of(const kafka::Principal& principal) const {
-        const auto found = x_holders.find(principal);
-        return found == x_holders.end() ? x_nobody : *found->second;
+        const auto found = x_holders.find(key_of(principal));
+        return found == x_holders.end() ? x_nobody : found->second;
     }
     const Holder& everybody() const { return x_everybody; }
 
@@ -175,7 +227,7 @@ class Authorizer::Index {
         return found;
     }
 
-    // Whether the resource has ACLs, whomever they are for.
+    // Whether the resource has ACLs, whomever they are for. Only with allow_without_acl.
     bool is_covered(ResourceType type, std::string_view name) const {
         bool found = false;
         visit(x_covered, type, name, false, [&](const Grant&) { found = true; });
@@ -188,18 +240,15 @@ class Authorizer::Index {
     }
 
     Holder& obtain(const kafka::Principal& principal) {
-        std::unique_ptr<Holder>& holder = x_holders[principal];
-        if (holder == nullptr) {
-            holder = std::make_unique<Holder>();
-        }
-        return *holder;
+        return x_holders.try_emplace(StoredHolderKey(key_of(principal)), Holder{.id = ++x_last_id})
+            .first->second;
     }
 
     Grant& link(Holder& holder, const ResourcePattern& pattern) {
         if (holder.patterns.insert(&pattern).second) {
             ++holder.shapes[shape_of(pattern)];
         }
-        return x_grants[{&holder, pattern.type, pattern.pattern_type, pattern.name}];
+        return x_grants[StoredGrantKey(key_of(holder, pattern))];
     }
 
     void unlink(Holder& holder, const ResourcePattern& pattern) {
@@ -209,7 +258,7 @@ class Authorizer::Index {
         if (const auto shape = holder.shapes.find(shape_of(pattern)); --shape->second == 0) {
             holder.shapes.erase(shape);
         }
-        x_grants.erase({&holder, pattern.type, pattern.pattern_type, pattern.name});
+        x_grants.erase(x_grants.find(key_of(holder, pattern)));
     }
 
     template <class Visitor>
@@ -228,21 +277,24 @@ class Authorizer::Index {
                 continue;
             }
             if (shape.kind == Shape::Kind::prefix) {
-                visit({&holder, type, PatternType::prefixed, name.substr(0, shape.prefix_length)},
-                      visitor);
+                visit(
+                    {{holder.id, type, PatternType::prefixed}, name.substr(0, shape.prefix_length)},
+                    visitor);
             } else if (!prefixes_only) {
-                visit({&holder, type, PatternType::literal,
+                visit({{holder.id, type, PatternType::literal},
                        shape.kind == Shape::Kind::literal ? name : kafka::kAclWildcard},
                       visitor);
             }
         }
     }
 
-    boost::unordered_flat_map<kafka::Principal, std::unique_ptr<Holder>, Hash> x_holders;
-    Holder x_everybody;  // User:*
-    Holder x_covered;    // has every pattern, with empty grants
-    const Holder x_nobody{};
-    boost::unordered_flat_map<GrantKey, Grant, Hash> x_grants;
+    const bool x_tracks_cover;
+    const Holder x_nobody{.id = 0};
+    Holder x_everybody{.id = 1};  // User:*
+    Holder x_covered{.id = 2};    // has every pattern, with empty grants
+    std::uint64_t x_last_id = 2;
+    boost::unordered_flat_map<StoredHolderKey, Holder, ByKey, ByKey> x_holders;
+    boost::unordered_flat_map<StoredGrantKey, Grant, ByKey, ByKey> x_grants;
 };
 
 std::string host_of(std::string_view address) {
@@ -266,8 +318,7 @@ std::string host_of(std::string_view address) {
 }
 
 Authorizer::Authorizer(const Options& options)
-    : x_allow_without_acl(options.allow_without_acl),
-      x_index(std::make_unique<Index>(options.super_users)) {}
+    : x_allow_without_acl(options.allow_without_acl), x_index(std::make_unique<Index>(options)) {}
 
 Authorizer::~Authorizer() = default;
 
@@ -304,8 +355,8 @@ bool Authorizer::allows_any(Client client, AclOperation operation, ResourceType 
     const std::array holders{&own, &x_index->everybody()};
     Verdict wildcard;
     for (const Holder* holder : holders) {
-        wildcard.add(x_index->verdict_at({holder, type, PatternType::literal, kafka::kAclWildcard},
-                                         client.host));
+        wildcard.add(x_index->verdict_at(
+            {{holder->id, type, PatternType::literal}, kafka::kAclWildcard}, client.host));
     }
     if ((wildcard.denied & wanted) != 0) {
         return false;

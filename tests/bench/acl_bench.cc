@@ -1,4 +1,5 @@
 // CPU nanoseconds of one decision of the authorizer with 100,000 ACLs, in several shapes. The target is 300.
+// Prints a line for each figure: its name, a tab, the number.
 #include <fmt/format.h>
 
 #include "broker/acl/authorizer.h"
@@ -62,8 +63,9 @@ void measure(const Shape& shape) {
     authorizer.set({ResourceType::topic, PatternType::prefixed, "secret."},
                    {{"User:*", "*", kafka::AclOperation::all, kafka::AclPermission::deny}});
     CHECK(authorizer.size() == kAcls + 1);
-    fmt::print("{:<44}{:>14.0f}{:>14.0f}\n", shape.name, nanoseconds(authorizer, questions, 1'000),
-               nanoseconds(authorizer, questions, kAcls));
+    fmt::print("{}, 1% used\t{:.0f}\n", shape.name,
+               nanoseconds(authorizer, questions, kAcls / 100));
+    fmt::print("{}, all used\t{:.0f}\n", shape.name, nanoseconds(authorizer, questions, kAcls));
 }
 
 }  // namespace
@@ -72,9 +74,8 @@ void measure(const Shape& shape) {
 int main() {
     using enum millrace::kafka::PatternType;
     using millrace::broker::acl::measure;
-    fmt::print("{:<44}{:>14}{:>14}\n", "ns of a decision, with ACLs in use:", "1,000", "all");
-    measure({"1 user, 100,000 topics", 1, 100'000, literal});
-    measure({"1,000 users, 10,000 topics", 1'000, 10'000, literal});
-    measure({"1,000 users, 10,000 prefixes", 1'000, 10'000, prefixed});
-    measure({"100,000 users, 20 topics", 100'000, 20, literal});
+    measure({"1 user, 100k topics", 1, 100'000, literal});
+    measure({"1k users, 10k topics", 1'000, 10'000, literal});
+    measure({"1k users, 10k prefixes", 1'000, 10'000, prefixed});
+    measure({"100k users, 20 topics", 100'000, 20, literal});
 }

@@ -205,6 +205,10 @@ class Bench:
 
         return Server(folder, command, 0, serves_resources)
 
+    def acl_decisions(self):
+        printed = subprocess.run([self.tests / "acl_bench"], stdout=subprocess.PIPE, text=True, check=True).stdout
+        return {name: float(figure) for name, figure in (line.split("\t") for line in printed.splitlines())}
+
     def attempt(self, title, rounds, ours):
         """The next figures of one side; none when it fails, which is said, or has failed."""
         try:
@@ -249,6 +253,7 @@ class Bench:
         for title, measure in Brokers(self.bin, self.jars["kafka"], self.quick).rows().items():
             self.compare(title, measure)
         self.compare("broker TLS", lambda ours: measure_tls(self.bin, None if ours else self.jars["kafka"], self.quick))
+        self.alone("ns of an ACL decision", self.acl_decisions)
         self.alone("operator idle", lambda: self.run_idle(lambda: (self.operator(), [])))
         shutil.rmtree(self.folder)
         return 1 if self.failed else 0

@@ -2,6 +2,7 @@
 P-256, AES-128-GCM and an RSA key of 2048 bits; messages have 1 KiB and are acknowledged from the page cache."""
 import contextlib
 import pathlib
+import socket
 import subprocess
 import sys
 import tempfile
@@ -38,7 +39,7 @@ def start_broker(stack, binaries, jars):
 
 def measure_tls(binaries, jars, quick):
     """jars: of Apache Kafka, or None for our broker."""
-    messages, handshakes = (100_000, 500) if quick else (1_000_000, 3000)
+    messages, handshakes = (100_000, 500) if quick else (500_000, 1500)
     with contextlib.ExitStack() as stack:
         broker, port, authority = start_broker(stack, binaries, jars)
         context = authority.client()
@@ -54,6 +55,7 @@ def measure_tls(binaries, jars, quick):
             session = None
             for _ in range(handshakes):
                 with TlsWire(port, context, session) as wire:
+                    wire.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
                     wire.send(API_VERSIONS)
                     wire.answer()
                     if session and not wire.socket.session_reused:
