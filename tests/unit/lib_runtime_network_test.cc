@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "lib/base/log.h"
+#include "lib/runtime/epoll/connect_attempt.h"
 #include "lib/runtime/epoll/epoll_network.h"
 #include "lib/runtime/epoll/socket.h"
 #include "lib/runtime/posix/posix_file_system.h"
@@ -440,6 +441,36 @@ TEST_CASE("names are resolved, and unknown ones are told with their name") {
     });
     run_until(loop, [&] { return accepted && failure.has_value(); });
     REQUIRE(failure->find("no-such-host.invalid") != std::string::npos);
+}
+
+TEST_CASE("a name whose address does not answer is looked up until it has another one") {
+    EpollLoop loop;
+    EpollNetwork network(loop);
+    // Its one place in the backlog is taken.
+    OwnedDescriptor full = *open_socket(AF_INET);
+    SocketAddress any = *numeric_address({"127.0.0.1", 0});
+    REQUIRE(::bind(full.get(), any.get(), any.length) == 0);
+    REQUIRE(::listen(full.get(), 0) == 0);
+    const SocketAddress silent = local_address(full.get());
+    std::unique_ptr<Stream> queued;
+    network.connect(silent.to_endpoint(), 60s,
+                    [&](Result<std::unique_ptr<Stream>> made) { queued = std::move(*made); });
+    run_until(loop, [&] { return queued != nullptr; });
+    const auto listener = *network.listen({"127.0.0.1", 0}, {}, [](std::unique_ptr<Stream>) {});
+
+    const std::vector<Result<std::vector<SocketAddress>>> answers{
+        std::vector{silent}, fail(Errc::connection_lost, "the name server is away"),
+        std::vector{silent}, std::vector{*numeric_address(listener->local())}};
+    std::size_t asked = 0;
+    std::optional<Result<std::unique_ptr<Stream>>> end;
+    ConnectAttempt attempt(loop, {"moved", 1},
+                           [&](Result<std::unique_ptr<Stream>> made) { end = std::move(made); });
+    attempt.start(60s, [] {});
+    attempt.follow_name(
+        [&] { attempt.on_resolved(answers[std::min(asked++, answers.size() - 1)]); });
+    run_until(loop, [&] { return end.has_value(); });
+    REQUIRE(end->has_value());
+    REQUIRE((**end)->peer() == listener->local());
 }
 
 TEST_CASE("a port in use is told as such") {

@@ -3,12 +3,20 @@
 #include <fmt/format.h>
 #include <sys/epoll.h>
 
+#include <algorithm>
+
 #include "lib/runtime/epoll/epoll_stream.h"
 #include "lib/runtime/posix/posix_error.h"
 
 namespace millrace::runtime {
+namespace {
+
+constexpr Duration kLookUpPause = 500ms;
+
+}  // namespace
 
 ConnectAttempt::~ConnectAttempt() {
+    x_loop.cancel(x_look_up_timer);
     x_loop.cancel(x_timer);
     drop_socket();
 }
@@ -22,8 +30,25 @@ void ConnectAttempt::start(Duration timeout, Task forget) {
     });
 }
 
+void ConnectAttempt::follow_name(Task look_up) {
+    x_look_up = std::move(look_up);
+    x_look_up();
+}
+
 void ConnectAttempt::on_resolved(Result<std::vector<SocketAddress>> addresses) {
     if (x_on_connected == nullptr) {
+        return;
+    }
+    if (x_look_up != nullptr) {
+        x_look_up_timer = x_loop.run_after(kLookUpPause, [this] {
+            x_look_up_timer = TimerId::none;
+            x_look_up();
+        });
+    }
+    // A slow connection goes on as long as the name may still mean it.
+    if (x_watched &&
+        (!addresses || std::ranges::count(*addresses, x_addresses[x_next - 1].to_endpoint(),
+                                          &SocketAddress::to_endpoint) > 0)) {
         return;
     }
     if (!addresses) {
@@ -31,6 +56,7 @@ void ConnectAttempt::on_resolved(Result<std::vector<SocketAddress>> addresses) {
         return;
     }
     x_addresses = std::move(*addresses);
+    x_next = 0;
     try_next();
 }
 
@@ -102,6 +128,7 @@ void ConnectAttempt::finish(Result<std::unique_ptr<Stream>> result) {
     drop_socket();
     x_loop.cancel(x_timer);
     x_timer = TimerId::none;
+    x_loop.cancel(std::exchange(x_look_up_timer, TimerId::none));
     // forget destroys this object.
     Network::ConnectCallback callback = std::exchange(x_on_connected, nullptr);
     Task forget = std::move(x_forget);

@@ -1,4 +1,5 @@
-// One connect: the addresses of a name, tried in turn within one time limit.
+// One connect: the addresses of a name, tried in turn within one time limit. While an address does not answer, the name is looked up again: a
+// server that comes back elsewhere, as a pod does, leaves its former address in caches, and nobody there refuses the connection.
 #pragma once
 
 #include <memory>
@@ -20,6 +21,8 @@ class ConnectAttempt final : private Watched {
 
     // forget is called once, just before the callback; it lets go of the attempt.
     void start(Duration timeout, Task forget);
+    // For a name. look_up is called now and whenever an address is silent; each call is answered by on_resolved.
+    void follow_name(Task look_up);
     void on_resolved(Result<std::vector<SocketAddress>> addresses);
 
  private:
@@ -35,6 +38,7 @@ class ConnectAttempt final : private Watched {
     Endpoint x_to;
     Network::ConnectCallback x_on_connected;
     Task x_forget;
+    Task x_look_up;
     std::vector<SocketAddress> x_addresses;
     std::size_t x_next = 0;
     std::string x_last_error = "the name has no address";
@@ -42,6 +46,7 @@ class ConnectAttempt final : private Watched {
     WatchId x_watch{};
     bool x_watched = false;
     TimerId x_timer = TimerId::none;
+    TimerId x_look_up_timer = TimerId::none;
 };
 
 }  // namespace millrace::runtime

@@ -83,7 +83,8 @@ void EpollNetwork::connect(const Endpoint& to, Duration timeout, ConnectCallback
         });
         return;
     }
-    resolve_for(attempt, to);
+    attempt->follow_name(
+        [this, weak = std::weak_ptr(attempt), to] { resolve_for(weak.lock(), to); });
 }
 
 void EpollNetwork::resolve_for(const std::shared_ptr<ConnectAttempt>& attempt, const Endpoint& to) {
