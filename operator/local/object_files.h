@@ -1,5 +1,6 @@
-// The store on a disk: one file per object below DIRECTORY/objects, replaced atomically, written in the order of the changes by
-// the disk pool. Several changes of one object that wait together become one write.
+// The store on a disk. DIRECTORY/objects/log has a line for each change, "put RESOURCE JSON" or "delete RESOURCE JSON"; the last line
+// about an object counts. Changes that wait together share one write and one sync. A log that has grown to twice what its objects need
+// is replaced by one without the outdated lines.
 #pragma once
 
 #include <deque>
@@ -20,21 +21,15 @@ class ObjectFiles {
                                                      const std::string& directory);
     ~ObjectFiles();
 
-    // Reads everything back into an empty store and continues its numbering. Files that are no objects are set aside under
-    // their name with ".bad". Afterwards every change of the store is written.
+    // Reads everything back into an empty store and continues its numbering. Lines that hold no object are left out, and the log as it
+    // was is kept as "log.bad". Afterwards every change of the store is written.
     Status load(Store& store);
 
     // Runs once all changes up to the revision are on the disk, at once when they are. After a failed write the status is its
     // error, for ever.
     void when_durable(std::uint64_t revision, std::move_only_function<void(const Status&)> then);
 
-    std::uint64_t files_set_aside() const { return x_set_aside; }
-
  private:
-    struct Pending {
-        std::shared_ptr<const std::string> text;  // null: remove
-        std::uint64_t revision = 0;
-    };
     struct Waiter {
         std::uint64_t revision = 0;
         std::move_only_function<void(const Status&)> then;
@@ -43,10 +38,9 @@ class ObjectFiles {
 
     ObjectFiles(runtime::Runtime& runtime, std::string directory,
                 std::unique_ptr<runtime::FileLock> lock);
-    Status load_collection(Store& store, const std::string& resource, std::uint64_t& newest);
-    Status load_folder(Store& store, const std::string& resource, const std::string& folder,
-                       std::uint64_t& newest);
-    std::string path_of(const ObjectKey& key) const;
+    Status convert_single_files();
+    Status read_log(Store& store, std::uint64_t& newest);
+    std::string compacted() const;
     void take(const Change& change);
     void write_next();
     void finish(const Batch& batch);
@@ -56,7 +50,10 @@ class ObjectFiles {
     std::string x_directory;
     std::unique_ptr<runtime::FileLock> x_lock;
     runtime::DiskLane x_lane;
-    std::map<ObjectKey, Pending> x_pending;
+    std::map<ObjectKey, std::string> x_lines;    // the line that counts, of each object
+    std::map<ObjectKey, std::string> x_pending;  // lines that are not written yet
+    std::size_t x_lines_bytes = 0;
+    std::size_t x_log_bytes = 0;
     std::deque<Waiter> x_waiters;
     std::uint64_t x_taken = 0;    // newest revision handed to us
     std::uint64_t x_durable = 0;  // everything up to here is on the disk
@@ -64,7 +61,6 @@ class ObjectFiles {
         0;  // revisions up to here may be used without writing the reservation again
     bool x_writing = false;
     Status x_failure;
-    std::uint64_t x_set_aside = 0;
     std::shared_ptr<bool> x_alive;
 };
 

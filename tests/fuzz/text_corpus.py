@@ -151,6 +151,7 @@ def operator_api():
                  call("FILE", "/reserved-revision", "10000"), call("GET", f"{maps}/m"), call("PUT", f"{maps}/m", MAP)],
         "file-definition": [call("FILE", "/customresourcedefinitions.apiextensions.k8s.io/_cluster/widgets.example.dev.json",
                                  DEFINITION), call("POST", widgets, WIDGET)],
+        "file-log": [call("FILE", "/log", f"put pods {json.dumps(POD)}\ndelete pods {json.dumps(POD)}\nput pods {{\nput"), make],
         "file-broken": [call("FILE", "/pods/default/x.json", "{"), call("GET", "/api/v1/pods")],
         "review": [call("POST", "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews", {"spec": {}})],
         "wrong": [call("POST", maps, "{"), call("PATCH", f"{maps}/m", "[]"), call("GET", "/nowhere"), call("BREW", maps)],
