@@ -10,6 +10,8 @@ namespace millrace::kube_operator::kube {
 namespace {
 
 constexpr unsigned kWatchesMax = 512;  // one for each kind in each namespace
+constexpr unsigned kPageItems = 500;
+constexpr std::size_t kListBytesMax = 64 << 20;  // of all pages together
 
 using Json = nlohmann::json;
 using runtime::HttpRequest;
@@ -44,9 +46,9 @@ Error refusal(const HttpResponse& response) {
             message.empty() ? fmt::format("the API server answered {}", response.status) : message};
 }
 
-Result<JsonPtr> read_answer(Result<HttpResponse> response) {
+Result<Json> read_object(const Result<HttpResponse>& response) {
     if (!response) {
-        return fail(std::move(response).error());
+        return fail(response.error());
     }
     if (!response->ok()) {
         return fail(refusal(*response));
@@ -55,8 +57,52 @@ Result<JsonPtr> read_answer(Result<HttpResponse> response) {
     if (!value.is_object()) {
         return fail(Errc::malformed, "the API server answered with something else than an object");
     }
-    return std::make_shared<const Json>(std::move(value));
+    return value;
 }
+
+Result<JsonPtr> read_answer(const Result<HttpResponse>& response) {
+    return std::make_shared<const Json>(TRY(read_object(response)));
+}
+
+// A list that is read page by page, so that only what is kept of its items takes memory.
+struct Listing {
+    HttpRequest request;
+    Client::Reply reply;
+    Json items = Json::array();
+    std::size_t bytes = 0;
+
+    // The whole list after its last page. Null before that: the request then asks for the next one.
+    Result<JsonPtr> take(const Result<HttpResponse>& response) {
+        constexpr int kGone = 410;
+        if (response && response->status == kGone && request.query.erase("continue") > 0) {
+            // The server has forgotten the version of the first page. One piece cannot fail like that.
+            request.query.erase("limit");
+            items.clear();
+            bytes = 0;
+            return JsonPtr();
+        }
+        Json page = TRY(read_object(response));
+        bytes += response->body.size();
+        if (bytes > kListBytesMax) {
+            return fail(Errc::too_large, fmt::format("the list is above {} bytes", kListBytesMax));
+        }
+        if (!page["items"].is_array()) {
+            return fail(Errc::malformed, "the API server answered with a list without items");
+        }
+        for (Json& item : page["items"]) {
+            if (value_at(item, {"metadata"}).is_object()) {
+                item["metadata"].erase("managedFields");
+            }
+            items.push_back(std::move(item));
+        }
+        request.query["continue"] = text_at(page, {"metadata", "continue"});
+        if (!request.query["continue"].empty()) {
+            return JsonPtr();
+        }
+        page["items"] = std::move(items);
+        return std::make_shared<const Json>(std::move(page));
+    }
+};
 
 class HttpWatch final : public Watch {
  public:
@@ -125,7 +171,9 @@ class ApiClient final : public Client {
         HttpRequest request;
         request.path = collection_path(type, scope.name_space);
         request.query = scope_query(scope);
-        start(std::move(request), std::move(reply));
+        request.query["limit"] = std::to_string(kPageItems);
+        identify(request);
+        read_page(std::make_unique<Listing>(std::move(request), std::move(reply)));
     }
 
     void create(const ResourceType& type, JsonPtr object, Reply reply) override {
@@ -248,8 +296,17 @@ class ApiClient final : public Client {
         identify(request);
         x_http->request(std::move(request),
                         [reply = std::move(reply)](Result<HttpResponse> response) mutable {
-                            reply(read_answer(std::move(response)));
+                            reply(read_answer(response));
                         });
+    }
+
+    void read_page(std::unique_ptr<Listing> listing) {
+        HttpRequest request = listing->request;
+        x_http->request(std::move(request), [this, listing = std::move(listing)](
+                                                const Result<HttpResponse>& response) mutable {
+            Result<JsonPtr> whole = listing->take(response);
+            whole && !*whole ? read_page(std::move(listing)) : listing->reply(std::move(whole));
+        });
     }
 
     ClientOptions x_options;

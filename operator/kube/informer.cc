@@ -2,6 +2,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "lib/base/check.h"
 #include "lib/base/log.h"
 #include "operator/kube/json_text.h"
 
@@ -28,16 +29,25 @@ void Informer::start(OnChange on_change, std::function<void()> on_synced) {
     read_list();
 }
 
+JsonPtr Informer::Entry::object() const {
+    if (parsed) {
+        return parsed;
+    }
+    Result<nlohmann::json> read = parse_json(text);
+    CHECK(read.has_value(), "the text was made of an object");
+    return std::make_shared<const nlohmann::json>(std::move(*read));
+}
+
 JsonPtr Informer::find(const ObjectName& name) const {
     auto found = x_objects.find(name);
-    return found == x_objects.end() ? nullptr : found->second;
+    return found == x_objects.end() ? nullptr : found->second.object();
 }
 
 std::vector<JsonPtr> Informer::all() const {
     std::vector<JsonPtr> out;
     out.reserve(x_objects.size());
-    for (const auto& [name, object] : x_objects) {
-        out.push_back(object);
+    for (const auto& [name, entry] : x_objects) {
+        out.push_back(entry.object());
     }
     return out;
 }
@@ -66,17 +76,14 @@ void Informer::take_list(const JsonPtr& list) {
         retry(true);
         return;
     }
-    std::map<ObjectName, JsonPtr> listed;
+    std::map<ObjectName, const nlohmann::json*> listed;
     for (const nlohmann::json& item : items) {
-        // The items of a list do not repeat their kind; everybody above wants it.
-        nlohmann::json object = item;
-        object["apiVersion"] = x_type.api_version();
-        object["kind"] = x_type.kind;
-        ObjectName name = name_of(object);
-        listed[std::move(name)] = std::make_shared<const nlohmann::json>(std::move(object));
+        if (item.is_object()) {
+            listed[name_of(item)] = &item;
+        }
     }
     std::vector<ObjectName> gone;
-    for (const auto& [name, object] : x_objects) {
+    for (const auto& [name, entry] : x_objects) {
         if (!listed.contains(name)) {
             gone.push_back(name);
         }
@@ -84,11 +91,15 @@ void Informer::take_list(const JsonPtr& list) {
     for (const ObjectName& name : gone) {
         erase(name);
     }
-    for (auto& [name, object] : listed) {
-        store(name, std::move(object));
+    for (const auto& [name, item] : listed) {
+        // The items of a list do not repeat their kind; everybody above wants it.
+        nlohmann::json object = *item;
+        object["apiVersion"] = x_type.api_version();
+        object["kind"] = x_type.kind;
+        store(name, std::make_shared<const nlohmann::json>(std::move(object)));
     }
     x_resource_version = text_at(*list, {"metadata", "resourceVersion"});
-    x_pause = x_limits.retry_first;
+    // The pause stays as it is: a server that answers every watch with 410 must not be asked for all objects five times a second.
     open_watch();
     if (!x_synced) {
         x_synced = true;
@@ -99,10 +110,10 @@ void Informer::take_list(const JsonPtr& list) {
 }
 
 void Informer::store(const ObjectName& name, JsonPtr object) {
-    JsonPtr& slot = x_objects[name];
-    const bool same = slot && value_at(*slot, {"metadata", "resourceVersion"}) ==
-                                  value_at(*object, {"metadata", "resourceVersion"});
-    if (same) {
+    std::string version = text_at(*object, {"metadata", "resourceVersion"});
+    const auto [slot, is_new] = x_objects.try_emplace(name);
+    Entry& entry = slot->second;
+    if (!is_new && entry.version == version) {
         return;
     }
     // Nobody reads them here, and they are half of a small object.
@@ -111,8 +122,15 @@ void Informer::store(const ObjectName& name, JsonPtr object) {
         lean["metadata"].erase("managedFields");
         object = std::make_shared<const nlohmann::json>(std::move(lean));
     }
-    const JsonPtr before = std::exchange(slot, std::move(object));
-    x_on_change(name, before, slot);
+    const JsonPtr before = is_new ? nullptr : entry.object();
+    entry.version = std::move(version);
+    if (x_limits.keeps_text) {
+        entry.text = to_text(*object);
+        entry.text.shrink_to_fit();
+    } else {
+        entry.parsed = object;
+    }
+    x_on_change(name, before, object);
 }
 
 void Informer::erase(const ObjectName& name) {
@@ -120,7 +138,7 @@ void Informer::erase(const ObjectName& name) {
     if (found == x_objects.end()) {
         return;
     }
-    const JsonPtr before = std::move(found->second);
+    const JsonPtr before = found->second.object();
     x_objects.erase(found);
     x_on_change(name, before, nullptr);
 }

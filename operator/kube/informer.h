@@ -15,6 +15,8 @@ struct InformerLimits {
     Duration retry_first = 200ms;
     Duration retry_longest = 30s;
     std::size_t objects_max = 100'000;  // a list above it is refused with too_large and tried again
+    // For kinds that come in thousands: objects are kept as text, in a sixth of the memory, and parsed whenever they are asked for.
+    bool keeps_text = false;
 };
 
 class Informer {
@@ -46,6 +48,14 @@ class Informer {
     std::uint64_t lists() const { return x_lists; }
 
  private:
+    struct Entry {
+        std::string version;
+        JsonPtr parsed;  // null: the text holds it
+        std::string text;
+
+        JsonPtr object() const;
+    };
+
     void read_list();
     void take_list(const JsonPtr& list);
     void open_watch();
@@ -62,7 +72,7 @@ class Informer {
     InformerLimits x_limits;
     OnChange x_on_change;
     std::function<void()> x_on_synced;
-    std::map<ObjectName, JsonPtr> x_objects;
+    std::map<ObjectName, Entry> x_objects;
     std::unique_ptr<Watch> x_watch;
     std::string x_resource_version;
     runtime::TimerId x_timer = runtime::TimerId::none;

@@ -12,21 +12,34 @@ const nlohmann::json& null_value() {
     return null;
 }
 
+// Looked at before parsing. The library's own hook for this walks an array again after each of its items.
+bool is_too_deep(std::string_view text) {
+    int depth = 0;
+    bool is_quoted = false;
+    for (std::size_t i = 0; i < text.size() && depth <= kDepthMax; ++i) {
+        const char c = text[i];
+        if (c == '\\') {
+            ++i;
+        } else if (c == '"') {
+            is_quoted = !is_quoted;
+        } else if (!is_quoted && (c == '[' || c == '{')) {
+            ++depth;
+        } else if (!is_quoted && (c == ']' || c == '}')) {
+            --depth;
+        }
+    }
+    return depth > kDepthMax;
+}
+
 }  // namespace
 
 Result<nlohmann::json> parse_json(std::string_view text) {
-    bool too_deep = false;
-    auto check_depth = [&too_deep](int depth, nlohmann::json::parse_event_t, nlohmann::json&) {
-        too_deep = too_deep || depth > kDepthMax;
-        return !too_deep;
-    };
+    if (is_too_deep(text)) {
+        return fail(Errc::malformed,
+                    fmt::format("JSON is nested deeper than {} levels", kDepthMax));
+    }
     try {
-        nlohmann::json value = nlohmann::json::parse(text, check_depth);
-        if (too_deep) {
-            return fail(Errc::malformed,
-                        fmt::format("JSON is nested deeper than {} levels", kDepthMax));
-        }
-        return value;
+        return nlohmann::json::parse(text);
     } catch (const nlohmann::json::parse_error& error) {
         return fail(Errc::malformed, fmt::format("not JSON at byte {}", error.byte));
     } catch (const nlohmann::json::exception&) {

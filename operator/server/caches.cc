@@ -30,7 +30,8 @@ Caches::Caches(runtime::Loop& loop, kube::Client& client, std::set<std::string> 
             x_informers.emplace(
                 kind, std::make_unique<kube::Informer>(
                           loop, client, type_of(kind),
-                          kube::ListScope{name_space, std::string(selector), std::string()}));
+                          kube::ListScope{name_space, std::string(selector), std::string()},
+                          kube::InformerLimits{.keeps_text = kind == kTopicKind}));
         }
     };
     for (const api::Kind& kind : api::all_kinds()) {
@@ -119,7 +120,7 @@ std::vector<kube::JsonPtr> Caches::all(std::string_view kind, const std::string&
     }
     if (!name_space.empty()) {
         std::erase_if(objects, [&](const kube::JsonPtr& object) {
-            return kube::name_of(*object).name_space != name_space;
+            return kube::text_at(*object, {"metadata", "namespace"}) != name_space;
         });
     }
     return objects;
@@ -179,8 +180,12 @@ std::vector<reconcile::PodView> Caches::pods(const kube::ObjectName& cluster,
                                              resources::Role role) const {
     std::vector<reconcile::PodView> pods;
     for (const kube::JsonPtr& object : all("Pod", cluster.name_space)) {
+        if (kube::text_at(*object, {"metadata", "labels", resources::kLabelCluster}) !=
+            cluster.name) {
+            continue;
+        }
         reconcile::PodView pod = read_pod(*object);
-        if (pod.cluster == cluster.name && pod.role == role) {
+        if (pod.role == role) {
             pod.deleting =
                 pod.deleting || x_deleted_pods.contains(pod.uid) || is_left_behind(*object);
             pods.push_back(std::move(pod));

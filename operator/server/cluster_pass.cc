@@ -51,8 +51,10 @@ std::vector<api::BrokerPool> settle_pools(World& world, const ObjectName& cluste
                                           bool has_cluster) {
     std::vector<api::BrokerPool> pools;
     for (const kube::JsonPtr& object : world.caches.all("BrokerPool", cluster.name_space)) {
-        Result<api::BrokerPool> pool = read_resource<api::BrokerPool>(object);
-        if (pool && pool->spec.cluster == cluster.name) {
+        if (kube::text_at(*object, {"spec", "clusterRef", "name"}) != cluster.name) {
+            continue;
+        }
+        if (Result<api::BrokerPool> pool = read_resource<api::BrokerPool>(object)) {
             pools.push_back(std::move(*pool));
         }
     }
@@ -213,6 +215,9 @@ std::string state_owner(const Caches& caches, const kube::JsonPtr& object,
         return std::tuple(kube::text_at(of, {"metadata", "creationTimestamp"}), kube::name_of(of));
     };
     for (const kube::JsonPtr& other : caches.all("KafkaCluster", "")) {
+        if (kube::text_at(*other, {"spec", "ensembleRef", "name"}) != cluster.spec.ensemble) {
+            continue;
+        }
         const Result<api::KafkaCluster> read = read_resource<api::KafkaCluster>(other);
         if (!read || read->metadata.uid == cluster.metadata.uid) {
             continue;

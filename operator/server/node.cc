@@ -107,10 +107,16 @@ Status Node::ready() const {
 }
 
 void Node::changed(const kube::JsonPtr& before, const kube::JsonPtr& after) {
-    if (!after) {
-        x_applier.forget({kube::text_at(*before, {"kind"}), kube::name_of(*before)});
+    const std::string kind = kube::text_at(after ? *after : *before, {"kind"});
+    if (before) {
+        --x_counts[{kind, is_ready(*before)}];
     }
-    if (kube::text_at(after ? *after : *before, {"kind"}) == "Pod") {
+    if (after) {
+        ++x_counts[{kind, is_ready(*after)}];
+    } else {
+        x_applier.forget({kind, kube::name_of(*before)});
+    }
+    if (kind == "Pod") {
         // What brokers said before a restart must not count as said after it.
         x_probe.outdate();
     }
@@ -241,15 +247,12 @@ void Node::take_end(const std::string& text, Instant started, const PassEnd& end
 std::vector<runtime::MetricSample> Node::count_resources() const {
     std::vector<runtime::MetricSample> samples;
     for (const api::Kind& kind : api::all_kinds()) {
-        double ready = 0;
-        const std::vector<kube::JsonPtr> objects = x_caches.all(kind.kind, "");
-        for (const kube::JsonPtr& object : objects) {
-            ready += is_ready(*object) ? 1 : 0;
+        for (const bool ready : {true, false}) {
+            const std::string name(kind.kind);
+            const auto found = x_counts.find({name, ready});
+            samples.push_back({{{"kind", name}, {"ready", ready ? "true" : "false"}},
+                               found == x_counts.end() ? 0 : found->second});
         }
-        const std::string name(kind.kind);
-        samples.push_back({{{"kind", name}, {"ready", "true"}}, ready});
-        samples.push_back(
-            {{{"kind", name}, {"ready", "false"}}, static_cast<double>(objects.size()) - ready});
     }
     return samples;
 }

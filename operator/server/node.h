@@ -78,6 +78,7 @@ class Node {
     kube::WorkQueue x_queue;
     kube::WorkQueue
         x_topic_queue;  // its passes wait for brokers, and mending those waits for nobody
+    std::map<std::pair<std::string, bool>, double> x_counts;  // of objects, by kind and readiness
     runtime::TimerId x_timer = runtime::TimerId::none;
     runtime::Task x_on_stopped;
     bool x_pump_posted = false;

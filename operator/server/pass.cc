@@ -62,8 +62,11 @@ std::vector<api::ClusterNode> nodes_of(const Caches& caches, const kube::ObjectN
                                        resources::Role role) {
     std::vector<api::ClusterNode> nodes;
     for (const kube::JsonPtr& object : caches.all("ClusterNode", cluster.name_space)) {
+        if (kube::text_at(*object, {"spec", "clusterRef", "name"}) != cluster.name) {
+            continue;
+        }
         Result<api::ClusterNode> node = read_resource<api::ClusterNode>(object);
-        if (node && node->spec.cluster == cluster.name && node->spec.role == name_of(role)) {
+        if (node && node->spec.role == name_of(role)) {
             nodes.push_back(std::move(*node));
         }
     }

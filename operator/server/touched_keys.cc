@@ -62,12 +62,16 @@ void add_clusters_of_ensemble(const Caches& caches, const kube::ObjectName& ense
     }
 }
 
-// Its topics or its users.
-void add_of_cluster(const Caches& caches, Subject subject, const kube::ObjectName& cluster,
-                    std::vector<WorkKey>& keys) {
-    for (const JsonPtr& one : caches.all(kind_of(subject), cluster.name_space)) {
-        if (cluster_of(*one) == cluster.name) {
-            keys.push_back({subject, kube::name_of(*one)});
+void add_topics_and_users(const Caches& caches, const kube::ObjectName& cluster,
+                          std::vector<WorkKey>& keys) {
+    for (const auto& [topic, names] : caches.topics_of(cluster)) {
+        for (const kube::ObjectName& name : names) {
+            keys.push_back({Subject::topic, name});
+        }
+    }
+    for (const JsonPtr& user : caches.all("KafkaUser", cluster.name_space)) {
+        if (cluster_of(*user) == cluster.name) {
+            keys.push_back({Subject::user, kube::name_of(*user)});
         }
     }
 }
@@ -94,8 +98,7 @@ std::vector<WorkKey> touched_keys(const Caches& caches, const JsonPtr& before,
     } else if (kind == "KafkaCluster") {
         keys.push_back({Subject::cluster, name});
         if (concerns_topics(before, after)) {
-            add_of_cluster(caches, Subject::topic, name, keys);
-            add_of_cluster(caches, Subject::user, name, keys);
+            add_topics_and_users(caches, name, keys);
             keys.push_back({Subject::drift, name});
         }
     } else if (kind == "KafkaTopic") {

@@ -24,23 +24,6 @@ std::string_view name_of(Subject subject) {
     UNREACHABLE();
 }
 
-std::string_view kind_of(Subject subject) {
-    switch (subject) {
-        case Subject::ensemble:
-            return "CoordinatorEnsemble";
-        case Subject::cluster:
-            return "KafkaCluster";
-        case Subject::topic:
-        case Subject::drift:
-            return "KafkaTopic";
-        case Subject::user:
-            return "KafkaUser";
-        case Subject::rebalance:
-            return "Rebalance";
-    }
-    UNREACHABLE();
-}
-
 std::string WorkKey::to_string() const {
     return fmt::format("{}/{}/{}", name_of(subject), name.name_space, name.name);
 }

@@ -12,8 +12,6 @@ namespace millrace::kube_operator::server {
 // A pass over rebalances, or for the drift of topics, is about all those of one cluster, and has the name of that.
 enum class Subject { ensemble, cluster, topic, user, rebalance, drift };
 std::string_view name_of(Subject subject);
-// The kind of the resource a pass is about.
-std::string_view kind_of(Subject subject);
 
 struct WorkKey {
     Subject subject{};

@@ -40,7 +40,7 @@ class ScriptedClient : public Client {
         watched_from.push_back(version);
         open = std::move(handler);
         if (ends_watches) {
-            x_loop.post([on_end = open.on_end] { on_end({}); });
+            x_loop.post([this, on_end = open.on_end] { on_end(end); });
         }
         return std::make_unique<Watch>();
     }
@@ -56,7 +56,8 @@ class ScriptedClient : public Client {
     std::deque<JsonPtr> lists;
     std::vector<std::string> watched_from;
     WatchHandler open;
-    bool ends_watches = false;  // each at once, in order
+    bool ends_watches = false;  // each at once, with this:
+    Status end;
 
  private:
     runtime::Loop& x_loop;
@@ -71,7 +72,11 @@ JsonPtr list_of(const std::string& version, const std::vector<JsonPtr>& items) {
 }
 
 struct Fixture {
-    Fixture() : client(loop), informer(loop, client, {"", "v1", "pods", "Pod", true}, {}) {}
+    // Each test runs with both ways of keeping objects.
+    Fixture()
+        : client(loop),
+          informer(loop, client, {"", "v1", "pods", "Pod", true}, {},
+                   {.keeps_text = GENERATE(false, true)}) {}
 
     void start() {
         informer.start([this](const ObjectName& name, const JsonPtr& before, const JsonPtr& after) {
@@ -148,6 +153,17 @@ TEST_CASE("A server that ends every watch at once is asked with growing pauses")
     REQUIRE(f.client.watched_from.size() >= 8);
     REQUIRE(f.client.watched_from.size() <= 10);
     REQUIRE(f.informer.lists() == 1);
+}
+
+TEST_CASE("A server that forgets every version at once is listed with growing pauses") {
+    Fixture f;
+    f.client.lists.assign(1000, list_of("10", {}));
+    f.client.ends_watches = true;
+    f.client.end = fail(Errc::not_found, "too old");
+    f.start();
+    f.loop.advance(60s);
+    REQUIRE(f.informer.lists() >= 8);
+    REQUIRE(f.informer.lists() <= 10);
 }
 
 TEST_CASE("A quiet watch that ends after its time is opened again at once, every time") {

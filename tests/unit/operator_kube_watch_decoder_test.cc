@@ -45,4 +45,7 @@ TEST_CASE("Lines that are no events are malformed") {
 
 TEST_CASE("JSON that is nested too deeply is refused") {
     REQUIRE_FALSE(parse_json(std::string(500, '[') + std::string(500, ']')));
+    // Brackets in a text are no nesting, and hide none.
+    REQUIRE(parse_json(R"(["\")" + std::string(500, '[') + R"("])"));
+    REQUIRE_FALSE(parse_json(R"(["\\",)" + std::string(500, '[') + std::string(501, ']')));
 }

@@ -32,11 +32,12 @@ kube::JsonPtr map_of(const std::string& name, const std::string& text) {
 }
 
 struct World {
-    World() : posix(runtime::make_posix_runtime({})) {
+    explicit World(local::StoreLimits limits = {}) : posix(runtime::make_posix_runtime({})) {
         char pattern[] = "/tmp/millrace-operator-XXXXXX";
         REQUIRE(mkdtemp(pattern) != nullptr);
         directory = pattern;
-        auto started = local::start_api_server(posix->get(), {.directory = directory});
+        auto started =
+            local::start_api_server(posix->get(), {.directory = directory, .store = limits});
         REQUIRE(started);
         server = std::move(*started);
         client = kube::make_api_client(posix->get(),
@@ -91,6 +92,37 @@ TEST_CASE("An informer follows what the client writes") {
     });
     world.run();
     REQUIRE(told == std::vector<std::string>{"+a1", "~a2", "-a"});
+}
+
+TEST_CASE("A list of several pages arrives whole, also when the server forgets its first page") {
+    constexpr std::size_t kMapCount = 1200;
+    const bool is_busy = GENERATE(false, true);
+    World world({.history_max = 1});
+    const auto write = [&store = world.server->core().store()](std::size_t count) {
+        for (std::size_t i = 0; i < count; ++i) {
+            const std::string name = "m" + std::to_string(i);
+            REQUIRE(store.put({"configmaps", "default", name}, *map_of(name, "")));
+        }
+    };
+    write(kMapCount);
+    // More changes between two pages than the server remembers.
+    std::function<void()> disturb = [&] {
+        write(2);
+        world.posix->get().loop.run_after(1ms, [&] { disturb(); });
+    };
+    if (is_busy) {
+        disturb();
+    }
+    std::set<std::string> names;
+    world.client->list(kMaps, {.name_space = "default"}, [&](const Result<kube::JsonPtr>& list) {
+        REQUIRE(list);
+        for (const Json& item : (*list)->at("items")) {
+            REQUIRE(names.insert(kube::name_of(item).name).second);
+        }
+        world.posix->stop(0);
+    });
+    world.run();
+    REQUIRE(names.size() == kMapCount);
 }
 
 TEST_CASE("A watch on which nothing comes, not even a bookmark, is given up") {
