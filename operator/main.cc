@@ -76,6 +76,7 @@ struct Arguments {
     std::string lease{kBinary};
     std::string definitions;
     bool no_secrets = false;
+    bool no_dns = false;
     bool print_crds = false;
     std::string probe;
     std::vector<std::string> strimzi_files;
@@ -246,8 +247,9 @@ class Process {
         if (x_local) {
             options.pod_address = [this](const auto& pod) { return x_local->pod_address(pod); };
         }
-        options.addressing =
-            x_arguments.is_local() ? reconcile::Addressing::pod_ip : reconcile::Addressing::dns;
+        options.addressing = x_arguments.is_local() || x_arguments.no_dns
+                                 ? reconcile::Addressing::pod_ip
+                                 : reconcile::Addressing::dns;
         options.default_image = x_arguments.image;
         // Beside another operator, an older one would take fields away from the definitions.
         const bool applies = x_arguments.definitions.empty() ? x_arguments.is_local()
@@ -318,6 +320,7 @@ class Process {
         log_info("operator", "finishing what is under way");
         x_node->stop([this] {
             if (x_election) {
+                x_leads = false;  // a Lease that is given back is not lost
                 x_election->stop([this] { x_posix.stop(x_stop_code); });
             } else if (x_local) {
                 x_local->stop([this](const Status& stopped) {
@@ -450,6 +453,9 @@ void declare(CLI::App& app, Arguments& arguments) {
         ->capture_default_str();
     app.add_flag("--no-secrets", arguments.no_secrets,
                  "start without the right to list Secrets, which TLS and logins need");
+    app.add_flag("--no-dns", arguments.no_dns,
+                 "the server is an embedded one, whose pods have lasting addresses and no names")
+        ->needs(remote);
     app.add_flag("--print-crds", arguments.print_crds,
                  "print the CustomResourceDefinitions as YAML and end");
     app.add_option(

@@ -6,6 +6,7 @@ Usage: run.py --bin DIR --zookeeper JARS --kafka JARS [--pairs N] [--quick] [--o
 """
 import argparse
 import contextlib
+import functools
 import inspect
 import pathlib
 import re
@@ -24,6 +25,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "support
 from brokers import Brokers  # noqa: E402
 from coordinators import Coordinators  # noqa: E402
 from free_port import free_port  # noqa: E402
+from operators import measure_operator  # noqa: E402
 from processes import PROGRAM_SECONDS, cpu_seconds, output_of, rss_mib  # noqa: E402
 from tls import measure_tls  # noqa: E402
 
@@ -255,6 +257,7 @@ class Bench:
         self.compare("broker TLS", lambda ours: measure_tls(self.bin, None if ours else self.jars["kafka"], self.quick))
         self.alone("ns of an ACL decision", self.acl_decisions)
         self.alone("operator idle", lambda: self.run_idle(lambda: (self.operator(), [])))
+        self.alone("operator, 10 clusters", functools.cache(lambda: measure_operator(self.bin)))  # one run serves all pairs
         shutil.rmtree(self.folder)
         return 1 if self.failed else 0
 

@@ -1,4 +1,5 @@
 """What tests of the operator's local mode share: the operator as a process, and its cluster as seen by kubectl and kcat."""
+import contextlib
 import json
 import os
 import pathlib
@@ -183,16 +184,18 @@ sys.exit(f"DeleteTopics answered {code}" if code else 0)
 class PodWatch:
     """Every change of the pods of a namespace, in order: a roll is over too soon for somebody who only looks now and then."""
 
-    def __init__(self, operator, space="default"):
-        url = (operator.directory / "api-server.url").read_text().strip()
+    def __init__(self, server, space="default"):
+        """server: an Operator, or the HOST:PORT of an API server."""
+        url = f"http://{server}" if isinstance(server, str) else (server.directory / "api-server.url").read_text().strip()
         self.events = []  # (type, pod)
-        self.stream = urllib.request.urlopen(f"{url}/api/v1/namespaces/{space}/pods?watch=1&timeoutSeconds=90")
+        self.stream = urllib.request.urlopen(f"{url}/api/v1/namespaces/{space}/pods?watch=1&timeoutSeconds=3600")
         threading.Thread(target=self.read, daemon=True).start()
 
     def read(self):
-        for line in self.stream:
-            event = json.loads(line)
-            self.events.append((event["type"], event["object"]))
+        with contextlib.suppress(OSError):  # the server has ended
+            for line in self.stream:
+                event = json.loads(line)
+                self.events.append((event["type"], event["object"]))
 
     def restarts(self, before):
         """Names in the order in which their pods were made anew; fails if two of them were ever away at once."""

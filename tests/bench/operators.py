@@ -1,0 +1,79 @@
+#!/usr/bin/env python3
+"""The rows of `make bench` about the operator. It is a process of its own, and the embedded API server runs 10 clusters of three
+coordinators and three brokers for it. Topics have one partition and one replica.
+
+Usage on its own: operators.py BIN [TOPICS].
+"""
+import pathlib
+import sys
+import time
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "interop"))
+from operator_apart import Installation, in_parallel  # noqa: E402
+from operator_cluster import wait_until  # noqa: E402
+from processes import cpu_seconds, rss_mib  # noqa: E402
+
+CLUSTERS = 10
+QUIET_SECONDS = 20  # two looks at each cluster
+
+
+def exact_cpu_seconds(pid):
+    """From the process's CPU clock; the ticks of /proc are too coarse for a tenth of a percent."""
+    return time.clock_gettime(~pid << 3 | 2)  # what clock_getcpuclockid(3) returns
+
+
+def steady(operator, title):
+    def calls():  # those for the Lease are not counted
+        return operator.metric("api_requests_total") - operator.metric("api_requests_total", 'verb="watch"')
+
+    def is_quiet():
+        before = calls()
+        time.sleep(2)
+        return calls() == before and not operator.metric("queue_keys", 'state="ready"')
+
+    wait_until("the operator has come to rest", is_quiet)
+    calls_before, cpu = calls(), exact_cpu_seconds(operator.pid)
+    time.sleep(QUIET_SECONDS)
+    used = exact_cpu_seconds(operator.pid) - cpu
+    return {f"{title}: idle cpu %": used / QUIET_SECONDS * 100, f"{title}: idle API calls": calls() - calls_before,
+            f"{title}: RSS MiB": rss_mib(operator.pid)}
+
+
+def create_topics(installed, api, operator, count):
+    """From the first call until all are ready."""
+    pids = {"operator": [operator.pid], "API server": [installed.server.process.pid], "nodes": installed.pods.processes().values(), "client": ["self"]}
+
+    def used():
+        return {name: sum(map(cpu_seconds, some)) for name, some in pids.items()}
+
+    began, before = time.monotonic(), used()
+    in_parallel(lambda number: api.create("KafkaTopic", f"t{number}", clusterRef={"name": f"c{number % CLUSTERS}"}, partitions=1, replicas=1), count)
+    wait_until("all topics are ready", lambda: operator.count("KafkaTopic") == count, 600)
+    return {"topics created/s": count / (time.monotonic() - began),
+            **{f"cpu ms/topic, {name}": (after - before[name]) / count * 1000 for name, after in used().items()}}
+
+
+def first_plan(api):
+    """From the creation of a Rebalance to the plan in its status."""
+    began = time.monotonic()
+    api.create("Rebalance", "first", clusterRef={"name": "c0"}, mode="RemoveBrokers", brokers=[2])
+    while api.status("rebalances", "first").get("phase") != "Proposed":
+        if time.monotonic() - began > 60:
+            raise RuntimeError(f"no plan: {api.status('rebalances', 'first')}")
+        time.sleep(0.005)
+    return {"first rebalance plan ms": (time.monotonic() - began) * 1000}
+
+
+def measure_operator(binaries, topics=10_000):
+    with Installation(binaries / "millrace-operator", binaries.parent / "tests" / "operator_api_server") as installed:
+        api, operator = installed.api(), installed.operator()
+        for number in range(CLUSTERS):
+            api.create_cluster(f"c{number}", members=3, brokers=3)
+            api.wait_settled()
+        return (steady(operator, "no topics") | create_topics(installed, api, operator, topics) | steady(operator, f"{topics} topics") |
+                first_plan(api))
+
+
+if __name__ == "__main__":
+    for name, value in measure_operator(pathlib.Path(sys.argv[1]).resolve(), *map(int, sys.argv[2:])).items():
+        print(f"{name:34} {value:10.2f}")
