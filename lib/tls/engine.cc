@@ -74,8 +74,11 @@ std::string_view advice_for(int reason) {
             return "give the client a key store whose issuer is in this trust store";
         case SSL_R_TLSV13_ALERT_CERTIFICATE_REQUIRED:
             return "the server wants a client certificate; set a key store";
-        case SSL_R_TLSV1_ALERT_UNKNOWN_CA:
         case SSL_R_SSLV3_ALERT_BAD_CERTIFICATE:
+            return "the peer refuses this end's certificate, or wants one and got none; this end needs "
+                   "a key store whose issuer the peer trusts, and a server's certificate the name "
+                   "that clients connect to";
+        case SSL_R_TLSV1_ALERT_UNKNOWN_CA:
         case SSL_R_SSLV3_ALERT_CERTIFICATE_UNKNOWN:
         case SSL_R_SSLV3_ALERT_UNSUPPORTED_CERTIFICATE:
             return "the peer refuses this end's certificate; its trust store needs the issuer, and a "
@@ -120,6 +123,15 @@ bool is_private_sha1(const X509_STORE_CTX* verification, const Settings& setting
            X509_get_signature_info(X509_STORE_CTX_get_current_cert(verification), &digest, nullptr,
                                    nullptr, nullptr) == 1 &&
            digest == NID_sha1;
+}
+
+// Where a client of TLS 1.2 shows no certificate, OpenSSL answers handshake_failure, which also stands for a lack of common cipher suites.
+// Java answers bad_certificate, and clients look for that. OpenSSL has no setting for it, but the alert is not yet encrypted.
+void blame_certificate(Bytes& output) {
+    constexpr std::string_view kHandshakeFailure{"\x15\x03\x03\x00\x02\x02\x28", 7};
+    if (as_text(output).ends_with(kHandshakeFailure)) {
+        output.back() = std::byte{SSL_AD_BAD_CERTIFICATE};
+    }
 }
 
 Engine& engine_of(const SSL* ssl) {
@@ -250,6 +262,9 @@ Result<bool> Engine::handshake(BytesView& input) {
     if (outcome != 1) {
         if (SSL_get_error(x_ssl.get(), outcome) == SSL_ERROR_WANT_READ) {
             return false;
+        }
+        if (ERR_GET_REASON(ERR_peek_error()) == SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE) {
+            blame_certificate(x_output);
         }
         return fail(Errc::invalid_argument, "TLS handshake failed: " + explain());
     }

@@ -1,3 +1,4 @@
+#include "lib/tls/engine.h"
 #include "lib/tls/openssl_context.h"
 #include "tests/unit/lib_tls_fixture.h"
 
@@ -149,6 +150,33 @@ TEST_CASE("of several keys a client shows the one whose issuer the server names"
     Settings client = pki.settings("");
     client.key_store.text = pki.text("stranger.pem") + pki.text("alice.pem");
     REQUIRE(handshake(client, pki.settings("server")) == "no error");
+}
+
+TEST_CASE("a client without a certificate is told that this is why it is refused") {
+    const Pki& pki = Pki::get();
+    const auto [version, alert] = GENERATE(std::pair("TLSv1.2", "alert bad certificate"),
+                                           std::pair("TLSv1.3", "alert certificate required"));
+    Settings settings = pki.settings("server");
+    settings.client_auth = ClientAuth::required;
+    settings.protocols = {version};
+    const auto server_context = pki.load(settings);
+    const auto client_context = pki.load(pki.settings(""));
+    Engine server(*server_context);
+    Engine client(*client_context, Engine::AnyServer{});
+    Bytes flight;
+    BytesView input;
+    Result<bool> is_done = false;
+    for (int round = 0; round < 2; ++round) {
+        is_done = client.handshake(input);
+        input = flight = client.take_output();
+        REQUIRE(bool(server.handshake(input)) == (round == 0));
+        input = flight = server.take_output();
+    }
+    // In TLS 1.3 the client is done before the server has seen its certificate.
+    runtime::InputBuffer plain;
+    REQUIRE_THAT(
+        *is_done ? error_of(client.decrypt(input, plain)) : error_of(client.handshake(input)),
+        Contains(alert) && Contains("key store"));
 }
 
 TEST_CASE("a refused certificate is named with the reason") {
