@@ -99,6 +99,14 @@ void TransactionService::after_completion(const std::string& transactional_id,
         std::move(then), after(kDeferMax, [this, transactional_id] { resume(transactional_id); })};
 }
 
+void TransactionService::prolong_wait(const std::string& transactional_id) {
+    if (const auto deferred = x_deferred.find(transactional_id); deferred != x_deferred.end()) {
+        x_loop.cancel(deferred->second.timer);
+        deferred->second.timer =
+            after(kAppendTimeout, [this, transactional_id] { resume(transactional_id); });
+    }
+}
+
 void TransactionService::resume(const std::string& transactional_id) {
     if (const auto deferred = x_deferred.extract(transactional_id)) {
         x_loop.cancel(deferred.mapped().timer);

@@ -27,6 +27,9 @@ class TransactionService {
     // Runs then when the previous transaction of this id is complete, or after a short time; at once when none is being completed or
     // another request waits already. It spares a producer CONCURRENT_TRANSACTIONS and its back-off after every commit.
     void after_completion(const std::string& transactional_id, std::function<void()> then);
+    // Lets the request that waits in after_completion, if any, wait for ten more seconds. For a producer that sends its abort behind that
+    // request, as librdkafka does: it will not repeat the request, and an abort that finds no transaction is fatal to it.
+    void prolong_wait(const std::string& transactional_id);
 
     // This broker leads a partition of __transaction_state in a new leader epoch.
     void lead(const replica::Partition& partition);

@@ -203,6 +203,7 @@ void handle_add_offsets_to_txn(Services& services, kafka::AddOffsetsToTxnRequest
 
 void handle_end_txn(Services& services, kafka::EndTxnRequest request,
                     Call<kafka::EndTxnRequest> call) {
+    services.transactions.prolong_wait(request.transactional_id);
     TransactionService& service = services.transactions;
     service.perform(service.core().end(service.expect(reply_to(call)), sender_of(request),
                                        request.committed, services.loop.wall_now()));

@@ -195,6 +195,24 @@ TEST_CASE_METHOD(Transacting, "a prepared transaction outlasts a partition witho
         pass(100ms);
         REQUIRE(state() == "Ongoing");
     }
+    SECTION("the next transaction waits only for a short time") {
+        const auto next = begin(adding("orders"), 3);
+        pass(1s);
+        REQUIRE(next->answer);
+        REQUIRE(state() == "PrepareCommit");
+    }
+    SECTION("the next transaction waits on when its abort has come, so that it can be aborted") {
+        const auto next = begin(adding("orders"), 3);
+        const kafka::EndTxnRequest abort{"a", producer.id, producer.epoch, false};
+        REQUIRE(error_from_wire(ask(abort, 3).value().error_code) ==
+                ErrorCode::concurrent_transactions);
+        pass(1s);
+        name_leader("orders", 1);
+        pass(100ms);
+        REQUIRE(next->answer);
+        end(false);
+        REQUIRE(state() == "CompleteAbort");
+    }
     SECTION("a deleted topic needs no marker") {
         name_leader("orders", -2);
         pass(6s);
