@@ -151,6 +151,8 @@ millrace_interop_test(broker_logins.sarama 600 FOREIGN LONG ${BIN} $<TARGET_FILE
 millrace_interop_test(strangers 240 ${BIN})
 millrace_interop_test(broker_kcat 120 FOREIGN ${BROKER} ${COORDINATOR})
 millrace_interop_test(broker_librdkafka 120 FOREIGN ${BROKER} ${COORDINATOR} $<TARGET_FILE:rdkafka_check>)
+millrace_interop_test(broker_rdkafka_suite 3000 FOREIGN LONG ${BIN})
+millrace_interop_test(broker_rdkafka_suite.kills 1800 FOREIGN LONG ${BIN} --kills)
 millrace_interop_test(broker_kafka_python 120 FOREIGN ${BROKER} ${COORDINATOR})
 millrace_interop_test(cluster_first_picture 300 ${CMAKE_SOURCE_DIR}/docs/operations/cluster.md ${BIN})
 millrace_interop_test(cluster_clients 120 FOREIGN ${BIN} kafka-python rsyslog)

@@ -15,9 +15,9 @@ SETTINGS = ["min.insync.replicas=2", "log.segment.bytes=500000", "default.replic
 
 class Cluster:
     """For a with statement, at whose end all servers end. java: the numbers of the brokers that are Apache Kafka, from these jars.
-    zookeeper: what they run on, if not on a coordinator of their own."""
+    zookeeper: what they run on, if not on a coordinator of their own. count: of brokers."""
 
-    def __init__(self, binaries, folder, settings=(), java=(), jars="", zookeeper=None):
+    def __init__(self, binaries, folder, settings=(), java=(), jars="", zookeeper=None, count=3):
         self.binaries = pathlib.Path(binaries)
         self.folder = pathlib.Path(folder)
         self.java = set(java)
@@ -26,7 +26,7 @@ class Cluster:
         self.zookeeper = zookeeper or Server([self.binaries / "millrace-coordinator"], self.folder / "coordinator",
                                              self.folder / "coordinator/data", [f"tickTime={session_millis // 4}"])
         self.brokers = []
-        for number in range(3):
+        for number in range(count):
             broker = Broker([self.binaries / "millrace-broker"], self.folder / f"broker-{number}", self.zookeeper.address, number,
                             [*SETTINGS, f"zookeeper.session.timeout.ms={session_millis}", *settings])
             self.brokers.append(JavaBroker(jars, broker, kafka_logging(broker.folder)) if number in self.java else broker)

@@ -60,7 +60,8 @@ def encoded(data):
 
 
 class Provider(http.server.ThreadingHTTPServer):
-    """Publishes an RSA key and an EC key at /keys, and gives the client "app" with the secret "app-secret" tokens at /token."""
+    """Publishes an RSA key and an EC key at /keys, and gives the client "app" with the secret "app-secret" tokens at /token; bad ones at
+    /expired and /garbled."""
 
     def __init__(self, folder):
         super().__init__(("127.0.0.1", 0), ProviderRequest)
@@ -110,13 +111,15 @@ class ProviderRequest(http.server.BaseHTTPRequestHandler):
     def do_POST(self):
         body = self.rfile.read(int(self.headers["Content-Length"]))
         if self.headers["Authorization"] == "Basic " + base64.b64encode(b"app:app-secret").decode() and b"client_credentials" in body:
-            self.answer(200, {"access_token": self.server.token(), "token_type": "Bearer", "expires_in": 3600})
+            token = "garbled" if self.path == "/garbled" else self.server.token(**({"exp": 1} if self.path == "/expired" else {}))
+            self.answer(200, {"access_token": token, "token_type": "Bearer", "expires_in": 3600})
         else:
             self.answer(401, {"error": "invalid_client"})
 
     def answer(self, status, document):
         body = json.dumps(document).encode()
         self.send_response(status)
+        self.send_header("Content-Type", "application/json")
         self.send_header("Content-Length", str(len(body)))
         self.end_headers()
         self.wfile.write(body)

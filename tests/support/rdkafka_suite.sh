@@ -1,0 +1,49 @@
+#!/usr/bin/env bash
+# rdkafka_suite.sh: prints the folder of librdkafka's sources, in which the library and tests/test-runner are built. The sources are those
+# of Debian 13, from the archive that apt uses on this machine. Fetched and built on the first call (one or two minutes of CPU) and kept in
+# ${MILLRACE_CACHE:-$HOME/.cache/millrace}/clients. Exit 77 (skipped) when they cannot be had or a package is missing.
+set -euo pipefail
+
+version=2.8.0
+sha256=5bd1c46f63265f31c6bfcedcde78703f77d28238eadf23821c2b43fc30be3e25
+folder=${MILLRACE_CACHE:-$HOME/.cache/millrace}/clients/librdkafka-$version
+
+skip() {
+  echo "rdkafka_suite.sh: $1" >&2
+  exit 77
+}
+
+# Two tests that start together build once.
+mkdir -p "$(dirname "$folder")"
+exec 8>"$folder.lock"
+flock 8
+[ -e "$folder/.complete" ] && { echo "$folder"; exit 0; }
+
+# Without these the suite would be built all the same, and skip tests.
+for package in g++ rapidjson-dev libcurl4-openssl-dev libssl-dev zlib1g-dev libzstd-dev; do
+  dpkg-query -W -f '${Status}' $package 2>/dev/null | grep -q 'ok installed' || skip "$package is not installed"
+done
+jars=$("$(dirname "$0")/java_artifacts.sh" kafka) # some tests start a producer or a consumer of Java's
+
+rm -rf "$folder"
+mkdir "$folder"
+cd "$folder"
+# All releases of Debian keep the files of a source package in one folder of the archive.
+binary=$(apt-get download --print-uris librdkafka1 | cut -d"'" -f2) && [ -n "$binary" ] || skip "apt does not know librdkafka1; run apt-get update"
+/usr/lib/apt/apt-helper -qq -o APT::Sandbox::User="$(id -un)" download-file "${binary%/*}/librdkafka_$version.orig.tar.gz" sources.tar.gz \
+  "SHA256:$sha256" >&2 || skip "the sources of librdkafka $version could not be fetched"
+tar xf sources.tar.gz --strip-components=1
+rm sources.tar.gz
+
+# Two changes to the suite. A test fails on any broken connection, and with TEST_BROKERS_DIE set it does not.
+sed -i '/^test_error_cb(/a if (getenv("TEST_BROKERS_DIE") && (err == RD_KAFKA_RESP_ERR__TRANSPORT || err == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN)) return;' \
+  tests/test.c
+# The test with a consumer of Java's in the group is skipped whenever sasl.mechanism has a value, which it always has.
+sed -i 's/if (\*test_conf_get(NULL, "sasl.mechanism") != .*/if (test_needs_auth())/' tests/0113-cooperative_rebalance.cpp
+
+{
+  ./configure --no-download --disable-optimization --disable-debug-symbols --disable-gssapi --enable-ssl --enable-zlib --enable-zstd --enable-curl &&
+    make -j"$(nproc)" libs && make -j"$(nproc)" -C tests build && make -C tests/java KAFKA_JARS="$jars"
+} >build.log 2>&1 || { tail -n 40 build.log >&2; exit 1; }
+touch .complete
+echo "$folder"
