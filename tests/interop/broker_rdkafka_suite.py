@@ -79,7 +79,7 @@ NEVER_RUN = {"0055_producer_latency"}
 # By test: a part of the failure's text, and why it fails in the same way with Apache Kafka 3.9 (--java).
 EXPECTED = {
     "0068_produce_timeout": ("should have status PossiblyPersisted",
-                             "it delays every answer by 10 s, after which the client gives up connecting, so no record is ever sent"),
+                             "it delays every answer by 10 s, just when the client gives up connecting, so mostly no record is sent"),
 }
 
 Result = collections.namedtuple("Result", "run name state reason seconds")
