@@ -66,10 +66,13 @@ bool stays_without_log(Services& services, const log::TopicPartition& id,
         return false;
     }
     if (state.leader == services.broker_id) {
-        log_error("replica",
-                  "{}: this broker was made leader and has no log of it; whatever the other "
-                  "replicas hold is lost",
-                  id.to_string());
+        // This broker may have missed the creation. Nothing is written before the first leader has a log; later nobody knows it here.
+        if (state.leader_epoch > 0) {
+            log_warning("replica",
+                        "{}: this broker was made leader and begins with an empty log; if the "
+                        "partition had records, the replicas that drop them log an error",
+                        id.to_string());
+        }
         return false;
     }
     if (services.metadata.is_alive(state.leader)) {

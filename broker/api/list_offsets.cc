@@ -106,25 +106,36 @@ std::set<NamedPartition> repeated_in(const ListOffsetsRequest& request) {
     return repeated;
 }
 
-// What the controller asks a replica before an election (controller/log_comparison.h): the last leader epoch with records at or
-// below the one asked for, and its end. Nothing unless the partition is in the named leader epoch and has no leader.
-std::optional<log::EpochEnd> end_without_leader(Services& services, std::string_view topic,
-                                                const auto& asked) {
-    replica::Partition* held = services.replicas.find(topic, asked.partition);
-    if (held == nullptr || held->log().failed() || held->leadership().leader >= 0 ||
-        held->leadership().leader_epoch != asked.current_leader_epoch) {
-        return std::nullopt;
-    }
-    const log::PartitionLog& log = held->log();
-    const log::EpochEnd last{log.epoch_at(log.log_end_offset() - 1), log.log_end_offset()};
-    return asked.leader_epoch >= last.epoch ? last : log.end_of_epoch(asked.leader_epoch);
-}
-
 // Whether this broker is in the ISR of a partition without a leader, and has no log of it.
 bool has_lost_log(const Services& services, const log::TopicPartition& id) {
     const controller::CachedPartition* known = services.metadata.partition(id.topic, id.partition);
     return known != nullptr && known->leader < 0 &&
            std::ranges::count(known->isr, services.broker_id) > 0 && services.replicas.lacks(id);
+}
+
+// Answers what the controller asks a replica before an election (controller/log_comparison.h): the last leader epoch with records at
+// or below the one asked for, and its end. REPLICA_NOT_AVAILABLE comes with them when the log is suspect, and without them when it is
+// lost. False unless the partition is in the named leader epoch and has no leader.
+bool tell_end_without_leader(Services& services, const std::string& topic, const auto& asked,
+                             auto& answer) {
+    if (has_lost_log(services, {topic, asked.partition})) {
+        answer.error_code = wire_code(ErrorCode::replica_not_available);
+        return true;
+    }
+    replica::Partition* held = services.replicas.find(topic, asked.partition);
+    if (held == nullptr || held->log().failed() || held->leadership().leader >= 0 ||
+        held->leadership().leader_epoch != asked.current_leader_epoch) {
+        return false;
+    }
+    const log::PartitionLog& log = held->log();
+    const log::EpochEnd last{log.epoch_at(log.log_end_offset() - 1), log.log_end_offset()};
+    const log::EpochEnd end =
+        asked.leader_epoch >= last.epoch ? last : log.end_of_epoch(asked.leader_epoch);
+    answer.error_code =
+        wire_code(log.is_suspect() ? ErrorCode::replica_not_available : ErrorCode::none);
+    answer.leader_epoch = end.epoch;
+    answer.end_offset = end.end_offset;
+    return true;
 }
 
 }  // namespace
@@ -191,17 +202,10 @@ void handle_offset_for_leader_epoch(Services& services, kafka::OffsetForLeaderEp
                 continue;
             }
             // Before version 3 every request has the id of the debugging consumer.
-            if (call.version() >= 3 && request.replica_id == kDebuggingConsumer) {
-                if (const auto end = end_without_leader(services, topic.topic, asked)) {
-                    call.exempt_from_request_quota();
-                    answer.leader_epoch = end->epoch;
-                    answer.end_offset = end->end_offset;
-                    continue;
-                }
-                if (has_lost_log(services, {topic.topic, asked.partition})) {
-                    answer.error_code = wire_code(ErrorCode::replica_not_available);
-                    continue;
-                }
+            if (call.version() >= 3 && request.replica_id == kDebuggingConsumer &&
+                tell_end_without_leader(services, topic.topic, asked, answer)) {
+                call.exempt_from_request_quota();
+                continue;
             }
             const ServedPartition led =
                 find_led(services, topic.topic, asked.partition, asked.current_leader_epoch);

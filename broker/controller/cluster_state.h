@@ -33,6 +33,9 @@ struct PartitionInfo {
     // Replicas on live brokers whose log directory has failed. Not in ZooKeeper: a new controller learns them from the brokers.
     std::vector<std::int32_t> offline = {};
     std::optional<LogComparison> comparison;  // while its election waits for one
+
+    // The replicas without which the comparison in the present leader epoch cannot elect cleanly.
+    std::vector<std::int32_t> missing_replicas() const;
 };
 
 struct TopicInfo {

@@ -142,6 +142,14 @@ struct Lines {
         return fmt::format("passed over {} for {} in {}", passed.broker_id, passed.leader,
                            passed.partition.to_string());
     }
+    std::string operator()(const AwaitsReplicas& awaits) const {
+        return fmt::format("awaits {} in {}", fmt::join(awaits.replicas, ","),
+                           awaits.partition.to_string());
+    }
+    std::string operator()(const GaveUpReplicas& given) const {
+        return fmt::format("gave up {} for {} in {}", fmt::join(given.replicas, ","), given.leader,
+                           given.partition.to_string());
+    }
 };
 
 }  // namespace

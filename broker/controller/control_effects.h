@@ -98,12 +98,23 @@ struct PassedOver {
     std::int32_t broker_id = -1;
     std::int32_t leader = -1;
 };
+// The members of the ISR that run may have lost records: nobody is elected before these replicas have told of their logs.
+struct AwaitsReplicas {
+    kafka::TopicPartition partition;
+    std::vector<std::int32_t> replicas;
+};
+// An unclean election has ended that wait.
+struct GaveUpReplicas {
+    kafka::TopicPartition partition;
+    std::vector<std::int32_t> replicas;
+    std::int32_t leader = -1;
+};
 
 using ControlEffect =
     std::variant<ReadController, ReadBrokers, ReadTopics, ReadTopic, ReadDeletions,
                  ReadPreferredElections, ReadReassignments, ReadProducerIds, ReadLogDirEvents,
                  Write, DeleteTree, ClearNotifications, Connect, Disconnect, Send, Answer, Elected,
-                 Resigned, PassedOver>;
+                 Resigned, PassedOver, AwaitsReplicas, GaveUpReplicas>;
 using ControlEffects = std::vector<ControlEffect>;
 
 // One line for logs and test transcripts.

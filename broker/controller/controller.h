@@ -91,7 +91,7 @@ class Controller {
     ControlEffects balance_leaders();
     // Partitions that are not led by their preferred leader.
     std::size_t count_led_elsewhere() const;
-    // Leaders elected from outside the ISR since this process began.
+    // Leaders elected from outside the ISR, or in spite of a suspect log, since this process began.
     std::uint64_t unclean_elections() const { return x_unclean_elections; }
 
     // Elected and done with loading.

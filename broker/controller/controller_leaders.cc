@@ -29,15 +29,14 @@ PartitionOutcome no_candidate(const kafka::TopicPartition& at, ElectionKind kind
 std::vector<std::int32_t> isr_without_waiting(const PartitionInfo& partition,
                                               const ElectionInput& input,
                                               const std::vector<std::int32_t>& live_isr) {
-    // A copy, because its queries are not sent.
-    std::optional<LogComparison> comparison = partition.comparison;
-    if (!comparison || !comparison->awaits_return() ||
-        comparison->leader_epoch() != partition.state->leader_epoch) {
+    if (partition.missing_replicas().empty()) {
         return {};
     }
+    // A copy, because its queries are not sent.
+    LogComparison comparison = *partition.comparison;
     std::vector<std::int32_t> live = partition.assignment.replicas;
     std::erase_if(live, [&](std::int32_t id) { return !input.is_online(id); });
-    return comparison->decide(live, live_isr, {}).isr;
+    return comparison.decide(live, live_isr, {}, true).isr;
 }
 
 }  // namespace

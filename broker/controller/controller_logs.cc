@@ -11,7 +11,7 @@ using Response = kafka::OffsetForLeaderEpochResponse;
 // What a replica says of its log.
 struct Told {
     std::optional<LogEnd> end;
-    bool is_lost = false;
+    bool is_suspect = false;
 };
 
 // A replica whose disk has failed is left out: it is no candidate, like one that is silent.
@@ -23,10 +23,12 @@ std::map<kafka::TopicPartition, Told> ends_in(const Response& response) {
                 continue;
             }
             Told& told = ends[{topic.topic, kafka::PartitionId(answer.partition)}];
-            told.is_lost =
+            told.is_suspect =
                 answer.error_code == kafka::to_wire(kafka::ErrorCode::replica_not_available);
-            if (answer.error_code == 0 && answer.end_offset >= 0) {
+            if ((answer.error_code == 0 || told.is_suspect) && answer.end_offset >= 0) {
                 told.end = {answer.leader_epoch, answer.end_offset};
+            } else if (told.is_suspect) {
+                told.end = LogEnd{};
             }
         }
     }
@@ -39,8 +41,11 @@ std::optional<PartitionState> Controller::compare_logs(const kafka::TopicPartiti
                                                        TopicInfo& topic, PartitionState next) {
     PartitionInfo& partition = topic.partitions.at(at.partition.value());
     const ElectionInput input = election_input(topic, partition);
-    std::vector<std::int32_t> live = partition.assignment.replicas;
-    std::erase_if(live, [&](std::int32_t id) { return !input.is_online(id); });
+    std::vector<std::int32_t> live;
+    std::vector<std::int32_t> down;
+    for (const std::int32_t id : partition.assignment.replicas) {
+        (input.is_online(id) ? live : down).push_back(id);
+    }
     const bool is_clean = partition.state && std::ranges::count(live, next.leader) > 0 &&
                           std::ranges::count(partition.state->isr, next.leader) > 0;
     if (!is_clean || partition.assignment.replicas.size() < 2) {
@@ -62,22 +67,22 @@ std::optional<PartitionState> Controller::compare_logs(const kafka::TopicPartiti
     if (!partition.comparison || partition.comparison->leader_epoch() != leader_epoch) {
         partition.comparison.emplace(leader_epoch);
     }
-    LogComparison::Down down;
-    if (!input.unclean_allowed) {
-        down = {.members = next.isr.size() < partition.state->isr.size(),
-                .replicas = live.size() < partition.assignment.replicas.size()};
-    }
-    LogComparison::Decision decision = partition.comparison->decide(live, next.isr, down);
+    LogComparison& comparison = *partition.comparison;
+    const std::vector<std::int32_t> missed = comparison.missing();
+    LogComparison::Decision decision =
+        comparison.decide(live, next.isr, down, input.unclean_allowed);
     for (const LogComparison::Query& query : decision.queries) {
         x_requests.log_end(at, leader_epoch, query);
     }
     if (decision.isr.empty()) {
+        if (!comparison.missing().empty() && comparison.missing() != missed) {
+            x_effects.emplace_back(AwaitsReplicas{at, comparison.missing()});
+        }
         return std::nullopt;
     }
     if (decision.isr.front() != next.leader) {
         x_effects.emplace_back(PassedOver{at, next.leader, decision.isr.front()});
     }
-    partition.comparison.reset();
     next.leader = decision.isr.front();
     next.isr = std::move(decision.isr);
     return next;
@@ -97,10 +102,8 @@ ControlEffects Controller::log_ends_answered(std::int32_t broker_id,
             const LogComparison::Query query{broker_id, asked.leader_epoch};
             if (!ends.contains(at)) {
                 comparison->timed_out(query);
-            } else if (ends.at(at).is_lost) {
-                comparison->lost(query);
             } else {
-                comparison->answered(query, ends.at(at).end);
+                comparison->answered(query, ends.at(at).end, ends.at(at).is_suspect);
             }
             x_dirty.insert(at.topic);
         }

@@ -293,9 +293,16 @@ void Controller::state_written(const std::string& name, std::int32_t number, Par
     const kafka::TopicPartition at{name, kafka::PartitionId(number)};
     PartitionInfo& partition = x_state.topic(name)->partitions.at(number);
     const bool is_elected = !partition.state || partition.state->leader_epoch != state.leader_epoch;
-    x_unclean_elections += partition.state && state.leader != kNoLeader &&
-                           state.recovery == LeaderRecoveryState::recovering &&
-                           std::ranges::count(partition.state->isr, state.leader) == 0;
+    if (partition.state && state.leader != kNoLeader) {
+        const std::vector<std::int32_t> missing = partition.missing_replicas();
+        if (!missing.empty()) {
+            x_effects.emplace_back(GaveUpReplicas{at, missing, state.leader});
+        }
+        x_unclean_elections +=
+            !missing.empty() || (state.recovery == LeaderRecoveryState::recovering &&
+                                 std::ranges::count(partition.state->isr, state.leader) == 0);
+    }
+    partition.comparison.reset();
     state.partition_epoch = partition.state ? partition.state->partition_epoch + 1 : 0;
     partition.state = std::move(state);
     partition.written_at = INT64_MAX;

@@ -18,20 +18,19 @@ LogComparison::Reply* LogComparison::find(const Query& query) {
     return found == of_broker.end() ? nullptr : &found->second;
 }
 
-void LogComparison::answered(const Query& query, std::optional<LogEnd> end) {
+void LogComparison::answered(const Query& query, std::optional<LogEnd> end, bool is_suspect) {
     // Without an epoch, as after retention has taken every record, an offset cannot be compared.
     if (end && end->epoch < 0 && end->offset > 0) {
         end.reset();
     }
     if (Reply* reply = find(query)) {
-        *reply = {Reply::State::answered, end};
+        *reply = {Reply::State::answered, end, is_suspect};
     }
 }
 
-void LogComparison::lost(const Query& query) {
-    if (Reply* reply = find(query)) {
-        *reply = {Reply::State::answered, LogEnd{}, true};
-    }
+void LogComparison::forget(std::int32_t broker_id) {
+    x_replies.erase(broker_id);
+    x_missing.clear();
 }
 
 void LogComparison::timed_out(const Query& query) {
@@ -59,11 +58,14 @@ std::optional<bool> LogComparison::extends(std::int32_t broker_id, const LogEnd&
 }
 
 LogComparison::Decision LogComparison::decide(const std::vector<std::int32_t>& live,
-                                              const std::vector<std::int32_t>& isr, Down down) {
+                                              const std::vector<std::int32_t>& isr,
+                                              const std::vector<std::int32_t>& down,
+                                              bool is_unclean) {
     Decision decision;
     std::map<std::int32_t, std::optional<LogEnd>> ends;
     std::vector<std::int32_t> members;
     std::vector<std::int32_t> others;
+    std::vector<std::int32_t> silent;
     bool waits = false;
     for (const std::int32_t id : live) {
         const Reply& reply = ask({id, x_leader_epoch}, decision);
@@ -71,19 +73,21 @@ LogComparison::Decision LogComparison::decide(const std::vector<std::int32_t>& l
         if (reply.state == Reply::State::answered) {
             ends[id] = reply.end;
             (std::ranges::count(isr, id) > 0 ? members : others).push_back(id);
+        } else {
+            silent.push_back(id);
         }
     }
-    x_awaits_return = false;
+    x_missing.clear();
     if (waits || members.empty()) {
         return decision;
     }
-    const bool all_lost = std::ranges::all_of(
-        members, [&](std::int32_t id) { return find({id, x_leader_epoch})->is_lost; });
-    const bool has_records = std::ranges::any_of(
-        ends, [](const auto& one) { return one.second && one.second->offset > 0; });
-    x_awaits_return = all_lost && (down.members || (down.replicas && !has_records));
-    if (x_awaits_return) {
-        return decision;
+    if (std::ranges::all_of(members,
+                            [&](auto id) { return find({id, x_leader_epoch})->is_suspect; })) {
+        std::ranges::copy(down, std::back_inserter(x_missing));
+        std::ranges::copy(silent, std::back_inserter(x_missing));
+        if (!silent.empty() || (!down.empty() && !is_unclean)) {
+            return decision;
+        }
     }
     const auto end_of = [&ends](std::int32_t id) { return ends.at(id); };
     if (!end_of(members.front())) {
@@ -91,11 +95,8 @@ LogComparison::Decision LogComparison::decide(const std::vector<std::int32_t>& l
         return decision;
     }
     const LogEnd longest = *end_of(std::ranges::max(members, {}, end_of));
-    // An empty log does not win against a member that is merely slow, nor a lost one against any replica that is.
-    if (longest.offset == 0 && std::ranges::any_of(live, [&](std::int32_t id) {
-            return !ends.contains(id) &&
-                   (std::ranges::count(isr, id) > 0 || (all_lost && !has_records));
-        })) {
+    // An empty log does not win against a member that is merely slow.
+    if (longest.offset == 0 && std::ranges::find_first_of(silent, isr) != silent.end()) {
         return decision;
     }
     std::ranges::sort(others, std::greater(), end_of);

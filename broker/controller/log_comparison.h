@@ -4,7 +4,8 @@
 // with the power. As leader it would make every other replica truncate them too (the "last replica standing" of KIP-966). So:
 // - of the ISR, the member with the latest leader epoch and then the longest log leads;
 // - a replica outside the ISR leads only if that member's log is a proper prefix of its own, which loses nothing;
-// - when no running member of the ISR has a log at all, nobody leads while a replica that may have the records is down;
+// - a replica that knows that it may have lost records is suspect. When all members that answer are, any replica may be the one that
+//   has those records: nobody leads until all have answered;
 // - a broker that does not tell, as Apache Kafka's, is elected as Kafka would.
 #pragma once
 
@@ -41,32 +42,26 @@ class LogComparison {
     explicit LogComparison(std::int32_t leader_epoch) : x_leader_epoch(leader_epoch) {}
     std::int32_t leader_epoch() const { return x_leader_epoch; }
 
-    // Whether there are replicas that are down, and may be waited for.
-    struct Down {
-        bool members = false;  // of the ISR
-        bool replicas = false;
-    };
-    // live: the live replicas in the order of the assignment. isr: those of them that are in the ISR.
+    // live: the live replicas in the order of the assignment. isr: those of them that are in the ISR. down: the other replicas; an
+    // unclean election does not wait for them.
     Decision decide(const std::vector<std::int32_t>& live, const std::vector<std::int32_t>& isr,
-                    Down down);
-    // The last decision waits for a replica that is down. Only an unclean election goes on without it.
-    bool awaits_return() const { return x_awaits_return; }
+                    const std::vector<std::int32_t>& down, bool is_unclean);
+    // The replicas, down or silent, that the last decision needed and did not hear. An election without them is unclean.
+    const std::vector<std::int32_t>& missing() const { return x_missing; }
 
-    // nullopt: the broker answered with an error.
-    void answered(const Query& query, std::optional<LogEnd> end);
-    // The broker has no log of the partition.
-    void lost(const Query& query);
+    // end is nullopt when the broker does not tell. A lost log is an empty one that is suspect.
+    void answered(const Query& query, std::optional<LogEnd> end, bool is_suspect);
     // The election goes on without this broker, provided that a member of the ISR has answered.
     void timed_out(const Query& query);
     // The broker has died: what it said does not hold after its restart.
-    void forget(std::int32_t broker_id) { x_replies.erase(broker_id); }
+    void forget(std::int32_t broker_id);
 
  private:
     struct Reply {
         enum class State { awaited, timed_out, answered };
         State state = State::awaited;
         std::optional<LogEnd> end;
-        bool is_lost = false;
+        bool is_suspect = false;
     };
     // The reply so far; the first call adds the query to the decision.
     const Reply& ask(const Query& query, Decision& decision);
@@ -75,7 +70,7 @@ class LogComparison {
     std::optional<bool> extends(std::int32_t broker_id, const LogEnd& shorter, Decision& decision);
 
     std::int32_t x_leader_epoch;
-    bool x_awaits_return = false;
+    std::vector<std::int32_t> x_missing;
     std::map<std::int32_t, std::map<std::int32_t, Reply>> x_replies;  // by broker and epoch
 };
 

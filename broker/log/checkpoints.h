@@ -19,6 +19,8 @@ inline constexpr std::string_view kRecoveryPointFile = "recovery-point-offset-ch
 inline constexpr std::string_view kLogStartFile = "log-start-offset-checkpoint";
 inline constexpr std::string_view kHighWatermarkFile = "replication-offset-checkpoint";
 inline constexpr std::string_view kCleanerFile = "cleaner-offset-checkpoint";
+// The logs that are suspect (PartitionLog::is_suspect), each with offset 0. Kafka has no such file, and ignores it.
+inline constexpr std::string_view kSuspectFile = "millrace-suspect-checkpoint";
 inline constexpr std::string_view kLeaderEpochFile = "leader-epoch-checkpoint";
 inline constexpr std::string_view kPartitionMetadataFile = "partition.metadata";
 inline constexpr std::string_view kMetaPropertiesFile = "meta.properties";

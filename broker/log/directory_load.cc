@@ -98,6 +98,29 @@ Status LogDirectory::State::open_logs(std::vector<Folder>& folders) {
     return by_volume ? volume->sync() : Status{};
 }
 
+void LogDirectory::State::find_suspects(const OffsetCheckpoint& watermarks) {
+    const OffsetCheckpoint earlier = read_offset_checkpoint(runtime.files, path_of(kSuspectFile));
+    last_checkpoints[std::string(kSuspectFile)] = encode_offset_checkpoint(earlier);
+    const bool was_unsynced = !clean && options.acknowledges_unsynced && !logs.empty();
+    if (was_unsynced) {
+        log_warning("log",
+                    "{} was not closed in order, and millrace.flush.before.ack is false: its logs "
+                    "may lack acknowledged records, and are compared with their replicas",
+                    options.path);
+    }
+    for (PartitionLog* log : logs_and_futures()) {
+        const auto committed = watermarks.find(log->partition());
+        const bool is_shorter =
+            committed != watermarks.end() && committed->second > log->log_end_offset();
+        if (is_shorter) {
+            log_warning("log",
+                        "{} ends at offset {}, below its high watermark {}: records are missing",
+                        log->directory(), log->log_end_offset(), committed->second);
+        }
+        log->set_suspect(was_unsynced || is_shorter || earlier.contains(log->partition()));
+    }
+}
+
 Status LogDirectory::State::load() {
     TRY(read_meta());
     const auto entries = TRY(runtime.files.list(options.path));
@@ -122,6 +145,7 @@ Status LogDirectory::State::load() {
         }
     }
     TRY(open_logs(folders));
+    find_suspects(watermarks);
     // A crash may have come between the end of a log, or a cut, and that of its entries.
     const auto is_gone = [this](const auto& entry) {
         return !logs.contains(entry.first) && !futures.contains(entry.first);

@@ -49,6 +49,7 @@ struct LogDirectory::State {
     Status take_clean_marker();
     std::vector<Folder> find_folders(const std::vector<runtime::DirectoryEntry>& entries);
     Status open_logs(std::vector<Folder>& folders);
+    void find_suspects(const OffsetCheckpoint& watermarks);
 
     Status create(Logs& into, const TopicPartition& partition, const std::string& name,
                   std::optional<kafka::Uuid> topic_id);

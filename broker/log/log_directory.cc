@@ -16,8 +16,9 @@ constexpr std::int32_t kRecoveryThreadsMax = 64;
 constexpr std::int64_t kFlushCheckMs = 1000;
 // Retention opens up to kRetentionLooksAhead indexes of a partition: so many partitions are enough for one turn of the loop.
 constexpr std::size_t kRetainedPerTurn = 8;
-constexpr std::array kCheckpointFiles{kRecoveryPointFile, kLogStartFile, kHighWatermarkFile,
-                                      kCleanerFile};
+// Suspects are written before the high watermarks, which may be the evidence against them.
+constexpr std::array kCheckpointFiles{kSuspectFile, kRecoveryPointFile, kLogStartFile,
+                                      kHighWatermarkFile, kCleanerFile};
 
 // What a checkpoint file says of a log.
 std::optional<std::int64_t> offset_in(std::string_view file, const PartitionLog& log) {
@@ -29,6 +30,9 @@ std::optional<std::int64_t> offset_in(std::string_view file, const PartitionLog&
     }
     if (file == kCleanerFile) {
         return log.cleaned_to();
+    }
+    if (file == kSuspectFile) {
+        return log.is_suspect() ? std::optional<std::int64_t>(0) : std::nullopt;
     }
     // A start that is the first segment's base says itself.
     return log.log_start_offset() > log.first_segment_base_offset()
@@ -126,6 +130,9 @@ Status LogDirectory::State::remove(Logs& from, const TopicPartition& partition) 
 Status LogDirectory::State::write_checkpoints() {
     for (const std::string_view name : kCheckpointFiles) {
         std::string text = checkpoint(name);
+        if (name == kSuspectFile && text == last_checkpoints[std::string(name)]) {
+            continue;  // most directories never have this file
+        }
         TRY(runtime.files.replace_file(path_of(name), as_bytes(text)));
         last_checkpoints[std::string(name)] = std::move(text);
     }
@@ -439,8 +446,9 @@ void LogDirectory::start() {
     state.every(options.initial_task_delay_ms, options.checkpoint_ms, [](State& at) {
         at.save_checkpoints(std::array{kRecoveryPointFile, kLogStartFile});
     });
-    state.every(options.high_watermark_checkpoint_ms, options.high_watermark_checkpoint_ms,
-                [](State& at) { at.save_checkpoints(std::array{kHighWatermarkFile}); });
+    state.every(
+        options.high_watermark_checkpoint_ms, options.high_watermark_checkpoint_ms,
+        [](State& at) { at.save_checkpoints(std::array{kSuspectFile, kHighWatermarkFile}); });
     state.every(kFlushCheckMs, kFlushCheckMs, [](State& at) {
         for (const auto& [partition, log] : at.logs) {
             log->flush_when_due();

@@ -83,6 +83,7 @@ struct LogState {
     std::map<std::int64_t, bool> snapshots;  // offsets of .snapshot files; true when on the disk
     // A compacted segment whose .swap files lie in the folder and are no part of the log yet. After a crash they are.
     std::shared_ptr<Segment> replacement;
+    bool is_suspect = false;
     bool is_compacting = false;  // retention waits
     bool is_moving = false;      // compaction waits
     bool is_loading =

@@ -131,6 +131,14 @@ void PartitionLog::take_offline(const Error& why) {
     (void)fail_log(*x_state, why);
 }
 
+bool PartitionLog::is_suspect() const {
+    return x_state->is_suspect;
+}
+
+void PartitionLog::set_suspect(bool is_suspect) {
+    x_state->is_suspect = is_suspect;
+}
+
 std::int64_t PartitionLog::active_segment_base_offset() const {
     return x_state->segments.rbegin()->first;
 }
@@ -325,6 +333,7 @@ Status PartitionLog::complete_copy_of(const PartitionLog& original) {
     state.high_watermark = from.high_watermark;
     state.written_end = state.log_end;
     state.cleaned_to = from.cleaned_to;
+    state.is_suspect = from.is_suspect;
     // The records tell nothing of an epoch without appends, or of a producer whose batches are deleted.
     state.flushing.epochs_dirty |= state.epochs.entries() != from.epochs.entries();
     state.epochs = from.epochs;

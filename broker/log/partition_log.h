@@ -131,6 +131,10 @@ class PartitionLog {
     bool failed() const;
     // The disk below it is lost: no more appends.
     void take_offline(const Error& why);
+    // Whether records that this replica has acknowledged may be missing. The log directory finds that out when it is opened, and
+    // keeps it over restarts until the owner withdraws it.
+    bool is_suspect() const;
+    void set_suspect(bool is_suspect);
 
     // Assigns offsets and appends. Answers before anything is durable, and before small appends reach the page cache.
     AppendResult append_as_leader(const LeaderAppend& append);

@@ -52,6 +52,7 @@ Result<bool> Partition::apply(const Leadership& leadership) {
             x_leader.isr_changed(leadership);
         }
     } else {
+        x_log.set_suspect(false);  // from now on its log is what counts
         x_log.begin_leader_epoch(leadership.leader_epoch);
         x_leader.begin(leadership, x_log.log_end_offset(), x_log.high_watermark(),
                        x_around.loop.now());
@@ -161,6 +162,9 @@ log::AppendResult Partition::append_fetched(BytesView records, std::int64_t lead
         store_soon();
     }
     x_follower_lag = std::max<std::int64_t>(leader_high_watermark - x_log.log_end_offset(), 0);
+    if (x_follower_lag == 0) {
+        x_log.set_suspect(false);
+    }
     raise_high_watermark(std::min(leader_high_watermark, x_log.log_end_offset()));
     return result;
 }

@@ -1,5 +1,7 @@
 #include "broker/server/controller_link.h"
 
+#include <fmt/ranges.h>
+
 #include <algorithm>
 
 #include "broker/controller/zk_paths.h"
@@ -122,6 +124,23 @@ void ControllerLink::perform(const controller::PassedOver& effect) {
         "controller",
         "{}: broker {} is elected in place of broker {}, which came back with a shorter log or does not answer",
         effect.partition.to_string(), effect.leader, effect.broker_id);
+}
+
+void ControllerLink::perform(const controller::AwaitsReplicas& effect) {
+    log_warning(
+        "controller",
+        "{0} has no leader: the members of its ISR that run may have lost records, which the brokers {1} "
+        "may have. Start or restart these; or give their records up with kafka-leader-election.sh "
+        "--election-type unclean --topic {2} --partition {3}",
+        effect.partition.to_string(), fmt::join(effect.replicas, ", "), effect.partition.topic,
+        effect.partition.partition.value());
+}
+
+void ControllerLink::perform(const controller::GaveUpReplicas& effect) {
+    log_warning(
+        "controller",
+        "{}: unclean election of broker {}, which may lack committed records; what only the brokers {} have is lost",
+        effect.partition.to_string(), effect.leader, fmt::join(effect.replicas, ", "));
 }
 
 void ControllerLink::perform(const controller::Connect& effect) {

@@ -81,6 +81,8 @@ class ControllerLink {
     void perform(const controller::Elected& effect);
     void perform(const controller::Resigned&);
     static void perform(const controller::PassedOver& effect);
+    static void perform(const controller::AwaitsReplicas& effect);
+    static void perform(const controller::GaveUpReplicas& effect);
     void balance_leaders_after(Duration delay);
 
     std::function<void()> on_change(controller::Watched what, const std::string& topic = {});

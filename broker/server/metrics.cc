@@ -17,6 +17,7 @@ void write_controller(const controller::Controller& core, MetricText& out) {
     const controller::ClusterState& state = core.is_active() ? core.state() : none;
     std::size_t partitions = 0;
     std::size_t offline = 0;
+    std::size_t awaiting = 0;
     std::size_t topics_to_delete = 0;
     out.family("kafka_topic_partitions", "Partitions of a topic; from the controller only.");
     for (const auto& [name, topic] : state.topics()) {
@@ -28,6 +29,7 @@ void write_controller(const controller::Controller& core, MetricText& out) {
         out.sample(label("topic", name), topic.partitions.size());
         for (const auto& [number, partition] : topic.partitions) {
             offline += partition.state && !state.brokers.contains(partition.state->leader);
+            awaiting += !partition.missing_replicas().empty();
         }
     }
     const std::string prefix = "kafka_controller_kafkacontroller_";
@@ -41,7 +43,9 @@ void write_controller(const controller::Controller& core, MetricText& out) {
                "Partitions that are not led by their first replica.",
                core.is_active() ? core.count_led_elsewhere() : 0);
     out.single("kafka_controller_controllerstats_uncleanleaderelections_total",
-               "Leaders that this broker elected from outside the ISR.", core.unclean_elections());
+               "Leaders elected here that may lack committed records.", core.unclean_elections());
+    out.single("millrace_broker_partitions_awaiting_replicas",
+               "Partitions without a leader because their ISR may have lost records.", awaiting);
 }
 
 void write_sessions(const SessionStatistics& sessions, Instant now, MetricText& out) {

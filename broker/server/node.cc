@@ -115,6 +115,7 @@ Status Node::open_directories(const std::function<void(std::string)>& on_progres
             config().is_set("num.recovery.threads.per.data.dir")
                 ? settings().recovery_threads
                 : static_cast<std::int32_t>(std::min(processors, kRecoveryThreadsMax));
+        options.acknowledges_unsynced = !settings().flush_before_ack;
         options.sync_times = &x_sync_times;
         options.on_offline = [this, path](const Error& error) {
             if (!has_directory()) {

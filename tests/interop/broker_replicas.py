@@ -40,28 +40,71 @@ def change_unclean_elections(cluster, checks):
     cluster.brokers[1].start()
 
 
-def lose_the_last_replica_standing(cluster, checks, topic, first):
-    """KIP-966: the only member of the ISR, broker 1, comes back without its log. first: who is started before the other."""
-    def shows(leader, isr):
-        return eventually(lambda: cluster.partitions(topic) == [(leader, isr)], 40, 0.1)
-
+def leave_one_replica(cluster, checks, topic):
+    """Brokers 1 and 2 acknowledge two records, and are killed so that 1 is the only member of the ISR."""
     def make():
         return cluster.topics("--create", "--if-not-exists", "--topic", topic, "--replica-assignment", "1:2").returncode == 0
 
-    checks.check("two replicas are in sync", eventually(make, 20, 0.2) and shows(1, {1, 2}), cluster.partitions(topic))
+    checks.check("two replicas are in sync", eventually(make, 20, 0.2) and shows(cluster, topic, 1, {1, 2}), cluster.partitions(topic))
     written = cluster.tool("kafka-console-producer.sh", "--topic", topic, "--request-required-acks", "all", lines="one\ntwo\n")
     checks.equal("both acknowledge two records", written.returncode, 0)
     cluster.brokers[2].kill()
-    checks.check("one is left", shows(1, {1}), cluster.partitions(topic))
+    checks.check("one is left", shows(cluster, topic, 1, {1}), cluster.partitions(topic))
     cluster.brokers[1].kill()
-    shutil.rmtree(cluster.brokers[1].data / f"{topic}-0")
-    cluster.brokers[first].start()
-    checks.check("none is left", shows(None, {1}), cluster.partitions(topic))
-    cluster.brokers[3 - first].start()
+
+
+def shows(cluster, topic, leader, isr):
+    return eventually(lambda: cluster.partitions(topic) == [(leader, isr)], 40, 0.1)
+
+
+def find_both_records(cluster, checks, topic):
     checks.check("both are in sync again", eventually(lambda: [isr for _, isr in cluster.partitions(topic)] == [{1, 2}], 40, 0.1))
     read = cluster.tool("kafka-console-consumer.sh", "--topic", topic, "--partition", "0", "--offset", "earliest",
                         "--max-messages", "2", "--timeout-ms", "20000")
     checks.equal("with the records that the last one had lost", read.stdout, "one\ntwo\n")
+
+
+def lose_the_last_replica_standing(cluster, checks, topic, first):
+    """KIP-966: the only member of the ISR, broker 1, comes back without its log. first: who is started before the other."""
+    leave_one_replica(cluster, checks, topic)
+    shutil.rmtree(cluster.brokers[1].data / f"{topic}-0")
+    cluster.brokers[first].start()
+    checks.check("none is left", shows(cluster, topic, None, {1}), cluster.partitions(topic))
+    cluster.brokers[3 - first].start()
+    find_both_records(cluster, checks, topic)
+
+
+def lose_the_page_cache(cluster, checks):
+    """KIP-966: the only member of the ISR has acknowledged from its page cache, and comes back alone with a shorter log."""
+    def metric(name):
+        pages = (broker.admin("/metrics") or "" for broker in cluster.brokers[:2])
+        return sum(int(value) for page in pages for value in re.findall(rf"^{name} (\d+)$", page, re.M))
+
+    def awaits(topic):
+        line = f"kafka-leader-election.sh --election-type unclean --topic {topic} --partition 0"
+        return eventually(lambda: any(line in broker.log_text(100_000) for broker in cluster.brokers), 40, 0.1)
+
+    last = cluster.brokers[1]
+    last.stop()
+    last.settings += ["millrace.flush.before.ack=false", "replica.high.watermark.checkpoint.interval.ms=3600000"]
+    last.start()
+    cluster.topics("--create", "--topic", "given-up", "--replica-assignment", "1:2")
+    checks.check("a topic has two replicas", shows(cluster, "given-up", 1, {1, 2}), cluster.partitions("given-up"))
+    leave_one_replica(cluster, checks, "tail")
+    (last.data / "tail-0" / "00000000000000000000.log").write_bytes(b"")
+    last.start()
+    checks.check("the controller logs why it waits, and the way out", awaits("tail") and awaits("given-up"))
+    checks.check("a metric counts such partitions", metric("millrace_broker_partitions_awaiting_replicas") >= 2)
+    last.stop()
+    last.start()
+    unclean = "kafka_controller_controllerstats_uncleanleaderelections_total"
+    before = metric(unclean)
+    elected = cluster.tool("kafka-leader-election.sh", "--election-type", "unclean", "--topic", "given-up", "--partition", "0")
+    checks.check("an unclean election ends the wait", shows(cluster, "given-up", 1, {1}), elected.stdout + elected.stderr)
+    checks.equal("and is counted", metric(unclean), before + 1)
+    checks.equal("a restart in order does not", cluster.partitions("tail"), [(None, {1})])
+    cluster.brokers[2].start()
+    find_both_records(cluster, checks, "tail")
 
 
 def delete_without_a_broker(cluster, checks):
@@ -111,6 +154,7 @@ def run(binaries, rdkafka_load):
             change_unclean_elections(cluster, checks)
             lose_the_last_replica_standing(cluster, checks, "last", first=2)
             lose_the_last_replica_standing(cluster, checks, "alone", first=1)
+            lose_the_page_cache(cluster, checks)
             delete_without_a_broker(cluster, checks)
             delete_while_a_broker_stands_still(cluster, checks)
         except RuntimeError as error:

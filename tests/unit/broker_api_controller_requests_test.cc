@@ -250,3 +250,30 @@ TEST_CASE("a member of the ISR without a log says so until somebody leads") {
     REQUIRE(broker.ask(request, 7)->error_code == 0);
     REQUIRE(broker.replicas->find("t", 0)->follows());
 }
+
+TEST_CASE("a suspect replica says so until it leads or has what its leader has committed") {
+    LoneBroker broker;
+    kafka::LeaderAndIsrRequest request = leader_of("t", 1, 4);
+    auto& state = request.topic_states[0].partition_states[0];
+    state.replicas = {kLoneBrokerId, 2};
+    state.is_new = true;
+    state.leader = -1;
+    REQUIRE(broker.ask(request, 7)->error_code == 0);
+    replica::Partition& partition = *broker.replicas->find("t", 0);
+    kafka::OffsetForLeaderEpochRequest query;
+    query.topics.push_back({"t", {{0, 4, 4}}});
+    REQUIRE(broker.ask(query, 3)->topics.at(0).partitions.at(0).error_code == 0);
+    partition.log().set_suspect(true);
+    const auto told = broker.ask(query, 3)->topics.at(0).partitions.at(0);
+    REQUIRE(told.error_code == code(ErrorCode::replica_not_available));
+    REQUIRE(told.end_offset == 0);
+    state.leader = GENERATE(kLoneBrokerId, 2);
+    state.leader_epoch = 5;
+    REQUIRE(broker.ask(request, 7)->error_code == 0);
+    if (partition.follows()) {
+        REQUIRE(partition.append_fetched({}, 1).ok());
+        REQUIRE(partition.log().is_suspect());
+        REQUIRE(partition.append_fetched({}, 0).ok());
+    }
+    REQUIRE_FALSE(partition.log().is_suspect());
+}

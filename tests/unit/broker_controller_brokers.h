@@ -9,8 +9,9 @@ struct Brokers {
     kafka::ErrorCode stop_replica_error = kafka::ErrorCode::none;
     // The leader epoch of each record, by broker. A broker without an entry does not tell, as Kafka's.
     std::map<std::int32_t, std::vector<std::int32_t>> logs;
-    std::set<std::int32_t> wiped;   // they have no log
-    std::set<std::int32_t> silent;  // their answers about logs become overdue
+    std::set<std::int32_t> wiped;    // they have no log
+    std::set<std::int32_t> suspect;  // their logs may lack records
+    std::set<std::int32_t> silent;   // their answers about logs become overdue
 
     ControlEffects answer(Controller& controller, const Send& send) const {
         if (const auto* stop = std::get_if<kafka::StopReplicaRequest>(&send.request)) {
@@ -41,6 +42,9 @@ struct Brokers {
                 if (!logs.contains(id)) {
                     found.error_code = kafka::to_wire(kafka::ErrorCode::not_leader_or_follower);
                     continue;
+                }
+                if (suspect.contains(id)) {
+                    found.error_code = kafka::to_wire(kafka::ErrorCode::replica_not_available);
                 }
                 const auto end = std::ranges::upper_bound(logs.at(id), asked.leader_epoch);
                 found.end_offset = end - logs.at(id).begin();

@@ -158,6 +158,61 @@ TEST_CASE("the last member of the ISR does not lead alone when it has lost its l
     }
 }
 
+TEST_CASE("KIP-966: a suspect last member of the ISR waits for every replica") {
+    Outage cluster({1});
+    cluster.logs = {{1, {1}}, {2, {1, 1, 1}}, {3, {1, 1}}};
+    cluster.suspect = {1};
+    for (const std::int32_t id : {1, 2, 3}) {
+        cluster.kill(id);
+    }
+    cluster.run();
+    cluster.start(1);
+    cluster.run();
+    REQUIRE(cluster.active()->sent("awaits 2,3 in t-0"));
+    cluster.start(3);
+    cluster.run();
+    REQUIRE(cluster.active()->sent("awaits 2 in t-0"));
+    REQUIRE(cluster.zk.state("t", 0)->leader == kNoLeader);
+    Controller& controller = cluster.active()->controller;
+    SECTION("the longest log leads") {
+        cluster.start(2);
+        REQUIRE(cluster.elected() == Ids{2});
+        REQUIRE(controller.unclean_elections() == 0);
+    }
+    SECTION("which may be its own") {
+        cluster.logs[2] = cluster.logs[3] = {1};
+        cluster.kill(3);
+        cluster.start(3);
+        cluster.start(2);
+        REQUIRE(cluster.elected() == Ids{1});
+        REQUIRE(controller.unclean_elections() == 0);
+    }
+    SECTION("an unclean election takes the longest of those that run, and says so") {
+        cluster.active()->take(controller.elect_leaders(ControlToken(1), ElectionKind::unclean,
+                                                        {{"t", kafka::PartitionId(0)}}));
+        REQUIRE(cluster.elected() == Ids{3});
+        REQUIRE(cluster.active()->sent("gave up 2 for 3 in t-0"));
+        REQUIRE(controller.unclean_elections() == 1);
+    }
+}
+
+TEST_CASE("a suspect member of the ISR waits for nobody when another member is sure of its log") {
+    Outage cluster({1, 2});
+    cluster.logs = {{1, {1}}, {2, {1, 1}}};
+    cluster.suspect = {1};
+    cluster.restart_replicas();
+    cluster.kill(3);
+    SECTION("and answers") {
+        REQUIRE(cluster.elected() == Ids{2});
+    }
+    SECTION("but for that member while it is silent") {
+        cluster.silent = {2};
+        cluster.run();
+        REQUIRE(cluster.zk.state("t", 0)->leader == kNoLeader);
+        REQUIRE(cluster.active()->sent("awaits 3,2 in t-0"));
+    }
+}
+
 TEST_CASE("a member without a log waits for the others of the ISR, whose end no controller saw") {
     Outage cluster({1, 2});
     cluster.logs = {{2, {5, 5}}, {3, {5}}};

@@ -74,6 +74,39 @@ TEST_CASE("An orderly end leaves a marker that the next start takes away") {
     REQUIRE(directory->find({"t", 0})->high_watermark() == 3);
 }
 
+TEST_CASE(
+    "A log that may lack acknowledged records is suspect, over restarts, until that is withdrawn") {
+    World world;
+    LogDirectoryOptions with = options();
+    with.acknowledges_unsynced = GENERATE(false, true);
+    const bool is_closed = GENERATE(false, true);
+    const bool is_cut = GENERATE(false, true);
+    auto directory = open(world, with);
+    PartitionLog* log = *directory->create({"t", 0}, std::nullopt);
+    REQUIRE(append(*log, make_batch({.records = 4})).ok());
+    log->set_high_watermark(4);
+    log->sync_soon();
+    world.settle();
+    REQUIRE((is_closed ? directory->close() : directory->write_checkpoints()));
+    directory.reset();
+    world.files.crash();
+    if (is_cut) {
+        world.files.put("/logs/t-0/00000000000000000000.log", {});
+        (void)world.files.remove("/logs/t-0/00000000000000000004.snapshot");
+    }
+    const bool is_suspect = is_cut || (with.acknowledges_unsynced && !is_closed);
+    for (int start = 0; start < 2; ++start) {
+        directory = open(world, with);
+        REQUIRE(directory->find({"t", 0})->is_suspect() == is_suspect);
+        REQUIRE(directory->close());
+    }
+    REQUIRE(world.files.exists("/logs/millrace-suspect-checkpoint") == is_suspect);
+    directory = open(world, with);
+    directory->find({"t", 0})->set_suspect(false);
+    REQUIRE(directory->close());
+    REQUIRE_FALSE(open(world, with)->find({"t", 0})->is_suspect());
+}
+
 TEST_CASE("Closing costs nothing for logs that were not touched since an orderly end") {
     World world;
     const auto close_syncs = [&](LogDirectory& directory) {
