@@ -9,6 +9,7 @@ mutants.py --check says whether every fault still has its place in the code.
 import argparse
 import concurrent.futures
 import json
+import os
 import pathlib
 import resource
 import shlex
@@ -21,6 +22,8 @@ import tomllib
 SOURCE = pathlib.Path(__file__).resolve().parents[2]
 TEST_SECONDS = 240  # some mutants never end
 TEST_BYTES = 8 << 30
+# Compiling is most of the time. The precompiled header was made for optimised code, and serves all the same.
+QUICKLY = ["-w", "-O0", "-g0", "-Xclang", "-fno-validate-pch"]
 SIMULATOR = "sim_test"
 WORLDS = {"coordinator": ["--ensemble"], "broker": ["--brokers", "3", "--replicas", "3"]}
 SEEDS = ["--first", "1", "--seeds", "60"]
@@ -53,7 +56,7 @@ class Build:
         source.write_text(mutated(mutant))
         words = [str(source) if word == original else word for word in self.compile_commands[original]]
         words[words.index("-o") + 1] = str(output)
-        self.run([*words, "-w"])
+        self.run([*words, *QUICKLY])
         return output
 
     def link(self, test, mutant_object, folder):
@@ -112,7 +115,7 @@ def main():
     parser.add_argument("build", nargs="?")
     parser.add_argument("words", nargs="*")
     parser.add_argument("--check", action="store_true")
-    parser.add_argument("--jobs", type=int, default=1)
+    parser.add_argument("--jobs", type=int, default=min(len(os.sched_getaffinity(0)), 4))
     given = parser.parse_args()
     mutants = tomllib.loads(pathlib.Path(__file__).with_suffix(".toml").read_text())["mutant"]
     if given.check:
