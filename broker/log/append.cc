@@ -158,8 +158,9 @@ Result<bool> must_roll(LogState& state, std::span<const Incoming> batches, std::
     return waited > age_max - jitter;
 }
 
-// Behind all checks: to the segment, and into everything that the log keeps beside it.
-Status store(LogState& state, std::span<Incoming> batches) {
+// Behind all checks: to the segment, and into everything that the log keeps beside it. False: nothing is stored, for want of a file
+// descriptor; the log is in order.
+Result<bool> store(LogState& state, std::span<Incoming> batches) {
     std::uint64_t bytes = 0;
     std::vector<BatchPieces> pieces;
     pieces.reserve(batches.size());
@@ -178,6 +179,9 @@ Status store(LogState& state, std::span<Incoming> batches) {
         TRY(roll_segment(state));
     }
     Segment& active = state.active();
+    if (!TRY(active.hold_file())) {
+        return false;
+    }
     std::uint64_t position = active.size();
     TRY(active.append(pieces, state.config.index_interval_bytes, state.now_millis()));
     if (state.recovery_point >= state.log_end) {
@@ -203,12 +207,16 @@ Status store(LogState& state, std::span<Incoming> batches) {
     if (unsynced >= state.config.flush_messages) {
         want_sync(state);
     }
-    return {};
+    return true;
 }
 
-AppendResult storage_failure(LogState& state, const Error& error) {
-    (void)fail_log(state, error);
-    return refuse(state, ErrorCode::kafka_storage_error, error.to_string());
+AppendResult not_stored(LogState& state, const Result<bool>& done) {
+    if (done) {
+        return refuse(state, ErrorCode::kafka_storage_error,
+                      "the broker has no file descriptor left");
+    }
+    (void)fail_log(state, done.error());
+    return refuse(state, ErrorCode::kafka_storage_error, done.error().to_string());
 }
 
 AppendResult stored(const LogState& state, std::span<const Incoming> batches) {
@@ -275,8 +283,8 @@ AppendResult append_records(LogState& state, const LeaderAppend& append) {
         assign_times(batch, state.config, append_time ? now : valid.max_timestamp);
     }
     assign_offset(batch, state.log_end, append.leader_epoch);
-    if (const Status done = store(state, std::span(&batch, 1)); !done) {
-        return storage_failure(state, done.error());
+    if (const Result<bool> done = store(state, std::span(&batch, 1)); !done || !*done) {
+        return not_stored(state, done);
     }
     AppendResult result = stored(state, std::span(&batch, 1));
     result.log_append_time = append_time ? now : -1;
@@ -314,8 +322,8 @@ AppendResult append_replicated(LogState& state, BytesView records, std::int32_t 
             state, ErrorCode::offset_out_of_range,
             fmt::format("no segment holds batches from offset {} to {}", first, expected));
     }
-    if (const Status done = store(state, batches); !done) {
-        return storage_failure(state, done.error());
+    if (const Result<bool> done = store(state, batches); !done || !*done) {
+        return not_stored(state, done);
     }
     return stored(state, batches);
 }

@@ -1,5 +1,5 @@
 // Keeps the descriptors of closed segments and their indexes below a number: the ones used longest ago are given up. A file in
-// use stays open through its shared pointer.
+// use stays open through its shared pointer. All are given up when the process runs short of descriptors (runtime/descriptors.h).
 #pragma once
 
 #include <list>
@@ -19,6 +19,8 @@ class OpenFiles {
 
     // Opens for reading and writing; the file must exist. Errors: not_found, io_error.
     Result<std::shared_ptr<runtime::File>> open(const std::string& path);
+    // The same for a file that the caller keeps open for long. Null: no descriptor can be spared now.
+    Result<std::shared_ptr<runtime::File>> open_to_keep(const std::string& path);
     // To be called before a file or its folder is renamed or removed.
     void forget(const std::string& path);
     void forget_folder(const std::string& directory);
@@ -31,7 +33,10 @@ class OpenFiles {
         std::shared_ptr<runtime::File> file;
     };
 
+    Result<std::unique_ptr<runtime::File>> open_making_room(const std::string& path);
+
     runtime::FileSystem& x_files;
+    bool x_is_short = false;  // the last open_to_keep found no descriptor
     std::size_t x_open_max;
     std::list<Entry> x_recent;  // used last first
     std::unordered_map<std::string, std::list<Entry>::iterator> x_by_path;

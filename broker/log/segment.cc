@@ -65,6 +65,13 @@ Result<std::shared_ptr<runtime::File>> Segment::file() const {
     return x_open_files.open(path(kLogSuffix));
 }
 
+Result<bool> Segment::hold_file() {
+    if (!x_file) {
+        x_file = TRY(x_open_files.open_to_keep(path(kLogSuffix)));
+    }
+    return x_file != nullptr;
+}
+
 Status Segment::append(std::span<const BatchPieces> batches, std::int32_t index_interval_bytes,
                        std::int64_t now_millis) {
     CHECK(x_indexes_ready, "a segment is appended to only after its indexes are loaded");

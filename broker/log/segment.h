@@ -65,6 +65,8 @@ class Segment {
     // The .log file. Errors: not_found, io_error.
     Result<std::shared_ptr<runtime::File>> file() const;
 
+    // Opens the .log file for the appends to come. False: no descriptor can be spared now. Errors: not_found, io_error.
+    Result<bool> hold_file();
     // Batches in offset order. now_millis dates the file. Errors: io_error, disk_full; the segment must not be used then.
     Status append(std::span<const BatchPieces> batches, std::int32_t index_interval_bytes,
                   std::int64_t now_millis);

@@ -3,6 +3,7 @@
 #include <fcntl.h>
 
 #include "lib/base/log.h"
+#include "lib/runtime/descriptors.h"
 #include "lib/runtime/epoll/epoll_stream.h"
 #include "lib/runtime/posix/posix_error.h"
 
@@ -12,6 +13,7 @@ namespace {
 constexpr int kAcceptsPerTurn = 256;
 constexpr Duration kRetryAfter = 100ms;
 constexpr Duration kWarningPause = 1s;
+constexpr std::string_view kNoDescriptors = "no file descriptors left (see ulimit -n)";
 
 OwnedDescriptor open_spare() {
     return OwnedDescriptor(::open("/dev/null", O_RDONLY | O_CLOEXEC));
@@ -62,7 +64,12 @@ void EpollListener::accept_some() {
             }
             continue;
         }
-        auto stream = EpollStream::make(x_loop, OwnedDescriptor(descriptor), peer);
+        OwnedDescriptor socket(descriptor);
+        if (is_reserved_descriptor(descriptor)) {
+            warn(kNoDescriptors);
+            continue;
+        }
+        auto stream = EpollStream::make(x_loop, std::move(socket), peer);
         if (!stream) {
             warn(stream.error().message);
             continue;
@@ -99,7 +106,7 @@ EpollListener::Next EpollListener::after_failure(int number) {
 }
 
 EpollListener::Next EpollListener::refuse_one() {
-    warn("no file descriptors left (see ulimit -n)");
+    warn(kNoDescriptors);
     x_spare.reset();
     const int descriptor = ::accept4(x_socket.get(), nullptr, nullptr, SOCK_CLOEXEC);
     const bool refused = descriptor >= 0;
