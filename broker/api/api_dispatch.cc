@@ -171,11 +171,19 @@ void dispatch(Services& services, std::shared_ptr<Exchange> exchange, wire::Read
             {Errc::unsupported, fmt::format("API key {} version {} is not served", key, version)});
         return;
     }
-    exchange->meter.emplace(services.requests.by_key[key], version, services.loop);
+    ApiStatistics& statistics = services.requests.by_key[key];
+    exchange->meter.emplace(statistics, version, services.loop);
+    const Instant now = services.loop.now();
+    const bool is_timed = now >= statistics.next_local_time;
+    const Duration before = is_timed ? runtime::thread_cpu_time() : Duration{};
     if (services.quotas.has(quota::Kind::request) && !is_between_brokers(key)) {
         run_with_quota(*served, services, exchange, body);
     } else {
         served->run(services, std::move(exchange), body);
+    }
+    if (is_timed) {
+        statistics.local_time.add(runtime::thread_cpu_time() - before, now);
+        statistics.next_local_time = now + kLocalTimePause;
     }
 }
 

@@ -11,11 +11,19 @@
 
 namespace millrace::broker::api {
 
+// Reading the CPU time is a system call, which a busy broker must not make for each request.
+inline constexpr Duration kLocalTimePause = 10ms;
+
 struct ApiStatistics {
     std::map<std::int16_t, std::uint64_t> by_version;
     std::map<std::int16_t, std::uint64_t> by_error;  // each code of each response, also "none"
     runtime::RecentLatency time;
     runtime::RecentLatency throttle_time;
+    // Parts that are measured by API key only. The first is the CPU time of the handler, of one request in each kLocalTimePause.
+    runtime::RecentLatency local_time;
+    runtime::RecentLatency request_queue_time;
+    runtime::RecentLatency response_queue_time;
+    Instant next_local_time;
     // Each request holds it until its response has left or its client has gone.
     std::shared_ptr<int> token = std::make_shared<int>();
 
@@ -39,6 +47,8 @@ class RequestMeter {
     }
 
     void finish(Duration throttle_time) const;
+    // The response is handed to the socket. The request had waited for its dispatch, and the response for earlier ones.
+    void count_queues(Duration request, Duration response) const;
     // Counts the error codes of a response, and of the lists of results in it.
     template <class Part>
     void count_errors(const Part& part) const;

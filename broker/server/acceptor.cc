@@ -1,6 +1,7 @@
 #include "broker/server/acceptor.h"
 
 #include "lib/base/log.h"
+#include "lib/runtime/host_name.h"
 
 namespace millrace::broker::server {
 
@@ -24,10 +25,9 @@ class Unread final : public runtime::StreamHandler {
     std::unique_ptr<runtime::Stream> x_stream;
 };
 
-std::size_t limit_of(const settings::LimitsByName& limits, const std::string& name,
-                     std::size_t otherwise = quota::ConnectionLimits::kUnlimited) {
+std::size_t limit_of(const settings::LimitsByName& limits, const std::string& name) {
     const auto found = limits.find(name);
-    return found == limits.end() ? otherwise : found->second;
+    return found == limits.end() ? quota::ConnectionLimits::kUnlimited : found->second;
 }
 
 }  // namespace
@@ -38,7 +38,8 @@ Acceptor::Acceptor(runtime::Runtime runtime, const settings::BrokerSettings& set
       x_options{.request_bytes_max = settings.request_bytes_max, .idle_max = settings.idle_max},
       x_settings(settings),
       x_tls(tls),
-      x_limits({settings.quota_samples, settings.quota_sample}) {}
+      x_limits({settings.quota_samples, settings.quota_sample}),
+      x_address_limits(runtime.disk, settings, runtime::resolve_host) {}
 
 Acceptor::~Acceptor() {
     x_runtime.loop.cancel(x_idle_timer);
@@ -60,6 +61,7 @@ Status Acceptor::bind(Listeners& listeners) {
                  bound->local().to_string(),
                  listener.advertised ? listener.advertised->to_string() : "nothing");
         x_addresses[listener.name] = listener;
+        x_counters[listener.name] = {};
         x_listeners.push_back(std::move(bound));
     }
     return {};
@@ -118,8 +120,9 @@ void Acceptor::accept(const std::string& listener, std::unique_ptr<runtime::Stre
         options.logins = &x_logins.at(listener);
     }
     options.certified = x_tls.secure(listener, stream);
-    auto connection = std::make_unique<Connection>(*x_services, std::move(stream), options,
-                                                   x_counters, [this, id] { remove(id); });
+    auto connection =
+        std::make_unique<Connection>(*x_services, std::move(stream), options,
+                                     x_counters.at(listener), [this, id] { remove(id); });
     connection->mute(*delay);
     x_connections.emplace(id, Held{std::move(connection), address, listener});
     if (x_connections.size() > x_settings.connections_max) {
@@ -135,8 +138,7 @@ quota::ConnectionLimits::Limits Acceptor::limits_of(const std::string& listener,
     }
     limits.listener = {limit_of(x_settings.listener_limits.connections, listener),
                        limit_of(x_settings.listener_limits.creation_rate, listener)};
-    limits.of_address = limit_of(x_settings.connections_of_addresses, address,
-                                 x_settings.connections_per_address_max);
+    limits.of_address = x_address_limits.of(address);
     return limits;
 }
 

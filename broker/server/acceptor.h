@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "broker/quota/connection_limits.h"
+#include "broker/server/address_limits.h"
 #include "broker/server/authenticator.h"
 #include "broker/server/connection.h"
 #include "broker/server/listener_tls.h"
@@ -29,12 +30,19 @@ class Acceptor {
     Status serve(api::Services& services);
     // By name, for the owner to fill before serve(): each listener with SASL needs an entry, and keeps it.
     std::map<std::string, ListenerLogins>& logins() { return x_logins; }
+    // The settings have other values now.
+    void settings_changed() { x_address_limits.update(); }
     // Takes no more connections and closes those without a request under way.
     void stop();
 
-    std::size_t connection_count() const { return x_connections.size(); }
+    // Calls visit(const Connection&) for each.
+    void for_each_connection(const auto& visit) const {
+        for (const auto& [id, held] : x_connections) {
+            visit(*held.connection);
+        }
+    }
     const std::map<std::string, ListenerLogins>& logins() const { return x_logins; }
-    const TrafficCounters& counters() const { return x_counters; }
+    const std::map<std::string, TrafficCounters>& counters() const { return x_counters; }
     std::uint64_t refused_connections() const { return x_refused; }
 
  private:
@@ -60,17 +68,18 @@ class Acceptor {
     ListenerTls& x_tls;
     std::map<std::string, ListenerAddress> x_addresses;  // by name
     std::map<std::string, ListenerLogins> x_logins;      // of the listeners with SASL
+    std::map<std::string, TrafficCounters> x_counters;   // by listener
     api::Services* x_services = nullptr;
     std::vector<std::unique_ptr<runtime::Listener>> x_listeners;
     std::map<std::uint64_t, Held> x_connections;
     quota::ConnectionLimits x_limits;
+    AddressLimits x_address_limits;
     // The inter-broker listener where there are others: the limits of the whole broker do not keep brokers out (KIP-402).
     std::string x_protected_listener;
     std::map<std::uint64_t, std::unique_ptr<runtime::StreamHandler>> x_throttled;  // of close_after
     Instant x_quiet_until;  // refusals are logged once a second
     std::uint64_t x_next_id = 1;
     std::uint64_t x_refused = 0;
-    TrafficCounters x_counters;
     runtime::TimerId x_idle_timer = runtime::TimerId::none;
     runtime::Life x_life;
 };

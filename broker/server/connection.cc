@@ -73,6 +73,9 @@ class Connection::Slot : public api::Exchange {
     wire::Writer& frame() { return x_frame; }
     std::vector<api::FilePiece>& pieces() { return x_pieces; }
 
+    Duration queued{};  // how long the request waited for its dispatch
+    Instant done_at;
+
  private:
     void finish(bool has_answer) {
         CHECK(!x_done, "a request is answered twice");
@@ -80,6 +83,7 @@ class Connection::Slot : public api::Exchange {
         x_has_answer = has_answer;
         x_when_gone = nullptr;
         if (*x_alive) {
+            done_at = x_owner.x_services.loop.now();
             x_owner.mute(throttle);
             x_owner.send_ready();
         }
@@ -112,6 +116,7 @@ Connection::Connection(api::Services& services, std::unique_ptr<runtime::Stream>
                     fmt::format("no login within {} s", Authenticator::kLoginTimeMax / 1s)});
         });
     }
+    ++x_counters.opened;
     limit_input();
     x_stream->set_handler(this);
 }
@@ -130,6 +135,7 @@ void Connection::limit_input() {
 
 Connection::~Connection() {
     *x_alive = false;
+    ++x_counters.closed;
     x_services.loop.cancel(x_unmute);
     x_services.loop.cancel(x_linger);
     x_services.loop.cancel(x_login_timer);
@@ -162,6 +168,8 @@ std::size_t Connection::on_bytes(BytesView bytes) {
         x_counters.bytes_in += kafka::kFrameLengthSize + size;
         handle_frame(rest.subspan(kafka::kFrameLengthSize, size));
     }
+    const bool is_queued = consumed < bytes.size() && !x_ended && !takes_requests();
+    x_queued_since = is_queued ? std::optional(x_last_active) : std::nullopt;
     update_reading();
     return x_ended ? bytes.size() : consumed;
 }
@@ -187,6 +195,7 @@ void Connection::handle_frame(BytesView frame) {
     }
     slot->client_host = x_client_host;
     slot->request_bytes = frame.size();
+    slot->queued = x_last_active - x_queued_since.value_or(x_last_active);
     x_slots.push_back(slot);
     api::dispatch(x_services, slot, request->body);
     // Before the answer too: requests that are already on their way would pass the quota.
@@ -234,11 +243,19 @@ void Connection::answer_login(wire::Writer answer) {
     slot->send(std::move(answer), {});
 }
 
+std::size_t Connection::queued_responses() const {
+    return static_cast<std::size_t>(
+        std::ranges::count_if(x_slots, [](const auto& slot) { return slot->has_answer(); }));
+}
+
 void Connection::send_ready() {
     while (!x_slots.empty() && x_slots.front()->done() &&
            (x_ended || !x_stream->write_queue_full())) {
         const std::shared_ptr<Slot> slot = std::move(x_slots.front());
         x_slots.pop_front();
+        if (slot->meter) {
+            slot->meter->count_queues(slot->queued, x_services.loop.now() - slot->done_at);
+        }
         if (slot->has_answer() && !x_ended) {
             send(std::move(slot->frame()), slot->pieces());
         }

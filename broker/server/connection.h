@@ -6,6 +6,7 @@
 #include <deque>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "broker/api/api_dispatch.h"
@@ -26,8 +27,10 @@ struct ConnectionOptions {
     ListenerLogins* logins = nullptr;              // null without SASL; outlives the connection
 };
 
-// Totals of all connections of a broker.
+// Totals of all connections of a listener.
 struct TrafficCounters {
+    std::uint64_t opened = 0;
+    std::uint64_t closed = 0;
     std::uint64_t requests = 0;
     std::uint64_t bytes_in = 0;
     std::uint64_t bytes_out = 0;
@@ -51,6 +54,10 @@ class Connection : public runtime::HalfCloseHandler {
 
     Instant last_active() const { return x_last_active; }
     bool idle() const { return x_slots.empty(); }
+    // Whether bytes have arrived that wait until requests are taken again.
+    bool has_queued_request() const { return x_queued_since.has_value(); }
+    // Responses that are made, and wait for earlier ones or for the client.
+    std::size_t queued_responses() const;
     bool is_closing() const { return x_ended; }
     // Drops the requests under way, sends what is queued, and closes.
     void close();
@@ -88,6 +95,7 @@ class Connection : public runtime::HalfCloseHandler {
     runtime::TimerId x_login_timer = runtime::TimerId::none;
     std::deque<std::shared_ptr<Slot>> x_slots;  // in the order of the requests
     Instant x_last_active;
+    std::optional<Instant> x_queued_since;
     bool x_paused = false;
     std::size_t x_holds = 0;  // requests under way that later ones have to wait for
     Instant x_muted_until;

@@ -7,6 +7,7 @@ namespace millrace::broker::server {
 namespace {
 
 constexpr Duration kRetryPause = 100ms;      // before a request is sent again
+constexpr Duration kSlowAnswer = 2s;         // is logged: all later requests wait behind it
 constexpr std::int16_t kLogEndsVersion = 3;  // the first that names who asks; Kafka 2.3
 
 kafka::ClientOptions client_options(const ControlChannel::Options& options) {
@@ -37,7 +38,10 @@ void ControlChannel::send(controller::ControlRequest request) {
             }
         }));
     }
-    x_queue.push_back(std::move(request));
+    if (x_queue.empty()) {
+        x_first_since = x_loop.now();
+    }
+    x_queue.push_back({std::move(request), x_loop.now()});
     pump();
 }
 
@@ -51,7 +55,7 @@ void ControlChannel::pump() {
         return;
     }
     x_busy = true;
-    const controller::ControlRequest& request = x_queue.front();
+    const controller::ControlRequest& request = x_queue.front().request;
     if (const auto* leader_and_isr = std::get_if<kafka::LeaderAndIsrRequest>(&request)) {
         transmit(*leader_and_isr, x_options.protocol.leader_and_isr);
     } else if (const auto* metadata = std::get_if<kafka::UpdateMetadataRequest>(&request)) {
@@ -86,8 +90,17 @@ void ControlChannel::answered(const Result<kafka::ResponseOf<Request>>& response
         });
         return;
     }
-    const controller::ControlRequest request = std::move(x_queue.front());
+    const Instant now = x_loop.now();
+    const auto [request, since] = std::move(x_queue.front());
     x_queue.pop_front();
+    x_times.add(now - since, now);
+    if (const Duration took = now - std::exchange(x_first_since, now); took >= kSlowAnswer) {
+        log_warning(
+            "controller",
+            "broker {} took {} ms to answer {}; its metadata may have been stale for as long",
+            x_options.broker_id, to_millis(took),
+            name_of(static_cast<kafka::ApiKey>(Request::kApiKey)));
+    }
     pump();
     if constexpr (std::is_same_v<Request, kafka::OffsetForLeaderEpochRequest>) {
         x_options.on_log_ends(std::get<Request>(request), &*response);

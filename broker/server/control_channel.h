@@ -8,6 +8,7 @@
 #include "broker/controller/control_requests.h"
 #include "lib/kafka/client.h"
 #include "lib/runtime/life.h"
+#include "lib/runtime/recent_latency.h"
 #include "lib/runtime/runtime.h"
 
 namespace millrace::broker::server {
@@ -44,7 +45,17 @@ class ControlChannel {
     // Nothing is sent or told any more. A channel that may be calling right now is retired first and destroyed in a later turn.
     void retire();
 
+    // Requests without an answer yet.
+    std::size_t queue_size() const { return x_queue.size(); }
+    // From send() to the answer.
+    const runtime::RecentLatency& times() const { return x_times; }
+
  private:
+    struct Queued {
+        controller::ControlRequest request;
+        Instant since;
+    };
+
     void pump();
     template <class Request>
     void transmit(const Request& request, std::int16_t version);
@@ -54,7 +65,9 @@ class ControlChannel {
     runtime::Loop& x_loop;
     Options x_options;
     kafka::Client x_client;
-    std::deque<controller::ControlRequest> x_queue;
+    std::deque<Queued> x_queue;
+    runtime::RecentLatency x_times;
+    Instant x_first_since;  // when the first of the queue came to be that
     bool x_busy = false;
     bool x_retired = false;
     runtime::TimerId x_retry = runtime::TimerId::none;

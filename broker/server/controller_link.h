@@ -45,6 +45,10 @@ class ControllerLink {
     void settings_changed(const std::optional<std::string>& topic);
 
     const controller::Controller& core() const { return x_core; }
+    // By broker; none unless this one controls.
+    const std::map<std::int32_t, std::unique_ptr<ControlChannel>>& channels() const {
+        return x_channels;
+    }
     void controlled_shutdown(std::int32_t broker_id, std::int64_t broker_epoch,
                              std::function<void(controller::ShutdownAnswer)> then);
     void alter_partition(const kafka::AlterPartitionRequest& request,

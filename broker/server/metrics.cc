@@ -73,12 +73,45 @@ void write_tls(const ListenerTls& tls, MetricText& out) {
 }
 
 void write_connections(const Acceptor& acceptor, MetricText& out) {
-    const std::string prefix = "kafka_server_socket_server_metrics_";
-    const TrafficCounters& traffic = acceptor.counters();
-    out.single(prefix + "connection_count", "Open connections.", acceptor.connection_count());
-    out.single(prefix + "request_total", "Requests taken in.", traffic.requests);
-    out.single(prefix + "incoming_byte_total", "Bytes of requests.", traffic.bytes_in);
-    out.single(prefix + "outgoing_byte_total", "Bytes of responses.", traffic.bytes_out);
+    const auto write = [&](std::string_view name, std::string_view help, auto count_of) {
+        out.family(fmt::format("kafka_server_socket_server_metrics_{}", name), help);
+        for (const auto& [listener, traffic] : acceptor.counters()) {
+            out.sample(label("listener", listener), std::invoke(count_of, traffic));
+        }
+    };
+    write("connection_count", "Open connections.",
+          [](const TrafficCounters& traffic) { return traffic.opened - traffic.closed; });
+    write("connection_creation_total", "Connections accepted.", &TrafficCounters::opened);
+    write("connection_close_total", "Connections that have ended.", &TrafficCounters::closed);
+    write("request_total", "Requests taken in.", &TrafficCounters::requests);
+    write("incoming_byte_total", "Bytes of requests.", &TrafficCounters::bytes_in);
+    write("outgoing_byte_total", "Bytes of responses.", &TrafficCounters::bytes_out);
+    std::size_t requests = 0;
+    std::size_t responses = 0;
+    acceptor.for_each_connection([&](const Connection& connection) {
+        requests += connection.has_queued_request();
+        responses += connection.queued_responses();
+    });
+    out.single("kafka_network_requestchannel_requestqueuesize",
+               "Connections that are paused with a request waiting.", requests);
+    out.single("kafka_network_requestchannel_responsequeuesize",
+               "Responses that wait for earlier ones or for their client.", responses);
+}
+
+void write_channels(const ControllerLink& controller, Instant now, MetricText& out) {
+    const std::string prefix = "kafka_controller_controllerchannelmanager_";
+    std::size_t total = 0;
+    out.family(prefix + "queuesize", "Requests of the controller that a broker has not answered.");
+    for (const auto& [id, channel] : controller.channels()) {
+        out.sample(label("broker_id", std::to_string(id)), channel->queue_size());
+        total += channel->queue_size();
+    }
+    out.single(prefix + "totalqueuesize", "The same for all brokers.", total);
+    out.summary(prefix + "requestrateandqueuetimems",
+                "Milliseconds until a broker has answered a request of the controller.");
+    for (const auto& [id, channel] : controller.channels()) {
+        out.latency(label("broker_id", std::to_string(id)), channel->times(), now);
+    }
 }
 
 void write_logins(const std::map<std::string, ListenerLogins>& listeners, MetricText& out) {
@@ -201,6 +234,7 @@ void MetricsPage::respond() {
     }
     if (x_node.controller() != nullptr) {
         write_controller(x_node.controller()->core(), out);
+        write_channels(*x_node.controller(), x_node.loop().now(), out);
     }
     if (x_node.cleaner() != nullptr) {
         write_cleaner(x_node, out);

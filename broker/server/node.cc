@@ -422,6 +422,7 @@ void Node::set_broker_config() {
     for (const std::string& remark : x_config.set_dynamic(for_all, own)) {
         log_warning("config", "{}", remark);
     }
+    x_acceptor.settings_changed();
     for (const auto& directory : x_directories) {
         directory->set_producer_id_expiration(settings().producer_id_expiration_ms);
     }

@@ -117,6 +117,13 @@ void write_partitions(replica::ReplicaSet& replicas, MetricText& out) {
     out.family("kafka_server_replicafetchermanager_maxlag",
                "Records that the follower furthest behind lacks.");
     out.sample(label("clientId", "Replica"), lag_max);
+    out.family("kafka_server_fetcherlagmetrics_consumerlag", "Records that a follower lacks.");
+    for (const Row& row : rows) {
+        if (row.leader >= 0 && row.leads == 0) {
+            const std::string fetcher = fmt::format("ReplicaFetcherThread-0-{}", row.leader);
+            out.sample(label("clientId", fetcher) + "," + row.labels, row.follower_lag);
+        }
+    }
     write_columns(kOfReplicas, rows, out);
     std::erase_if(rows, [](const Row& row) { return row.leads == 0; });
     write_columns(kOfLeaders, rows, out);
@@ -166,6 +173,27 @@ void write_counters(const replica::Statistics& statistics, MetricText& out) {
                "Changes of an ISR that the controller refused.", statistics.failed_isr_updates);
 }
 
+struct RequestTime {
+    std::string_view name;
+    runtime::RecentLatency api::ApiStatistics::* latency;
+    std::string_view help;
+    bool splits_fetch = false;
+};
+// By the clock of the loop no time passes in a handler: what is measured from a request to its response is all waiting.
+constexpr auto kRequestTimes = std::to_array<RequestTime>({
+    {"total", &api::ApiStatistics::time, "Milliseconds from a request to its response.", true},
+    {"remote", &api::ApiStatistics::time,
+     "Milliseconds that a request waits for disks, replicas or news.", true},
+    {"throttle", &api::ApiStatistics::throttle_time,
+     "Milliseconds for which a quota mutes the client of a request.", true},
+    {"local", &api::ApiStatistics::local_time,
+     "Milliseconds of CPU in the handler, of a sample of the requests."},
+    {"requestqueue", &api::ApiStatistics::request_queue_time,
+     "Milliseconds that a request waits in a connection that is paused."},
+    {"responsequeue", &api::ApiStatistics::response_queue_time,
+     "Milliseconds that a response waits for earlier ones."},
+});
+
 void write_requests(const api::RequestStatistics& requests, Instant now, MetricText& out) {
     std::vector<std::pair<std::string, const api::ApiStatistics*>> apis{
         {label("request", "FetchConsumer"), &requests.consumer_fetches},
@@ -186,15 +214,14 @@ void write_requests(const api::RequestStatistics& requests, Instant now, MetricT
                        count);
         }
     }
-    out.summary("kafka_network_requestmetrics_totaltimems",
-                "Milliseconds from a request to its response.");
-    for (const auto& [request, api] : apis) {
-        out.latency(request, api->time, now);
-    }
-    out.summary("kafka_network_requestmetrics_throttletimems",
-                "Milliseconds for which a quota mutes the client of a request.");
-    for (const auto& [request, api] : apis) {
-        out.latency(request, api->throttle_time, now);
+    for (const RequestTime& time : kRequestTimes) {
+        out.summary(fmt::format("kafka_network_requestmetrics_{}timems", time.name), time.help);
+        for (const auto& [request, api] : apis) {
+            if (time.splits_fetch ||
+                (api != &requests.consumer_fetches && api != &requests.follower_fetches)) {
+                out.latency(request, api->*time.latency, now);
+            }
+        }
     }
 }
 

@@ -14,8 +14,6 @@
 namespace millrace::broker::settings {
 namespace {
 
-constexpr const char* kOverrides = "max.connections.per.ip.overrides";
-
 std::string origin_of(ConfigLayer layer) {
     return layer == ConfigLayer::broker ? "settings of this broker at run time"
                                         : "settings of all brokers at run time";
@@ -137,18 +135,11 @@ BrokerConfig::BrokerConfig(Config file)
 std::vector<std::string> BrokerConfig::set_dynamic(ConfigMap for_all, ConfigMap own) {
     x_for_all = std::move(for_all);
     x_own = std::move(own);
-    const Config before = std::exchange(x_in_force, x_file);
+    x_in_force = x_file;
     std::vector<std::string> remarks;
     overlay(x_for_all, ConfigLayer::all_brokers, remarks);
     overlay(x_own, ConfigLayer::broker, remarks);
-    if (before.text(kOverrides) != x_in_force.text(kOverrides)) {
-        x_values = fill(x_in_force);
-        return remarks;
-    }
-    // Their host names are not resolved again: the loop would stand still for as long as the resolver is silent.
-    auto resolved = std::move(x_values.connections_of_addresses);
-    x_values = fill(with_setting(x_in_force, kOverrides, "", "").value());
-    x_values.connections_of_addresses = std::move(resolved);
+    x_values = fill(x_in_force);
     return remarks;
 }
 

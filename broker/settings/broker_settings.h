@@ -58,7 +58,7 @@ struct BrokerSettings {
     Duration idle_max{};
     std::size_t connections_max = 0;
     std::size_t connections_per_address_max = 0;
-    LimitsByName connections_of_addresses;     // by runtime::canonical_address
+    LimitsByName connections_of_hosts;         // by host name, or runtime::canonical_address
     std::size_t connection_creation_rate = 0;  // a second
     ListenerLimits listener_limits;
     unsigned network_threads = 0;

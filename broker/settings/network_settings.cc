@@ -3,9 +3,7 @@
 #include <cctype>
 
 #include "broker/settings/declarations.h"
-#include "lib/base/log.h"
 #include "lib/runtime/address.h"
-#include "lib/runtime/host_name.h"
 
 namespace millrace::broker::settings {
 namespace {
@@ -48,25 +46,8 @@ std::optional<LimitsByName> parse_overrides(std::string_view text) {
     return limits;
 }
 
-// Names are resolved now, as in Kafka. An address that is named itself keeps its own limit.
 void take_overrides(BrokerSettings& broker, std::string_view text) {
-    LimitsByName& limits = broker.connections_of_addresses;
-    limits.clear();
-    for (const auto& [host, limit] : parse_overrides(text).value_or(LimitsByName{})) {
-        if (runtime::canonical_address(host)) {
-            limits[host] = limit;
-            continue;
-        }
-        const std::vector<std::string> addresses = runtime::resolve_host(host);
-        if (addresses.empty()) {
-            log_warning("config",
-                        "max.connections.per.ip.overrides: {} cannot be resolved and is left out",
-                        host);
-        }
-        for (const std::string& address : addresses) {
-            limits.emplace(runtime::canonical_address(address).value_or(address), limit);
-        }
-    }
+    broker.connections_of_hosts = parse_overrides(text).value_or(LimitsByName{});
 }
 
 std::vector<Setting> listener_settings() {

@@ -35,7 +35,7 @@ std::optional<Node> as_started(const ClusterInput& input, Node node, const PodVi
                                                      : std::nullopt;
 }
 
-// Whether it is worth asking the broker. It accepts num.network.threads, as Kafka does, but starts its threads once; and it looks up
+// Whether it is worth asking the broker. It takes num.network.threads at run time, but for new connections only; and it looks up
 // ${…} only in its file.
 bool may_be_live(const ClusterInput& input, const api::BrokerPool& pool, const std::string& key,
                  const std::string& value) {

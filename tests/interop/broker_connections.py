@@ -1,11 +1,12 @@
 #!/usr/bin/env python3
-"""Connections of a broker: order, back pressure, half-close and limits; on the state loop, and on network threads.
+"""Connections of a broker: order, back pressure, half-close, limits and file descriptors; on the state loop, and on network threads.
 
 Usage: broker_connections.py BROKER COORDINATOR.
 """
 import concurrent.futures
 import os
 import pathlib
+import resource
 import socket
 import struct
 import sys
@@ -16,6 +17,7 @@ from broker_answers import Asker, batch  # noqa: E402
 from kafka_servers import Checks, eventually, free_port, pair  # noqa: E402
 from kafka_wire import API_VERSIONS, SECONDS, Wire, array, fetch, is_served, produce, text  # noqa: E402
 
+KAFKA_STORAGE_ERROR = 56
 SMALL = batch()
 LARGE = batch(value=bytes(range(256)) * 1500)  # more than one read of a socket
 
@@ -94,6 +96,7 @@ class Connections:
 
     def counts(self):
         self.configure({"max.connections.per.ip": "0", "max.connections.per.ip.overrides": "localhost:99,[::1]:5, 127.0.0.2:1"})
+        self.check("the name is resolved", eventually(lambda: not is_served(self.port, "127.0.0.3"), SECONDS))
         with self.served_wire("127.0.0.2"):
             self.equal("addresses have their own limits", [is_served(self.port, f"127.0.0.{n}") for n in (1, 2, 3)], [True, False, False])
         self.configure({"listener.name.outside.max.connections": "1"})
@@ -104,6 +107,28 @@ class Connections:
                        [is_served(self.port), is_served(self.broker.port), held.is_served()], [False, True, False])
         for setting in (("listener.name.outside.max.connections", "many"), ("max.connections.per.ip.overrides", "127.0.0.1")):
             self.check(f"{setting} is refused", self.admin.replace("0", setting, kind=b"\4") != 0)
+
+    def descriptors(self):
+        def append(topic):
+            return struct.unpack_from(">h", self.admin.peer.ask(*produce(topic, SMALL, acks=-1)), -22)[0]
+
+        fresh = [f"fresh-{number}" for number in range(40)]
+        for topic in fresh:
+            self.admin.create((topic, 1, 1, [], []))
+        self.check("new topics have leaders", eventually(lambda: not any(self.admin.fetch(topic, 0) for topic in fresh), SECONDS))
+        self.topic("held")
+        append("held")
+        pid = self.broker.process.pid
+        before = resource.prlimit(pid, resource.RLIMIT_NOFILE)
+        resource.prlimit(pid, resource.RLIMIT_NOFILE, (160, before[1]))
+        wires = [Wire(self.port) for _ in range(160)]
+        self.check("connections do not get the last descriptors", not all([wire.is_served() for wire in wires]))
+        self.equal("appends that find none get a retriable error", {append(topic) for topic in fresh} - {0}, {KAFKA_STORAGE_ERROR})
+        self.equal("an open log goes on", append("held"), 0)
+        for wire in wires:
+            wire.close()
+        self.check("the others when descriptors are free", eventually(lambda: not any(append(topic) for topic in fresh), SECONDS))
+        resource.prlimit(pid, resource.RLIMIT_NOFILE, before)
 
     def rates(self):
         for key in ("max.connection.creation.rate", "listener.name.outside.max.connection.creation.rate"):
@@ -123,7 +148,8 @@ def run(checks, threads):
                             "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,OUTSIDE:PLAINTEXT"]
         broker.start()
         connections = Connections(checks, broker, port)
-        for part in (connections.order, connections.half_close, connections.back_pressure, connections.counts, connections.rates):
+        for part in (connections.order, connections.half_close, connections.back_pressure, connections.descriptors, connections.counts,
+                     connections.rates):
             part()
         found = network_threads(broker)
         checks.check(f"{found} network threads of at most {threads}", min(threads, 1) <= found <= min(threads, len(os.sched_getaffinity(0))))

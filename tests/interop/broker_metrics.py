@@ -50,6 +50,10 @@ def walk(cluster, checks):
     expect(TOPICS + "replicationbytesin_total", size, [follower])
     expect(f"kafka_log_log_size{{{PARTITION}}}", 2 * size)
     expect(f"kafka_cluster_partition_atminisr{{{PARTITION}}}", 1)
+    expect(f'kafka_server_fetcherlagmetrics_consumerlag{{clientId="ReplicaFetcherThread-0-1",{PARTITION}}}', 0)
+    # The controller and the follower.
+    expect('kafka_server_socket_server_metrics_connection_count{listener="PLAINTEXT"}', 2, [leader], or_more=True)
+    expect('kafka_controller_controllerchannelmanager_queuesize{broker_id="1"}', 0)
     kcat("-C", "-e")
     expect(TOPICS + 'bytesout_total{topic="t"}', size)
 

@@ -62,6 +62,33 @@ struct WiredClient {
     }
 };
 
+TEST_CASE_METHOD(WiredClient, "requests and responses that wait in a connection are measured") {
+    kafka::FetchRequest fetch{.replica_id = -1, .max_wait_ms = 500, .min_bytes = 1};
+    fetch.topics.push_back({.topic = "t", .partitions = {{.partition_max_bytes = 1000}}});
+    const auto receive = [&](const auto& request, kafka::ApiKey key) {
+        wire::Writer frame = kafka::begin_request({key, 2, 0, "c"});
+        request.encode(frame, 2);
+        kafka::finish_frame(frame);
+        wire->receive(frame.take());
+    };
+    receive(fetch, kafka::ApiKey::fetch);
+    const std::size_t under_way = ConnectionOptions{}.requests_max;
+    for (std::size_t i = 0; i < under_way; ++i) {
+        receive(kafka::ApiVersionsRequest{}, kafka::ApiKey::api_versions);
+    }
+    pass(0ms);
+    REQUIRE(connection.queued_responses() == under_way - 1);
+    REQUIRE(connection.has_queued_request());
+    pass(500ms);
+    REQUIRE(connection.queued_responses() == 0);
+    REQUIRE_FALSE(connection.has_queued_request());
+    const api::ApiStatistics& versions =
+        broker.services->requests.by_key.at(kafka::ApiVersionsRequest::kApiKey);
+    REQUIRE(versions.request_queue_time.sum_millis() == 500);
+    REQUIRE(versions.response_queue_time.sum_millis() ==
+            500.0 * static_cast<double>(under_way - 1));
+}
+
 TEST_CASE_METHOD(WiredClient, "KIP-219: a producer without acks is muted for its throttle time") {
     broker.services->quotas.set({.client = "c"}, {{"producer_byte_rate", "1"}});
     const Bytes frame = produce_without_acks(0);

@@ -66,8 +66,10 @@ TEST_CASE("requests go one by one, and the first is sent again until it is answe
     peer = rig.accept();
     rig.answer(*peer, *rig.take_request(*peer));
     REQUIRE(rig.stopped == 1);
+    REQUIRE(rig.channel->queue_size() == 1);
     rig.answer(*peer, *rig.take_request(*peer));
     REQUIRE(rig.stopped == 2);
+    REQUIRE(rig.channel->times().sum_millis() == 2000);
 }
 
 TEST_CASE("a question about logs becomes overdue, also behind a request that is stuck") {

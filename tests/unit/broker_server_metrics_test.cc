@@ -127,6 +127,9 @@ TEST_CASE(
     broker.fetch(2, 2);
     REQUIRE(broker.value(R"(_bytesout_total{topic="t"})") == bytes);
     REQUIRE(broker.value(R"(_totaltimems_sum{request="Produce"})") == 40);
+    REQUIRE(broker.value(R"(_remotetimems_sum{request="Produce"})") == 40);
+    // Of the two fetches in one turn only the first was timed.
+    REQUIRE(broker.value(R"(_localtimems_count{request="Fetch"})") == 2);
     REQUIRE(broker.value(R"(_totaltimems_count{request="FetchConsumer"})") == 1);
     REQUIRE(broker.value(R"(_throttletimems_count{request="FetchConsumer"})") == 1);
     const auto waiting = [&] {
