@@ -27,6 +27,8 @@ void describe(FieldVisitor& v, ClusterNodeStatus& status) {
            {.doc = "Settings that it has taken without a restart.", .length_max = 64});
     v.text("restartHash", status.restart_hash,
            {.doc = "Settings that it takes only with a restart.", .length_max = 64});
+    v.integer("claimGeneration", status.claim_generation,
+              {.doc = "How often it has got new claims in place of those on a lost machine."});
     v.text("version", status.version, {.doc = "Version that it runs."});
     v.integer("leaders", status.leaders, {.doc = "Partitions that it leads."});
     v.integer("restarts", status.restarts, {.doc = "Restarts of its container."});

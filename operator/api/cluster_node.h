@@ -13,7 +13,7 @@ struct ClusterNodeSpec {
 };
 
 struct ClusterNodeStatus {
-    std::string phase;  // Pending, Starting, Running, Restarting, Stuck, Draining, Removing
+    std::string phase;  // Pending, Starting, Running, Restarting, Stuck, Lost, Draining, Removing
     std::string pod;
     std::string address;
     std::string observed_hash;
@@ -21,6 +21,7 @@ struct ClusterNodeStatus {
     std::string live_keys;     // settings that the operator may have set at run time, "a,b"
     std::string live_hash;     // of the settings that they add up to; empty: not confirmed
     std::string restart_hash;  // of settings that the broker takes only at its start
+    std::int64_t claim_generation = 0;  // of the claims that its next pod mounts
     std::string version;
     std::int64_t leaders = 0;
     std::int64_t restarts = 0;

@@ -18,6 +18,7 @@ void describe(FieldVisitor& v, CoordinatorEnsembleSpec& spec) {
     v.text_map("config", spec.config, {.doc = "Keys of zoo.cfg, as ZooKeeper names them."});
     describe(v, spec.storage);
     describe(v, spec.rollout);
+    describe(v, spec.lost_nodes);
     describe_resources(v, spec.resources);
     describe(v, spec.pod);
     v.passthrough("networkPolicyPeers", spec.peers, "array",

@@ -17,6 +17,7 @@ struct CoordinatorEnsembleSpec {
     std::map<std::string, std::string> config;  // keys of zoo.cfg
     Storage storage;
     Rollout rollout;
+    LostNodes lost_nodes;
     std::string resources;  // JSON of the container's resources
     PodTemplate pod;
     std::string peers;  // JSON list of NetworkPolicyPeer; empty: everybody may connect

@@ -39,9 +39,13 @@ void describe(FieldVisitor& v, KafkaClusterSpec& spec) {
         v.end_object();
     }
     describe(v, spec.rollout);
-    if (v.begin_object("balancing", {.doc = "How partitions move when a pool is scaled."})) {
+    describe(v, spec.lost_nodes);
+    if (v.begin_object("balancing", {.doc = "When and how fast the operator moves partitions."})) {
         v.boolean("onScaleUp", spec.rebalance_on_scale_up,
                   "True: new brokers get their share of the existing partitions.", true);
+        v.integer(
+            "onNodeLossSeconds", spec.balancing.node_loss_s,
+            {.doc = "A broker that is lost for so long is drained; absent: never.", .min = 0});
         describe(v, spec.move_limits);
         v.end_object();
     }

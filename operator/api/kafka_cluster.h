@@ -7,6 +7,14 @@
 
 namespace millrace::kube_operator::api {
 
+// When partitions move without a Rebalance of the user's, beside scaling.
+struct AutoBalancing {
+    std::optional<std::int64_t> node_loss_s;  // a broker lost for so long is drained; none: never
+    std::optional<std::int64_t> interval_s;   // between two checks for imbalance; none: no check
+    std::optional<std::int64_t> bytes_max;    // that one check may copy; none: no limit
+    std::vector<std::string> excluded_topics;
+};
+
 struct KafkaClusterSpec {
     std::string ensemble;  // name of a CoordinatorEnsemble; or
     std::string connect;   // a connect string of any ZooKeeper
@@ -18,7 +26,9 @@ struct KafkaClusterSpec {
     std::string topic_deletion_policy;  // Delete or Retain
     std::string topic_drift_policy;     // Revert or Report
     Rollout rollout;
+    LostNodes lost_nodes;
     bool rebalance_on_scale_up = true;
+    AutoBalancing balancing;
     MoveLimits move_limits;  // of the moves that scaling causes
     bool paused = false;
 };
@@ -36,6 +46,7 @@ struct KafkaClusterStatus {
     std::vector<std::int64_t> used_ids;        // every broker.id ever given
     std::int64_t internal_topic_replicas = 0;  // chosen with the first brokers; 0: not yet
     std::vector<std::int64_t> balanced_ids;    // brokers that need no rebalance for being new
+    std::string balance_checked_at;            // RFC 3339; empty: never
     RolloutStatus rollout;
     std::vector<Condition> conditions;
 };

@@ -11,7 +11,7 @@ inline constexpr std::int64_t kProposalMovesMax = 2000;
 
 struct RebalanceSpec {
     std::string cluster;
-    std::string mode;  // Full, AddBrokers, RemoveBrokers, Leaders or Replicas
+    std::string mode;  // Full, AddBrokers, RemoveBrokers, Leaders, Disks or Replicas
     std::vector<std::int64_t> brokers;
     std::string topic;                     // for the mode Replicas
     std::optional<std::int64_t> replicas;  // the same
@@ -19,6 +19,8 @@ struct RebalanceSpec {
     std::int64_t approved_revision = 0;
     std::string action;  // Run or Stop
     MoveLimits limits;
+    std::vector<std::string> excluded_topics{};  // names; one that ends with * is a prefix
+    std::optional<std::int64_t> bytes_max{};     // that the plan may copy; none: no limit
 };
 
 struct PartitionMove {
@@ -26,6 +28,7 @@ struct PartitionMove {
     std::int64_t partition = 0;
     std::vector<std::int64_t> from;
     std::vector<std::int64_t> to;
+    std::string directory{};  // in the mode Disks: the log directory that it goes to
 };
 
 struct Proposal {

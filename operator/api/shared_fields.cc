@@ -126,6 +126,21 @@ void describe(FieldVisitor& v, Rollout& rollout) {
     v.end_object();
 }
 
+void describe(FieldVisitor& v, LostNodes& lost) {
+    if (!v.begin_object("lostNodes", {.doc = "What is done when the machine of a node is lost."})) {
+        return;
+    }
+    v.text("policy", lost.policy,
+           {.doc = "Replace starts the node on another machine, with new claims if its volumes "
+                   "cannot follow and other nodes have all its data. Wait leaves it to you.",
+            .default_value = "Replace",
+            .allowed = {"Replace", "Wait"}});
+    v.integer(
+        "afterSeconds", lost.after_s,
+        {.doc = "How long the machine may take to come back.", .default_value = 600, .min = 0});
+    v.end_object();
+}
+
 void describe(FieldVisitor& v, RolloutStatus& rollout) {
     if (!v.begin_object("rollout", {.doc = "Progress of the present or the last roll."})) {
         return;

@@ -49,6 +49,12 @@ struct Rollout {
     std::vector<MaintenanceWindow> windows{};  // empty: any time
 };
 
+// What is done about a node whose machine is lost.
+struct LostNodes {
+    std::string policy = "Replace";  // or Wait
+    std::int64_t after_s = 600;      // seconds for which the machine may come back
+};
+
 // Progress of a roll as status shows it.
 struct RolloutStatus {
     std::string phase;  // Idle, Rolling, Waiting, Deferred, Stalled
@@ -74,8 +80,10 @@ void describe(FieldVisitor& visitor, Volume& volume);
 void describe(FieldVisitor& visitor, Storage& storage);
 void describe(FieldVisitor& visitor, PodTemplate& pod);
 void describe(FieldVisitor& visitor, Rollout& rollout);
+void describe(FieldVisitor& visitor, LostNodes& lost);
 void describe(FieldVisitor& visitor, RolloutStatus& rollout);
 void describe_resources(FieldVisitor& visitor, std::string& resources);
+void describe_excluded_topics(FieldVisitor& visitor, std::vector<std::string>& topics);
 void describe_image(FieldVisitor& visitor, std::string& image);
 void describe_paused(FieldVisitor& visitor, bool& paused);
 void describe_reference(FieldVisitor& visitor, std::string_view field, std::string& name,

@@ -343,6 +343,9 @@ std::string object_path(const ResourceType& type, const ObjectName& name, Subres
         case Subresource::scale:
             path += "/scale";
             break;
+        case Subresource::resize:
+            path += "/resize";
+            break;
     }
     return path;
 }

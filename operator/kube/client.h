@@ -51,7 +51,7 @@ struct ListScope {
     std::string field_selector;
 };
 
-enum class Subresource { none, status, scale };
+enum class Subresource { none, status, scale, resize };
 
 struct ApplyOptions {
     Subresource subresource = Subresource::none;

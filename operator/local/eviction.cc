@@ -61,7 +61,9 @@ bool forbids(const Json& budget, const std::vector<JsonPtr>& pods, const Json& l
         return !selector.is_null() && selects &&
                selects->matches(value_at(pod, {"metadata", "labels"}));
     };
-    if (!is_selected(leaving)) {
+    const bool frees_unhealthy =
+        text_at(budget, {"spec", "unhealthyPodEvictionPolicy"}) == "AlwaysAllow";
+    if (!is_selected(leaving) || (frees_unhealthy && !is_healthy(leaving))) {
         return false;
     }
     std::int64_t total = 0;

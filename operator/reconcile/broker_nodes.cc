@@ -6,6 +6,7 @@
 #include <set>
 
 #include "operator/reconcile/listeners.h"
+#include "operator/reconcile/lost_nodes.h"
 #include "operator/reconcile/nodes.h"
 #include "operator/reconcile/volumes.h"
 
@@ -52,6 +53,7 @@ Node wanted_node(const ClusterInput& input, const api::BrokerPool& pool, std::in
     node.owner = {"BrokerPool", pool.metadata.name, pool.metadata.uid};
     node.image = choose_image(cluster.spec.image, cluster.status.image, input.environment);
     node.storage = pool.spec.storage;
+    node.claim_generation = claim_generation(node, input.pods, input.nodes, input.known);
     node.resources = pool.spec.resources;
     node.pod = pool.spec.pod;
     node.cluster_restart = restart_request(cluster.metadata);
@@ -185,6 +187,14 @@ void choose_ids(const ClusterInput& input, std::set<std::int64_t>& taken,
     }
     for (const std::int64_t id : spec.drain_node_ids) {
         if (ids.contains(id) && !wanted.leaving.contains(id)) {
+            wanted.emptied.insert(id);
+        }
+    }
+    const std::optional<std::int64_t>& patience = input.cluster.spec.balancing.node_loss_s;
+    for (const api::ClusterNode& record : input.nodes) {
+        const std::int64_t id = record.spec.node_id;
+        if (patience && ids.contains(id) && !wanted.leaving.contains(id) &&
+            is_lost_for(&record, *patience, input.environment.now)) {
             wanted.emptied.insert(id);
         }
     }

@@ -10,9 +10,9 @@ namespace millrace::kube_operator::reconcile {
 // nothing uses now.
 struct PoolNodes {
     const api::BrokerPool* pool = nullptr;
-    std::vector<resources::Node> nodes;   // by id
-    std::set<std::int64_t> leaving;       // those of them that are more than spec.replicas
-    std::set<std::int64_t> emptied;       // those that stay, and are named in spec.drainNodeIds
+    std::vector<resources::Node> nodes;  // by id
+    std::set<std::int64_t> leaving;      // those of them that are more than spec.replicas
+    std::set<std::int64_t> emptied;  // those that stay, and are in spec.drainNodeIds or long lost
     std::vector<resources::Node> unborn;  // new ones, which wait for their listeners
     std::string listeners_wait_for;       // an address or a certificate; empty: nothing
     // Why the pool cannot be as wanted: a reason for programs and a sentence; empty: it can.

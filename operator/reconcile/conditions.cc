@@ -19,7 +19,8 @@ std::optional<Announce> change_of(const api::Condition* before, const api::Condi
     const bool holds = after.status == "True";
     const bool held = before != nullptr && before->status == "True";
     const bool same = before != nullptr && held == holds && before->reason == after.reason;
-    if (same || (holds && held && after.type == "Ready")) {
+    // Every restart closes the disruption budget: that is no news.
+    if (same || after.reason == "NodeAway" || (holds && held && after.type == "Ready")) {
         return std::nullopt;
     }
     // "Ready" tells how it begins and when all is well again.

@@ -6,6 +6,7 @@
 #include <charconv>
 
 #include "lib/base/properties.h"
+#include "operator/reconcile/lost_nodes.h"
 #include "operator/reconcile/nodes.h"
 
 namespace millrace::kube_operator::reconcile {
@@ -268,6 +269,7 @@ std::vector<Node> wanted_members(const EnsembleInput& input) {
     std::vector<Node> nodes;
     for (const std::int64_t id : ids) {
         node.id = id;
+        node.claim_generation = claim_generation(node, input.pods, input.nodes, input.known);
         node.observes = nodes.size() >= members.voters.all.size();
         node.variables = {
             {"ZOO_CFG_EXTRA",

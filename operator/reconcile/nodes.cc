@@ -7,6 +7,7 @@
 
 #include "operator/api/quantity.h"
 #include "operator/reconcile/conditions.h"
+#include "operator/reconcile/lost_nodes.h"
 #include "operator/reconcile/windows.h"
 
 namespace millrace::kube_operator::reconcile {
@@ -30,9 +31,10 @@ std::string restart_request(const api::Metadata& resource) {
     return found == resource.annotations.end() ? "" : found->second;
 }
 
-bool is_overdue(const PodView& pod, WallTime now) {
+bool is_cut_off(const PodView& pod, WallTime now) {
     constexpr std::int64_t kLateMillis = 30'000;
-    return pod.deleting && pod.gone_by && now.millis > pod.gone_by->millis + kLateMillis;
+    return pod.is_machine_silent ||
+           (pod.deleting && pod.gone_by && now.millis > pod.gone_by->millis + kLateMillis);
 }
 
 std::string choose_image(const std::string& wanted, const std::string& in_use,
@@ -209,6 +211,7 @@ api::ClusterNodeStatus node_status(const api::ClusterNode* before, const PodView
         status.conditions = before->status.conditions;
         status.observed_generation = before->metadata.generation;
         status.served_hash = before->status.served_hash;
+        status.claim_generation = before->status.claim_generation;
     }
     if (pod != nullptr) {
         status.phase = phase_of(*pod, wanted_hash);
@@ -223,12 +226,9 @@ api::ClusterNodeStatus node_status(const api::ClusterNode* before, const PodView
         status.served_hash = pod->settings_hash;
     }
     std::string why = pod == nullptr ? "there is no pod" : trouble(*pod);
-    if (pod != nullptr && is_overdue(*pod, now)) {
+    if (is_lost(before, pod, now)) {
         status.phase = "Lost";
-        why = fmt::format(
-            "{} does not stop: its machine does not answer. If that is gone for good, delete its "
-            "Node, and the claims on its local disks",
-            pod->name);
+        why = "its machine is lost";
     }
     stamp(status.conditions,
           condition("Ready", ready, status.phase, ready ? "the node serves" : why),
@@ -239,6 +239,9 @@ api::ClusterNodeStatus node_status(const api::ClusterNode* before, const PodView
 std::string trouble(const PodView& pod) {
     if (serves(pod)) {
         return "";
+    }
+    if (pod.is_machine_silent) {
+        return fmt::format("the machine of {} does not answer", pod.name);
     }
     if (pod.deleting) {
         return fmt::format("{} is stopping", pod.name);
@@ -347,7 +350,8 @@ std::string restart(const RollInput& input, const Turn& turn, std::vector<Action
     for (const Node* node : turn.nodes) {
         const PodView* pod = find_pod(*input.pods, node->name());
         const bool is_first = pod->name == first;
-        actions.emplace_back(DeletePod{pod->name, pod->uid, is_first && serves(*pod),
+        actions.emplace_back(DeletePod{pod->name, pod->uid,
+                                       is_first && input.evicts && serves(*pod),
                                        resources::pod(*node), is_first ? "" : first});
         actions.emplace_back(
             Announce{false, "NodeRestarting",
@@ -542,6 +546,14 @@ RollDecision decide_roll(const RollInput& input) {
     const bool begins = !was_rolling || (was_deferred && !wait.is_deferred);
     watch_progress(input, begins || has_progressed(input, current), decision);
     return decision;
+}
+
+bool takes_down(const std::vector<Action>& actions, const std::vector<PodView>& pods) {
+    return std::ranges::any_of(actions, [&pods](const Action& action) {
+        const auto* deletion = std::get_if<DeletePod>(&action);
+        const PodView* pod = deletion == nullptr ? nullptr : find_pod(pods, deletion->name);
+        return pod != nullptr && serves(*pod);
+    });
 }
 
 void mark_stalled(const api::RolloutStatus& rollout, std::vector<api::Condition>& conditions,

@@ -43,8 +43,8 @@ api::ClusterNodeStatus node_status(const api::ClusterNode* before, const PodView
 // One line that says why a pod does not serve; empty when it does.
 std::string trouble(const PodView& pod);
 
-// Whether a pod is still there well after the end of its grace period: its machine does not answer.
-bool is_overdue(const PodView& pod, WallTime now);
+// Whether a pod's machine does not answer: Kubernetes says so, or the pod is still there well after the end of its grace period.
+bool is_cut_off(const PodView& pod, WallTime now);
 
 // The value of api::kAnnotationRestart; empty: none.
 std::string restart_request(const api::Metadata& resource);
@@ -74,6 +74,7 @@ struct RollInput {
     const api::Rollout* rollout = nullptr;
     const api::RolloutStatus* before = nullptr;
     WallTime now;
+    bool evicts = true;  // false: the disruption budget is closed, so pods are deleted
     // Chooses from the nodes that may go, which come in their order, once nothing else holds the roll. Absent: the first one goes.
     std::function<Turn(const NodeList& in_turn, const NodeList& outdated)> choose{};
     // Called when all nodes are back. Returns what the roll still waits for; empty: it is complete.
@@ -84,6 +85,9 @@ struct RollDecision {
     api::RolloutStatus status;
 };
 RollDecision decide_roll(const RollInput& input);
+
+// Whether the actions take down a pod that serves.
+bool takes_down(const std::vector<Action>& actions, const std::vector<PodView>& pods);
 
 // Sets or withdraws the condition "Stalled".
 void mark_stalled(const api::RolloutStatus& rollout, std::vector<api::Condition>& conditions,

@@ -56,7 +56,12 @@ struct PodView {
     bool is_restart_requested = false;  // it has api::kAnnotationRestart
     std::string cluster_restart{};      // as in resources::Node
     std::string pool_restart{};
-    std::set<std::int64_t> volumes{};  // ids of the further volumes that it mounts
+    std::set<std::int64_t> volumes{};   // ids of the further volumes that it mounts
+    std::int64_t claim_generation = 0;  // as in resources::Node
+    bool is_machine_silent = false;     // Kubernetes has not heard of its kubelet
+    bool is_stranded = false;           // machines would take it, but its volumes are elsewhere
+    std::optional<std::string> resources{};  // its resources::kAnnotationResources
+    std::string resize_problem{};            // why its machine does not resize it; empty: none
 };
 
 // A reconfiguration of an ensemble: one request, which is refused when the members are others by then.
@@ -81,6 +86,15 @@ struct DeletePod {
     // The pod that is to take its place, as JSON: it goes only if the API would take that one. Empty: it goes in any case.
     std::string next{};
     std::string after{};  // another node: this is one of its actions, and is left out with them
+    bool force = false;   // its machine is not waited for
+};
+// Gives a running pod other resources. If the API refuses, the pod is marked as one that needs a restart for them.
+struct ResizePod {
+    std::string name;
+    std::string uid;
+    std::string json;           // resources::pod_resize
+    std::string resources;      // for its annotations afterwards
+    std::string settings_hash;  // the same
 };
 struct DeleteObject {
     std::string kind;
@@ -95,7 +109,7 @@ struct Announce {
     std::string pool{};   // the BrokerPool it is about; empty: the resource of the plan
     std::string node{};   // said only when the actions of this node went well so far
 };
-using Action = std::variant<ApplyObject, DeletePod, DeleteObject, Announce>;
+using Action = std::variant<ApplyObject, DeletePod, ResizePod, DeleteObject, Announce>;
 
 // The API would not do what was asked, or the ensemble. It is asked again in later passes.
 struct Refusal {
@@ -116,6 +130,8 @@ struct ClaimView {
     bool is_drained = false;  // it was emptied: its broker was removed, or the volume is to go
     std::int64_t volume_id = 0;
     std::string storage_class{};
+    std::int64_t generation = 0;  // as resources::Node::claim_generation
+    bool is_abandoned = false;    // as in resources::Node
 };
 
 // What decisions about nodes need to know beside pods.
@@ -126,7 +142,7 @@ struct NodeKnowledge {
     std::map<std::string, std::string> refused_settings;
     // Names of ClusterNodes in the namespace that belong to something else.
     std::set<std::string> foreign_nodes;
-    // By name of the claim. Those that are being deleted do not count.
+    // By name of the claim. Those that are being deleted, or were replaced by a later generation, do not count.
     std::map<std::string, ClaimView> claims;
 };
 

@@ -4,6 +4,7 @@
 #include <set>
 
 #include "operator/reconcile/broker_nodes.h"
+#include "operator/reconcile/budget.h"
 #include "operator/reconcile/conditions.h"
 #include "operator/reconcile/listeners.h"
 #include "operator/reconcile/live_settings.h"
@@ -149,19 +150,22 @@ api::BrokerPoolStatus waiting_pool(const api::BrokerPool& pool, const api::Condi
     return status;
 }
 
-// What goes on in a cluster that serves, for the column Status: "; waiting for …".
-std::string activity(const ClusterPlan& plan) {
-    const std::string& waiting = plan.status.rollout.waiting_for;
-    std::string text = waiting.empty() ? "" : "; waiting for " + waiting;
+// What is being drained, for the column Status: "; draining …".
+std::string drain_activity(const ClusterPlan& plan) {
     for (const auto& [name, pool] : plan.pools) {
         for (const char* type : {"Draining", "DrainingVolumes"}) {
-            const api::Condition* drain = api::find_condition(pool.conditions, type);
-            if (text.empty() && drain != nullptr) {
-                text = "; " + drain->message;
+            if (const api::Condition* drain = api::find_condition(pool.conditions, type)) {
+                return "; " + drain->message;
             }
         }
     }
-    return text;
+    return "";
+}
+
+// The same for all that goes on in a cluster that serves.
+std::string activity(const ClusterPlan& plan) {
+    const std::string& waiting = plan.status.rollout.waiting_for;
+    return waiting.empty() ? drain_activity(plan) : "; waiting for " + waiting;
 }
 
 api::Condition readiness(const ClusterInput& input, const ClusterPlan& plan) {
@@ -169,6 +173,10 @@ api::Condition readiness(const ClusterInput& input, const ClusterPlan& plan) {
         return condition(
             "Ready", false, "NoBrokerPool",
             fmt::format("no BrokerPool names the cluster {}", input.cluster.metadata.name));
+    }
+    if (std::optional<api::Condition> loss = loss_condition(plan.nodes)) {
+        loss->message += drain_activity(plan);
+        return *loss;
     }
     for (const auto& [name, pool] : plan.pools) {
         const api::Condition* ready = api::find_condition(pool.conditions, "Ready");
@@ -198,6 +206,18 @@ struct RollNodes {
     std::string pending;     // one that has yet to answer about new settings; empty: none
 };
 
+// Whether a broker is lost and was drained: neither a roll nor an eviction waits for it.
+bool is_dispensable(const ClusterInput& input, const PoolNodes& pool, const Node& node,
+                    ClusterPlan& plan) {
+    if (!pool.emptied.contains(node.id) ||
+        !is_lost(find_record(input.nodes, node.name()), find_pod(input.pods, node.name()),
+                 input.environment.now)) {
+        return false;
+    }
+    const RestartRisk* risk = find_risk(input, {node.id}, plan);
+    return risk != nullptr && risk->replicas == 0;
+}
+
 void build_broker(const ClusterInput& input, const PoolNodes& pool, const Node& node,
                   RollNodes& roll, ClusterPlan& plan) {
     const PodView* pod = find_pod(input.pods, node.name());
@@ -211,6 +231,10 @@ void build_broker(const ClusterInput& input, const PoolNodes& pool, const Node& 
     status.live_hash = live.hash;
     status.restart_hash = live.restart_hash;
     withdraw(status.conditions, "Unregistered");
+    withdraw(status.conditions, "StandIn");
+    plan_loss({input.cluster.spec.lost_nodes, node, pod, record, input.environment.now,
+               [&] { return loss_gates(input, node.id, plan); }},
+              status, plan.actions);
     if (status.phase == "Running" && pool.leaving.contains(node.id)) {
         status.phase = "Draining";
     } else if (status.phase == "Running" && pool.emptied.contains(node.id)) {
@@ -223,6 +247,9 @@ void build_broker(const ClusterInput& input, const PoolNodes& pool, const Node& 
     plan.nodes.emplace_back(node.name(), std::move(status));
     if (live.is_pending) {
         roll.pending = node.name() + " to take new settings";
+    }
+    if (is_dispensable(input, pool, node, plan)) {
+        return;
     }
     (pool.frozen || !pool.listeners_wait_for.empty() ? roll.kept : roll.rolled)
         .push_back(std::move(live.node));
@@ -267,6 +294,7 @@ void roll_brokers(const ClusterInput& input, RollNodes nodes, ClusterPlan& plan)
          .rollout = &input.cluster.spec.rollout,
          .before = &before,
          .now = input.environment.now,
+         .evicts = !are_evictions_held(input.cluster.status.conditions),
          .choose =
              [&](const NodeList& in_turn, const NodeList& outdated) {
                  return choose_brokers(input, in_turn, outdated, plan);
@@ -287,23 +315,25 @@ void build_brokers(const ClusterInput& input, const std::vector<PoolNodes>& pool
     std::set<std::int64_t> used(plan.status.used_ids.begin(), plan.status.used_ids.end());
     std::vector<Action> claims;
     std::int64_t serving = 0;
+    std::int64_t brokers = 0;
     for (const PoolNodes& pool : pools) {
         for (const Node& node : pool.nodes) {
-            if (pool.leaving.contains(node.id) &&
-                remove_if_drained(input, node, find_record(input.nodes, node.name()), plan)) {
+            const api::ClusterNode* record = find_record(input.nodes, node.name());
+            if (pool.leaving.contains(node.id) && (remove_if_drained(input, node, record, plan) ||
+                                                   stand_in(input, node, record, plan))) {
                 continue;
             }
             build_broker(input, pool, node, roll, plan);
             std::ranges::move(update_claims({node}, input.known), std::back_inserter(claims));
             const PodView* pod = find_pod(input.pods, node.name());
             serving += pod != nullptr && serves(*pod);
+            ++brokers;
             used.insert(node.id);
         }
         plan.pools.emplace_back(pool.pool->metadata.name, pool_status(input, pool));
         plan_volume_drains(input, pool, plan.pools.back().second, plan.requests);
     }
     plan.status.used_ids.assign(used.begin(), used.end());
-    const std::size_t brokers = roll.rolled.size() + roll.kept.size();
     plan.status.brokers_summary = fmt::format("{}/{}", serving, brokers);
     if (brokers > 0) {
         plan.status.internal_topic_replicas = internal_topic_replicas(input);
@@ -312,14 +342,15 @@ void build_brokers(const ClusterInput& input, const std::vector<PoolNodes>& pool
     std::ranges::move(claims, std::back_inserter(plan.actions));
 }
 
-// One broker may be evicted, and none while that would cost a partition its leader or its min.insync.replicas. A roll that is under way
-// asks the controller itself, and needs the budget. The pods of a pool that was deleted count until they go.
-void plan_budget(const ClusterInput& input, const std::vector<PoolNodes>& pools,
-                 ClusterPlan& plan) {
+// The pods of a pool that was deleted count until they go.
+void plan_evictions(const ClusterInput& input, const std::vector<PoolNodes>& pools,
+                    ClusterPlan& plan) {
     std::set<std::string> brokers;
     for (const PoolNodes& pool : pools) {
         for (const Node& node : pool.nodes) {
-            brokers.insert(node.name());
+            if (!is_dispensable(input, pool, node, plan)) {
+                brokers.insert(node.name());
+            }
         }
     }
     for (const PodView& pod : input.pods) {
@@ -327,20 +358,10 @@ void plan_budget(const ClusterInput& input, const std::vector<PoolNodes>& pools,
             brokers.insert(pod.name);
         }
     }
-    const std::string& phase = plan.status.rollout.phase;
-    const std::string held =
-        phase == "Idle" || phase == "Deferred" ? eviction_blocker(input, plan) : "";
-    if (held.empty()) {
-        withdraw(plan.status.conditions, "EvictionsHeld");
-    } else {
-        stamp(plan.status.conditions,
-              condition("EvictionsHeld", true, "ReplicasBehind", "evictions wait for " + held),
-              input.cluster.metadata.generation, input.environment.now);
-    }
-    // Before all else that belongs to no node.
-    plan.actions.emplace(plan.actions.begin(), ApplyObject{resources::pod_disruption_budget(
-                                                   bootstrap_service(input.cluster),
-                                                   std::ssize(brokers) + (held.empty() ? 0 : 1))});
+    plan_budget({bootstrap_service(input.cluster), std::move(brokers), input.pods, input.nodes,
+                 [&] { return eviction_blocker(input, plan); }, input.cluster.metadata.generation,
+                 input.environment.now},
+                plan.status.conditions, plan.actions);
 }
 
 // Events about everything that changed in the conditions of the cluster and its pools.
@@ -442,7 +463,7 @@ ClusterPlan plan_cluster(const ClusterInput& input) {
             fill_view(input, plan.status);
             build_brokers(input, pools, plan);
             plan_scaling(input, pools, plan);
-            plan_budget(input, pools, plan);
+            plan_evictions(input, pools, plan);
             stamp(plan.status.conditions, readiness(input, plan), cluster.metadata.generation,
                   input.environment.now);
         }

@@ -2,7 +2,9 @@
 
 #include <algorithm>
 
+#include "operator/reconcile/budget.h"
 #include "operator/reconcile/conditions.h"
+#include "operator/reconcile/lost_nodes.h"
 #include "operator/reconcile/members.h"
 #include "operator/reconcile/nodes.h"
 
@@ -65,12 +67,9 @@ std::string succession_blocker(const EnsembleInput& input, std::span<const Node>
     return "";
 }
 
-// Why no member that serves may be restarted now: each restart needs all others at the leader's side.
-std::string roll_blocker(const EnsembleInput& input, std::span<const Node> members) {
+// Why no member of several can be spared: that needs all others at the leader's side.
+std::string sync_blocker(const EnsembleInput& input, std::span<const Node> members) {
     const MemberReport* leader = leader_of(input);
-    if (!input.roll_blocked_by.empty() || members.size() == 1) {
-        return input.roll_blocked_by;
-    }
     if (leader == nullptr) {
         return "a leader that answers on its admin port";
     }
@@ -79,6 +78,44 @@ std::string roll_blocker(const EnsembleInput& input, std::span<const Node> membe
     if (!std::cmp_equal(synced, members.size())) {
         return fmt::format("all members to be synced ({} of {} are)", synced, members.size());
     }
+    return "";
+}
+
+// Why no member may be evicted now, though all serve. It may be the leader.
+std::string eviction_blocker(const EnsembleInput& input, std::span<const Node> members) {
+    if (members.size() == 1) {
+        return "";
+    }
+    const std::string unsynced = sync_blocker(input, members);
+    return unsynced.empty() ? succession_blocker(input, members, *leader_of(input)) : unsynced;
+}
+
+// What speaks against the replacement of a lost member. A majority that is synced with the leader has everything that was committed.
+LossGates loss_gates(const EnsembleInput& input, std::int64_t id) {
+    const MemberReport* leader = leader_of(input);
+    if (leader == nullptr) {
+        return {.process = "a leader to confirm that a quorum goes on without it"};
+    }
+    if (leader->synced.contains(id) ||
+        std::ranges::count(input.reports, id, &MemberReport::node_id) > 0) {
+        return {.process = "it to leave the ensemble: the member still runs"};
+    }
+    const auto synced = std::ranges::count_if(
+        leader->voters, [leader](std::int64_t voter) { return leader->synced.contains(voter); });
+    return {.data = 2 * synced > std::ssize(leader->voters)
+                        ? ""
+                        : "most members to be synced with the leader"};
+}
+
+// Why no member that serves may be restarted now.
+std::string roll_blocker(const EnsembleInput& input, std::span<const Node> members) {
+    if (!input.roll_blocked_by.empty() || members.size() == 1) {
+        return input.roll_blocked_by;
+    }
+    if (std::string unsynced = sync_blocker(input, members); !unsynced.empty()) {
+        return unsynced;
+    }
+    const MemberReport* leader = leader_of(input);
     const bool is_last = std::ranges::none_of(members, [&](const Node& node) {
         const PodView* pod = find_pod(input.pods, node.name());
         return node.id != leader->node_id && pod != nullptr &&
@@ -224,6 +261,9 @@ void build_members(const EnsembleInput& input, const std::vector<Node>& nodes, E
                           std::back_inserter(plan.actions));
         api::ClusterNodeStatus status =
             node_status(before, pod, node.settings_hash(), input.environment.now);
+        plan_loss({input.ensemble.spec.lost_nodes, node, pod, before, input.environment.now,
+                   [&] { return loss_gates(input, node.id); }},
+                  status, plan.actions);
         status.version = before == nullptr ? "" : before->status.version;
         const auto report = std::ranges::find(input.reports, node.id, &MemberReport::node_id);
         if (report != input.reports.end()) {
@@ -256,10 +296,8 @@ bool lacks_machine(const Node& node, const PodView* pod, WallTime now) {
     if (!node.observes || pod == nullptr) {
         return false;
     }
-    if (pod->deleting) {
-        return is_overdue(*pod, now);
-    }
-    return pod->waiting_reason == "Unschedulable" && pod->settings_hash == node.settings_hash();
+    return is_cut_off(*pod, now) || (!pod->deleting && pod->waiting_reason == "Unschedulable" &&
+                                     pod->settings_hash == node.settings_hash());
 }
 
 void roll_members(const EnsembleInput& input, const std::vector<Node>& nodes, EnsemblePlan& plan) {
@@ -282,12 +320,10 @@ void roll_members(const EnsembleInput& input, const std::vector<Node>& nodes, En
                      .blocked_by = changing.empty() ? roll_blocker(input, voting(nodes)) : changing,
                      .rollout = &ensemble.spec.rollout,
                      .before = &ensemble.status.rollout,
-                     .now = input.environment.now});
+                     .now = input.environment.now,
+                     .evicts = !are_evictions_held(ensemble.status.conditions)});
     // One after the other: the members that a restart counts on must not change under it.
-    if (std::ranges::any_of(roll.actions, [](const Action& action) {
-            const auto* pod = std::get_if<DeletePod>(&action);
-            return pod != nullptr && pod->evict;
-        })) {
+    if (takes_down(roll.actions, input.pods)) {
         plan.change.reset();
     }
     std::ranges::move(roll.actions, std::back_inserter(plan.actions));
@@ -329,12 +365,14 @@ void warn(const EnsembleInput& input, const std::vector<Node>& nodes, EnsemblePl
 // The data and the record of a member that was left out stay, for when it is wanted again.
 void end_former(const EnsembleInput& input, EnsemblePlan& plan) {
     for (const PodView* pod : former_pods(input)) {
-        if (!pod->deleting) {
+        const bool is_gone = is_cut_off(*pod, input.environment.now);
+        if (is_gone || !pod->deleting) {
             plan.actions.emplace_back(
                 Announce{false, "MemberLeft",
                          fmt::format("{} has left the ensemble. Its claim stays.", pod->name), "",
                          pod->name});
-            plan.actions.emplace_back(DeletePod{pod->name, pod->uid});
+            plan.actions.emplace_back(
+                DeletePod{.name = pod->name, .uid = pod->uid, .force = is_gone});
         }
     }
     const Members members = members_of(input);
@@ -368,7 +406,7 @@ std::vector<resources::Ingress> ingress_rules(const EnsembleInput& input) {
     return {named, clients, members};
 }
 
-void plan_services(const EnsembleInput& input, std::size_t members, EnsemblePlan& plan) {
+void plan_services(const EnsembleInput& input, EnsemblePlan& plan) {
     const api::CoordinatorEnsemble& ensemble = input.ensemble;
     const resources::ServiceSpec service = client_service(ensemble);
     resources::ServiceSpec nodes = service;
@@ -377,14 +415,23 @@ void plan_services(const EnsembleInput& input, std::size_t members, EnsemblePlan
     std::ranges::copy(peer_ports(), std::back_inserter(nodes.ports));
     plan.actions.emplace_back(ApplyObject{resources::service(service)});
     plan.actions.emplace_back(ApplyObject{resources::service(nodes)});
-    plan.actions.emplace_back(
-        ApplyObject{resources::pod_disruption_budget(service, static_cast<std::int64_t>(members))});
     plan.actions.emplace_back(ApplyObject{resources::network_policy(nodes, ingress_rules(input))});
+}
+
+void plan_evictions(const EnsembleInput& input, std::span<const Node> members, EnsemblePlan& plan) {
+    std::set<std::string> names;
+    for (const Node& node : members) {
+        names.insert(node.name());
+    }
+    plan_budget({client_service(input.ensemble), std::move(names), input.pods, input.nodes,
+                 [&] { return eviction_blocker(input, members); },
+                 input.ensemble.metadata.generation, input.environment.now},
+                plan.status.conditions, plan.actions);
 }
 
 void build_ensemble(const EnsembleInput& input, std::vector<Node> nodes, EnsemblePlan& plan) {
     const std::string clients = endpoint(input, voting(nodes));
-    const std::size_t voters = voting(nodes).size();
+    const std::vector<Node> voters(nodes.begin(), nodes.begin() + std::ssize(voting(nodes)));
     keep_settings(input, nodes);
     if (nodes.empty()) {
         return;
@@ -393,7 +440,7 @@ void build_ensemble(const EnsembleInput& input, std::vector<Node> nodes, Ensembl
     plan.status.member_ids = members.voters.all;
     plan.status.observer_ids = members.observers.all;
     plan.status.client_endpoint = clients;
-    plan_services(input, voters, plan);
+    plan_services(input, plan);
     build_members(input, nodes, plan);
     end_former(input, plan);
     if (std::optional<MembersStep> step = next_step(input, nodes);
@@ -403,6 +450,11 @@ void build_ensemble(const EnsembleInput& input, std::vector<Node> nodes, Ensembl
     roll_members(input, nodes, plan);
     std::ranges::move(update_claims(nodes, input.known), std::back_inserter(plan.actions));
     warn(input, nodes, plan);
+    plan_evictions(input, voters, plan);
+    if (const std::optional<api::Condition> loss = loss_condition(plan.nodes)) {
+        stamp(plan.status.conditions, *loss, input.ensemble.metadata.generation,
+              input.environment.now);
+    }
 }
 
 }  // namespace

@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "operator/reconcile/budget.h"
+
 namespace millrace::kube_operator::reconcile {
 namespace {
 
@@ -134,17 +136,42 @@ Turn choose_brokers(const ClusterInput& input, const NodeList& in_turn, const No
 }
 
 std::string eviction_blocker(const ClusterInput& input, ClusterPlan& plan) {
-    if (plan.status.under_replicated == 0 || !std::ranges::all_of(input.pods, serves)) {
+    if (plan.status.under_replicated == 0 && !are_evictions_held(input.cluster.status.conditions)) {
         return "";
+    }
+    if (!input.risks) {
+        return health_blocker(input);
     }
     std::string blocker;
     for (const PodView& pod : input.pods) {
+        if (!serves(pod)) {
+            continue;
+        }
         const RestartRisk* risk = find_risk(input, {pod.node_id}, plan);
-        if (blocker.empty() && input.risks) {
+        if (blocker.empty()) {
             blocker = risk == nullptr ? std::string(kNoAnswer) : risk_blocker(*risk, pod.name);
         }
     }
     return blocker;
+}
+
+LossGates loss_gates(const ClusterInput& input, std::int64_t id, ClusterPlan& plan) {
+    const RestartRisk* risk = find_risk(input, {id}, plan);
+    if (risk == nullptr) {
+        return {.process = "a controller to confirm that it has left the cluster"};
+    }
+    if (risk->registered > 0) {
+        return {.process = "it to leave the cluster: the broker still runs"};
+    }
+    for (const PartitionSample* last : {&risk->unavailable, &risk->single_replica}) {
+        if (last->count > 0) {
+            return {.data = fmt::format("another copy: {} have no in-sync replica elsewhere",
+                                        text_of(*last))};
+        }
+    }
+    return {.data = risk->catching_up.count == 0
+                        ? ""
+                        : fmt::format("replicas of {} to catch up", text_of(risk->catching_up))};
 }
 
 }  // namespace millrace::kube_operator::reconcile

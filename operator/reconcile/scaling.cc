@@ -11,9 +11,11 @@ namespace millrace::kube_operator::reconcile {
 namespace {
 
 using resources::Node;
+using resources::Volume;
 
 // Time for a topic that was being created to reach the controller.
 constexpr std::int64_t kSettleMillis = 3000;
+constexpr const char* kStandIn = "StandIn";  // condition and phase of a ClusterNode
 
 bool has(const NodeIds& ids, std::int64_t id) {
     return std::ranges::find(ids, id) != ids.end();
@@ -119,6 +121,24 @@ std::optional<std::int64_t> find_awaited(const ClusterInput& input, const NodeId
     return found == ids.end() ? std::nullopt : std::optional(*found);
 }
 
+// Whether nothing but the deletion of topics names a broker, and it has been down for too long.
+bool needs_stand_in(const ClusterInput& input, const api::ClusterNode& record) {
+    constexpr std::int64_t kMillisPerSecond = 1000;
+    const api::LostNodes& policy = input.cluster.spec.lost_nodes;
+    const std::int64_t id = record.spec.node_id;
+    const api::Rebalance* drain = find_rebalance(input, drain_name(input.cluster.metadata.name));
+    const api::Condition* ready = api::find_condition(record.status.conditions, "Ready");
+    if (policy.policy != "Replace" || !find_awaited(input, {id}) || drain == nullptr ||
+        drain->status.phase != "Completed" || !has(drain->spec.brokers, id) || ready == nullptr ||
+        ready->status == "True") {
+        return false;
+    }
+    const RestartRisk& risk = *find_load(input, id);
+    return risk.unavailable.count + risk.single_replica.count == 0 &&
+           has_settled(record.status.conditions, "Ready", input.environment.now,
+                       policy.after_s * kMillisPerSecond);
+}
+
 void plan_cordon(const ClusterInput& input, const Brokers& brokers, ClusterPlan& plan) {
     for (const BrokerReport& report : input.reports) {
         if (report.controller_id == report.broker_id && report.cordoned &&
@@ -194,9 +214,10 @@ void report_drain(const ClusterInput& input, const Brokers& brokers, const PoolN
     const std::optional<std::int64_t> awaited = find_awaited(input, status.draining);
     if (state.empty() && awaited && drain != nullptr && drain->status.phase == "Completed") {
         state = fmt::format(
-            "broker {} is down, and the deletion of a topic waits for it; bring it back, with "
-            "new claims if its disks are lost",
-            *awaited);
+            "broker {} is down, and the deletion of a topic waits for it; {}", *awaited,
+            pool.leaving.contains(*awaited) && input.cluster.spec.lost_nodes.policy == "Replace"
+                ? "an empty one stands in for it after lostNodes.afterSeconds"
+                : "bring it back, or remove it with lostNodes.policy Replace");
     }
     bool is_blocked = !state.empty();
     if (!is_blocked && progress != nullptr) {
@@ -222,6 +243,11 @@ void report_drain(const ClusterInput& input, const Brokers& brokers, const PoolN
 void delete_objects(const ClusterInput& input, Node node, const api::ClusterNode& record,
                     ClusterPlan& plan) {
     const std::string name = node.name();
+    // Only a stand-in is a generation ahead of its claim. That holds logs of topics which were deleted without it.
+    if (node.claim_generation > 0 && !input.known.claims.contains(resources::claim_name(node))) {
+        --node.claim_generation;
+        node.is_abandoned = true;
+    }
     if (const auto claim = input.known.claims.find(resources::claim_name(node));
         claim != input.known.claims.end()) {
         node.is_drained = true;
@@ -306,8 +332,10 @@ bool remove_if_drained(const ClusterInput& input, const Node& node, const api::C
     const PodView* pod = find_pod(input.pods, node.name());
     api::ClusterNodeStatus status = node_status(record, pod, node.settings_hash(), now);
     status.phase = "Removing";
-    if (risk != nullptr && pod != nullptr && !pod->deleting) {
-        plan.actions.emplace_back(DeletePod{pod->name, pod->uid});
+    const bool is_gone =
+        risk != nullptr && pod != nullptr && risk->registered == 0 && is_cut_off(*pod, now);
+    if (is_gone || (risk != nullptr && pod != nullptr && !pod->deleting)) {
+        plan.actions.emplace_back(DeletePod{.name = pod->name, .uid = pod->uid, .force = is_gone});
         plan.actions.emplace_back(Announce{false, "BrokerDrained",
                                            pod->name + " holds no replica and is stopped.",
                                            node.pool, pod->name});
@@ -319,6 +347,50 @@ bool remove_if_drained(const ClusterInput& input, const Node& node, const api::C
             delete_objects(input, node, *record, plan);
             return true;
         }
+    }
+    plan.nodes.emplace_back(node.name(), std::move(status));
+    return true;
+}
+
+bool stand_in(const ClusterInput& input, Node node, const api::ClusterNode* record,
+              ClusterPlan& plan) {
+    if (record == nullptr) {
+        return false;
+    }
+    const bool has_begun = api::find_condition(record->status.conditions, kStandIn) != nullptr;
+    if (!has_begun && !needs_stand_in(input, *record)) {
+        return false;
+    }
+    const WallTime now = input.environment.now;
+    const PodView* pod = find_pod(input.pods, node.name());
+    node.claim_generation = has_begun ? record->status.claim_generation : node.claim_generation + 1;
+    node.storage.type = "Ephemeral";
+    node.resources.clear();
+    for (Volume& volume : node.volumes) {
+        volume.is_mounted = false;
+    }
+    // Without the further log directories, which are the last argument.
+    if (node.arguments.back().starts_with("log.dirs=")) {
+        node.arguments.resize(node.arguments.size() - 2);
+    }
+    for (const char* placement : {"nodeSelector", "affinity", "topologySpreadConstraints"}) {
+        node.pod.spec.erase(placement);
+    }
+    api::ClusterNodeStatus status = node_status(record, pod, node.settings_hash(), now);
+    status.phase = kStandIn;
+    status.claim_generation = node.claim_generation;
+    const std::string message =
+        fmt::format("an empty broker stands in for {}, so that topics can be deleted", node.name());
+    stamp(status.conditions, condition(kStandIn, true, "DeletionWaits", message),
+          status.observed_generation, now);
+    if (!has_begun) {
+        plan.actions.emplace_back(Announce{true, kStandIn, message, node.pool});
+    } else if (pod == nullptr ||
+               (pod->claim_generation == node.claim_generation && !is_cut_off(*pod, now))) {
+        std::ranges::move(build_node(node, pod, record, input.known, now),
+                          std::back_inserter(plan.actions));
+    } else if (const bool force = is_cut_off(*pod, now); force || !pod->deleting) {
+        plan.actions.emplace_back(DeletePod{.name = pod->name, .uid = pod->uid, .force = force});
     }
     plan.nodes.emplace_back(node.name(), std::move(status));
     return true;

@@ -14,6 +14,11 @@ std::string drain_name(const std::string& cluster);
 bool remove_if_drained(const ClusterInput& input, const resources::Node& node,
                        const api::ClusterNode* record, ClusterPlan& plan);
 
+// The deletion of a topic waits for every broker that had a replica. When one that leaves is drained and stays down, a broker with its id and
+// without data is started on any machine, answers, and is removed. False: there is no need for that.
+bool stand_in(const ClusterInput& input, resources::Node node, const api::ClusterNode* record,
+              ClusterPlan& plan);
+
 // Phase of a broker that runs and is to hold no replica: Draining or Drained.
 std::string drain_phase(const ClusterInput& input, const resources::Node& node, ClusterPlan& plan);
 

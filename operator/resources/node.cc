@@ -87,6 +87,9 @@ std::map<std::string, std::string> Node::labels() const {
     if (observes) {
         labels[std::string(kLabelObserver)] = "true";
     }
+    if (claim_generation > 0) {
+        labels[std::string(kLabelClaimGeneration)] = std::to_string(claim_generation);
+    }
     return labels;
 }
 
@@ -152,8 +155,9 @@ std::string node_selector(std::string_view cluster, Role role, std::string_view 
 }
 
 std::string claim_name(const Node& node) {
-    return node.volume_id == 0 ? node.name() + "-data"
-                               : fmt::format("{}-data-{}", node.name(), node.volume_id);
+    return fmt::format(
+        "{}-data{}{}", node.name(), node.volume_id == 0 ? "" : fmt::format("-{}", node.volume_id),
+        node.claim_generation == 0 ? "" : fmt::format("-g{}", node.claim_generation));
 }
 
 std::vector<Node> per_claim(const Node& node) {

@@ -36,10 +36,15 @@ inline constexpr std::string_view kLabelNodeId = "millrace.dev/node-id";
 inline constexpr std::string_view kLabelObserver = "millrace.dev/observer";  // only those have it
 inline constexpr std::string_view kLabelListener = "millrace.dev/listener";  // of its Services
 inline constexpr std::string_view kLabelVolume = "millrace.dev/volume";      // of a further claim
+// Node::claim_generation, where it is not 0.
+inline constexpr std::string_view kLabelClaimGeneration = "millrace.dev/claim-generation";
+// Of a pod that may be resized in place: the Node::resources that its settings hash stands for.
+inline constexpr std::string_view kAnnotationResources = "millrace.dev/resources";
 inline constexpr std::string_view kAnnotationHash = "millrace.dev/settings-hash";
 inline constexpr std::string_view kAnnotationDataSince = "millrace.dev/data-since";  // of a claim
 inline constexpr std::string_view kAnnotationMembers = "millrace.dev/members";       // the same
 inline constexpr std::string_view kAnnotationDrained = "millrace.dev/drained";       // the same
+inline constexpr std::string_view kAnnotationAbandoned = "millrace.dev/abandoned";   // the same
 // Of a pod: the values of api::kAnnotationRestart that its cluster or ensemble, and its pool, had when it was made.
 inline constexpr std::string_view kAnnotationClusterRestart = "millrace.dev/cluster-restart";
 inline constexpr std::string_view kAnnotationPoolRestart = "millrace.dev/pool-restart";
@@ -75,9 +80,12 @@ struct Node {
     Owner owner;
     std::string image;
     api::Storage storage;
-    std::string data_since;    // kept with the claim; empty: it may hold nothing
-    std::string data_members;  // the same: who votes in the ensemble, "1,2,3"
-    bool is_drained = false;   // the same: its broker was emptied and removed
+    std::string data_since;     // kept with the claim; empty: it may hold nothing
+    std::string data_members;   // the same: who votes in the ensemble, "1,2,3"
+    bool is_drained = false;    // the same: its broker was emptied and removed
+    bool is_abandoned = false;  // the same: it is outdated, and is never mounted again
+    // Rises when the node gets new claims in place of those on a lost machine. It is part of their names.
+    std::int64_t claim_generation = 0;
     std::vector<Volume> volumes;
     std::int64_t volume_id = 0;   // set by per_claim; 0: the volume that every node has
     std::string cluster_restart;  // for kAnnotationClusterRestart; empty: none

@@ -254,6 +254,9 @@ std::string volume_claim(const Node& node) {
     if (node.is_drained) {
         meta["annotations"][kAnnotationDrained] = "true";
     }
+    if (node.is_abandoned) {
+        meta["annotations"][kAnnotationAbandoned] = "true";
+    }
     return json{{"apiVersion", "v1"},
                 {"kind", "PersistentVolumeClaim"},
                 {"metadata", std::move(meta)},
@@ -372,7 +375,8 @@ std::string pod_disruption_budget(const ServiceSpec& spec, std::int64_t nodes) {
             json::array({{{"key", kLabelObserver}, {"operator", "DoesNotExist"}}});
     }
     json budget = {{"selector", std::move(selector)},
-                   {"minAvailable", std::max<std::int64_t>(nodes - 1, 0)}};
+                   {"minAvailable", std::max<std::int64_t>(nodes - 1, 0)},
+                   {"unhealthyPodEvictionPolicy", "AlwaysAllow"}};
     return json{{"apiVersion", "policy/v1"},
                 {"kind", "PodDisruptionBudget"},
                 {"metadata", service_metadata(spec)},

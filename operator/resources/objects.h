@@ -15,6 +15,8 @@ std::string config_map(const Node& node);
 // Only for storage of type PersistentClaim. Owned by the resource only when storage.delete_claim says so.
 std::string volume_claim(const Node& node);
 std::string pod(const Node& node);
+// What the subresource resize of its pod is given.
+std::string pod_resize(const Node& node);
 // The ClusterNode that records the identity.
 std::string cluster_node(const Node& node);
 
@@ -50,7 +52,7 @@ struct ServiceSpec {
 std::string service(const ServiceSpec& spec);
 
 // At most one node of the role may be evicted at a time. nodes: how many there are. (maxUnavailable would count from the number that is
-// wanted, which may be lower.) Observers do not count: no quorum needs them.
+// wanted, which may be lower.) Observers do not count: no quorum needs them. A pod that is not ready may always go.
 std::string pod_disruption_budget(const ServiceSpec& spec, std::int64_t nodes);
 
 // Who may reach some ports of the nodes. A rule that names nobody admits everybody.

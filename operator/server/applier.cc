@@ -320,6 +320,9 @@ void Applier::delete_pod(const RunPtr& run, const reconcile::DeletePod& pod) {
     }
     kube::DeleteOptions options;
     options.uid = pod.uid;
+    if (pod.force) {
+        options.grace_period_seconds = 0;
+    }
     x_client.remove(type_of("Pod"), name, options, std::move(take));
 }
 

@@ -2,6 +2,7 @@
 
 #include "lib/base/log.h"
 #include "operator/kube/json_text.h"
+#include "operator/reconcile/budget.h"
 #include "operator/reconcile/listeners.h"
 #include "operator/reconcile/nodes.h"
 #include "operator/reconcile/scaling.h"
@@ -92,8 +93,8 @@ Duration pause_after(const ClusterPlan& plan) {
                          plan.status.rollout.phase != "Waiting";
     const bool drains = std::ranges::any_of(
         plan.pools, [](const auto& pool) { return !pool.second.draining.empty(); });
-    const bool waits = !plan.requests.empty() ||
-                       api::find_condition(plan.status.conditions, "EvictionsHeld") != nullptr;
+    const bool waits =
+        !plan.requests.empty() || reconcile::are_evictions_held(plan.status.conditions);
     return settled && !drains && !waits ? kWhileSettled : kWhileUnsettled;
 }
 
@@ -101,7 +102,8 @@ ClusterPlan decide(World& world, const kube::JsonPtr& object, ClusterInput& inpu
     const WorkKey key{Subject::cluster, kube::name_of(*object)};
     input.roll_blocked_by =
         input.ensemble ? world.rolls.blocker(key, *input.ensemble) : world.rolls.blocker(key);
-    if (input.roll_blocked_by.empty()) {
+    if (input.roll_blocked_by.empty() &&
+        !reconcile::are_evictions_held(input.cluster.status.conditions)) {
         input.roll_blocked_by = budget_blocker(world.caches, key.name, resources::Role::broker);
     }
     return reconcile::plan_cluster(input);

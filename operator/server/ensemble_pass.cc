@@ -4,6 +4,7 @@
 #include "lib/base/log.h"
 #include "lib/zk/acl.h"
 #include "operator/kube/json_text.h"
+#include "operator/reconcile/budget.h"
 #include "operator/reconcile/nodes.h"
 #include "operator/server/pass.h"
 
@@ -18,7 +19,8 @@ Duration pause_after(const EnsemblePlan& plan) {
     const bool settled = ready != nullptr && ready->status == "True" &&
                          plan.status.rollout.phase != "Rolling" &&
                          plan.status.rollout.phase != "Waiting";
-    return settled ? kWhileSettled : kWhileUnsettled;
+    return settled && !reconcile::are_evictions_held(plan.status.conditions) ? kWhileSettled
+                                                                             : kWhileUnsettled;
 }
 
 struct Decided {
@@ -54,7 +56,8 @@ void act(World& world, const kube::JsonPtr& object, const std::shared_ptr<Ensemb
          PassDone done) {
     const WorkKey key{Subject::ensemble, kube::name_of(*object)};
     input->roll_blocked_by = world.rolls.blocker(key);
-    if (input->roll_blocked_by.empty()) {
+    if (input->roll_blocked_by.empty() &&
+        !reconcile::are_evictions_held(input->ensemble.status.conditions)) {
         input->roll_blocked_by =
             budget_blocker(world.caches, key.name, resources::Role::coordinator);
     }

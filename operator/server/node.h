@@ -74,6 +74,7 @@ class Node {
     EnsembleLink x_ensembles;
     OwnKey x_key;
     RollSlots x_rolls;
+    std::shared_ptr<TopicWatches> x_watches;
     World x_world;
     kube::WorkQueue x_queue;
     kube::WorkQueue

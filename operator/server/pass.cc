@@ -102,6 +102,15 @@ std::map<std::string, reconcile::ClaimView> claims_of(const Caches& caches,
             claims[kube::name_of(*object).name] = read_claim(*object);
         }
     }
+    std::map<std::pair<std::string, std::int64_t>, std::int64_t> latest;  // by pool and node
+    for (const auto& [name, claim] : claims) {
+        std::int64_t& generation = latest[{claim.pool, claim.node_id}];
+        generation = std::max(generation, claim.generation);
+    }
+    std::erase_if(claims, [&latest](const auto& entry) {
+        const reconcile::ClaimView& claim = entry.second;
+        return claim.generation < latest.at({claim.pool, claim.node_id});
+    });
     return claims;
 }
 

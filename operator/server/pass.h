@@ -19,6 +19,8 @@ namespace millrace::kube_operator::server {
 // The address that a pod has, or will have.
 using PodAddress = std::function<std::string(const kube::ObjectName&)>;
 
+class TopicWatches;
+
 struct World {
     runtime::Loop& loop;
     kube::Client& client;
@@ -35,7 +37,8 @@ struct World {
     ConfigCheck* config_check = nullptr;  // null: settings are not checked beforehand
     std::function<bool()> may_act;        // as the client asks before it changes anything
     std::string own_namespace{};
-    PodAddress pod_address{};  // empty: brokers are reached by the names of their pods
+    PodAddress pod_address{};         // empty: brokers are reached by the names of their pods
+    TopicWatches* watches = nullptr;  // null: drift is found by looking alone
 
     reconcile::Environment environment() const {
         return {addressing, default_image, loop.wall_now(), own_namespace};

@@ -79,6 +79,28 @@ void read_refusal(const json& pod, reconcile::PodView& view) {
     }
 }
 
+// The node controller takes Ready from the pods of a silent machine, and leaves their containers as the kubelet reported them last.
+bool is_machine_silent(const json& pod) {
+    const json& ready = condition_of(pod, "Ready");
+    return text_at(ready, {"status"}) == "False" &&
+           text_at(ready, {"reason"}) != "ReadinessGatesNotReady" &&
+           text_at(condition_of(pod, "ContainersReady"), {"status"}) == "True";
+}
+
+// The scheduler looks at volumes last, so these words mean that a machine would take the pod with other ones. They differ by version.
+bool is_stranded(const json& pod) {
+    const json& scheduled = condition_of(pod, "PodScheduled");
+    const std::string message = text_at(scheduled, {"message"});
+    constexpr std::array kWords{"volume node affinity conflict", "PersistentVolume's node affinity",
+                                "satisfy plugin(s) [VolumeBinding]", "nodeinfo not found"};
+    return text_at(scheduled, {"status"}) == "False" &&
+           std::ranges::any_of(kWords, [&](const char* words) { return message.contains(words); });
+}
+
+std::int64_t claim_generation(const json& object) {
+    return std::max<std::int64_t>(integer_in(label(object, resources::kLabelClaimGeneration)), 0);
+}
+
 // Without the admin port.
 std::vector<resources::Port> ports_of(const json& pod, resources::Role role) {
     std::vector<resources::Port> ports;
@@ -167,6 +189,9 @@ reconcile::PodView read_pod(const json& pod) {
     view.host_ip = text_at(pod, {"status", "hostIP"});
     view.ports = ports_of(pod, view.role);
     view.settings_hash = text_at(pod, {"metadata", "annotations", resources::kAnnotationHash});
+    view.claim_generation = claim_generation(pod);
+    view.is_machine_silent = is_machine_silent(pod);
+    view.is_stranded = is_stranded(pod);
     read_requests(pod, view);
     // Others may add containers to every pod, such as the proxy of a service mesh.
     for (const json& container : value_at(pod, {"status", "containerStatuses"})) {
@@ -194,7 +219,10 @@ reconcile::ClaimView read_claim(const json& claim) {
         .is_drained =
             text_at(claim, {"metadata", "annotations", resources::kAnnotationDrained}) == "true",
         .volume_id = std::max<std::int64_t>(integer_in(label(claim, resources::kLabelVolume)), 0),
-        .storage_class = text_at(claim, {"spec", "storageClassName"})};
+        .storage_class = text_at(claim, {"spec", "storageClassName"}),
+        .generation = claim_generation(claim),
+        .is_abandoned =
+            text_at(claim, {"metadata", "annotations", resources::kAnnotationAbandoned}) == "true"};
 }
 
 reconcile::ServiceView read_service(const json& service) {

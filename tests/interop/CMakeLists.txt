@@ -172,6 +172,8 @@ millrace_interop_test(operator_access 400 ${BIN} ${CMAKE_SOURCE_DIR}/docs/kubern
 millrace_interop_test(operator_access.whole 600 LONG ${BIN} ${CMAKE_SOURCE_DIR}/docs/kubernetes)
 millrace_interop_test(operator_strimzi 200 ${BIN} ${CMAKE_SOURCE_DIR}/docs/migration/strimzi.md)
 millrace_interop_test(operator_upkeep 400 ${BIN} ${CMAKE_SOURCE_DIR}/docs/kubernetes)
+millrace_interop_test(operator_machines 400 ${BIN} create evict lose_broker lose_member)
+millrace_interop_test(operator_machines.whole 600 LONG ${BIN})
 millrace_interop_test(operator_refusals 180 ${OPERATOR} ${API_SERVER})
 millrace_interop_test(operator_lease 120 ${OPERATOR} ${API_SERVER})
 millrace_interop_test(operator_namespaces 240 FOREIGN ${OPERATOR} ${API_SERVER})

@@ -224,6 +224,57 @@ TEST_CASE("a roll waits for a leader that answers") {
     REQUIRE(plan.status.rollout.waiting_for == "a leader that answers on its admin port");
 }
 
+TEST_CASE("a lost member is replaced only while a quorum goes on without it") {
+    EnsembleInput input = settled(fresh(3), 1);
+    input.ensemble.spec.lost_nodes.after_s = 0;
+    const auto pass = [&input] {
+        EnsemblePlan plan = plan_ensemble(input);
+        input.ensemble.status = plan.status;
+        input.nodes[2].status = plan.nodes.at(2).second;
+        return plan;
+    };
+    pass();
+    const bool is_stranded = GENERATE(true, false);
+    pod(input, 3).ready = false;
+    (is_stranded ? pod(input, 3).is_stranded : pod(input, 3).is_machine_silent) = true;
+    input.reports.pop_back();
+    pass();
+    REQUIRE(contains(told(pass(), "Ready").message, "the member still runs"));
+    reported(input, 1).synced = {1, 2};
+    reported(input, 1).leads = false;
+    REQUIRE(contains(told(pass(), "Ready").message, "waits for a leader"));
+    reported(input, 1).leads = true;
+    if (is_stranded) {
+        reported(input, 1).synced = {1};
+        REQUIRE(contains(told(pass(), "Ready").message, "most members to be synced"));
+        reported(input, 1).synced = {1, 2};
+        REQUIRE(deleted_pods(pass()).empty());
+    }
+    REQUIRE(deleted_pods(pass()) == std::vector{pod_of(3)});
+    input.pods.pop_back();
+    REQUIRE(contains(applied(pass(), "Pod").at(0), "zoo-coordinator-3-data-g1") == is_stranded);
+    REQUIRE_FALSE(may_begin(input));
+}
+
+TEST_CASE("the budget allows no eviction until a member that is back is synced and connected") {
+    EnsembleInput input = settled(fresh(3), 1);
+    input.nodes[2].status.served_hash = pod(input, 3).settings_hash;
+    const auto needs = [&input](const std::string& pods) {
+        return contains(applied(plan_ensemble(input), "PodDisruptionBudget").at(0),
+                        "\"minAvailable\":" + pods);
+    };
+    pod(input, 3).deleting = true;
+    REQUIRE(needs("3"));
+    pod(input, 3).deleting = false;
+    reported(input, 1).synced.erase(3);
+    REQUIRE(needs("3"));
+    reported(input, 1).synced.insert(3);
+    reported(input, 2).linked = std::set<std::int64_t>{1};
+    REQUIRE(needs("3"));
+    reported(input, 2).linked->insert(3);
+    REQUIRE(needs("2"));
+}
+
 TEST_CASE("a lost pod and a lost disk are made again, beside members that stay") {
     EnsembleInput input = settled(fresh(3), 1);
     std::erase_if(input.pods, [](const PodView& one) { return one.node_id == 2; });

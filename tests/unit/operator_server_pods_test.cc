@@ -111,6 +111,26 @@ TEST_CASE("what belongs to a resource that was replaced counts as going away") {
     REQUIRE(known().claims.empty());
 }
 
+TEST_CASE("a pod tells of a machine that is silent, and of volumes that are elsewhere") {
+    const auto pod = [](const char* conditions) {
+        return read_pod({{"status", {{"conditions", json::parse(conditions)}}}});
+    };
+    REQUIRE(pod(R"([{"type":"Ready","status":"False"},{"type":"ContainersReady","status":"True"}])")
+                .is_machine_silent);
+    REQUIRE_FALSE(
+        pod(R"([{"type":"Ready","status":"False"},{"type":"ContainersReady","status":"False"}])")
+            .is_machine_silent);
+    REQUIRE_FALSE(pod(R"([{"type":"Ready","status":"False","reason":"ReadinessGatesNotReady"},
+                          {"type":"ContainersReady","status":"True"}])")
+                      .is_machine_silent);
+    REQUIRE(pod(R"([{"type":"PodScheduled","status":"False",
+                     "message":"2 node(s) didn't match PersistentVolume's node affinity"}])")
+                .is_stranded);
+    REQUIRE_FALSE(
+        pod(R"([{"type":"PodScheduled","status":"False","message":"3 Insufficient cpu"}])")
+            .is_stranded);
+}
+
 TEST_CASE("a disruption budget that is used up holds restarts back") {
     Fixture f;
     const auto blocker = [&f] {
