@@ -25,6 +25,9 @@ constexpr std::array kOptions{
     Option{"add-brokers", "id,...", "Move replicas only to these brokers."},
     Option{"remove-brokers", "id,...", "Move all replicas off these brokers, and no others."},
     Option{"leaders", "", "Even out the leaders only; no data moves."},
+    Option{"disks", "", "Even out the log directories of each broker."},
+    Option{"exclude-topics", "name,...", "Leave these topics as they are; name* is a prefix."},
+    Option{"max-bytes", "bytes", "Copy at most so much."},
     Option{"execute", "", "Carry the plan out. Ctrl-C cancels the moves under way."},
     Option{"throttle", "bytes",
            "What each broker may send, and fetch, in a second; 0: no limit. Default: 100000000."},
@@ -33,7 +36,8 @@ constexpr std::array kOptions{
 };
 constexpr Usage kUsage{
     .program = "millrace rebalance",
-    .summary = "Evens out disk use, replicas and leaders. Without --execute it prints the plan.",
+    .summary =
+        "Evens out disk use, traffic, replicas and leaders. Without --execute it prints the plan.",
     .options = kOptions,
     .operands = "",
     .examples =
@@ -47,6 +51,8 @@ constexpr int kFailuresMax = 10;  // steps in a row
 struct Task {
     Mode mode = Mode::full;
     rebalance::BrokerIds brokers;
+    bool evens_disks = false;  // in place of the mode
+    rebalance::Restrictions restrictions;
     rebalance::Limits limits;
     bool executes = false;
 };
@@ -56,6 +62,7 @@ Result<Task> task_of(const Options& options) {
         return fail(Errc::invalid_argument, "--bootstrap-server is needed");
     }
     Task task{.mode = options.has("leaders") ? Mode::leaders : Mode::full,
+              .evens_disks = options.has("disks"),
               .executes = options.has("execute")};
     for (const auto& [name, mode] :
          {std::pair("add-brokers", Mode::add), std::pair("remove-brokers", Mode::remove)}) {
@@ -74,6 +81,20 @@ Result<Task> task_of(const Options& options) {
             return fail(Errc::invalid_argument,
                         fmt::format("--{} takes broker ids such as 3,4, not '{}'", name, *list));
         }
+    }
+    if (task.evens_disks && task.mode != Mode::full) {
+        return fail(Errc::invalid_argument,
+                    "--disks goes with none of --add-brokers, --remove-brokers and --leaders");
+    }
+    const std::string excluded = options.text("exclude-topics").value_or("");
+    for (const std::string_view name : java::parse_list(excluded)) {
+        task.restrictions.excluded_topics.emplace_back(name);
+    }
+    task.restrictions.bytes_max = TRY(options.number("max-bytes", 0, INT64_MAX));
+    if (task.restrictions.bytes_max && task.mode == Mode::remove) {
+        return fail(
+            Errc::invalid_argument,
+            "--max-bytes does not go with --remove-brokers: all their replicas have to move");
     }
     task.limits.throttle = TRY(options.number("throttle", 0, INT64_MAX)).value_or(kDefaultThrottle);
     task.limits.moves_per_broker =
@@ -109,8 +130,9 @@ class Rebalancer {
 
  private:
     Result<Snapshot> observe() {
-        return x_session.runner().await<Result<Snapshot>>(
-            [this](auto then) { rebalance::observe(x_session.cluster(), then); });
+        return x_session.runner().await<Result<Snapshot>>([this](auto then) {
+            rebalance::observe(x_session.cluster(), then, x_task.evens_disks);
+        });
     }
     Status apply(const rebalance::Changes& changes) {
         return x_session.runner().await<Status>(
@@ -118,11 +140,21 @@ class Rebalancer {
     }
 
     Result<rebalance::Plan> propose() {
-        const Snapshot snapshot = TRY(observe());
-        rebalance::Plan plan = TRY(rebalance::plan(snapshot, x_task.mode, x_task.brokers));
+        Snapshot snapshot = TRY(observe());
+        if (!x_task.evens_disks && x_task.mode != Mode::remove) {
+            snapshot = x_session.runner().await<Snapshot>([&](auto then) {
+                observe_traffic(x_session.cluster(), std::move(snapshot),
+                                x_session.runner().loop().wall_now(), then);
+            });
+        }
+        rebalance::Plan plan =
+            TRY(x_task.evens_disks
+                    ? plan_directories(snapshot, x_task.restrictions)
+                    : rebalance::plan(snapshot, x_task.mode, x_task.brokers, x_task.restrictions));
         for (const rebalance::Move& move : plan.moves) {
-            fmt::print("{}: {} -> {}\n", move.partition.to_string(), fmt::join(move.from, ","),
-                       fmt::join(move.to, ","));
+            fmt::print(
+                "{}: {} -> {}\n", move.partition.to_string(), fmt::join(move.from, ","),
+                move.directory.empty() ? fmt::to_string(fmt::join(move.to, ",")) : move.directory);
         }
         if (plan.moves.empty()) {
             fmt::print("Nothing to move. Per broker: {}\n", plan.after);

@@ -6,8 +6,11 @@
 
 #include "lib/kafka/cluster_client.h"
 #include "lib/kafka/configs.h"
+#include "lib/kafka/groups.h"
 #include "lib/kafka/log_dirs.h"
+#include "lib/kafka/produce_fetch.h"
 #include "lib/kafka/topics.h"
+#include "lib/rebalance/traffic.h"
 
 namespace millrace::rebalance {
 namespace {
@@ -19,6 +22,7 @@ constexpr std::int32_t kTimeoutMillis = 8000;
 constexpr std::int64_t kSizeMax = std::int64_t{1}
                                   << 46;  // 70 TB: sums of reported sizes must not overflow
 constexpr std::size_t kTopicsPerRequest = 200;
+constexpr std::size_t kGroupsMax = 2000;  // whose offsets are read; the others count as idle
 
 // Requests that are sent one after the other, until one fails. Kept alive by the one under way.
 class Sequence : public std::enable_shared_from_this<Sequence> {
@@ -29,15 +33,17 @@ class Sequence : public std::enable_shared_from_this<Sequence> {
     // take judges the response, and may add further requests.
     template <class Request>
     void add(const kafka::Target& target, Request request,
-             std::function<Status(const kafka::ResponseOf<Request>&)> take) {
+             std::function<Status(const kafka::ResponseOf<Request>&)> take,
+             kafka::VersionRange versions = {Request::kMinVersion, Request::kMaxVersion}) {
         x_waiting.emplace_back(
-            [this, target, request = std::move(request), take = std::move(take)] {
+            [this, target, versions, request = std::move(request), take = std::move(take)] {
                 x_client.call<Request>(
                     target, request,
                     [self = shared_from_this(),
                      take](const Result<kafka::ResponseOf<Request>>& response) {
                         self->next(response ? take(*response) : Status(fail(response.error())));
-                    });
+                    },
+                    {.versions = versions});
             });
     }
 
@@ -232,15 +238,122 @@ void add_throttle(const Throttle& throttle, Sequence& sequence) {
     for (const std::int32_t id : throttle.brokers) {
         request.resources.push_back(
             {.resource_type = kBroker, .resource_name = std::to_string(id)});
-        set("leader.replication.throttled.rate", std::to_string(throttle.rate));
-        set("follower.replication.throttled.rate", std::to_string(throttle.rate));
+        const std::string rate = std::to_string(throttle.rate);
+        if (throttle.is_for_directories) {
+            set("replica.alter.log.dirs.io.max.bytes.per.second", rate);
+        } else {
+            set("leader.replication.throttled.rate", rate);
+            set("follower.replication.throttled.rate", rate);
+        }
         sequence.add(kafka::BrokerId(id), std::exchange(request, {}), check_throttle);
     }
 }
 
+void add_log_moves(std::int32_t broker, const DirectoryMoves& moves, Sequence& sequence) {
+    for (const auto& [at, path] : moves) {
+        kafka::AlterReplicaLogDirsRequest request;
+        request.dirs.push_back({path, {{at.topic, {at.partition.value()}}}});
+        sequence.add(kafka::BrokerId(broker), std::move(request), check_moved);
+    }
+}
+
+// A measurement of traffic. It outlives the requests of its sequence.
+struct Survey {
+    Snapshot snapshot;
+    std::map<kafka::TopicPartition, Offsets> offsets;
+    std::size_t groups = 0;
+};
+
+// Asks each leader for one offset of its partitions. Those that it refuses stay unknown.
+void add_offsets(Survey& survey, std::int64_t timestamp, std::int64_t Offsets::* field,
+                 Sequence& sequence) {
+    std::map<std::int32_t, kafka::ListOffsetsRequest> requests;
+    for (const auto& [at, partition] : survey.snapshot.partitions) {
+        if (partition.bytes == 0 || !survey.snapshot.brokers.contains(partition.leader)) {
+            continue;
+        }
+        auto& topics = requests[partition.leader].topics;
+        if (topics.empty() || topics.back().name != at.topic) {
+            topics.emplace_back().name = at.topic;
+        }
+        topics.back().partitions.push_back(
+            {.partition_index = at.partition.value(), .timestamp = timestamp});
+    }
+    const auto take = [&survey, field](const kafka::ListOffsetsResponse& response) {
+        for (const auto& topic : response.topics) {
+            for (const auto& row : topic.partitions) {
+                const kafka::TopicPartition at{topic.name, PartitionId(row.partition_index)};
+                if (row.error_code == 0 && survey.snapshot.partitions.contains(at)) {
+                    survey.offsets[at].*field = row.offset;
+                }
+            }
+        }
+        return Status();
+    };
+    for (auto& [leader, request] : requests) {
+        request.replica_id = -1;
+        sequence.add(kafka::BrokerId(leader), std::move(request), take,
+                     {1, kafka::ListOffsetsRequest::kMaxVersion});
+    }
+}
+
+void add_commits(Survey& survey, const std::string& group, Sequence& sequence) {
+    constexpr kafka::VersionRange kAllTopicsOfOneGroup{2, 7};
+    kafka::OffsetFetchRequest request;
+    request.group_id = group;
+    request.topics.reset();
+    const auto take = [&survey](const kafka::OffsetFetchResponse& response) {
+        for (const auto& topic : response.topics) {
+            for (const auto& row : topic.partitions) {
+                const auto found =
+                    survey.offsets.find({topic.name, PartitionId(row.partition_index)});
+                if (found != survey.offsets.end() && found->second.committed.size() < kGroupsMax) {
+                    found->second.committed.push_back(row.committed_offset);
+                }
+            }
+        }
+        return Status();
+    };
+    sequence.add(kafka::CoordinatorOf{kafka::CoordinatorType::group, group}, std::move(request),
+                 take, kAllTopicsOfOneGroup);
+}
+
 }  // namespace
 
-void observe(kafka::ClusterClient& client, std::function<void(Result<Snapshot>)> then) {
+void observe_traffic(kafka::ClusterClient& client, Snapshot snapshot, WallTime now,
+                     std::function<void(Snapshot)> then) {
+    constexpr std::int64_t kEarliest = -2;
+    constexpr std::int64_t kLatest = -1;
+    constexpr std::int64_t kMillisPerSecond = 1000;
+    const auto survey = std::make_shared<Survey>(std::move(snapshot));
+    const auto sequence =
+        std::make_shared<Sequence>(client, [survey, then = std::move(then)](const Status& read) {
+            survey->snapshot.has_traffic = read.has_value();
+            for (const auto& [at, offsets] : survey->offsets) {
+                estimate_traffic(read ? offsets : Offsets(), survey->snapshot.partitions.at(at));
+            }
+            then(std::move(survey->snapshot));
+        });
+    add_offsets(*survey, kEarliest, &Offsets::start, *sequence);
+    add_offsets(*survey, now.millis - kTrafficSeconds * kMillisPerSecond, &Offsets::recent,
+                *sequence);
+    add_offsets(*survey, kLatest, &Offsets::end, *sequence);
+    for (const auto& [id, broker] : survey->snapshot.brokers) {
+        sequence->add(kafka::BrokerId(id), kafka::ListGroupsRequest{},
+                      [survey, rest = sequence.get()](const kafka::ListGroupsResponse& response) {
+                          for (const auto& group : response.groups) {
+                              if (survey->groups++ < kGroupsMax) {
+                                  add_commits(*survey, group.group_id, *rest);
+                              }
+                          }
+                          return Status();
+                      });
+    }
+    sequence->next();
+}
+
+void observe(kafka::ClusterClient& client, std::function<void(Result<Snapshot>)> then,
+             bool with_directories) {
     const auto snapshot = std::make_shared<Snapshot>();
     const auto sequence =
         std::make_shared<Sequence>(client, [snapshot, then = std::move(then)](const Status& read) {
@@ -252,18 +365,24 @@ void observe(kafka::ClusterClient& client, std::function<void(Result<Snapshot>)>
         [snapshot](const auto& response) { return take_reassignments(response, *snapshot); });
     kafka::MetadataRequest all_topics;
     all_topics.topics.reset();
-    sequence->add(kafka::TheController{}, all_topics,
-                  [snapshot, rest = sequence.get()](const kafka::MetadataResponse& response) {
-                      kafka::DescribeLogDirsRequest all_logs;
-                      all_logs.topics.reset();
-                      for (const auto& broker : response.brokers) {
-                          rest->add(kafka::BrokerId(broker.node_id), all_logs,
-                                    [snapshot, id = broker.node_id](const auto& sizes) {
-                                        return take_sizes(id, sizes, *snapshot);
-                                    });
-                      }
-                      return take_metadata(response, *snapshot);
-                  });
+    sequence->add(
+        kafka::TheController{}, all_topics,
+        [snapshot, with_directories,
+         rest = sequence.get()](const kafka::MetadataResponse& response) {
+            kafka::DescribeLogDirsRequest all_logs;
+            all_logs.topics.reset();
+            for (const auto& broker : response.brokers) {
+                rest->add(
+                    kafka::BrokerId(broker.node_id), all_logs,
+                    [snapshot, with_directories, id = broker.node_id](const auto& sizes) -> Status {
+                        if (with_directories) {
+                            TRY(take_directories(sizes, snapshot->brokers[id].directories));
+                        }
+                        return take_sizes(id, sizes, *snapshot);
+                    });
+            }
+            return take_metadata(response, *snapshot);
+        });
     sequence->next();
 }
 
@@ -274,6 +393,9 @@ void apply(kafka::ClusterClient& client, const Changes& changes, std::function<v
     }
     if (!changes.elect.empty()) {
         add_elections(changes, *sequence);
+    }
+    for (const auto& [broker, moves] : changes.log_moves) {
+        add_log_moves(broker, moves, *sequence);
     }
     if (changes.throttle) {
         add_throttle(*changes.throttle, *sequence);
@@ -292,17 +414,6 @@ void observe_directories(kafka::ClusterClient& client, std::int32_t broker,
     all_logs.topics.reset();
     sequence->add(kafka::BrokerId(broker), all_logs,
                   [found](const auto& response) { return take_directories(response, *found); });
-    sequence->next();
-}
-
-void move_logs(kafka::ClusterClient& client, std::int32_t broker, const DirectoryMoves& moves,
-               std::function<void(Status)> then) {
-    const auto sequence = std::make_shared<Sequence>(client, std::move(then));
-    for (const auto& [at, path] : moves) {
-        kafka::AlterReplicaLogDirsRequest request;
-        request.dirs.push_back({path, {{at.topic, {at.partition.value()}}}});
-        sequence->add(kafka::BrokerId(broker), std::move(request), check_moved);
-    }
     sequence->next();
 }
 

@@ -14,7 +14,12 @@ namespace millrace::rebalance {
 
 // Reassignments and metadata from the controller, log sizes from every broker. Errors: those of the client; conflict when a broker
 // refuses, or the metadata is incomplete.
-void observe(kafka::ClusterClient& client, std::function<void(Result<Snapshot>)> then);
+void observe(kafka::ClusterClient& client, std::function<void(Result<Snapshot>)> then,
+             bool with_directories = false);
+
+// Adds the traffic of the partitions (traffic.h). When brokers do not answer, the snapshot comes back without it.
+void observe_traffic(kafka::ClusterClient& client, Snapshot snapshot, WallTime now,
+                     std::function<void(Snapshot)> then);
 
 // Stops at the first failure; all changes may be repeated. Without changes, then runs before the call returns. Errors: those of the
 // client; conflict when a broker refuses.
@@ -23,9 +28,5 @@ void apply(kafka::ClusterClient& client, const Changes& changes, std::function<v
 // The log directories of one broker (KIP-113). Errors: as for observe.
 void observe_directories(kafka::ClusterClient& client, std::int32_t broker,
                          std::function<void(Result<Directories>)> then);
-
-// Starts moves between them. Without moves, and for errors, as apply.
-void move_logs(kafka::ClusterClient& client, std::int32_t broker, const DirectoryMoves& moves,
-               std::function<void(Status)> then);
 
 }  // namespace millrace::rebalance

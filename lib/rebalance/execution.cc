@@ -16,7 +16,7 @@ BrokerIds added_by(const Move& move) {
 // The partition of a move; null when it is gone, or somebody else gave it other replicas.
 const Partition* find_partition(const Snapshot& snapshot, const Move& move) {
     const auto found = snapshot.partitions.find(move.partition);
-    if (found == snapshot.partitions.end()) {
+    if (found == snapshot.partitions.end() || !move.directory.empty()) {
         return nullptr;
     }
     const Partition& partition = found->second;
@@ -32,6 +32,32 @@ const Partition* find_partition(const Snapshot& snapshot, const Move& move) {
     return is_on(move.from) || is_on(move.to) || is_on(both) ? &partition : nullptr;
 }
 
+// Where the log of a move between directories is.
+struct LogPlace {
+    std::string directory;  // empty: nowhere, or there is no working directory for it to go to
+    std::int64_t bytes = 0;
+    bool is_moving = false;
+};
+
+LogPlace find_log(const Snapshot& snapshot, const Move& move) {
+    const auto broker =
+        move.to.empty() ? snapshot.brokers.end() : snapshot.brokers.find(move.to.front());
+    if (move.directory.empty() || broker == snapshot.brokers.end()) {
+        return {};
+    }
+    const Directories& directories = broker->second.directories;
+    const auto target = directories.find(move.directory);
+    if (target == directories.end() || target->second.is_offline) {
+        return {};
+    }
+    for (const auto& [path, directory] : directories) {
+        if (const auto log = directory.logs.find(move.partition); log != directory.logs.end()) {
+            return {path, log->second, target->second.arriving.contains(move.partition)};
+        }
+    }
+    return {};
+}
+
 // None when no move copies data.
 std::optional<Throttle> throttle_of(const Snapshot& snapshot, const std::vector<Move>& moves,
                                     std::int64_t rate) {
@@ -43,6 +69,7 @@ std::optional<Throttle> throttle_of(const Snapshot& snapshot, const std::vector<
                                     move.partition.partition.value(), id);
             }
         };
+        throttle.is_for_directories = !move.directory.empty();
         if (const BrokerIds added = added_by(move); !added.empty()) {
             Throttle::Replicas& replicas = throttle.topics[move.partition.topic];
             append(replicas.leaders, move.from);
@@ -52,7 +79,9 @@ std::optional<Throttle> throttle_of(const Snapshot& snapshot, const std::vector<
     for (const auto& [id, broker] : snapshot.brokers) {
         throttle.brokers.push_back(id);
     }
-    return throttle.topics.empty() ? std::nullopt : std::optional(std::move(throttle));
+    return throttle.topics.empty() && !throttle.is_for_directories
+               ? std::nullopt
+               : std::optional(std::move(throttle));
 }
 
 std::int64_t bytes_left(const Move& move, const Partition& partition) {
@@ -134,20 +163,45 @@ void advance(const Snapshot& snapshot, const Move& move, Batch& batch, Step& ste
     }
 }
 
+// under_way: by broker.
+void advance_log(const Snapshot& snapshot, const Move& move, const Limits& limits,
+                 std::map<std::int32_t, std::int64_t>& under_way, Step& step) {
+    const std::int32_t broker = move.to.front();
+    const LogPlace place = find_log(snapshot, move);
+    if (!snapshot.brokers.contains(broker)) {
+        step.waiting_for = fmt::format("broker {}", broker);
+    } else if (place.directory.empty() || place.directory == move.directory) {
+        ++step.done;
+    } else {
+        step.bytes_left += place.bytes;
+        if (!place.is_moving && under_way[broker] < limits.moves_per_broker) {
+            ++under_way[broker];
+            step.changes.log_moves[broker][move.partition] = move.directory;
+        }
+    }
+}
+
 }  // namespace
 
 Step next_step(const Snapshot& snapshot, const std::vector<Move>& moves, const Limits& limits,
                std::int64_t throttle_set) {
     Batch batch(limits.moves_per_broker);
+    std::map<std::int32_t, std::int64_t> logs_under_way;
     for (const Move& move : moves) {
         const Partition* partition = find_partition(snapshot, move);
         if (partition != nullptr && partition->is_reassigning) {
             batch.add(move, *partition);
+        } else if (find_log(snapshot, move).is_moving) {
+            ++logs_under_way[move.to.front()];
         }
     }
     Step step;
     for (const Move& move : moves) {
-        advance(snapshot, move, batch, step);
+        if (move.directory.empty() || move.to.empty()) {
+            advance(snapshot, move, batch, step);
+        } else {
+            advance_log(snapshot, move, limits, logs_under_way, step);
+        }
     }
     if (step.done == moves.size()) {
         step.changes = stop(snapshot, moves, limits.throttle > 0 || throttle_set > 0);
@@ -172,6 +226,8 @@ Changes stop(const Snapshot& snapshot, const std::vector<Move>& moves, bool is_t
         const Partition* partition = find_partition(snapshot, move);
         if (partition != nullptr && partition->is_reassigning) {
             changes.reassign[move.partition] = std::nullopt;
+        } else if (const LogPlace place = find_log(snapshot, move); place.is_moving) {
+            changes.log_moves[move.to.front()][move.partition] = place.directory;
         }
     }
     if (is_throttled) {

@@ -25,12 +25,14 @@ struct Throttle {
     std::int64_t rate = 0;  // bytes a second; 0: the settings are removed
     BrokerIds brokers;
     std::map<std::string, Replicas> topics;
+    bool is_for_directories = false;  // of moves inside brokers, in place of those between them
 };
 
 // Requests to a cluster, in this order.
 struct Changes {
     std::map<kafka::TopicPartition, std::optional<BrokerIds>> reassign;  // none: cancel
     std::vector<kafka::TopicPartition> elect;                            // the preferred leader
+    std::map<std::int32_t, DirectoryMoves> log_moves;  // by broker; to where a log is: cancel
     std::optional<Throttle> throttle;
 };
 

@@ -9,9 +9,10 @@
 namespace millrace::rebalance {
 namespace {
 
-constexpr double kTolerance = 0.05;  // of the mean: disk, replicas, leaders
+constexpr double kTolerance = 0.05;  // of the mean: replicas, leaders
 constexpr double kTopicTolerance = 0.25;
-constexpr double kDiskSlackBytes = 64e6;  // smaller differences are not worth a move
+constexpr double kTrafficTolerance = 0.1;
+constexpr double kTrafficSlackBytes = 1e6;  // a second
 constexpr int kLeaderSweeps = 4;
 
 // The range in which a broker counts as balanced. Outside, the penalty is the square of the distance.
@@ -23,6 +24,10 @@ struct Band {
         return {std::min(std::floor(mean), std::ceil(mean * (1 - tolerance))),
                 std::max(std::ceil(mean), std::floor(mean * (1 + tolerance)))};
     }
+    static Band of_bytes(double mean, double tolerance, double slack_min) {
+        const double slack = std::max(slack_min, tolerance * mean);
+        return {mean - slack, mean + slack};
+    }
     double penalty(double value) const {
         const double distance = value - std::clamp(value, low, high);
         return distance * distance;
@@ -33,6 +38,14 @@ struct Band {
     }
     // A cheap condition without which there is no gain.
     bool may_gain(double from, double to) const { return from > to && (from > high || to < low); }
+    // The same for bytes. An amount nearly as large as the difference would only turn it round.
+    bool may_gain(double from, double to, double amount) const {
+        return may_gain(from, to) && 3 * amount <= 2 * (from - to);
+    }
+    // A gain as a share of the band, so that those of different goals can be added.
+    double relative_gain(double from, double to, double amount) const {
+        return amount == 0 ? 0 : gain(from, to, amount) / (high * high);
+    }
 };
 
 // A broker with what the plan has given it so far.
@@ -46,6 +59,8 @@ struct Host {
     double bytes = 0;
     double replicas = 0;
     double leaders = 0;
+    double bytes_in = 0;   // a second, as leader or follower
+    double bytes_out = 0;  // a second, as leader
 };
 
 struct Topic {
@@ -60,8 +75,11 @@ struct Placement {
     const Partition* present = nullptr;
     Topic* topic = nullptr;
     double bytes = 0;
+    double bytes_in = 0;   // at each replica
+    double bytes_out = 0;  // at the leader: to consumers and followers
     std::vector<Host*> hosts;
     std::string pinned;  // why it cannot move; empty: it can
+    bool is_excluded = false;
     bool has_moved = false;
 
     bool is_on(const Host* host) const { return std::ranges::find(hosts, host) != hosts.end(); }
@@ -75,12 +93,17 @@ struct Placement {
 
 class Planner {
  public:
-    Planner(const Snapshot& snapshot, Mode mode, const BrokerIds& named) : x_mode(mode) {
+    Planner(const Snapshot& snapshot, Mode mode, const BrokerIds& named,
+            const Restrictions& restrictions)
+        : x_mode(mode),
+          x_has_traffic(snapshot.has_traffic),
+          x_budget(restrictions.bytes_max ? static_cast<double>(*restrictions.bytes_max)
+                                          : HUGE_VAL) {
         add_hosts(snapshot, named);
         x_placements.reserve(snapshot.partitions.size());
         for (const auto& [name, partition] : snapshot.partitions) {
             if (!partition.replicas.empty()) {
-                add_placement(name, partition);
+                add_placement(name, partition, restrictions.excludes(name.topic));
             }
         }
         std::ranges::sort(x_largest_first, {},
@@ -96,10 +119,18 @@ class Planner {
             }
         }
         std::erase_if(x_largest_first, [](const Placement* one) { return !one->pinned.empty(); });
+        std::ranges::copy_if(
+            x_largest_first, std::back_inserter(x_busiest_first),
+            [](const Placement* one) { return one->bytes_in + one->bytes_out > 0; });
+        std::ranges::sort(x_busiest_first, {},
+                          [](const Placement* one) { return std::pair(-one->bytes_in, one); });
         if (x_mode == Mode::full || x_mode == Mode::add) {
             balance_replicas();
         }
         for (int sweep = 0; sweep < kLeaderSweeps; ++sweep) {
+            for (Placement* placement : x_busiest_first) {
+                balance_bytes_out(*placement);
+            }
             for (Placement* placement : x_largest_first) {
                 balance_leader(*placement);
             }
@@ -110,7 +141,7 @@ class Planner {
     }
 
  private:
-    enum class Goal { disk, counts };
+    enum class Goal { disk, bytes_in, counts };
 
     void add_hosts(const Snapshot& snapshot, const BrokerIds& named) {
         for (const auto& [name, partition] : snapshot.partitions) {
@@ -138,14 +169,20 @@ class Planner {
         }
     }
 
-    void add_placement(const kafka::TopicPartition& name, const Partition& partition) {
+    void add_placement(const kafka::TopicPartition& name, const Partition& partition,
+                       bool is_excluded) {
         Topic& topic = x_topics[name.topic];
         topic.replicas.resize(x_hosts.size());
         Placement& placement = x_placements.emplace_back();
         placement = {.name = &name,
                      .present = &partition,
                      .topic = &topic,
-                     .bytes = static_cast<double>(partition.bytes)};
+                     .bytes = static_cast<double>(partition.bytes),
+                     .bytes_in = static_cast<double>(partition.bytes_in),
+                     .bytes_out = static_cast<double>(partition.bytes_out) +
+                                  static_cast<double>(partition.bytes_in) *
+                                      static_cast<double>(partition.replicas.size() - 1),
+                     .is_excluded = is_excluded};
         for (const std::int32_t id : partition.replicas) {
             Host& host = x_hosts.at(id);
             placement.hosts.push_back(&host);
@@ -157,6 +194,9 @@ class Planner {
         if (partition.leader < 0) {
             placement.pinned = "it has no leader to copy from";
         }
+        if (is_excluded) {
+            placement.pinned = "its topic is excluded";
+        }
         x_largest_first.push_back(&placement);
     }
 
@@ -164,14 +204,19 @@ class Planner {
         double staying = 0;
         double replicas = 0;
         double bytes = 0;
+        double bytes_in = 0;
+        double bytes_out = 0;
         for (const auto& [id, host] : x_hosts) {
             staying += host.is_live && !host.leaves ? 1 : 0;
             replicas += host.replicas;
             bytes += host.bytes;
+            bytes_in += host.bytes_in;
+            bytes_out += host.bytes_out;
         }
         staying = std::max(staying, 1.0);
-        const double slack = std::max(kDiskSlackBytes, kTolerance * bytes / staying);
-        x_disk = {bytes / staying - slack, bytes / staying + slack};
+        x_disk = Band::of_bytes(bytes / staying, kDiskTolerance, kDiskSlackBytes);
+        x_bytes_in = Band::of_bytes(bytes_in / staying, kTrafficTolerance, kTrafficSlackBytes);
+        x_bytes_out = Band::of_bytes(bytes_out / staying, kTrafficTolerance, kTrafficSlackBytes);
         x_replicas = Band::of_counts(replicas / staying, kTolerance);
         x_leaders = Band::of_counts(static_cast<double>(x_placements.size()) / staying, kTolerance);
         for (auto& [name, topic] : x_topics) {
@@ -183,23 +228,29 @@ class Planner {
     static void count(const Placement& placement, Host& host, int sign) {
         host.bytes += sign * placement.bytes;
         host.replicas += sign;
-        host.leaders += placement.hosts.front() == &host ? sign : 0;
+        host.bytes_in += sign * placement.bytes_in;
+        if (placement.hosts.front() == &host) {
+            host.leaders += sign;
+            host.bytes_out += sign * placement.bytes_out;
+        }
         placement.topic->replicas[host.index] += sign;
         placement.topic->total += sign;
     }
 
     // replica: an element of placement.hosts.
-    static void relocate(Placement& placement, Host*& replica, Host* to) {
+    void relocate(Placement& placement, Host*& replica, Host* to) {
         count(placement, *replica, -1);
         replica = to;
         count(placement, *to, 1);
         to->room -= placement.bytes;
+        x_budget -= placement.bytes;
         placement.has_moved = true;
     }
 
     // How full a host is for a replica of the partition, over all soft goals.
     double load(const Placement& placement, const Host& host) const {
-        return host.bytes / x_disk.high + host.replicas / x_replicas.high +
+        return host.bytes / x_disk.high + host.bytes_in / x_bytes_in.high +
+               host.replicas / x_replicas.high +
                kTolerance * placement.topic->replicas[host.index] / placement.topic->band.high;
     }
 
@@ -219,11 +270,12 @@ class Planner {
     }
 
     // Moves replicas off brokers that leave, and out of racks that have too many. Returns why that is not possible.
-    std::string meet_hard_goals(Placement& placement) const {
-        const bool repairs_racks = x_mode == Mode::full || x_mode == Mode::add;
+    std::string meet_hard_goals(Placement& placement) {
+        const bool repairs_racks =
+            (x_mode == Mode::full || x_mode == Mode::add) && !placement.is_excluded;
         for (Host*& from : placement.hosts | std::views::reverse) {
             const std::ptrdiff_t mates = placement.rack_mates(from, from);
-            if (!from->leaves && (!repairs_racks || mates == 0)) {
+            if (!from->leaves && (!repairs_racks || mates == 0 || placement.bytes > x_budget)) {
                 continue;
             }
             Host* to = best_target(placement, from);
@@ -250,6 +302,9 @@ class Planner {
     // bytes. Moves that harm no other goal come first.
     void balance_replicas() {
         for (const bool may_trade : {false, true}) {
+            for (Placement* placement : x_busiest_first) {
+                improve(*placement, Goal::bytes_in, may_trade);
+            }
             for (Placement* placement : x_largest_first) {
                 improve(*placement, Goal::disk, may_trade);
             }
@@ -259,32 +314,40 @@ class Planner {
         }
     }
 
-    // What a move gains for a goal; 0 or less when it is not to be made. Disk is never traded for counts.
+    // What a move gains for a goal; 0 or less when it is not to be made. Disk and bytes in are traded for each other only
+    // where their sum gains, so no later plan undoes it; neither is traded for counts.
     double gain(const Placement& placement, const Host& from, const Host& to, Goal goal,
                 bool may_trade) const {
         const Topic& topic = *placement.topic;
         const double topic_from = topic.replicas[from.index];
         const double topic_to = topic.replicas[to.index];
-        // A replica nearly as large as the difference would only turn it round.
-        const bool may_gain = goal == Goal::disk
-                                  ? x_disk.may_gain(from.bytes, to.bytes) &&
-                                        3 * placement.bytes <= 2 * (from.bytes - to.bytes)
-                                  : x_replicas.may_gain(from.replicas, to.replicas) ||
-                                        topic.band.may_gain(topic_from, topic_to);
+        const bool may_gain =
+            goal == Goal::disk ? x_disk.may_gain(from.bytes, to.bytes, placement.bytes)
+            : goal == Goal::bytes_in
+                ? x_bytes_in.may_gain(from.bytes_in, to.bytes_in, placement.bytes_in)
+                : x_replicas.may_gain(from.replicas, to.replicas) ||
+                      topic.band.may_gain(topic_from, topic_to);
         if (!may_gain) {
             return 0;
         }
-        const double disk = x_disk.gain(from.bytes, to.bytes, placement.bytes);
-        const double replicas = x_replicas.gain(from.replicas, to.replicas);
-        const double of_topic = topic.band.gain(topic_from, topic_to);
-        if (disk < 0 || (!may_trade && (replicas < 0 || of_topic < 0))) {
+        const double disk = x_disk.relative_gain(from.bytes, to.bytes, placement.bytes);
+        const double in = x_bytes_in.relative_gain(from.bytes_in, to.bytes_in, placement.bytes_in);
+        if ((disk < 0 || in < 0) && (!may_trade || goal == Goal::counts)) {
             return 0;
         }
-        return goal == Goal::disk ? disk : replicas + of_topic;
+        const double replicas = x_replicas.gain(from.replicas, to.replicas);
+        const double of_topic = topic.band.gain(topic_from, topic_to);
+        if (!may_trade && (replicas < 0 || of_topic < 0)) {
+            return 0;
+        }
+        return goal == Goal::counts ? replicas + of_topic : disk + in;
     }
 
-    void improve(Placement& placement, Goal goal, bool may_trade) const {
+    void improve(Placement& placement, Goal goal, bool may_trade) {
         for (Host*& from : placement.hosts | std::views::reverse) {
+            if (placement.bytes > x_budget) {
+                return;
+            }
             Host* best = nullptr;
             double best_gain = 0;
             for (Host* to : x_targets) {
@@ -309,14 +372,34 @@ class Planner {
                (x_mode == Mode::full || x_mode == Mode::leaders || placement.has_moved);
     }
 
-    void balance_leader(Placement& placement) const {
+    // replica: an element of placement.hosts.
+    static void make_leader(Placement& placement, Host*& replica) {
         Host*& first = placement.hosts.front();
+        --first->leaders;
+        first->bytes_out -= placement.bytes_out;
+        ++replica->leaders;
+        replica->bytes_out += placement.bytes_out;
+        std::swap(first, replica);
+    }
+
+    void balance_bytes_out(Placement& placement) const {
+        const double from = placement.hosts.front()->bytes_out;
+        Host*& least = *std::ranges::min_element(placement.hosts, {}, &Host::bytes_out);
+        if (may_change_leader(placement) && !least->leaves &&
+            x_bytes_out.may_gain(from, least->bytes_out, placement.bytes_out) &&
+            x_bytes_out.gain(from, least->bytes_out, placement.bytes_out) > 0) {
+            make_leader(placement, least);
+        }
+    }
+
+    // Bytes out are never traded for the number of leaders.
+    void balance_leader(Placement& placement) const {
+        const Host* first = placement.hosts.front();
         Host*& least = *std::ranges::min_element(placement.hosts, {}, &Host::leaders);
         if (may_change_leader(placement) && !least->leaves &&
-            x_leaders.gain(first->leaders, least->leaders) > 0) {
-            --first->leaders;
-            ++least->leaders;
-            std::swap(first, least);
+            x_leaders.gain(first->leaders, least->leaders) > 0 &&
+            x_bytes_out.gain(first->bytes_out, least->bytes_out, placement.bytes_out) >= 0) {
+            make_leader(placement, least);
         }
     }
 
@@ -354,25 +437,45 @@ class Planner {
         const auto replicas = range(&Host::replicas);
         const auto leaders = range(&Host::leaders);
         const auto bytes = range(&Host::bytes);
-        return fmt::format("replicas {} to {}, leaders {} to {}, disk {} to {}", replicas.first,
+        const auto in = range(&Host::bytes_in);
+        const auto out = range(&Host::bytes_out);
+        const std::string traffic =
+            x_has_traffic
+                ? fmt::format(", in {}/s to {}/s, out {}/s to {}/s", bytes_text(in.first),
+                              bytes_text(in.second), bytes_text(out.first), bytes_text(out.second))
+                : "";
+        return fmt::format("replicas {} to {}, leaders {} to {}, disk {} to {}{}", replicas.first,
                            replicas.second, leaders.first, leaders.second, bytes_text(bytes.first),
-                           bytes_text(bytes.second));
+                           bytes_text(bytes.second), traffic);
     }
 
     Mode x_mode;
+    bool x_has_traffic;
+    double x_budget;  // bytes that may still be copied
     std::map<std::int32_t, Host> x_hosts;
     std::vector<Host*> x_targets;  // those that may get replicas
     std::map<std::string_view, Topic> x_topics;
     std::vector<Placement> x_placements;
     std::vector<Placement*> x_largest_first;
+    std::vector<Placement*> x_busiest_first;  // those that have traffic and may move
     Band x_disk;
+    Band x_bytes_in;
+    Band x_bytes_out;
     Band x_replicas;
     Band x_leaders;
 };
 
 }  // namespace
 
-Result<Plan> plan(const Snapshot& snapshot, Mode mode, const BrokerIds& brokers) {
+bool Restrictions::excludes(std::string_view topic) const {
+    return std::ranges::any_of(excluded_topics, [topic](std::string_view name) {
+        return name.ends_with('*') ? topic.starts_with(name.substr(0, name.size() - 1))
+                                   : topic == name;
+    });
+}
+
+Result<Plan> plan(const Snapshot& snapshot, Mode mode, const BrokerIds& brokers,
+                  const Restrictions& restrictions) {
     for (const auto& [name, partition] : snapshot.partitions) {
         if (partition.is_reassigning) {
             return fail(
@@ -387,7 +490,7 @@ Result<Plan> plan(const Snapshot& snapshot, Mode mode, const BrokerIds& brokers)
             return fail(Errc::not_found, fmt::format("broker {} is not registered", id));
         }
     }
-    return Planner(snapshot, mode, brokers).run();
+    return Planner(snapshot, mode, brokers, restrictions).run();
 }
 
 std::string bytes_text(std::int64_t bytes) {

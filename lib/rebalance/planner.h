@@ -9,11 +9,24 @@ namespace millrace::rebalance {
 // How much of the free space of a broker, or of a log directory, a plan may fill.
 inline constexpr double kFreeSpaceShare = 0.8;
 
+// Disks count as even within this share of their mean, or within so many bytes: smaller differences are not worth a move.
+inline constexpr double kDiskTolerance = 0.05;
+inline constexpr double kDiskSlackBytes = 64e6;
+
 enum class Mode {
     full,     // any replica may move
     add,      // replicas move only to the named brokers
     remove,   // all replicas leave the named brokers, and no other moves
     leaders,  // only preferred leaders change; no data moves
+};
+
+// What a plan may not do.
+struct Restrictions {
+    std::vector<std::string> excluded_topics{};  // names; one that ends with * is a prefix
+    // To copy. Replicas of brokers that are removed move whatever it says.
+    std::optional<std::int64_t> bytes_max{};
+
+    bool excludes(std::string_view topic) const;
 };
 
 struct Plan {
@@ -27,7 +40,8 @@ struct Plan {
 
 // brokers: those to add or remove; one to remove may be down. Errors: busy while partitions are being reassigned; not_found when a
 // broker to add is not registered.
-Result<Plan> plan(const Snapshot& snapshot, Mode mode, const BrokerIds& brokers);
+Result<Plan> plan(const Snapshot& snapshot, Mode mode, const BrokerIds& brokers,
+                  const Restrictions& restrictions = {});
 
 // "512 B", "1.5 GB": powers of 1000.
 std::string bytes_text(std::int64_t bytes);

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -18,9 +19,20 @@ inline bool contains(const BrokerIds& ids, std::int32_t id) {
     return std::ranges::find(ids, id) != ids.end();
 }
 
+// One log directory of a broker.
+struct Directory {
+    bool is_offline = false;
+    std::optional<std::int64_t> free_bytes{};
+    std::map<kafka::TopicPartition, std::int64_t> logs{};  // with their bytes
+    std::set<kafka::TopicPartition> arriving{};            // being copied here
+};
+using Directories = std::map<std::string, Directory>;                 // by path
+using DirectoryMoves = std::map<kafka::TopicPartition, std::string>;  // to this path
+
 struct Broker {
     std::string rack;                        // empty: none
     std::optional<std::int64_t> free_bytes;  // none: not reported (before Kafka 3.3, KIP-827)
+    Directories directories{};               // only where they were asked for
 };
 
 struct Partition {
@@ -30,18 +42,23 @@ struct Partition {
     bool is_reassigning = false;
     std::int64_t bytes = 0;                          // of its largest replica
     std::map<std::int32_t, std::int64_t> log_bytes;  // by broker
+    std::int64_t bytes_in = 0;                       // a second, from producers
+    std::int64_t bytes_out = 0;                      // a second, to consumers
 };
 
 struct Snapshot {
     std::map<std::int32_t, Broker> brokers;  // those that are registered
     std::map<kafka::TopicPartition, Partition> partitions;
+    bool has_traffic = false;  // bytes_in and bytes_out were measured
 };
 
 // A change of one partition. With the same brokers on both sides it only changes the leader.
+// With a directory, both sides are the one broker whose log goes there.
 struct Move {
     kafka::TopicPartition partition;
     BrokerIds from;
     BrokerIds to;
+    std::string directory{};
 
     bool operator==(const Move&) const = default;
 };

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <cmath>
 #include <tuple>
 
 namespace millrace::rebalance {
@@ -120,6 +121,87 @@ std::map<std::string, double> rooms_of(const Directories& directories,
     return rooms;
 }
 
+// A log directory with what a plan has given it so far.
+struct Disk {
+    const std::string* path = nullptr;
+    const Directory* present = nullptr;
+    double bytes = 0;
+    double share = 0;  // the bytes that it would have if all were equally full
+    double room = 0;
+
+    double excess() const { return bytes - share; }
+};
+
+// The directories of a broker that work. Where one does not tell its free space, all count as equally large.
+std::vector<Disk> disks_of(const Directories& directories) {
+    std::vector<Disk> disks;
+    double bytes = 0;
+    bool has_sizes = true;
+    for (const auto& [path, directory] : directories) {
+        if (directory.is_offline) {
+            continue;
+        }
+        Disk& disk = disks.emplace_back(&path, &directory, 0, 0, room_in(directory.free_bytes));
+        for (const auto& [name, size] : directory.logs) {
+            disk.bytes += static_cast<double>(size);
+        }
+        bytes += disk.bytes;
+        has_sizes = has_sizes && directory.free_bytes;
+    }
+    double capacity = 0;
+    for (Disk& disk : disks) {
+        disk.share =
+            1 + (has_sizes ? disk.bytes + static_cast<double>(*disk.present->free_bytes) : 0);
+        capacity += disk.share;
+    }
+    for (Disk& disk : disks) {
+        disk.share *= bytes / capacity;
+    }
+    return disks;
+}
+
+// Moves the largest logs first, which takes the fewest moves.
+void even_out(std::int32_t broker, std::vector<Disk>& disks, const Restrictions& restrictions,
+              double& budget, Plan& plan) {
+    std::vector<std::tuple<std::int64_t, kafka::TopicPartition, Disk*>> logs;
+    for (Disk& disk : disks) {
+        for (const auto& [name, size] : disk.present->logs) {
+            if (size > 0 && !restrictions.excludes(name.topic)) {
+                logs.emplace_back(size, name, &disk);
+            }
+        }
+    }
+    std::ranges::sort(logs, std::greater());
+    const auto is_uneven = [](const Disk& disk) {
+        return std::abs(disk.excess()) > std::max(kDiskSlackBytes, kDiskTolerance * disk.share);
+    };
+    for (const auto& [size, name, from] : logs) {
+        Disk& to = *std::ranges::min_element(disks, {}, &Disk::excess);
+        const auto bytes = static_cast<double>(size);
+        // A log nearly as large as the difference would only turn it round.
+        if (from->excess() > 0 && (is_uneven(*from) || is_uneven(to)) &&
+            3 * bytes <= 2 * (from->excess() - to.excess()) && bytes <= std::min(to.room, budget)) {
+            from->bytes -= bytes;
+            to.bytes += bytes;
+            to.room -= bytes;
+            budget -= bytes;
+            plan.moves.push_back({name, {broker}, {broker}, *to.path});
+        }
+    }
+}
+
+std::string spread_of(const std::map<std::int32_t, std::vector<Disk>>& brokers) {
+    std::set<std::int64_t> sizes;
+    for (const auto& [id, disks] : brokers) {
+        for (const Disk& disk : disks) {
+            sizes.insert(std::llround(disk.bytes));
+        }
+    }
+    return sizes.empty() ? "no log directories"
+                         : fmt::format("log directories {} to {}", bytes_text(*sizes.begin()),
+                                       bytes_text(*sizes.rbegin()));
+}
+
 }  // namespace
 
 Result<Plan> plan_replicas(const Snapshot& snapshot, const std::string& topic, std::size_t factor,
@@ -167,6 +249,27 @@ Elections elect_preferred(const Snapshot& snapshot) {
         }
     }
     return elections;
+}
+
+Result<Plan> plan_directories(const Snapshot& snapshot, const Restrictions& restrictions) {
+    std::map<std::int32_t, std::vector<Disk>> brokers;
+    for (const auto& [id, broker] : snapshot.brokers) {
+        for (const auto& [path, directory] : broker.directories) {
+            if (!directory.arriving.empty()) {
+                return fail(Errc::busy, fmt::format("broker {} is moving {} to {}", id,
+                                                    directory.arriving.begin()->to_string(), path));
+            }
+        }
+        brokers[id] = disks_of(broker.directories);
+    }
+    Plan plan{.before = spread_of(brokers)};
+    double budget = static_cast<double>(restrictions.bytes_max.value_or(INT64_MAX));
+    for (auto& [id, disks] : brokers) {
+        even_out(id, disks, restrictions, budget, plan);
+    }
+    std::ranges::stable_sort(plan.moves, {}, &Move::partition);
+    plan.after = spread_of(brokers);
+    return plan;
 }
 
 DirectoryStep empty_directories(const Directories& directories, const std::set<std::string>& named,

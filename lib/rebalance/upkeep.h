@@ -1,4 +1,4 @@
-// Changes that have one purpose each, beside the planner's: another replication factor, the preferred leaders, an empty log directory. Pure.
+// Changes that have one purpose each, beside the planner's: another replication factor, the preferred leaders, empty or even log directories. Pure.
 #pragma once
 
 #include <set>
@@ -20,16 +20,6 @@ struct Elections {
 };
 Elections elect_preferred(const Snapshot& snapshot);
 
-// One log directory of a broker.
-struct Directory {
-    bool is_offline = false;
-    std::optional<std::int64_t> free_bytes{};
-    std::map<kafka::TopicPartition, std::int64_t> logs{};  // with their bytes
-    std::set<kafka::TopicPartition> arriving{};            // being copied here
-};
-using Directories = std::map<std::string, Directory>;                 // by path
-using DirectoryMoves = std::map<kafka::TopicPartition, std::string>;  // to this path
-
 struct DirectoryStep {
     DirectoryMoves moves;
     std::string problem;  // why a log cannot move; empty: all can
@@ -38,5 +28,8 @@ struct DirectoryStep {
 // moves_max: how many may be under way at once.
 DirectoryStep empty_directories(const Directories& directories, const std::set<std::string>& named,
                                 std::size_t moves_max);
+
+// Evens out the log directories of each broker, by their sizes. The snapshot has to hold them. Errors: busy while a log is being moved.
+Result<Plan> plan_directories(const Snapshot& snapshot, const Restrictions& restrictions);
 
 }  // namespace millrace::rebalance

@@ -46,6 +46,14 @@ void describe(FieldVisitor& v, KafkaClusterSpec& spec) {
         v.integer(
             "onNodeLossSeconds", spec.balancing.node_loss_s,
             {.doc = "A broker that is lost for so long is drained; absent: never.", .min = 0});
+        v.integer("onImbalanceSeconds", spec.balancing.interval_s,
+                  {.doc = "So often the brokers are evened out, if they need it; absent: never.",
+                   .min = 1});
+        v.integer("onImbalanceMaxBytes", spec.balancing.bytes_max,
+                  {.doc = "What that may copy each time; absent: no limit.",
+                   .min = 0,
+                   .max = std::int64_t{1} << 50});
+        describe_excluded_topics(v, spec.balancing.excluded_topics);
         describe(v, spec.move_limits);
         v.end_object();
     }
@@ -73,6 +81,8 @@ void describe(FieldVisitor& v, KafkaClusterStatus& status) {
     v.integer_list("balancedIds", status.balanced_ids,
                    {.doc = "Brokers that are not waiting for their share of the partitions.",
                     .items_max = 1024});
+    v.text("balanceCheckedAt", status.balance_checked_at,
+           {.doc = "When the last check for imbalance ended.", .date_time = true});
     describe(v, status.rollout);
     describe(v, status.conditions);
 }

@@ -25,6 +25,9 @@ void describe_proposal(FieldVisitor& v, Proposal& proposal) {
             item.integer_list("from", move.from, {.doc = "Replicas before.", .items_max = 1024});
             item.integer_list("to", move.to,
                               {.doc = "Replicas afterwards, the leader first.", .items_max = 1024});
+            item.text("directory", move.directory,
+                      {.doc = "In the mode Disks: the log directory that it goes to.",
+                       .length_max = 1024});
         });
     v.end_object();
 }
@@ -36,9 +39,9 @@ void describe(FieldVisitor& v, RebalanceSpec& spec) {
     v.text(
         "mode", spec.mode,
         {.doc =
-             "Full moves any replica; AddBrokers fills spec.brokers; RemoveBrokers empties them; Leaders moves no data; Replicas gives spec.topic another replication factor.",
+             "Full moves any replica; AddBrokers fills spec.brokers; RemoveBrokers empties them; Leaders moves no data; Disks evens out the volumes of each broker; Replicas gives spec.topic another replication factor.",
          .default_value = "Full",
-         .allowed = {"Full", "AddBrokers", "RemoveBrokers", "Leaders", "Replicas"}});
+         .allowed = {"Full", "AddBrokers", "RemoveBrokers", "Leaders", "Disks", "Replicas"}});
     v.integer_list("brokers", spec.brokers,
                    {.doc = "broker.id of those to fill or to empty.", .items_max = 1024});
     v.text("topic", spec.topic,
@@ -47,6 +50,11 @@ void describe(FieldVisitor& v, RebalanceSpec& spec) {
             .length_max = 249});
     v.integer("replicas", spec.replicas,
               {.doc = "The replication factor that it is to have.", .min = 1, .max = 32767});
+    describe_excluded_topics(v, spec.excluded_topics);
+    v.integer("maxBytes", spec.bytes_max,
+              {.doc = "What the plan may copy; absent: no limit.",
+               .min = 0,
+               .max = std::int64_t{1} << 50});
     v.text("approval", spec.approval,
            {.doc = "Manual waits for approvedRevision; Auto carries out every plan.",
             .default_value = "Manual",

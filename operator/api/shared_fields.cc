@@ -178,6 +178,14 @@ void describe_resources(FieldVisitor& v, std::string& resources) {
                   "Resource requests and limits of the container.");
 }
 
+void describe_excluded_topics(FieldVisitor& v, std::vector<std::string>& topics) {
+    v.text_list(
+        "excludedTopics", topics,
+        {.doc = "Topics that stay as they are; a name that ends with * is a prefix.",
+         .items_max = 256},
+        {.doc = "A name or a prefix.", .pattern = "^[a-zA-Z0-9._-]+[*]?$", .length_max = 250});
+}
+
 void describe_image(FieldVisitor& v, std::string& image) {
     v.text(
         "image", image,

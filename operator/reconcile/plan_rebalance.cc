@@ -14,6 +14,7 @@ using rebalance::bytes_text;
 using rebalance::Mode;
 
 constexpr std::size_t kMessageMax = 800;
+constexpr const char* kRestricted = "excludedTopics or maxBytes has changed";
 
 // A number that no broker can have becomes -1.
 BrokerIds broker_ids(const NodeIds& ids) {
@@ -37,7 +38,8 @@ std::vector<rebalance::Move> moves_of(const api::Proposal& proposal) {
         moves.push_back(
             {{move.topic, kafka::PartitionId(static_cast<std::int32_t>(move.partition))},
              broker_ids(move.from),
-             broker_ids(move.to)});
+             broker_ids(move.to),
+             move.directory});
     }
     return moves;
 }
@@ -149,15 +151,32 @@ class Transition {
         return mode_of(x_spec) == Mode::remove ? broker_ids(x_spec.brokers) : BrokerIds();
     }
 
+    rebalance::Restrictions restrictions() const {
+        return {x_spec.excluded_topics, x_spec.bytes_max};
+    }
+
+    // Whether the spec has changed and forbids what the proposal would do.
+    bool breaks_restrictions() const {
+        const rebalance::Restrictions wanted = restrictions();
+        const api::Proposal& proposal = x_status.proposal;
+        return proposal.bytes > wanted.bytes_max.value_or(INT64_MAX) ||
+               std::ranges::any_of(proposal.moves, [&wanted](const api::PartitionMove& move) {
+                   return wanted.excludes(move.topic);
+               });
+    }
+
     Result<rebalance::Plan> make_plan() const {
         if (const std::string why = obstacle(); !why.empty()) {
             return fail(Errc::busy, why);
         }
+        if (x_spec.mode == "Disks") {
+            return plan_directories(*x_input.snapshot, restrictions());
+        }
         return changes_replicas(x_spec)
                    ? plan_replicas(*x_input.snapshot, x_spec.topic,
                                    static_cast<std::size_t>(x_spec.replicas.value_or(1)), leaving())
-                   : rebalance::plan(*x_input.snapshot, mode_of(x_spec),
-                                     broker_ids(x_spec.brokers));
+                   : rebalance::plan(*x_input.snapshot, mode_of(x_spec), broker_ids(x_spec.brokers),
+                                     restrictions());
     }
 
     // Why it can neither plan nor begin; empty: it can. A plan made without one of the brokers would leave that one out.
@@ -168,6 +187,11 @@ class Transition {
         if (!x_input.snapshot) {
             return x_input.snapshot.error().message;
         }
+        return absent_broker();
+    }
+
+    // Says which broker that stays is not registered; empty: all are.
+    std::string absent_broker() const {
         for (const std::int32_t id : broker_ids(x_input.brokers)) {
             if (!x_input.snapshot->brokers.contains(id) && !rebalance::contains(leaving(), id)) {
                 return fmt::format("waiting for broker {}", id);
@@ -198,7 +222,7 @@ class Transition {
         for (const rebalance::Move& move : plan->moves) {
             proposal.moves.push_back({move.partition.topic, move.partition.partition.value(),
                                       NodeIds(move.from.begin(), move.from.end()),
-                                      NodeIds(move.to.begin(), move.to.end())});
+                                      NodeIds(move.to.begin(), move.to.end()), move.directory});
         }
         proposal.bytes = next_step(*x_input.snapshot, plan->moves, {}, 0).bytes_left;
         x_status.progress = {.moves = fmt::format("0/{}", proposal.moves.size()),
@@ -210,7 +234,9 @@ class Transition {
         const api::Proposal& proposal = x_status.proposal;
         const std::string size =
             fmt::format("{} moves, {} to copy", proposal.moves.size(), bytes_text(proposal.bytes));
-        if (!is_approved(x_spec, proposal)) {
+        if (breaks_restrictions()) {
+            plan_again(kRestricted);
+        } else if (!is_approved(x_spec, proposal)) {
             enter("Proposed",
                   fmt::format("{}; set spec.approvedRevision to {}", size, proposal.revision));
         } else if (const std::string why = obstacle(); !why.empty()) {
@@ -229,6 +255,9 @@ class Transition {
                     return fmt::format("broker {} of the plan was removed", id);
                 }
             }
+        }
+        if (breaks_restrictions()) {
+            return kRestricted;
         }
         return x_ahead.empty() ? "" : "interrupted by Rebalance " + x_ahead;
     }
@@ -272,7 +301,13 @@ class Transition {
             const std::optional<std::int64_t>& left = progress.seconds_left;
             enter("Executing", progress_text(step, moves.size()) +
                                    (left ? "; about " + duration_text(*left) + " more" : ""));
-        } else if (x_status.proposal.is_partial || has_replicas_left()) {
+        } else if (const std::string absent = absent_broker();
+                   changes.throttle && !absent.empty()) {
+            // Only a broker itself removes its throttle.
+            progress.throttle = x_resource.status.progress.throttle;
+            changes = {};
+            enter("Executing", absent + ", to remove its throttle");
+        } else if ((x_status.proposal.is_partial && !x_spec.bytes_max) || has_replicas_left()) {
             plan_again("more partitions have to move");
         } else {
             complete();

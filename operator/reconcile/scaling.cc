@@ -6,6 +6,7 @@
 
 #include "operator/reconcile/conditions.h"
 #include "operator/reconcile/restart_gate.h"
+#include "operator/reconcile/windows.h"
 
 namespace millrace::kube_operator::reconcile {
 namespace {
@@ -196,6 +197,33 @@ void plan_fill(const ClusterInput& input, const Brokers& brokers, ClusterPlan& p
         keep_or_delete(input, *present, present->spec.brokers == added, plan);
     } else if (!added.empty() && brokers.starting.empty()) {
         apply_rebalance(input, name, "AddBrokers", added, plan);
+    }
+}
+
+// A check for imbalance is a Rebalance: its plan is empty while the brokers are within the planner's tolerances.
+void plan_imbalance(const ClusterInput& input, const Brokers& brokers, ClusterPlan& plan) {
+    constexpr std::int64_t kMillisPerSecond = 1000;
+    const api::KafkaCluster& cluster = input.cluster;
+    const WallTime now = input.environment.now;
+    const std::optional<std::int64_t>& interval = cluster.spec.balancing.interval_s;
+    const std::string name = cluster.metadata.name + "-imbalance";
+    if (const api::Rebalance* present = find_rebalance(input, name)) {
+        const bool is_complete = present->status.phase == "Completed";
+        if (is_complete) {
+            plan.status.balance_checked_at = to_iso8601(now);
+        }
+        keep_or_delete(input, *present, interval && !is_complete && brokers.leaving.empty(), plan);
+        return;
+    }
+    const std::optional<WallTime> checked = api::parse_time(cluster.status.balance_checked_at);
+    const bool is_due =
+        interval && (!checked || now.millis - checked->millis >= *interval * kMillisPerSecond);
+    const bool is_quiet = input.rebalances.empty() && brokers.leaving.empty() &&
+                          brokers.starting.empty() && plan.status.balanced_ids == brokers.staying &&
+                          plan.status.controller_id && plan.status.under_replicated == 0 &&
+                          plan.status.rollout.phase == "Idle";
+    if (is_due && is_quiet && !next_window(cluster.spec.rollout.windows, now)) {
+        apply_rebalance(input, name, "Full", {}, plan);
     }
 }
 
@@ -402,6 +430,7 @@ void plan_scaling(const ClusterInput& input, const std::vector<PoolNodes>& pools
     plan_cordon(input, brokers, plan);
     plan_drain(input, brokers, plan);
     plan_fill(input, brokers, plan);
+    plan_imbalance(input, brokers, plan);
     for (std::size_t i = 0; i < pools.size(); ++i) {
         api::BrokerPoolStatus& status = plan.pools.at(i).second;
         status.draining.assign(pools[i].leaving.begin(), pools[i].leaving.end());

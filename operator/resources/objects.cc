@@ -331,7 +331,17 @@ std::string rebalance(const api::KafkaCluster& cluster, const std::string& name,
                       std::string_view mode, const std::vector<std::int64_t>& brokers) {
     json object = own_rebalance(cluster, name, mode,
                                 {"KafkaCluster", cluster.metadata.name, cluster.metadata.uid});
-    object["spec"]["brokers"] = brokers;
+    const api::AutoBalancing& balancing = cluster.spec.balancing;
+    if (!brokers.empty()) {
+        object["spec"]["brokers"] = brokers;
+    }
+    // A drain has to move every topic.
+    if (mode != "RemoveBrokers" && !balancing.excluded_topics.empty()) {
+        object["spec"]["excludedTopics"] = balancing.excluded_topics;
+    }
+    if (mode == "Full" && balancing.bytes_max) {
+        object["spec"]["maxBytes"] = *balancing.bytes_max;
+    }
     return object.dump();
 }
 

@@ -109,8 +109,8 @@ class Round : public std::enable_shared_from_this<Round> {
             }
             const rebalance::DirectoryStep step = empty_directories(*found, own, moves_max);
             self->x_answers.drains[id] = drains_of(*found, paths, step.problem);
-            rebalance::move_logs(self->x_link->client(), id, step.moves,
-                                 [self](const Status& moved) { self->end_one(moved); });
+            rebalance::apply(self->x_link->client(), {.log_moves = {{id, step.moves}}},
+                             [self](const Status& moved) { self->end_one(moved); });
         };
         rebalance::observe_directories(x_link->client(), id, std::move(take));
     }

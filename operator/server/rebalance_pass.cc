@@ -82,10 +82,16 @@ class RebalancePass : public std::enable_shared_from_this<RebalancePass> {
             report_failure(connected.error());
             return;
         }
-        rebalance::observe(
-            x_link->client(), [self = shared_from_this()](Result<rebalance::Snapshot> snapshot) {
-                snapshot ? self->act(std::move(*snapshot)) : self->report_failure(snapshot.error());
+        const bool with_directories =
+            std::ranges::any_of(x_input.rebalances, [](const api::Rebalance& one) {
+                return one.spec.mode == "Disks" && reconcile::is_active(one);
             });
+        rebalance::observe(
+            x_link->client(),
+            [self = shared_from_this()](Result<rebalance::Snapshot> snapshot) {
+                snapshot ? self->act(std::move(*snapshot)) : self->report_failure(snapshot.error());
+            },
+            with_directories);
     }
 
     void decide(Result<rebalance::Snapshot> snapshot) {
@@ -94,9 +100,35 @@ class RebalancePass : public std::enable_shared_from_this<RebalancePass> {
         x_plan = reconcile::plan_rebalances(x_input);
     }
 
+    // Whether a plan was just made in a mode that weighs traffic.
+    bool needs_traffic() const {
+        for (std::size_t i = 0; i < x_objects.size(); ++i) {
+            const api::Rebalance& before = x_input.rebalances[i];
+            const std::string& mode = before.spec.mode;
+            if (x_plan.statuses[i].proposal.revision != before.status.proposal.revision &&
+                (mode == "Full" || mode == "AddBrokers" || mode == "Leaders")) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    // Traffic takes many requests, so it is measured only when a plan turns out to be due, which is then made again.
     void act(rebalance::Snapshot snapshot) {
         x_pause = rebalance::step_pause(snapshot);
         decide(std::move(snapshot));
+        if (!needs_traffic()) {
+            send();
+            return;
+        }
+        observe_traffic(x_link->client(), std::move(*x_input.snapshot), x_input.now,
+                        [self = shared_from_this()](rebalance::Snapshot measured) {
+                            self->decide(std::move(measured));
+                            self->send();
+                        });
+    }
+
+    void send() {
         if (!x_world.may_act()) {
             x_done({fail(Errc::shutting_down, "another operator may lead by now"), {}});
             return;

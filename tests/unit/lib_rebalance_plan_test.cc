@@ -3,6 +3,8 @@
 #include "lib/base/random.h"
 #include "lib/rebalance/execution.h"
 #include "lib/rebalance/planner.h"
+#include "lib/rebalance/traffic.h"
+#include "lib/rebalance/upkeep.h"
 
 namespace millrace::rebalance {
 namespace {
@@ -148,9 +150,87 @@ TEST_CASE("random clusters keep their racks, and few bytes move") {
     }
 }
 
+TEST_CASE("bytes in are evened out where disks and counts are even already, and stay so") {
+    Snapshot snapshot = cluster("  ", {{0}, {0}, {0}, {0}, {1}, {1}, {1}, {1}});
+    snapshot.has_traffic = true;
+    for (std::int32_t i = 0; i < 4; ++i) {
+        snapshot.partitions[at(i)].bytes_in = 10'000'000;
+    }
+    for (int round = 0; round < 2; ++round) {
+        for (const Move& move : std::vector(plan(snapshot, Mode::full, {})->moves)) {
+            Partition& partition = snapshot.partitions.at(move.partition);
+            partition.replicas = partition.isr = move.to;
+            partition.leader = move.to.front();
+        }
+    }
+    const Plan last = plan(snapshot, Mode::full, {}).value();
+    REQUIRE(last.moves.empty());
+    REQUIRE(last.after.contains("disk 4.0 GB to 4.0 GB, in 20.0 MB/s to 20.0 MB/s"));
+}
+
+TEST_CASE("bytes out are evened out by leaders alone") {
+    Snapshot snapshot = cluster("  ", {{0, 1}, {0, 1}, {1, 0}, {1, 0}});
+    snapshot.has_traffic = true;
+    snapshot.partitions[at(0)].bytes_out = snapshot.partitions[at(1)].bytes_out = 50'000'000;
+    const Plan made = plan(snapshot, Mode::leaders, {}).value();
+    REQUIRE(made.after.contains("leaders 2 to 2"));
+    REQUIRE(made.after.ends_with("out 50.0 MB/s to 50.0 MB/s"));
+}
+
+TEST_CASE("traffic is what was written lately, and what groups have read of that") {
+    Partition partition = on({0}, 6 * kGB);
+    estimate_traffic({.start = 100, .end = 1100, .recent = -1}, partition);
+    REQUIRE(partition.bytes_in == 0);
+    estimate_traffic({.start = 100, .end = 1100, .recent = 600, .committed = {-1, 300, 850, 9999}},
+                     partition);
+    REQUIRE(partition.bytes_in == 5'000'000);
+    REQUIRE(partition.bytes_out == 7'500'000);
+}
+
+TEST_CASE("excluded topics stay, and a plan copies no more than it may") {
+    Snapshot snapshot = cluster("  ", std::vector<BrokerIds>(10, {0}));
+    REQUIRE(plan(snapshot, Mode::full, {}, {.bytes_max = 2 * kGB + 1})->moves.size() == 2);
+    REQUIRE(plan(snapshot, Mode::full, {}, {{"t*"}})->moves.empty());
+    REQUIRE(plan(snapshot, Mode::full, {}, {{"tt", "u*"}})->moves.size() == 5);
+    REQUIRE(plan(snapshot, Mode::remove, {0}, {{"t"}})->blocked.at(0) ==
+            "t-0: its topic is excluded");
+}
+
+TEST_CASE("log directories are filled by their sizes, a few logs at a time") {
+    Snapshot snapshot = cluster(" ", std::vector<BrokerIds>(4, {0}));
+    Directories& directories = snapshot.brokers[0].directories;
+    directories = {{"/a", {.free_bytes = kGB}},
+                   {"/b", {.free_bytes = 15 * kGB}},
+                   {"/c", {.is_offline = true}}};
+    for (std::int32_t i = 0; i < 4; ++i) {
+        directories["/a"].logs[at(i)] = kGB;
+    }
+    REQUIRE(plan_directories(snapshot, {{"t"}})->moves.empty());
+    REQUIRE(plan_directories(snapshot, {.bytes_max = kGB})->moves.size() == 1);
+    const Plan made = plan_directories(snapshot, {}).value();
+    REQUIRE(made.moves.size() == 3);
+    const Limits limits{.throttle = 50, .moves_per_broker = 1};
+    REQUIRE(next_step(snapshot, made.moves, limits, 0).changes.throttle.value().is_for_directories);
+    REQUIRE(next_step(snapshot, made.moves, limits, 50).changes.log_moves.at(0) ==
+            DirectoryMoves{{at(1), "/b"}});
+    directories["/b"].arriving = {at(1)};
+    REQUIRE(plan_directories(snapshot, {}).error().code == Errc::busy);
+    REQUIRE(next_step(snapshot, made.moves, limits, 50).changes.log_moves.empty());
+    REQUIRE(stop(snapshot, made.moves, true).log_moves.at(0) == DirectoryMoves{{at(1), "/a"}});
+    directories["/b"].arriving.clear();
+    directories["/b"].logs.insert(directories["/a"].logs.extract(at(1)));
+    REQUIRE(progress_text(next_step(snapshot, made.moves, limits, 50), 3) ==
+            "1/3 moves done, 2.0 GB left");
+}
+
 // With --durations yes this shows the planner's speed.
 TEST_CASE("100 brokers with 100,000 replicas are planned") {
-    const Snapshot snapshot = random_cluster(100, 33'334, 1);
+    Snapshot snapshot = random_cluster(100, 33'334, 1);
+    Random random(2);
+    for (auto& [name, partition] : snapshot.partitions) {
+        partition.bytes_in = static_cast<std::int64_t>(random.below(200'000));
+        partition.bytes_out = static_cast<std::int64_t>(random.below(600'000));
+    }
     Plan made;
     SECTION("the planner alone") {
         made = plan(snapshot, Mode::full, {}).value();

@@ -342,6 +342,42 @@ TEST_CASE("a volume that is taken out stays mounted until it is found empty and 
     REQUIRE(applied(plan_cluster(input), path) == 1);
 }
 
+TEST_CASE("a quiet cluster is checked for imbalance once in each interval, within its budget") {
+    ClusterInput input = running(fresh(2));
+    REQUIRE(applied(pass(input), "demo-imbalance") == 0);
+    input.cluster.spec.balancing = {.interval_s = 60, .bytes_max = 7, .excluded_topics = {"t*"}};
+    input.reports[0].under_replicated = 1;
+    REQUIRE(applied(pass(input), "demo-imbalance") == 0);
+    input.reports[0].under_replicated = 0;
+    REQUIRE(applied(pass(input), R"("excludedTopics":["t*"],"maxBytes":7)") == 1);
+    input.rebalances = {{.metadata = {.name = "demo-imbalance"}, .status = {.phase = "Completed"}}};
+    REQUIRE(applied(pass(input), "demo-imbalance") == 0);
+    input.rebalances.clear();
+    input.environment.now.millis += 59'000;
+    REQUIRE(applied(pass(input), "demo-imbalance") == 0);
+    input.environment.now.millis += 1000;
+    REQUIRE(applied(pass(input), "demo-imbalance") == 1);
+}
+
+TEST_CASE(
+    "a proposal is made anew when its topic is excluded, and ends when no throttle can be left") {
+    RebalanceInput input{.brokers = {0, 1, 2}};
+    input.snapshot->brokers = {{0, {}}, {1, {}}};
+    input.snapshot->partitions[{"t", kafka::PartitionId(0)}] = {
+        .replicas = {1}, .isr = {1}, .leader = 1};
+    input.rebalances = {
+        {.metadata = {.name = "r", .finalizers = {std::string(kRebalanceFinalizer)}},
+         .spec = {.mode = "Full", .limits = {.throttle = 5}},
+         .status = {.phase = "Executing", .proposal = {.moves = {{"t", 0, {0}, {1}}}}}}};
+    REQUIRE(message(plan_rebalances(input).statuses[0].conditions, "Ready") ==
+            "waiting for broker 2, to remove its throttle");
+    input.snapshot->brokers[2] = {};
+    REQUIRE(plan_rebalances(input).statuses[0].phase == "Completed");
+    input.rebalances[0].spec.excluded_topics = {"t"};
+    input.rebalances[0].status.phase = GENERATE("Executing", "Proposed");
+    REQUIRE(plan_rebalances(input).statuses[0].phase == "Planning");
+}
+
 TEST_CASE("a change of replicas passes a blocked drain, and tells the time left") {
     RebalanceInput input{.brokers = {0, 1, 2}};
     input.rebalances = {
