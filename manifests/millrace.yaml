@@ -102,6 +102,24 @@ spec:
                 maxLength: 512
                 pattern: "^[^ ]+$"
                 type: string
+              lostNodes:
+                description: "What is done when the machine of a node is lost."
+                properties:
+                  afterSeconds:
+                    default: 600
+                    description: "How long the machine may take to come back."
+                    format: int64
+                    minimum: 0
+                    type: integer
+                  policy:
+                    default: Replace
+                    description: "Replace starts the node on another machine, with new claims if its volumes cannot follow and other nodes have all its data. Wait leaves it to you."
+                    enum:
+                    - Replace
+                    - Wait
+                    maxLength: 253
+                    type: string
+                type: object
               members:
                 default: 3
                 description: "Voting members: 1, 3, 5 or 7. An ensemble goes on while most of them live."
@@ -494,14 +512,37 @@ spec:
                 - type
                 type: object
               balancing:
-                description: "How partitions move when a pool is scaled."
+                description: "When and how fast the operator moves partitions."
                 properties:
+                  excludedTopics:
+                    description: "Topics that stay as they are; a name that ends with * is a prefix."
+                    items:
+                      maxLength: 250
+                      pattern: "^[a-zA-Z0-9._-]+[*]?$"
+                      type: string
+                    maxItems: 256
+                    type: array
                   maxMovesPerBroker:
                     default: 5
                     description: "Partitions that a broker sends or receives at once."
                     format: int64
                     maximum: 1000
                     minimum: 1
+                    type: integer
+                  onImbalanceMaxBytes:
+                    description: "What that may copy each time; absent: no limit."
+                    format: int64
+                    minimum: 0
+                    type: integer
+                  onImbalanceSeconds:
+                    description: "So often the brokers are evened out, if they need it; absent: never."
+                    format: int64
+                    minimum: 1
+                    type: integer
+                  onNodeLossSeconds:
+                    description: "A broker that is lost for so long is drained; absent: never."
+                    format: int64
+                    minimum: 0
                     type: integer
                   onScaleUp:
                     default: true
@@ -789,6 +830,24 @@ spec:
                   rule: "self.all(l, !has(l.services) || l.type == 'loadbalancer' || !(has(l.services.loadBalancerClass) || has(l.services.loadBalancerSourceRanges)))"
                 - message: "node ports and externalTrafficPolicy need type nodeport or loadbalancer"
                   rule: "self.all(l, !has(l.services) || l.type != 'cluster-ip' || !(has(l.services.bootstrapNodePort) || has(l.services.nodePortTemplate) || has(l.services.externalTrafficPolicy)))"
+              lostNodes:
+                description: "What is done when the machine of a node is lost."
+                properties:
+                  afterSeconds:
+                    default: 600
+                    description: "How long the machine may take to come back."
+                    format: int64
+                    minimum: 0
+                    type: integer
+                  policy:
+                    default: Replace
+                    description: "Replace starts the node on another machine, with new claims if its volumes cannot follow and other nodes have all its data. Wait leaves it to you."
+                    enum:
+                    - Replace
+                    - Wait
+                    maxLength: 253
+                    type: string
+                type: object
               paused:
                 description: "True: the operator watches and changes nothing."
                 type: boolean
@@ -875,6 +934,11 @@ spec:
           status:
             description: "What is so."
             properties:
+              balanceCheckedAt:
+                description: "When the last check for imbalance ended."
+                format: date-time
+                maxLength: 253
+                type: string
               balancedIds:
                 description: "Brokers that are not waiting for their share of the partitions."
                 items:
@@ -1486,6 +1550,10 @@ spec:
                 description: "Address of the pod."
                 maxLength: 253
                 type: string
+              claimGeneration:
+                description: "How often it has got new claims in place of those on a lost machine."
+                format: int64
+                type: integer
               conditions:
                 description: "What is true of the resource now."
                 items:
@@ -1903,6 +1971,19 @@ spec:
                 required:
                 - name
                 type: object
+              excludedTopics:
+                description: "Topics that stay as they are; a name that ends with * is a prefix."
+                items:
+                  maxLength: 250
+                  pattern: "^[a-zA-Z0-9._-]+[*]?$"
+                  type: string
+                maxItems: 256
+                type: array
+              maxBytes:
+                description: "What the plan may copy; absent: no limit."
+                format: int64
+                minimum: 0
+                type: integer
               maxMovesPerBroker:
                 default: 5
                 description: "Partitions that a broker sends or receives at once."
@@ -1912,12 +1993,13 @@ spec:
                 type: integer
               mode:
                 default: Full
-                description: "Full moves any replica; AddBrokers fills spec.brokers; RemoveBrokers empties them; Leaders moves no data; Replicas gives spec.topic another replication factor."
+                description: "Full moves any replica; AddBrokers fills spec.brokers; RemoveBrokers empties them; Leaders moves no data; Disks evens out the volumes of each broker; Replicas gives spec.topic another replication factor."
                 enum:
                 - Full
                 - AddBrokers
                 - RemoveBrokers
                 - Leaders
+                - Disks
                 - Replicas
                 maxLength: 253
                 type: string
@@ -1946,6 +2028,10 @@ spec:
               rule: "(self.mode in ['AddBrokers', 'RemoveBrokers']) == (has(self.brokers) && size(self.brokers) > 0)"
             - message: "topic and replicas are needed for the mode Replicas, and only for it"
               rule: "(self.mode == 'Replicas') == has(self.topic) && has(self.topic) == has(self.replicas)"
+            - message: "maxBytes is not for the modes RemoveBrokers and Replicas: all their moves are needed"
+              rule: "!has(self.maxBytes) || !(self.mode in ['RemoveBrokers', 'Replicas'])"
+            - message: "excludedTopics is not for the mode Replicas"
+              rule: "!has(self.excludedTopics) || self.mode != 'Replicas'"
             - message: "topic and replicas cannot change: create another Rebalance"
               rule: "!has(self.topic) || !has(oldSelf.topic) || !has(self.replicas) || (self.topic == oldSelf.topic && self.replicas == oldSelf.replicas)"
             - message: "clusterRef, mode and brokers cannot change: create another Rebalance"
@@ -2054,6 +2140,10 @@ spec:
                     description: "The partitions that change."
                     items:
                       properties:
+                        directory:
+                          description: "In the mode Disks: the log directory that it goes to."
+                          maxLength: 1024
+                          type: string
                         from:
                           description: "Replicas before."
                           items:
@@ -2431,6 +2521,9 @@ rules:
 - apiGroups: [""]
   resources: [pods/eviction]
   verbs: [create]
+- apiGroups: [""]
+  resources: [pods/resize]
+  verbs: [patch]
 - apiGroups: [""]
   resources: [services, configmaps, persistentvolumeclaims]
   verbs: [get, list, watch, create, patch]

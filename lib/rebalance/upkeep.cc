@@ -267,7 +267,8 @@ Result<Plan> plan_directories(const Snapshot& snapshot, const Restrictions& rest
     for (auto& [id, disks] : brokers) {
         even_out(id, disks, restrictions, budget, plan);
     }
-    std::ranges::stable_sort(plan.moves, {}, &Move::partition);
+    std::ranges::sort(plan.moves, {},
+                      [](const Move& move) { return std::tie(move.partition, move.to); });
     plan.after = spread_of(brokers);
     return plan;
 }

@@ -10,6 +10,7 @@
 #include "operator/reconcile/live_settings.h"
 #include "operator/reconcile/members.h"
 #include "operator/reconcile/nodes.h"
+#include "operator/reconcile/resize.h"
 #include "operator/reconcile/restart_gate.h"
 #include "operator/reconcile/scaling.h"
 #include "operator/reconcile/volumes.h"
@@ -218,9 +219,12 @@ bool is_dispensable(const ClusterInput& input, const PoolNodes& pool, const Node
     return risk != nullptr && risk->replicas == 0;
 }
 
-void build_broker(const ClusterInput& input, const PoolNodes& pool, const Node& node,
-                  RollNodes& roll, ClusterPlan& plan) {
+void build_broker(const ClusterInput& input, const PoolNodes& pool, Node node, RollNodes& roll,
+                  ClusterPlan& plan) {
     const PodView* pod = find_pod(input.pods, node.name());
+    if (!pool.frozen) {
+        node = plan_resize(std::move(node), pod, input.known, plan.actions);
+    }
     const api::ClusterNode* record = find_record(input.nodes, node.name());
     std::ranges::move(build_node(node, pod, record, input.known, input.environment.now),
                       std::back_inserter(plan.actions));
@@ -232,6 +236,7 @@ void build_broker(const ClusterInput& input, const PoolNodes& pool, const Node& 
     status.restart_hash = live.restart_hash;
     withdraw(status.conditions, "Unregistered");
     withdraw(status.conditions, "StandIn");
+    report_resize(pod, status, plan.actions, input.environment.now);
     plan_loss({input.cluster.spec.lost_nodes, node, pod, record, input.environment.now,
                [&] { return loss_gates(input, node.id, plan); }},
               status, plan.actions);

@@ -7,6 +7,7 @@
 #include "operator/reconcile/lost_nodes.h"
 #include "operator/reconcile/members.h"
 #include "operator/reconcile/nodes.h"
+#include "operator/reconcile/resize.h"
 
 namespace millrace::kube_operator::reconcile {
 namespace {
@@ -253,14 +254,18 @@ void keep_settings(const EnsembleInput& input, std::vector<Node>& nodes) {
     });
 }
 
-void build_members(const EnsembleInput& input, const std::vector<Node>& nodes, EnsemblePlan& plan) {
-    for (const Node& node : nodes) {
+void build_members(const EnsembleInput& input, std::vector<Node>& nodes, EnsemblePlan& plan) {
+    for (Node& node : nodes) {
         const PodView* pod = find_pod(input.pods, node.name());
+        if (input.known.refused_settings.empty()) {
+            node = plan_resize(std::move(node), pod, input.known, plan.actions);
+        }
         const api::ClusterNode* before = find_record(input.nodes, node.name());
         std::ranges::move(build_node(node, pod, before, input.known, input.environment.now),
                           std::back_inserter(plan.actions));
         api::ClusterNodeStatus status =
             node_status(before, pod, node.settings_hash(), input.environment.now);
+        report_resize(pod, status, plan.actions, input.environment.now);
         plan_loss({input.ensemble.spec.lost_nodes, node, pod, before, input.environment.now,
                    [&] { return loss_gates(input, node.id); }},
                   status, plan.actions);

@@ -271,6 +271,9 @@ std::string pod(const Node& node) {
     meta["labels"].update(own_labels);
     meta["annotations"] = node.pod.annotations;
     meta["annotations"][kAnnotationHash] = node.settings_hash();
+    if (!node.resources.empty()) {
+        meta["annotations"][kAnnotationResources] = node.resources;
+    }
     if (!node.cluster_restart.empty()) {
         meta["annotations"][kAnnotationClusterRestart] = node.cluster_restart;
     }
@@ -310,6 +313,16 @@ std::string pod(const Node& node) {
                 {"kind", "Pod"},
                 {"metadata", std::move(meta)},
                 {"spec", std::move(spec)}}
+        .dump();
+}
+
+std::string pod_resize(const Node& node) {
+    const json resized = {{"name", name_of(node.role)},
+                          {"resources", json::parse(node.resources, nullptr, false)}};
+    return json{{"apiVersion", "v1"},
+                {"kind", "Pod"},
+                {"metadata", {{"name", node.name()}, {"namespace", node.namespace_name}}},
+                {"spec", {{"containers", json::array({resized})}}}}
         .dump();
 }
 

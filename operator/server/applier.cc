@@ -25,6 +25,9 @@ std::string_view node_of(const reconcile::Action& action) {
     if (const auto* pod = std::get_if<reconcile::DeletePod>(&action)) {
         return pod->after.empty() ? pod->name : pod->after;
     }
+    if (const auto* resized = std::get_if<reconcile::ResizePod>(&action)) {
+        return resized->name;
+    }
     if (const auto* deleted = std::get_if<reconcile::DeleteObject>(&action)) {
         return deleted->node;
     }
@@ -188,6 +191,9 @@ void Applier::step(const RunPtr& run) {
         } else if (const auto* deleted = std::get_if<reconcile::DeleteObject>(&action)) {
             delete_object(run, *deleted);
             return;
+        } else if (const auto* resized = std::get_if<reconcile::ResizePod>(&action)) {
+            resize_pod(run, *resized);
+            return;
         } else {
             replace_pod(run, std::get<reconcile::DeletePod>(action));
             return;
@@ -324,6 +330,47 @@ void Applier::delete_pod(const RunPtr& run, const reconcile::DeletePod& pod) {
         options.grace_period_seconds = 0;
     }
     x_client.remove(type_of("Pod"), name, options, std::move(take));
+}
+
+// The pod's annotations say afterwards what it has, or that it cannot be resized: the API is too old for it, or refuses this change.
+void Applier::resize_pod(const RunPtr& run, const reconcile::ResizePod& pod) {
+    Result<json> resized = kube::parse_json(pod.json);
+    CHECK(resized.has_value(), "plans write well-formed objects");
+    (*resized)["metadata"]["uid"] = pod.uid;
+    const kube::ObjectName name = kube::name_of(*resized);
+    const auto finish = [this, run, name](const Result<JsonPtr>& answer) {
+        if (answer || answer.error().code == Errc::not_found ||
+            answer.error().code == Errc::conflict) {
+            step(run);
+            return;
+        }
+        refused(run, name.name,
+                {answer.error().code, fmt::format("Pod {} could not be resized: {}",
+                                                  name.to_string(), answer.error().message)});
+    };
+    auto annotate = [this, run, name, pod, finish](const Result<JsonPtr>& answer) {
+        json annotations = {{resources::kAnnotationResources, nullptr}};
+        if (answer) {
+            annotations = {{resources::kAnnotationResources, pod.resources},
+                           {resources::kAnnotationHash, pod.settings_hash}};
+            x_events.record(*run->about, kube::EventSeverity::normal, "NodeResized",
+                            pod.name + " gets its new resources without a restart.");
+        } else if (answer.error().code == Errc::not_found ||
+                   answer.error().code == Errc::invalid_argument) {
+            x_events.record(*run->about, kube::EventSeverity::normal, "ResizeRefused",
+                            fmt::format("{} needs a restart for its new resources: {}", pod.name,
+                                        answer.error().message.substr(0, kMessageMax)));
+        } else {
+            finish(answer);
+            return;
+        }
+        const json patch = {
+            {"metadata", {{"uid", pod.uid}, {"annotations", std::move(annotations)}}}};
+        x_client.merge_patch(type_of("Pod"), name, std::make_shared<const json>(patch),
+                             kube::Subresource::none, finish);
+    };
+    x_client.apply(type_of("Pod"), std::make_shared<const json>(std::move(*resized)),
+                   {kube::Subresource::resize, true}, std::move(annotate));
 }
 
 void Applier::delete_object(const RunPtr& run, const reconcile::DeleteObject& object) {

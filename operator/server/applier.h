@@ -53,6 +53,7 @@ class Applier {
     void apply_own(const kube::JsonPtr& wanted, kube::Client::Reply reply);
     void replace_pod(const RunPtr& run, const reconcile::DeletePod& pod);
     void delete_pod(const RunPtr& run, const reconcile::DeletePod& pod);
+    void resize_pod(const RunPtr& run, const reconcile::ResizePod& pod);
     void delete_object(const RunPtr& run, const reconcile::DeleteObject& object);
     void next_status(const std::shared_ptr<StatusRun>& run);
     void look_again(const std::shared_ptr<StatusRun>& run, const ObjectId& id);

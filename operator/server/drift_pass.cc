@@ -1,32 +1,62 @@
+#include "operator/reconcile/nodes.h"
 #include "operator/server/pass.h"
+#include "operator/server/topic_watches.h"
 
 namespace millrace::kube_operator::server {
 namespace {
 
 using kube::ObjectName;
 
-// The pause grows with the topics, so that the share of the time that is spent on them does not.
+// Where nothing can be watched, the pause grows with the topics, so that the share of the time that is spent on them does not.
 constexpr Duration kShortestPause = 5s;
 constexpr Duration kPausePerTopic = 5ms;
+constexpr Duration kUntilSecondLook = 1s;
 
-// One look at all topics of a cluster; kept alive by the callbacks under way.
+// None while no member serves.
+std::optional<zk::ConnectString> coordinators_of(const Caches& caches,
+                                                 const api::KafkaCluster& cluster) {
+    Result<zk::ConnectString> named = zk::ConnectString::parse(cluster.spec.connect);
+    zk::ConnectString found = named ? std::move(*named) : zk::ConnectString();
+    const ObjectName ensemble{cluster.metadata.namespace_name, cluster.spec.ensemble};
+    for (const reconcile::PodView& pod : caches.pods(ensemble, resources::Role::coordinator)) {
+        if (reconcile::serves(pod) && !pod.ip.empty()) {
+            found.servers.push_back({pod.ip, resources::kClientPort});
+        }
+    }
+    const std::string chroot = reconcile::chroot_of(cluster);
+    found.chroot = chroot == "/" ? "" : chroot;
+    return found.servers.empty() ? std::nullopt : std::optional(std::move(found));
+}
+
+// One look at the topics of a cluster that may have changed; kept alive by the callbacks under way.
 class DriftPass : public std::enable_shared_from_this<DriftPass> {
  public:
     DriftPass(World& world, const ObjectName& cluster, std::shared_ptr<TopicLink> link,
-              PassDone done)
+              const TopicWatches::Changes& changes, PassDone done)
         : x_world(world),
           x_cluster(cluster),
           x_link(std::move(link)),
           x_done(std::move(done)),
           x_waiting(world.caches.topics_of(cluster)) {
-        x_end.again = kShortestPause + kPausePerTopic * std::ssize(x_waiting);
+        x_pause = kShortestPause + kPausePerTopic * std::ssize(x_waiting);
+        x_end.again = !changes.is_watched      ? x_pause
+                      : changes.topics.empty() ? Duration()
+                                               : kUntilSecondLook;
         std::erase_if(world.links.seen(cluster),
                       [this](const auto& entry) { return !x_waiting.contains(entry.first); });
+        if (changes.is_complete) {
+            std::erase_if(x_waiting, [&changes](const auto& entry) {
+                return !changes.topics.contains(entry.first);
+            });
+        }
     }
 
     // One request's worth at a time: the passes of single topics get their turn in between.
     void look_at_next() {
-        if (!x_link || x_waiting.empty()) {
+        if (!x_link && !x_waiting.empty()) {
+            give_up();
+        }
+        if (x_waiting.empty()) {
             x_done(std::move(x_end));
             return;
         }
@@ -41,12 +71,21 @@ class DriftPass : public std::enable_shared_from_this<DriftPass> {
     }
 
  private:
+    // What was not looked at is unknown: the next pass looks at all topics.
+    void give_up() {
+        x_waiting.clear();
+        x_end.again = x_pause;
+        if (x_world.watches != nullptr) {
+            x_world.watches->miss(x_cluster);
+        }
+    }
+
     void take(const std::string& topic, const std::set<ObjectName>& resources,
               const TopicLink::Observation& observed) {
         const auto& seen = x_world.links.seen(x_cluster);
         const auto before = seen.find(topic);
         if (!observed && observed.error().unreachable) {
-            x_waiting.clear();
+            give_up();
         } else if (observed && (before == seen.end() || before->second != digest_of(*observed))) {
             for (const ObjectName& name : resources) {
                 x_end.enqueue.push_back({Subject::topic, name});
@@ -63,6 +102,7 @@ class DriftPass : public std::enable_shared_from_this<DriftPass> {
     PassDone x_done;
     std::map<std::string, std::set<ObjectName>> x_waiting;
     std::size_t x_open = 0;
+    Duration x_pause;
     PassEnd x_end;
 };
 
@@ -72,6 +112,9 @@ void run_drift_pass(World& world, const ObjectName& cluster, PassDone done) {
     const kube::JsonPtr object = world.caches.find("KafkaCluster", cluster);
     if (!object) {
         world.links.forget(cluster);
+        if (world.watches != nullptr) {
+            world.watches->forget(cluster);
+        }
         done({});
         return;
     }
@@ -80,7 +123,11 @@ void run_drift_pass(World& world, const ObjectName& cluster, PassDone done) {
         done({fail(read.error()), {}});
         return;
     }
-    std::make_shared<DriftPass>(world, cluster, link_to(world, *read), std::move(done))
+    const std::optional<zk::ConnectString> coordinators = coordinators_of(world.caches, *read);
+    const TopicWatches::Changes changes = world.watches != nullptr && coordinators
+                                              ? world.watches->take(cluster, *coordinators)
+                                              : TopicWatches::Changes();
+    std::make_shared<DriftPass>(world, cluster, link_to(world, *read), changes, std::move(done))
         ->look_at_next();
 }
 

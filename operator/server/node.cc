@@ -7,12 +7,14 @@
 #include "operator/api/kinds.h"
 #include "operator/kube/json_text.h"
 #include "operator/server/acting_client.h"
+#include "operator/server/topic_watches.h"
 #include "operator/server/touched_keys.h"
 
 namespace millrace::kube_operator::server {
 namespace {
 
 constexpr const char* kComponent = "millrace-operator";
+constexpr Duration kAfterTopicChange = 200ms;  // for brokers to learn of it, and more to come
 
 std::vector<double> pass_bounds_seconds() {
     return {0.001, 0.005, 0.01, 0.05, 0.1, 0.5, 1, 5, 15, 60};
@@ -43,6 +45,13 @@ Node::Node(runtime::Runtime runtime, kube::Client& client, runtime::Metrics& met
       x_links(runtime),
       x_ensembles(runtime.loop, runtime.network),
       x_key(runtime.loop, *x_client, x_options.key),
+      x_watches(std::make_shared<TopicWatches>(runtime.loop, runtime.network,
+                                               [this](const kube::ObjectName& cluster) {
+                                                   x_topic_queue.add_at(
+                                                       WorkKey{Subject::drift, cluster}.to_string(),
+                                                       x_runtime.loop.now() + kAfterTopicChange);
+                                                   pump_soon();
+                                               })),
       x_world{runtime.loop,
               *x_client,
               x_caches,
@@ -60,6 +69,7 @@ Node::Node(runtime::Runtime runtime, kube::Client& client, runtime::Metrics& met
               x_options.key.name_space,
               x_options.pod_address},
       x_alive(std::make_shared<int>(0)) {
+    x_world.watches = x_watches.get();
     register_metrics();
 }
 

@@ -120,6 +120,14 @@ std::vector<resources::Port> ports_of(const json& pod, resources::Role role) {
 void read_requests(const json& pod, reconcile::PodView& view) {
     const json& annotations = value_at(pod, {"metadata", "annotations"});
     view.is_restart_requested = !value_at(annotations, {api::kAnnotationRestart}).is_null();
+    if (value_at(annotations, {resources::kAnnotationResources}).is_string()) {
+        view.resources = text_at(annotations, {resources::kAnnotationResources});
+    }
+    if (const json& pending = condition_of(pod, "PodResizePending");
+        text_at(pending, {"status"}) == "True") {
+        view.resize_problem = fmt::format("{} ({:.300})", text_at(pending, {"reason"}),
+                                          text_at(pending, {"message"}));
+    }
     view.cluster_restart = text_at(annotations, {resources::kAnnotationClusterRestart});
     view.pool_restart = text_at(annotations, {resources::kAnnotationPoolRestart});
     for (const json& volume : value_at(pod, {"spec", "volumes"})) {

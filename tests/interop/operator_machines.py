@@ -74,7 +74,9 @@ class Machines(Upkeep):
         pod["spec"]["containers"][0].update(command=["sleep", "300"], args=[])
         uid = self.call("POST", "pods", pod)["metadata"]["uid"]
         wait_until("it runs", lambda: self.call("GET", f"pods/{name}")["status"]["phase"] == "Running")
-        self.call("PATCH", f"pods/{name}/status", {"status": status}, "application/merge-patch+json")
+        # The server writes the status again if its own conditions are missing. The operator reads the first of each type.
+        conditions = status.get("conditions", []) + self.call("GET", f"pods/{name}")["status"]["conditions"]
+        self.call("PATCH", f"pods/{name}/status", {"status": {**status, "conditions": conditions}}, "application/merge-patch+json")
         self.cluster.patch(kind, "demo", {"spec": {"paused": None, **spec}})
         return uid
 

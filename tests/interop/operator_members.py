@@ -2,7 +2,7 @@
 """An ensemble on the embedded API server gets other numbers of members while clients write: 1, 3, 5, 3. The operator is killed in the
 middle of a step, and the leader is among those that leave. Observers come, lose a disk, and go. Nothing that was acknowledged is lost.
 
-Usage: operator_members.py OPERATOR. Skipped (77) without kubectl.
+Usage: operator_members.py OPERATOR [roll]. With roll, five members are restarted instead, and writes may pause for less than 2 s. Skipped (77) without kubectl.
 """
 import pathlib
 import shutil
@@ -21,6 +21,7 @@ metadata: {name: zoo}
 spec: {members: 1}
 """
 WRITES = 50
+STALL_SECONDS = 2
 
 
 class Members(LocalCluster):
@@ -84,7 +85,21 @@ def walk(life):
     life.check_writes(load)
 
 
-def main(operator):
+def roll(life):
+    life.wait_ready()
+    life.resize(5)
+    with Workload([(pod["status"]["podIP"], 2181) for pod in life.members().values()], clients=2) as load:
+        load.wait_for(WRITES)
+        began = time.monotonic()
+        life.restart_all(life.members(), life.leader(), "cens", "zoo", {"spec": {"config": {"tickTime": "1900"}}})
+        load.wait_for(WRITES)
+        stall = load.longest_pause(began)
+    print(f"ok  roll of five, no write for {stall:.2f} s")
+    assert stall < STALL_SECONDS
+    life.check_writes(load)
+
+
+def main(operator, way="walk"):
     if shutil.which("kubectl") is None:
         print("skipped: kubectl is not installed")
         return SKIPPED
@@ -92,7 +107,7 @@ def main(operator):
     (folder / "ensemble.yaml").write_text(ENSEMBLE)
     life = Members(pathlib.Path(operator).resolve(), folder / "cluster", folder / "ensemble.yaml")
     try:
-        walk(life)
+        {"walk": walk, "roll": roll}[way](life)
     except BaseException:
         sys.stderr.write(life.log.read_text(errors="replace")[-6000:])
         raise

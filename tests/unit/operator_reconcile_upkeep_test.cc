@@ -126,6 +126,36 @@ TEST_CASE("no broker is asked about what only a restart changes") {
     REQUIRE(deleted_pods(pass(input)) == Names{"demo-brokers-0"});
 }
 
+TEST_CASE(
+    "other resources restart nobody, unless they could end a broker or the API refused them") {
+    ClusterInput input = fresh(2);
+    std::string& resources = input.pools[0].spec.resources =
+        R"({"limits":{"cpu":1,"memory":"2Gi"}})";
+    input = running(input);
+    input.pods[0].resources = input.pods[1].resources = resources;
+    SECTION("in place") {
+        resources = R"({"limits":{"cpu":"500m","memory":"3Gi"}})";
+        const ClusterPlan plan = pass(input);
+        REQUIRE(plan.status.rollout.phase == "Idle");
+        for (const Action& action : plan.actions) {
+            if (const auto* resize = std::get_if<ResizePod>(&action)) {
+                PodView& pod = *std::ranges::find(input.pods, resize->name, &PodView::name);
+                pod.resources = resize->resources;
+                pod.settings_hash = resize->settings_hash;
+            }
+        }
+        REQUIRE(input.pods[1].settings_hash == wanted(input, 1).settings_hash());
+        input.pods[1].resize_problem = "Infeasible";
+        REQUIRE(reasons(pass(input)) == Names{"ResizePending"});
+        REQUIRE(reasons(pass(input)).empty());
+    }
+    SECTION("by a roll") {
+        resources =
+            GENERATE(R"({"limits":{"cpu":1,"memory":"2G"}})", R"({"limits":{"memory":"2Gi"}})", "");
+        REQUIRE(deleted_pods(pass(input)) == Names{"demo-brokers-1"});
+    }
+}
+
 TEST_CASE("a refused spec leaves live settings as they are") {
     ClusterInput input = running(fresh(1));
     input.nodes[0].status.live_keys = "log.retention.ms";

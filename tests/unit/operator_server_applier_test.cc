@@ -192,6 +192,25 @@ TEST_CASE("the rest of a rack goes only when its first pod was evicted") {
     REQUIRE(f.new_calls() == std::vector<std::string>{"evict Pod p u1", "delete Pod q u2"});
 }
 
+TEST_CASE("a pod says afterwards what it was resized to, or that it needs a restart") {
+    Fixture f;
+    const reconcile::ResizePod resize{
+        "p", "u1", R"({"apiVersion":"v1","kind":"Pod","metadata":{"name":"p","namespace":"n"}})",
+        "{}", "new"};
+    const auto annotations = [&f] {
+        return f.api.objects.at("Pod/n/p")["metadata"]["annotations"];
+    };
+    REQUIRE(f.perform({resize}));
+    REQUIRE(annotations() ==
+            json{{resources::kAnnotationResources, "{}"}, {resources::kAnnotationHash, "new"}});
+    f.api.next_error = Error{Errc::busy, "later"};
+    REQUIRE(f.try_all({resize}).value().size() == 1);
+    REQUIRE(annotations().size() == 2);
+    f.api.next_error = Error{Errc::invalid_argument, "Pod QOS Class may not change"};
+    REQUIRE(f.perform({resize}));
+    REQUIRE(annotations() == json{{resources::kAnnotationHash, "new"}});
+}
+
 TEST_CASE("an incomplete restart risk is no answer") {
     json whole = {{"registered", 1}, {"replicas", 4}};
     for (const char* key :

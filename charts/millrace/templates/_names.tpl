@@ -93,6 +93,9 @@ app.kubernetes.io/part-of: millrace
   resources: [pods/eviction]
   verbs: [create]
 - apiGroups: [""]
+  resources: [pods/resize]
+  verbs: [patch]
+- apiGroups: [""]
   resources: [services, configmaps, persistentvolumeclaims]
   verbs: [get, list, watch, create, patch]
 # What a removed broker or listener leaves behind. Claims are never deleted.
