@@ -285,6 +285,10 @@ void ask_controller(World& world, const std::shared_ptr<RiskRound>& round) {
             if (const auto risk = answer ? read_restart_risk(**answer) : std::nullopt) {
                 round->input->risks->emplace(round->questions.back(), *risk);
                 round->questions.pop_back();
+                // An answer may lead to further questions; none is asked twice.
+                if (round->questions.empty()) {
+                    round->questions = decide(world, round->object, *round->input).risk_questions;
+                }
                 ask_controller(world, round);
                 return;
             }

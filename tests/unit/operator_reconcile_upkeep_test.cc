@@ -129,9 +129,9 @@ TEST_CASE("no broker is asked about what only a restart changes") {
 TEST_CASE(
     "other resources restart nobody, unless they could end a broker or the API refused them") {
     ClusterInput input = fresh(2);
-    std::string& resources = input.pools[0].spec.resources =
-        R"({"limits":{"cpu":1,"memory":"2Gi"}})";
+    input.pools[0].spec.resources = R"({"limits":{"cpu":1,"memory":"2Gi"}})";
     input = running(input);
+    std::string& resources = input.pools[0].spec.resources;
     input.pods[0].resources = input.pods[1].resources = resources;
     SECTION("in place") {
         resources = R"({"limits":{"cpu":"500m","memory":"3Gi"}})";
