@@ -58,30 +58,28 @@ void TransactionService::perform(txn::Effects effects) {
             waiting.mapped()(*respond);
         } else if (auto* markers = std::get_if<txn::WriteMarkers>(&effect)) {
             x_markers.send(std::move(*markers));
-        } else if (const auto& record = std::get<txn::Append>(effect); record.is_retry) {
-            after(kRetryPause, [this, record] { append(record); });
         } else {
-            append(record);
+            append(std::get<txn::Append>(effect));
         }
     }
 }
 
 void TransactionService::append(const txn::Append& append) {
-    if (!x_core.awaits(append.ticket)) {
+    const bool completes = append.ticket == txn::kUnawaited;
+    if (!completes && !x_core.awaits(append.ticket)) {
         return;
     }
     const Bytes key = txn::encode_key(append.transactional_id);
     kafka::RecordBatchBuilder builder(kafka::BatchOptions{});
     builder.add({.timestamp = x_loop.wall_now().millis, .key = key, .value = append.value});
     x_logs.append({std::string(kafka::kTransactionTopic), append.partition}, builder.build(),
-                  kAppendTimeout,
-                  [this, ticket = append.ticket, id = append.transactional_id](ErrorCode error,
-                                                                               std::int64_t) {
+                  kAppendTimeout, [this, ticket = append.ticket](ErrorCode error, std::int64_t) {
                       perform(x_core.appended(ticket, error));
-                      if (!is_completing(id)) {
-                          resume(id);
-                      }
                   });
+    if (completes) {
+        resume(
+            append.transactional_id);  // the record of the next transaction shares this one's sync
+    }
 }
 
 bool TransactionService::is_completing(const std::string& transactional_id) const {

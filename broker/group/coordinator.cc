@@ -263,6 +263,7 @@ void Coordinator::store_commit(Token token, const TransactionalCommitRequest& re
     }
     if (request.producer_id >= 0) {
         group->second.offsets.stage_transactional(request.producer_id, pending.staged);
+        x_in_transaction[{append.partition, request.producer_id}].insert(group->first);
     } else {
         group->second.offsets.stage(pending.staged);
     }

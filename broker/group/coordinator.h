@@ -168,6 +168,8 @@ class Coordinator {
     Outbox x_out;
     Groups x_groups;
     std::set<std::pair<Instant, std::string>> x_deadlines;
+    // The groups that a marker concerns, by partition and producer id. An entry goes with the marker or the partition.
+    std::map<std::pair<std::int32_t, std::int64_t>, std::set<std::string>> x_in_transaction;
     std::set<std::int32_t> x_owned;
     std::map<std::int32_t, Loading> x_loading;
     std::map<std::int32_t, std::int32_t> x_epochs;  // highest leader epoch seen, by partition

@@ -129,6 +129,7 @@ std::vector<Effect> Coordinator::finish_load(std::int32_t partition, Moment at) 
             if (partition_of(key.group_id) == partition) {
                 install(key.group_id, nullptr, at)
                     .offsets.restore_transactional(producer_id, key.at, std::move(offset));
+                x_in_transaction[{partition, producer_id}].insert(key.group_id);
                 names.insert(key.group_id);
             }
         }
@@ -154,6 +155,8 @@ std::vector<Effect> Coordinator::unload(std::int32_t partition, std::optional<st
     }
     x_owned.erase(partition);
     x_loading.erase(partition);
+    std::erase_if(x_in_transaction,
+                  [&](const auto& item) { return item.first.first == partition; });
     for (auto group = x_groups.begin(); group != x_groups.end();) {
         const auto next = std::next(group);
         if (partition_of(group->first) == partition) {
@@ -263,9 +266,13 @@ std::vector<Effect> Coordinator::forget_topics(const std::set<std::string>& topi
 }
 
 void Coordinator::end_transaction(std::int32_t partition, std::int64_t producer_id, bool commit) {
-    for (auto& [id, group] : x_groups) {
-        if (group.offsets.has_transaction(producer_id) && partition_of(id) == partition) {
-            group.offsets.end_transaction(producer_id, commit);
+    const auto concerned = x_in_transaction.extract({partition, producer_id});
+    if (concerned.empty()) {
+        return;
+    }
+    for (const std::string& id : concerned.mapped()) {
+        if (const auto group = x_groups.find(id); group != x_groups.end()) {
+            group->second.offsets.end_transaction(producer_id, commit);
         }
     }
 }

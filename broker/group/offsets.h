@@ -55,9 +55,6 @@ class Offsets {
     std::vector<TopicPartition> remove_expired(const ExpiryRule& rule, WallTime now,
                                                std::int64_t retention_ms);
 
-    bool has_transaction(std::int64_t producer_id) const {
-        return x_transactional.contains(producer_id);
-    }
     // True while anything is committed, staged or in a transaction.
     bool any() const {
         return !x_committed.empty() || !x_staged.empty() || !x_transactional.empty();

@@ -143,14 +143,19 @@ Result<ReadResult> read_batches(LogState& state, const ReadRequest& request) {
 
 Result<std::vector<AbortedTransaction>> find_aborted(LogState& state, std::int64_t first_offset,
                                                      std::int64_t end_offset) {
+    constexpr std::size_t kAtOnce = 128;  // entries
     std::vector<AbortedTransaction> found;
     for (auto at = state.floor_segment(first_offset); at != state.segments.end(); ++at) {
-        for (const AbortedEntry& entry : TRY(at->second->txn_index().all())) {
-            if (entry.last_offset >= first_offset && entry.first_offset < end_offset) {
-                found.push_back({entry.producer_id, entry.first_offset});
-            }
-            if (entry.last_stable_offset >= end_offset) {
-                return found;  // every transaction that reaches into the range ended before
+        const TxnIndex& index = at->second->txn_index();
+        for (std::size_t next = TRY(index.position_of(first_offset)); next < index.count();
+             next += kAtOnce) {
+            for (const AbortedEntry& entry : TRY(index.read(next, kAtOnce))) {
+                if (entry.first_offset < end_offset) {
+                    found.push_back({entry.producer_id, entry.first_offset});
+                }
+                if (entry.last_stable_offset >= end_offset) {
+                    return found;  // every transaction that reaches into the range ended before
+                }
             }
         }
     }

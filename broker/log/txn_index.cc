@@ -25,14 +25,14 @@ Status TxnIndex::append(const AbortedEntry& entry) {
     return {};
 }
 
-Result<std::vector<AbortedEntry>> TxnIndex::all() const {
+Result<std::vector<AbortedEntry>> TxnIndex::read(std::size_t position, std::size_t count) const {
     std::vector<AbortedEntry> entries;
-    if (x_count == 0) {
+    if (position >= x_count) {
         return entries;
     }
     const auto file = TRY(x_open_files.open(x_path));
-    Bytes bytes(x_count * kEntryBytes);
-    bytes.resize(TRY(file->read_at(0, bytes)));
+    Bytes bytes(std::min(count, x_count - position) * kEntryBytes);
+    bytes.resize(TRY(file->read_at(position * kEntryBytes, bytes)));
     wire::Reader in(bytes);
     while (in.remaining() >= kEntryBytes) {
         const std::int16_t version = in.int16();
@@ -50,6 +50,21 @@ Result<std::vector<AbortedEntry>> TxnIndex::all() const {
     return entries;
 }
 
+Result<std::size_t> TxnIndex::position_of(std::int64_t offset) const {
+    std::size_t low = 0;
+    std::size_t high = x_count;
+    // The search begins with the last entry: most consumers are beyond it.
+    for (std::size_t middle = high - 1; low < high; middle = low + (high - low) / 2) {
+        const auto entries = TRY(read(middle, 1));
+        if (!entries.empty() && entries.front().last_offset < offset) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    return low;
+}
+
 Status TxnIndex::reset() {
     x_count = 0;
     x_open_files.forget(x_path);
@@ -60,15 +75,13 @@ Status TxnIndex::reset() {
 }
 
 Status TxnIndex::truncate_to(std::int64_t offset) {
-    const auto entries = TRY(all());
-    const auto keep = std::ranges::count_if(
-        entries, [&](const AbortedEntry& entry) { return entry.last_offset < offset; });
+    const std::size_t keep = TRY(position_of(offset));
     if (keep == 0) {
         return reset();
     }
-    if (static_cast<std::size_t>(keep) < x_count) {
+    if (keep < x_count) {
         const auto file = TRY(x_open_files.open(x_path));
-        x_count = static_cast<std::size_t>(keep);
+        x_count = keep;
         TRY(file->truncate(x_count * kEntryBytes));
     }
     return {};

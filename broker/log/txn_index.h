@@ -31,7 +31,11 @@ class TxnIndex {
     // Goes to the page cache at once. Errors: io_error, disk_full.
     Status append(const AbortedEntry& entry);
     // Errors: io_error, malformed for an unknown version.
-    Result<std::vector<AbortedEntry>> all() const;
+    Result<std::vector<AbortedEntry>> all() const { return read(0, x_count); }
+    // At most so many entries from this position on. Errors: as all().
+    Result<std::vector<AbortedEntry>> read(std::size_t position, std::size_t count) const;
+    // The position of the first entry whose marker is at or above the offset; count() when there is none. Errors: as all().
+    Result<std::size_t> position_of(std::int64_t offset) const;
     // Removes all entries and the file.
     Status reset();
     // Keeps the entries whose marker is below the offset.

@@ -274,20 +274,16 @@ Effects Coordinator::markers_written(Ticket ticket, WallTime now) {
         return {};
     }
     x_changes.at(ticket).next->updated_ms = now.millis;
-    return {record_of(ticket)};
+    Append record = record_of(ticket);
+    record.ticket = kUnawaited;
+    Effects effects = appended(ticket, ErrorCode::none);
+    effects.emplace_back(std::move(record));
+    return effects;
 }
 
 Effects Coordinator::appended(Ticket ticket, ErrorCode error) {
     if (!awaits(ticket)) {
         return {};
-    }
-    const std::optional<Transaction>& next = x_changes.at(ticket).next;
-    const bool completes =
-        next && (next->state == State::complete_commit || next->state == State::complete_abort);
-    if (error != ErrorCode::none && completes) {
-        Append again = record_of(ticket);
-        again.is_retry = true;
-        return {std::move(again)};
     }
     Change change = std::move(x_changes.extract(ticket).mapped());
     const std::string& id = change.transactional_id;

@@ -24,13 +24,16 @@ struct Respond {
     Producer producer = {};  // of a successful InitProducerId
 };
 
+// The ticket of the record that completes a transaction. Nothing waits for it: if it is lost, the next coordinator writes the markers
+// again, and any later record of the id stands in for it.
+inline constexpr Ticket kUnawaited{};
+
 // One record for __transaction_state, with acks=all. The outcome goes to appended().
 struct Append {
     Ticket ticket;
     std::int32_t partition = 0;
     std::string transactional_id;
     std::optional<Bytes> value;  // none: a tombstone
-    bool is_retry = false;       // the driver backs off first
 };
 
 struct Marker {
@@ -101,7 +104,7 @@ class Coordinator {
     // Whether the partition is in the sender's ongoing transaction (KIP-890). Errors: transaction_abortable.
     kafka::ErrorCode verify(const Sender& sender, const kafka::TopicPartition& partition) const;
 
-    // The replicated state of an id, valid until the next step. Errors: transactional_id_not_found.
+    // The state of an id, valid until the next step. Errors: transactional_id_not_found.
     std::expected<const Transaction*, kafka::ErrorCode> describe(
         const std::string& transactional_id) const;
     void for_each(const std::function<void(const std::string&, const Transaction&)>& visit) const;
@@ -109,6 +112,7 @@ class Coordinator {
     // False once the partition was unloaded: the effect must not be performed any more, and its outcome is ignored.
     bool awaits(Ticket ticket) const { return x_changes.contains(ticket); }
     Effects appended(Ticket ticket, kafka::ErrorCode error);
+    // The transaction is complete: one Append with kUnawaited.
     Effects markers_written(Ticket ticket, WallTime now);
 
     // Aborts transactions that are older than their time-out and fences their producers: one Append each.
@@ -124,7 +128,7 @@ class Coordinator {
     struct Shard {
         std::int32_t coordinator_epoch = 0;
         bool is_loading = true;
-        std::map<std::string, Transaction> transactions;  // as replicated
+        std::map<std::string, Transaction> transactions;  // as replicated, or completed
         std::set<std::string> changing;                   // ids with a Change
     };
     // A transition that waits for its markers or its record.

@@ -395,6 +395,32 @@ TEST_CASE("The stable offset stands at an open transaction, and an abort is list
     REQUIRE(log->aborted_transactions(4, 5)->empty());
 }
 
+TEST_CASE("Of many aborts those are listed that reach into the range") {
+    constexpr std::int32_t kShort = 300;  // more than are read at once
+    World world;
+    auto log = world.open();
+    // Producer 8 spans all. Transaction n of producer 9 has its record at 2n + 1 and its marker at 2n + 2.
+    append(*log, make_batch({}, {8, 0, 0, true}));
+    for (std::int32_t n = 0; n < kShort; ++n) {
+        append(*log, make_batch({}, {9, 0, n, true}));
+        append(*log, make_marker(9, 0, false), 0, AppendOrigin::coordinator);
+    }
+    append(*log, make_marker(8, 0, false), 0, AppendOrigin::coordinator);
+    const auto first_offsets = [&](std::int64_t from, std::int64_t end) {
+        std::vector<std::int64_t> offsets;
+        const auto listed = log->aborted_transactions(from, end);
+        for (const auto& aborted : listed.value()) {
+            offsets.push_back(aborted.first_offset);
+        }
+        return offsets;
+    };
+    for (std::int64_t record = 1; record < 2 * kShort; record += 2) {
+        REQUIRE(first_offsets(record, record + 1) == std::vector<std::int64_t>{record, 0});
+        REQUIRE(first_offsets(record + 1, record + 2) == std::vector<std::int64_t>{record, 0});
+    }
+    REQUIRE(std::ssize(first_offsets(0, log->log_end_offset())) == kShort + 1);
+}
+
 TEST_CASE("Truncation cuts at a batch and forgets what was above") {
     World world;
     auto log = world.open(small_segments());

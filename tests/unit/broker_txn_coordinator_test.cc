@@ -109,7 +109,7 @@ TEST_CASE_METHOD(Ongoing, "a transaction is prepared, gets its markers and is co
     REQUIRE(add({7, 0}) == ErrorCode::concurrent_transactions);
     REQUIRE(init() == ErrorCode::concurrent_transactions);
     REQUIRE(core.verify({"a", {7, 0}}, kFirst) == ErrorCode::concurrent_transactions);
-    write_markers(ErrorCode::not_enough_replicas);  // the last record is tried again
+    write_markers(ErrorCode::not_enough_replicas);  // nothing waits for the last record
     REQUIRE(state() == (commit ? State::complete_commit : State::complete_abort));
     REQUIRE(end({7, 0}, commit) == ErrorCode::none);
     REQUIRE(end({7, 0}, !commit) == ErrorCode::invalid_txn_state);
@@ -190,6 +190,23 @@ TEST_CASE_METHOD(Ongoing, "the next coordinator completes a prepared transaction
     REQUIRE(markers->partitions == Partitions{kFirst});
     write_markers();
     REQUIRE(state() == State::complete_commit);
+}
+
+TEST_CASE_METHOD(Ongoing, "the record that completes a transaction may be lost") {
+    end({7, 0}, true);
+    write_markers();
+    log.pop_back();
+    markers.reset();
+    SECTION("the next coordinator writes the markers again") {
+        load(4);
+        REQUIRE(markers.value().marker.commit);
+    }
+    SECTION("but not into the next transaction") {
+        REQUIRE(add({7, 0}, {kSecond}) == ErrorCode::none);
+        load(4);
+        REQUIRE(!markers);
+        REQUIRE(state() == State::ongoing);
+    }
 }
 
 TEST_CASE_METHOD(Ongoing, "transactions time out and idle ids expire") {
