@@ -1,5 +1,6 @@
 #include "tests/sim/broker_checks.h"
 
+#include "broker/api/transaction_service.h"
 #include "lib/base/check.h"
 
 namespace millrace::sim {
@@ -24,6 +25,9 @@ void BrokerChecks::check_cores() const {
     }
     if (x_node.groups() != nullptr) {
         holds("groups", x_node.groups()->core().invariants());
+    }
+    if (x_node.services() != nullptr) {
+        holds("transactions", x_node.services()->transactions.core().invariants());
     }
 }
 

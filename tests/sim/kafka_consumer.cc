@@ -22,6 +22,36 @@ constexpr std::size_t kInflatedMax = 1 << 20;
 constexpr kafka::VersionRange kFetchByName{4, 12};
 constexpr kafka::VersionRange kOneGroup{1, 7};
 
+// Tells the batches of aborted transactions in one answer, which it is shown in their order (KIP-98).
+class AbortFilter {
+ public:
+    explicit AbortFilter(const kafka::FetchResponseTopicPartition& partition) {
+        if (partition.aborted_transactions) {
+            for (const auto& aborted : *partition.aborted_transactions) {
+                x_coming.emplace(aborted.first_offset, aborted.producer_id);
+            }
+        }
+    }
+
+    // Markers are hidden too.
+    bool hides(const kafka::BatchView& batch) {
+        while (!x_coming.empty() && x_coming.begin()->first <= batch.last_offset().value()) {
+            x_aborting.insert(x_coming.extract(x_coming.begin()).mapped());
+        }
+        if (!batch.is_control()) {
+            return x_aborting.contains(batch.producer_id().value());
+        }
+        if (const auto marker = kafka::read_end_transaction(batch); marker && !marker->commit) {
+            x_aborting.erase(batch.producer_id().value());
+        }
+        return true;
+    }
+
+ private:
+    std::multimap<std::int64_t, std::int64_t> x_coming;  // producer ids by first offset
+    std::set<std::int64_t> x_aborting;
+};
+
 // Reads one partition from its start, on and on.
 class PartitionReader {
  public:
@@ -42,6 +72,7 @@ class PartitionReader {
         kafka::FetchRequest request;
         request.max_wait_ms = 300;
         request.min_bytes = 1;
+        request.isolation_level = x_workload.is_transactional ? 1 : 0;
         request.max_bytes = 1 << 20;
         request.topics.push_back({.topic = std::string(kTopic),
                                   .topic_id = {},
@@ -53,7 +84,9 @@ class PartitionReader {
         x_cluster.call<kafka::FetchRequest>(
             kafka::LeaderOf{{std::string(kTopic), kafka::PartitionId(x_partition)}},
             std::move(request),
-            [this, floor = x_workload.history.high_watermark_floor(x_partition)](
+            [this, floor = x_workload.is_transactional
+                               ? x_workload.transactions.stable_floor(x_partition)
+                               : x_workload.history.high_watermark_floor(x_partition)](
                 const Result<kafka::FetchResponse>& response) {
                 const bool got = response && !response->topics.empty() &&
                                  !response->topics[0].partitions.empty() &&
@@ -82,9 +115,13 @@ class PartitionReader {
             return false;
         }
         // A new leader of several replicas has to hear from them first how far the last one had come.
-        if (x_workload.replicas == 1) {
+        if (x_workload.replicas == 1 && x_workload.is_transactional) {
+            x_workload.transactions.stable_offset_told(x_partition, floor,
+                                                       partition.last_stable_offset);
+        } else if (x_workload.replicas == 1) {
             x_workload.history.high_watermark_told(x_partition, floor, partition.high_watermark);
         }
+        AbortFilter filter(partition);
         kafka::BatchReader batches(partition.records.bytes);
         while (batches.next()) {
             if (!batches.batch().checksum_holds()) {
@@ -92,10 +129,31 @@ class PartitionReader {
                                               batches.batch().base_offset().value()));
                 return false;
             }
+            if (x_workload.is_transactional &&
+                !take_committed(partition, batches.batch(), filter)) {
+                continue;
+            }
             auto records = kafka::RecordReader::open(batches.batch(), kInflatedMax);
             while (records && records->next()) {
                 take(records->record(), partition.high_watermark);
             }
+        }
+        return true;
+    }
+
+    // Whether the records of the batch are to be read; otherwise it is skipped.
+    bool take_committed(const kafka::FetchResponseTopicPartition& partition,
+                        const kafka::BatchView& batch, AbortFilter& filter) {
+        const std::int64_t end = batch.next_offset().value();
+        if (end > partition.last_stable_offset ||
+            partition.last_stable_offset > partition.high_watermark) {
+            x_world.violation(fmt::format(
+                "offset {} of partition {} was served with the last stable offset at {} and the high watermark at {}",
+                end - 1, x_partition, partition.last_stable_offset, partition.high_watermark));
+        }
+        if (filter.hides(batch) || batch.record_count() == 0) {
+            x_next = std::max(x_next, end);
+            return false;
         }
         return true;
     }
@@ -134,7 +192,11 @@ class ConsumerProgram : public Program {
             x_readers.push_back(std::make_unique<PartitionReader>(
                 runtime.loop, world, x_cluster, workload, i,
                 [&workload, i](std::int64_t offset, const std::string& value) {
-                    workload.history.consumed(i, offset, value);
+                    if (workload.is_transactional) {
+                        workload.transactions.consumed(i, offset, value);
+                    } else {
+                        workload.history.consumed(i, offset, value);
+                    }
                 }));
         }
     }
@@ -216,6 +278,7 @@ class ReaderProgram : public Program {
     void ask_committed() {
         kafka::OffsetFetchRequest request;
         request.group_id = kGroup;
+        request.require_stable = true;
         auto& topic = request.topics.emplace().emplace_back();
         topic.name = kTopic;
         for (std::int32_t i = 0; i < kPartitions; ++i) {
@@ -225,7 +288,10 @@ class ReaderProgram : public Program {
             kafka::CoordinatorOf{kafka::CoordinatorType::group, std::string(kGroup)},
             std::move(request),
             [this](const Result<kafka::OffsetFetchResponse>& response) {
-                if (!response || response->error_code != 0 || response->topics.empty()) {
+                if (!response || response->error_code != 0 || response->topics.empty() ||
+                    std::ranges::any_of(response->topics[0].partitions, [](const auto& partition) {
+                        return partition.error_code != 0;
+                    })) {
                     x_loop.run_after(kAgain, [this] { ask_committed(); });
                     return;
                 }

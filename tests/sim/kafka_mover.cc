@@ -5,6 +5,7 @@
 #include <array>
 
 #include "lib/kafka/error_code.h"
+#include "lib/kafka/topic_name.h"
 #include "lib/kafka/topics.h"
 #include "tests/sim/kafka_workload.h"
 
@@ -65,10 +66,14 @@ class MoverProgram : public Program {
     void move() {
         kafka::AlterPartitionReassignmentsRequest request;
         auto& topic = request.topics.emplace_back();
-        const bool moves_group = x_loop.random().chance(0.2);
-        topic.name = moves_group ? "__consumer_offsets" : std::string(kTopic);
+        const bool is_internal = x_loop.random().chance(0.2);
+        const bool moves_ids =
+            is_internal && x_workload.is_transactional && x_loop.random().chance(0.5);
+        topic.name = moves_ids     ? kafka::kTransactionTopic
+                     : is_internal ? kafka::kGroupTopic
+                                   : kTopic;
         const auto partition =
-            static_cast<std::int32_t>(x_loop.random().below(moves_group ? 2 : kPartitions));
+            static_cast<std::int32_t>(x_loop.random().below(is_internal ? 2 : kPartitions));
         topic.partitions.push_back({partition, target()});
         const auto& replicas = topic.partitions.front().replicas;
         const std::string what =

@@ -9,6 +9,7 @@
 #include "lib/kafka/cluster_client.h"
 #include "tests/sim/group_history.h"
 #include "tests/sim/kafka_history.h"
+#include "tests/sim/transaction_history.h"
 #include "tests/sim/world.h"
 
 namespace millrace::sim {
@@ -16,6 +17,7 @@ namespace millrace::sim {
 inline constexpr std::string_view kTopic = "numbers";
 inline constexpr std::int32_t kPartitions = 3;
 inline constexpr std::string_view kGroup = "readers";
+inline constexpr std::int32_t kCounters = kPartitions - 1;  // transactional ids
 
 // A topic that a client made, besides the one that is written to.
 struct MadeTopic {
@@ -29,19 +31,22 @@ struct MadeTopic {
 struct KafkaWorkload {
     KafkaHistory history;
     GroupHistory group;
+    TransactionHistory transactions;
     std::map<std::string, MadeTopic> topics;
     std::set<std::int64_t> producer_ids;
     std::vector<runtime::Endpoint> bootstrap;
-    std::int16_t replicas = 1;  // of each partition that is written to
-    bool is_compacted = false;  // the topic, whose keys never come again: nothing may go
-    bool prepared = false;      // the topic is there
-    bool issuing = true;        // false: nothing more is sent
+    std::int16_t replicas = 1;      // of each partition that is written to
+    bool is_compacted = false;      // the topic, whose keys never come again: nothing may go
+    bool is_transactional = false;  // all records are written in transactions and read committed
+    bool prepared = false;          // the topic is there
+    bool issuing = true;            // false: nothing more is sent
     // When the latest request of a client that was answered with success was sent.
     std::map<std::string, Instant> answered_since;
     std::map<std::string, std::size_t> outstanding;
     std::map<std::string, std::uint64_t> lives;
 
-    explicit KafkaWorkload(const KafkaHistory::Report& report) : history(report), group(report) {}
+    explicit KafkaWorkload(const KafkaHistory::Report& report)
+        : history(report), group(report), transactions(report) {}
 
     void answered(const std::string& client, Instant begun) {
         Instant& since = answered_since[client];
@@ -60,13 +65,17 @@ MakeProgram kafka_producer(World& world, std::string name, std::int16_t acks,
                            KafkaWorkload& workload);
 // Sends with sequence numbers, and again until it is acknowledged.
 MakeProgram kafka_idempotent_producer(World& world, std::string name, KafkaWorkload& workload);
+// Counts in transactions, with the offset of a partition as its counter; aborts some and leaves some open. Producers of one counter
+// have one transactional id and fence each other.
+MakeProgram kafka_transactional_producer(World& world, std::string name, std::int32_t counter,
+                                         KafkaWorkload& workload);
 // Follows all partitions as they grow.
 MakeProgram kafka_consumer(World& world, KafkaWorkload& workload);
 // Shares the partitions with the other members and commits offsets.
 MakeProgram kafka_member(World& world, std::string name, KafkaWorkload& workload);
 // Makes the topic that is written to, and others, and deletes some of those.
 MakeProgram kafka_topic_maker(World& world, std::string name, KafkaWorkload& workload);
-// Moves the partitions that are written to, and those of the groups, over three brokers. It is done when all have arrived.
+// Moves the partitions that are written to, and those of the coordinators, over three brokers. It is done when all have arrived.
 MakeProgram kafka_mover(World& world, std::string name, KafkaWorkload& workload);
 
 struct KafkaFinal {

@@ -24,6 +24,7 @@ struct Arguments {
     std::uint64_t count = 20;
     std::uint64_t repeated = 1;
     bool ensemble = false;
+    bool transactions = false;
     int brokers = -1;
     int replicas = -1;
     bool regressions = false;
@@ -42,8 +43,9 @@ std::string replay_command(const ScenarioOptions& options) {
     const std::string brokers =
         (options.brokers < 0 ? "" : fmt::format(" --brokers {}", options.brokers)) +
         (options.replicas < 0 ? "" : fmt::format(" --replicas {}", options.replicas));
-    return fmt::format("build/release/tests/sim_test --seed {}{}{}{} --verbose", options.seed,
+    return fmt::format("build/release/tests/sim_test --seed {}{}{}{}{} --verbose", options.seed,
                        options.ensemble ? " --ensemble" : "",
+                       options.transactions ? " --transactions" : "",
                        options.lying_disks ? " --lying-disks" : "", brokers);
 }
 
@@ -59,13 +61,13 @@ bool report(const ScenarioOptions& options, const Outcome& outcome) {
     fmt::print(
         "seed {}: {:.0f} s, {} coordinators, {} leaders, {} brokers, {} elections, {} faults, {} events, hash "
         "{:016x}; acknowledged: {} "
-        "writes, {} records, {} commits, {} topics; {} records read, {} watches told, {} sessions "
+        "writes, {} records, {} commits, {} transactions, {} topics; {} records read, {} watches told, {} sessions "
         "expired, {} reconfigurations{}\n",
         options.seed, outcome.virtual_seconds, outcome.coordinators, outcome.leaders,
         outcome.brokers, outcome.elections, outcome.faults, outcome.events, outcome.trace_hash,
         outcome.writes_acknowledged, outcome.records_acknowledged, outcome.commits_acknowledged,
-        outcome.topics_made, outcome.records_consumed, outcome.watch_events,
-        outcome.sessions_expired, outcome.reconfigurations,
+        outcome.transactions_committed, outcome.topics_made, outcome.records_consumed,
+        outcome.watch_events, outcome.sessions_expired, outcome.reconfigurations,
         outcome.violations.empty() ? "" : "; FAILED");
     for (std::size_t i = 0; i < std::min(outcome.violations.size(), kViolationsShown); ++i) {
         fmt::print("  {}\n", outcome.violations[i]);
@@ -83,6 +85,7 @@ int run_lying(const Arguments& arguments) {
         const ScenarioOptions options{.seed = arguments.first + i,
                                       .lying_disks = true,
                                       .ensemble = arguments.ensemble,
+                                      .transactions = arguments.transactions,
                                       .brokers = arguments.brokers,
                                       .replicas = arguments.replicas};
         const Outcome outcome = run_seed(options);
@@ -134,6 +137,7 @@ int run_all(const Arguments& arguments) {
     for (const std::uint64_t seed : seeds) {
         const ScenarioOptions options{.seed = seed,
                                       .ensemble = arguments.ensemble,
+                                      .transactions = arguments.transactions,
                                       .brokers = arguments.brokers,
                                       .replicas = arguments.replicas,
                                       .verbose = arguments.verbose};
@@ -159,6 +163,7 @@ int main(int argc, char** argv) {
     app.add_option("--seeds", arguments.count, "how many seeds");
     app.add_option("--repeated", arguments.repeated, "run so many of them twice and compare");
     app.add_flag("--ensemble", arguments.ensemble, "several coordinators instead of one");
+    app.add_flag("--transactions", arguments.transactions, "producers write in transactions");
     app.add_option("--brokers", arguments.brokers, "how many brokers; -1: drawn from the seed");
     app.add_option("--replicas", arguments.replicas,
                    "how many replicas a partition has; -1: drawn from the seed");

@@ -88,9 +88,9 @@ def killer_of(mutant, build):
     with tempfile.TemporaryDirectory(prefix="mutant-") as name:
         folder = pathlib.Path(name)
         mutant_object = build.compile(mutant, folder)
-        if notices(build.link(unit_test, mutant_object, folder), "--abort"):
+        if "world" not in mutant and notices(build.link(unit_test, mutant_object, folder), "--abort"):
             return unit_test
-        if notices(build.link(SIMULATOR, mutant_object, folder), *WORLDS[mutant["file"].split("/")[0]], *SEEDS):
+        if notices(build.link(SIMULATOR, mutant_object, folder), *mutant.get("world", WORLDS[mutant["file"].split("/")[0]]), *SEEDS):
             return SIMULATOR
     return None
 

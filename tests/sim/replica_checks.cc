@@ -40,6 +40,8 @@ void ReplicaChecks::look(const std::string& machine, broker::server::Node& node)
 
 void ReplicaChecks::read(const std::string& machine, const Key& key, Partition& partition) {
     constexpr std::uint32_t kPiece = 1 << 20;
+    constexpr std::size_t kProducerAt = 43;  // its id, epoch and sequence in a batch
+    constexpr std::size_t kProducerBytes = 14;
     const std::int64_t committed = partition.high_watermark();
     std::int64_t& seen = x_seen[machine][key];
     seen = std::max(seen, partition.log().log_start_offset());
@@ -61,9 +63,13 @@ void ReplicaChecks::read(const std::string& machine, const Key& key, Partition& 
                                               machine, batch.base_offset().value(),
                                               partition.id().to_string()));
             }
-            // Compaction takes records out of the batches of groups; of other topics all have keys of their own.
-            const bool loses_records = partition.id().topic == kafka::kGroupTopic;
-            const std::uint32_t crc = loses_records ? 0 : wire::crc32c(batch.bytes().subspan(17));
+            // Compaction changes the batches of coordinators and of transactions, save for their producer; all other records have
+            // keys of their own.
+            const bool may_change =
+                kafka::is_internal_topic(partition.id().topic) || batch.is_transactional();
+            const std::uint32_t crc =
+                wire::crc32c(may_change ? batch.bytes().subspan(kProducerAt, kProducerBytes)
+                                        : batch.bytes().subspan(17));
             take(key, batch.base_offset().value(), {batch.last_offset().value(), crc}, machine);
         }
         seen = std::max(found->end_offset, seen + 1);

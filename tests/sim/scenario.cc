@@ -37,7 +37,7 @@ class Scenario {
           x_kafka([this](std::string what) { x_world.violation(std::move(what)); }) {
         x_world.trace().set_verbose(options.verbose);
         const std::uint64_t drawn = x_world.random().below(10);
-        x_brokers = drawn < 2 ? 0 : drawn < 6 ? 1 : 3;
+        x_brokers = options.transactions ? (drawn < 2 ? 1 : 3) : drawn < 2 ? 0 : drawn < 6 ? 1 : 3;
         if (options.brokers >= 0 || options.ensemble) {
             x_brokers = std::max(options.brokers, 0);
         }
@@ -46,12 +46,15 @@ class Scenario {
                                                      : is_replicated       ? 3
                                                                            : 1);
         x_kafka.is_compacted = x_world.random().chance(0.5);
+        x_kafka.is_transactional = options.transactions;
     }
 
     Outcome run() {
         add_servers();
         add_zk_clients();
-        if (x_brokers > 0) {
+        if (x_brokers > 0 && x_options.transactions) {
+            add_transactional_clients();
+        } else if (x_brokers > 0) {
             add_kafka_clients();
         }
         Random& random = x_world.random();
@@ -86,8 +89,10 @@ class Scenario {
                 .elections = x_replica_checks.elections(),
                 .writes_acknowledged = x_zk.history.acknowledged(),
                 .records_acknowledged = x_kafka.history.acknowledged(),
-                .records_consumed = x_kafka.history.consumed_count(),
+                .records_consumed =
+                    x_kafka.history.consumed_count() + x_kafka.transactions.consumed_count(),
                 .commits_acknowledged = x_kafka.group.acknowledged(),
+                .transactions_committed = x_kafka.transactions.committed(),
                 .topics_made = static_cast<std::size_t>(made),
                 .watch_events = x_zk.events,
                 .sessions_expired = x_zk.expirations,
@@ -158,28 +163,46 @@ class Scenario {
         }
     }
 
+    // One that has to make progress.
+    void add_kafka_client(const std::string& name, MakeProgram make) {
+        add_client(name, std::move(make));
+        x_kafka_clients.push_back(name);
+    }
+
+    void draw_mover() {
+        if (x_kafka.replicas == 3 && x_world.random().chance(0.5)) {
+            add_kafka_client("mover", kafka_mover(x_world, "mover", x_kafka));
+        }
+    }
+
     void add_kafka_clients() {
         Random& random = x_world.random();
-        add_client("topics", kafka_topic_maker(x_world, "topics", x_kafka));
-        x_kafka_clients.emplace_back("topics");
+        add_kafka_client("topics", kafka_topic_maker(x_world, "topics", x_kafka));
         for (const std::int16_t acks : {std::int16_t{-1}, std::int16_t{1}}) {
             const std::string name = acks == 1 ? "producer-one" : "producer-all";
             if (random.chance(0.7)) {
-                add_client(name, kafka_producer(x_world, name, acks, x_kafka));
-                x_kafka_clients.push_back(name);
+                add_kafka_client(name, kafka_producer(x_world, name, acks, x_kafka));
             }
         }
-        if (x_kafka.replicas == 3 && random.chance(0.5)) {
-            add_client("mover", kafka_mover(x_world, "mover", x_kafka));
-            x_kafka_clients.emplace_back("mover");
-        }
-        add_client("idempotent", kafka_idempotent_producer(x_world, "idempotent", x_kafka));
-        x_kafka_clients.emplace_back("idempotent");
+        draw_mover();
+        add_kafka_client("idempotent", kafka_idempotent_producer(x_world, "idempotent", x_kafka));
         const std::uint64_t members = random.below(4);
         for (std::uint64_t i = 0; i < members; ++i) {
             const std::string name = fmt::format("member-{}", i);
-            add_client(name, kafka_member(x_world, name, x_kafka));
-            x_kafka_clients.push_back(name);
+            add_kafka_client(name, kafka_member(x_world, name, x_kafka));
+        }
+        add_client("consumer", kafka_consumer(x_world, x_kafka));
+    }
+
+    // Each counter has a producer, and some have a second one.
+    void add_transactional_clients() {
+        add_kafka_client("topics", kafka_topic_maker(x_world, "topics", x_kafka));
+        draw_mover();
+        const std::int64_t producers = x_world.random().between(kCounters, 2 * kCounters);
+        for (std::int32_t i = 0; i < producers; ++i) {
+            const std::string name = fmt::format("producer-{}", i);
+            add_kafka_client(name,
+                             kafka_transactional_producer(x_world, name, i % kCounters, x_kafka));
         }
         add_client("consumer", kafka_consumer(x_world, x_kafka));
     }
@@ -271,15 +294,23 @@ class Scenario {
             x_world.violation("an ephemeral node outlived its session: /w/eph/" + name);
         }
         if (x_brokers > 0) {
-            check_kafka(kafka);
+            check_records(kafka);
+            check_topics(kafka);
         }
     }
 
-    void check_kafka(KafkaFinal& kafka) {
+    void check_records(KafkaFinal& kafka) {
+        if (x_options.transactions) {
+            x_kafka.transactions.check_final(kafka.logs, kafka.committed);
+            return;
+        }
         for (std::int32_t i = 0; i < kPartitions; ++i) {
             x_kafka.history.check_final(i, kafka.logs[i]);
             x_kafka.group.offset_read(i, x_kafka.group.floor(i), kafka.committed[i]);
         }
+    }
+
+    void check_topics(const KafkaFinal& kafka) {
         for (const auto& [name, made] : x_kafka.topics) {
             const auto found = kafka.topics.find(name);
             if (made.is_made && !made.is_deletion_asked && found == kafka.topics.end()) {

@@ -10,10 +10,11 @@ namespace millrace::sim {
 
 struct ScenarioOptions {
     std::uint64_t seed = 1;
-    bool lying_disks = false;  // syncs make nothing durable: the checks must notice
-    bool ensemble = false;     // several coordinators
-    int brokers = -1;          // -1: drawn; none with an ensemble
-    int replicas = -1;         // of each partition; -1: drawn
+    bool lying_disks = false;   // syncs make nothing durable: the checks must notice
+    bool ensemble = false;      // several coordinators
+    bool transactions = false;  // the clients of the brokers write in transactions
+    int brokers = -1;           // -1: drawn; none with an ensemble
+    int replicas = -1;          // of each partition; -1: drawn
     bool verbose = false;
 };
 
@@ -29,6 +30,7 @@ struct Outcome {
     std::size_t records_acknowledged = 0;
     std::size_t records_consumed = 0;
     std::size_t commits_acknowledged = 0;
+    std::size_t transactions_committed = 0;
     std::size_t topics_made = 0;
     std::size_t watch_events = 0;
     std::size_t sessions_expired = 0;

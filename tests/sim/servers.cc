@@ -238,6 +238,10 @@ ConfigSource draw_broker_settings(Random& random, const std::string& coordinator
     set("log.dirs", "/data/kafka");
     set("offsets.topic.num.partitions", "2");
     set("offsets.topic.replication.factor", text(replicas));
+    set("transaction.state.log.num.partitions", "2");
+    set("transaction.state.log.replication.factor", text(replicas));
+    set("transaction.state.log.segment.bytes", "3000");
+    set("transaction.abort.timed.out.transaction.cleanup.interval.ms", "300");
     set("replica.lag.time.max.ms", text(std::array{1'000, 5'000, 30'000}[random.below(3)]));
     // What is written to has its own setting; a broker that takes this one for it refuses records.
     set("log.message.timestamp.before.max.ms", "1");
