@@ -118,9 +118,13 @@ std::vector<ConfigKey> producer_keys() {
         long_key("max.block.ms", "60000", "How long a topic may stay unknown."),
         boolean_key("enable.idempotence", std::nullopt,
                     "Brokers drop repeated batches; default: with acks=all."),
+        int_key("transaction.timeout.ms", "60000",
+                "After so long the brokers abort a transaction."),
         refused_key("partitioner.class", "", "classes cannot be loaded"),
         refused_key("partitioner.ignore.keys", "false", "the key always chooses the partition"),
-        refused_key("transactional.id", "", "the tool does not send in transactions"),
+        refused_key(
+            "transactional.id", "",
+            "only kafka-producer-perf-test.sh sends in transactions, with --transaction-duration-ms"),
     };
 }
 

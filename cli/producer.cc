@@ -10,6 +10,8 @@ namespace {
 
 // Older versions carry message sets of another format.
 constexpr std::int16_t kFirstWithBatches = 3;
+// Later versions of AddPartitionsToTxn are for brokers.
+constexpr std::int16_t kLastAddOfClients = 3;
 // Earlier ones cannot say whether the topic may be created.
 constexpr std::int16_t kFirstMetadata = 4;
 
@@ -23,6 +25,20 @@ kafka::ErrorCode partition_error(const kafka::ProduceResponse& response) {
         return kafka::ErrorCode::unknown_server_error;
     }
     return kafka::error_from_wire(response.topics.front().partitions.front().error_code);
+}
+
+// That of the partition which has failed the request.
+kafka::ErrorCode adding_error(const kafka::AddPartitionsToTxnResponse& response) {
+    for (const auto& topic : response.results_by_topic_v3_and_below) {
+        for (const auto& partition : topic.results_by_partition) {
+            const kafka::ErrorCode code = kafka::error_from_wire(partition.partition_error_code);
+            if (code != kafka::ErrorCode::none &&
+                code != kafka::ErrorCode::operation_not_attempted) {
+                return code;
+            }
+        }
+    }
+    return kafka::ErrorCode::none;
 }
 
 // The broker has not written the batch, and expects another number or knows of none.
@@ -98,10 +114,10 @@ void Producer::learn_id(std::move_only_function<void(Status)> then) {
         return;
     }
     kafka::InitProducerIdRequest request;
-    request.transactional_id.reset();
-    request.transaction_timeout_ms = x_options.timeout_ms;
+    request.transactional_id = x_options.transactional_id;
+    request.transaction_timeout_ms = x_options.transaction_timeout_ms;
     x_cluster.call<kafka::InitProducerIdRequest>(
-        kafka::AnyBroker{}, std::move(request),
+        coordinator(), std::move(request),
         [this,
          then = std::move(then)](const Result<kafka::InitProducerIdResponse>& response) mutable {
             if (!response) {
@@ -116,6 +132,76 @@ void Producer::learn_id(std::move_only_function<void(Status)> then) {
             x_id = kafka::ProducerId(response->producer_id);
             x_epoch = kafka::ProducerEpoch(response->producer_epoch);
             then({});
+        });
+}
+
+// Without transactions any broker gives out an id.
+kafka::Target Producer::coordinator() const {
+    if (!x_options.transactional_id) {
+        return kafka::AnyBroker{};
+    }
+    return kafka::CoordinatorOf{kafka::CoordinatorType::transaction, *x_options.transactional_id};
+}
+
+// Adds all partitions whose batches wait for it. A coordinator takes one such request at a time.
+void Producer::add_to_transaction() {
+    if (std::exchange(x_adding, true)) {
+        return;
+    }
+    std::vector<std::int32_t> added;
+    for (std::size_t i = 0; i < x_partitions.size(); ++i) {
+        if (!x_partitions[i].is_in_transaction && !x_partitions[i].closed.empty()) {
+            added.push_back(static_cast<std::int32_t>(i));
+        }
+    }
+    const auto take = [this, added](const Result<kafka::AddPartitionsToTxnResponse>& response) {
+        const kafka::ErrorCode code = response ? adding_error(*response) : kafka::ErrorCode::none;
+        const SendError error = response ? SendError{code, std::string(kafka::message_of(code))}
+                                         : unanswered(response.error());
+        for (const std::int32_t number : added) {
+            const auto index = static_cast<std::size_t>(number);
+            x_partitions[index].is_in_transaction = error.code == kafka::ErrorCode::none;
+            while (!x_partitions[index].is_in_transaction && !x_partitions[index].closed.empty()) {
+                retire(index, error);
+            }
+        }
+        x_adding = false;
+        for (std::size_t i = 0; i < x_partitions.size(); ++i) {
+            pump(i);
+        }
+        x_events.on_progress();
+    };
+    x_cluster.call<kafka::AddPartitionsToTxnRequest>(
+        coordinator(),
+        {.v3_and_below_transactional_id = *x_options.transactional_id,
+         .v3_and_below_producer_id = x_id.value(),
+         .v3_and_below_producer_epoch = x_epoch.value(),
+         .v3_and_below_topics = {{x_options.topic, added}}},
+        take, {.versions = {0, kLastAddOfClients}, .error_of = adding_error});
+}
+
+void Producer::end_transaction(std::move_only_function<void(Status)> then) {
+    CHECK(idle() && x_options.transactional_id.has_value());
+    x_flushing = false;
+    bool has_begun = false;
+    for (Partition& partition : x_partitions) {
+        has_begun |= std::exchange(partition.is_in_transaction, false);
+    }
+    if (!has_begun) {
+        then({});
+        return;
+    }
+    x_cluster.call<kafka::EndTxnRequest>(
+        coordinator(), {*x_options.transactional_id, x_id.value(), x_epoch.value(), x_lost == 0},
+        [then = std::move(then)](const Result<kafka::EndTxnResponse>& response) mutable {
+            if (!response) {
+                then(fail(response.error()));
+            } else if (const kafka::ErrorCode code = kafka::top_error(*response);
+                       code != kafka::ErrorCode::none) {
+                then(fail(Errc::conflict, std::string(kafka::message_of(code))));
+            } else {
+                then({});
+            }
         });
 }
 
@@ -180,6 +266,7 @@ void Producer::open_batch(std::size_t index) {
     Partition& partition = x_partitions[index];
     kafka::BatchOptions options;
     options.codec = x_options.codec;
+    options.transactional = x_options.transactional_id.has_value();
     partition.open = std::make_unique<kafka::RecordBatchBuilder>(options);
     x_buffered += partition.open->size();
 }
@@ -230,6 +317,10 @@ void Producer::pump(std::size_t index) {
         close_batch(index);
     }
     if (partition.closed.empty() || x_renewing) {
+        return;
+    }
+    if (x_options.transactional_id && !partition.is_in_transaction) {
+        add_to_transaction();
         return;
     }
     partition.under_way = true;
@@ -301,6 +392,7 @@ void Producer::renew_id() {
 
 kafka::ProduceRequest Producer::request_for(std::size_t index) const {
     kafka::ProduceRequest request;
+    request.transactional_id = x_options.transactional_id;
     request.acks = x_options.acks;
     request.timeout_ms = x_options.timeout_ms;
     auto& topic = request.topics.emplace_back();
@@ -377,7 +469,8 @@ void Producer::answered(std::size_t index, const Result<kafka::ProduceResponse>&
         return;
     }
     Batch& batch = x_partitions[index].closed.front();
-    if (forgets_producer(code) && !std::exchange(batch.begins_anew, true)) {
+    if (forgets_producer(code) && !x_options.transactional_id &&
+        !std::exchange(batch.begins_anew, true)) {
         batch.has_number = false;
         x_partitions[index].under_way = false;
         renew_id();
@@ -396,7 +489,7 @@ void Producer::finish(std::size_t index, const std::optional<SendError>& error,
         retire(index, SendError{kafka::ErrorCode::request_timed_out,
                                 "not sent within delivery.timeout.ms"});
     }
-    if (error && x_options.idempotent) {
+    if (error && x_options.idempotent && !x_options.transactional_id) {
         renew_id();
     }
     if (!partition.closed.empty() || x_flushing || full()) {

@@ -1,6 +1,6 @@
 // Sends messages to one topic. Each partition has one batch under way at a time, so its order is kept through retries; what
 // arrives meanwhile grows into the next batch. An idempotent producer's batches are numbered when they leave. One that is given up
-// may have been written or not, so its number is used up: the producer goes on under a new id.
+// may have been written or not, so its number is used up: the producer goes on under a new id, or aborts its transaction.
 #pragma once
 
 #include <cstdint>
@@ -29,6 +29,9 @@ struct ProducerOptions {
     std::int32_t timeout_ms = 30'000;           // how long a broker may wait for its replicas
     std::optional<std::int32_t> retries_most;  // of a batch; absent: as long as the cluster's calls
     bool idempotent = false;
+    // Of an idempotent producer that sends in transactions; each begins with its first message.
+    std::optional<std::string> transactional_id;
+    std::int32_t transaction_timeout_ms = 60'000;
     // Batches that have waited so long behind one that fails are given up with it.
     Duration delivery_timeout = 120s;
 };
@@ -81,6 +84,8 @@ class Producer {
     // No batch waits for company any more.
     void flush();
     bool idle() const { return x_buffered == 0; }
+    // When idle: commits the transaction, or aborts it if a message was lost. then may run inside the call. Errors: as the brokers say.
+    void end_transaction(std::move_only_function<void(Status)> then);
     // Messages that were not acknowledged.
     std::uint64_t lost() const { return x_lost; }
 
@@ -104,11 +109,14 @@ class Producer {
         std::deque<Batch> closed;  // bounded by buffer_bytes
         bool under_way = false;
         bool lingering = false;
+        bool is_in_transaction = false;  // its coordinator knows that
         std::int32_t next_sequence = 0;
     };
 
     void learn_id(std::move_only_function<void(Status)> then);
     void renew_id();
+    kafka::Target coordinator() const;
+    void add_to_transaction();
     void number(Partition& partition);
     std::size_t choose(const Message& message);
     void move_on();
@@ -137,6 +145,7 @@ class Producer {
     std::uint64_t x_lost = 0;
     bool x_flushing = false;
     bool x_renewing = false;
+    bool x_adding = false;  // partitions to the transaction
     kafka::ProducerId x_id = kafka::kNoProducerId;
     kafka::ProducerEpoch x_epoch = kafka::kNoProducerEpoch;
 };

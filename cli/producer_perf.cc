@@ -16,7 +16,6 @@
 namespace millrace::cli {
 namespace {
 
-constexpr std::string_view kNoTransactions = "the tool does not send in transactions";
 constexpr std::array kOptions{
     Option{"topic", "name", "The topic to write to."},
     Option{"num-records", "number", "How many messages."},
@@ -29,8 +28,10 @@ constexpr std::array kOptions{
            "Settings of the producer, such as bootstrap.servers; they win over the file.", true},
     Option{"producer.config", "file", "Settings of the producer from a file."},
     Option{"print-metrics", "", "Print the counts of sent and failed messages at the end."},
-    Option{.name = "transactional-id", .value = "id", .doc = "", .refusal = kNoTransactions},
-    Option{.name = "transaction-duration-ms", .value = "ms", .doc = "", .refusal = kNoTransactions},
+    Option{"transaction-duration-ms", "ms",
+           "Send in transactions and commit each after so long; default 0: none."},
+    Option{"transactional-id", "id",
+           "Their id; default performance-producer-default-transactional-id."},
 };
 constexpr Usage kUsage{
     .program = "kafka-producer-perf-test.sh",
@@ -126,6 +127,16 @@ Result<Plan> plan_for(const Options& options) {
     plan.sending = TRY(producer_plan(
         properties.has("bootstrap.servers") ? properties.text("bootstrap.servers") : "",
         *options.text("topic"), properties, "perf-producer-client"));
+    const auto age = TRY(options.number("transaction-duration-ms", INT32_MIN, INT32_MAX));
+    if (age.value_or(0) > 0) {
+        if (!plan.sending.producer.idempotent) {
+            return fail(Errc::invalid_argument,
+                        "Transactions need acks=all, retries and enable.idempotence.");
+        }
+        plan.sending.producer.transactional_id =
+            options.text_or("transactional-id", "performance-producer-default-transactional-id");
+        plan.sending.transaction_age = std::chrono::milliseconds(*age);
+    }
     plan.print_metrics = options.has("print-metrics");
     return plan;
 }
@@ -183,6 +194,10 @@ Status measure(EventRunner& runner, const Plan& plan, Payloads& payloads) {
     if (lost > 0) {
         return fail(Errc::io_error,
                     fmt::format("{} of {} messages were not acknowledged", lost, sent));
+    }
+    if (const Status& ended = run.transaction_status(); !ended) {
+        return fail(ended.error().code, fmt::format("The last transaction was not committed: {}",
+                                                    ended.error().message));
     }
     return {};
 }

@@ -25,6 +25,7 @@ ProducerOptions producer_options(std::string topic, const Config& properties) {
     made.buffer_bytes = static_cast<std::size_t>(properties.int64("buffer.memory"));
     made.linger = millis_of(properties, "linger.ms");
     made.timeout_ms = properties.int32("request.timeout.ms");
+    made.transaction_timeout_ms = properties.int32("transaction.timeout.ms");
     if (properties.has("retries")) {
         made.retries_most = properties.int32("retries");
     }
@@ -96,6 +97,7 @@ Status ProducerRun::start() {
 
 std::int64_t ProducerRun::send(const Pace& pace, const std::function<void(std::int64_t)>& add) {
     const Instant began = x_runner.loop().now();
+    std::optional<Instant> transaction_began;
     std::int64_t number = 0;
     for (; pace.messages < 0 || number < pace.messages; ++number) {
         if (number % kMessagesPerTurn == 0) {
@@ -113,10 +115,30 @@ std::int64_t ProducerRun::send(const Pace& pace, const std::function<void(std::i
             break;
         }
         add(number);
+        if (x_plan.producer.transactional_id) {
+            transaction_began = transaction_began.value_or(x_runner.loop().now());
+            if (x_runner.loop().now() - *transaction_began >= x_plan.transaction_age) {
+                transaction_began.reset();
+                if (!drain()) {
+                    return number + 1;
+                }
+            }
+        }
     }
+    drain();
+    return number;
+}
+
+bool ProducerRun::drain() {
     x_producer.flush();
     x_runner.run_until([this] { return x_producer.idle(); });
-    return number;
+    if (x_plan.producer.transactional_id) {
+        std::optional<Status> ended;
+        x_producer.end_transaction([&](Status status) { ended = std::move(status); });
+        x_runner.run_until([&] { return ended.has_value(); });
+        x_transaction_status = std::move(*ended);
+    }
+    return x_transaction_status && x_producer.lost() == 0;
 }
 
 }  // namespace millrace::cli

@@ -18,6 +18,8 @@ struct ProducerPlan {
     ProducerOptions producer;
     kafka::ClusterClientOptions cluster;
     Duration topic_wait{};  // how long the topic may stay unknown
+    Duration
+        transaction_age{};  // with a transactional id: a message that finds its transaction so old is the last one
 };
 
 // client_id holds where the properties name none. Errors: invalid_argument.
@@ -40,15 +42,20 @@ class ProducerRun {
     // After start(). Calls add with 0, 1, 2, … whenever a message is due and the buffer has room, until the last one or a signal.
     // Then waits for all outcomes, and returns the number of calls.
     std::int64_t send(const Pace& pace, const std::function<void(std::int64_t)>& add);
+    // Why a transaction could not be ended. Sending stops at that, and at an abort.
+    const Status& transaction_status() const { return x_transaction_status; }
     Producer& producer() { return x_producer; }
 
  private:
     bool interrupted() const { return x_runner.interrupted() != 0; }
+    // Waits for all outcomes and ends the transaction, if there is one. Returns whether nothing has failed.
+    bool drain();
 
     EventRunner& x_runner;
     ProducerPlan x_plan;
     kafka::ClusterClient x_cluster;
     Producer x_producer;
+    Status x_transaction_status;
 };
 
 }  // namespace millrace::cli

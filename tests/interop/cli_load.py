@@ -39,7 +39,8 @@ class LoadTools(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.folder, _, cls.broker = cls.enterClassContext(
-            pair(BIN / "millrace-coordinator", BIN / "millrace-broker", "cli-load", ["zookeeper.session.timeout.ms=10000"]))
+            pair(BIN / "millrace-coordinator", BIN / "millrace-broker", "cli-load",
+                 ["zookeeper.session.timeout.ms=10000", "transaction.state.log.replication.factor=1", "transaction.state.log.num.partitions=1"]))
 
     def setUp(self):
         self.topic = self.id().rsplit(".", 1)[1]
@@ -107,6 +108,23 @@ class LoadTools(unittest.TestCase):
         self.assertIn(f"Reading payloads from: {file}\nNumber of messages read: 3\n", shown)
         values = self.read(111)
         self.assertEqual((values[:11], set(values[11:])), ([str(number) for number in range(11)], {"one", "two", "three"}))
+
+    def test_transactions(self):
+        self.create(3)
+        self.tool(f"{self.perf} batch.size=1 --num-records 30 --payload-monotonic --throughput 50 --transaction-duration-ms 50 --transactional-id perf")
+        self.assertEqual(sorted(map(int, self.read(30, "--isolation-level", "read_committed"))), list(range(30)))
+        ends = run("kafka-get-offsets.sh", *self.about.split()).stdout.split()
+        self.assertGreater(sum(int(end.split(":")[2]) for end in ends), 30, "markers have offsets too")
+        shown = run("kafka-transactions.sh", "--bootstrap-server", self.broker.address, "describe", "--transactional-id", "perf").stdout
+        self.assertRegex(shown, "(Prepare|Complete)Commit")
+
+    @ours_only
+    def test_a_loss_aborts_the_transaction(self):
+        self.create(1, "--config", "max.message.bytes=1000")
+        self.tool(f"{self.perf} --num-records 1 --record-size 2000 --throughput -1 --transaction-duration-ms 9000 --transactional-id lossy",
+                  1, "1 of 1 messages were not acknowledged")
+        shown = run("kafka-transactions.sh", "--bootstrap-server", self.broker.address, "describe", "--transactional-id", "lossy").stdout
+        self.assertRegex(shown, "(Prepare|Complete)Abort")
 
     @ours_only
     def test_without_acknowledgements_all_arrives(self):
