@@ -1,5 +1,6 @@
 // Load on a Kafka cluster through librdkafka.
 // Usage: kafka_bench produce|consume BOOTSTRAP TOPIC MESSAGES BYTES. Prints "messages_per_second seconds".
+// kafka_bench transact BOOTSTRAP TOPIC SECONDS BYTES commits transactions of 100 messages and prints the microseconds of each commit.
 #include <fmt/format.h>
 #include <librdkafka/rdkafka.h>
 
@@ -7,6 +8,9 @@
 #include <cstdio>
 #include <cstdlib>
 #include <string>
+#include <vector>
+
+#include <unistd.h>
 
 namespace {
 
@@ -120,15 +124,68 @@ double consume(const Settings& settings) {
     return seconds;
 }
 
+void expect_none(rd_kafka_error_t* error) {
+    if (error != nullptr) {
+        give_up(rd_kafka_error_string(error));
+    }
+}
+
+// Each transaction writes to the next of three partitions. Its commit is timed from the acknowledgement of its messages.
+void transact(const Settings& settings, double seconds) {
+    constexpr int kMessages = 100;
+    constexpr std::size_t kPartitions = 3;
+    constexpr int kPatienceMs = 60'000;
+    rd_kafka_conf_t* conf = rd_kafka_conf_new();
+    set(conf, "bootstrap.servers", settings.bootstrap);
+    set(conf, "transactional.id", fmt::format("bench-{}", ::getpid()));
+    set(conf, "batch.num.messages", std::to_string(kMessages));
+    set(conf, "socket.nagle.disable", "true");
+    rd_kafka_conf_set_dr_msg_cb(conf, on_delivery);
+    rd_kafka_t* client = make(RD_KAFKA_PRODUCER, conf);
+    rd_kafka_topic_t* topic = rd_kafka_topic_new(client, settings.topic.c_str(), nullptr);
+    expect_none(rd_kafka_init_transactions(client, kPatienceMs));
+    std::string payload(settings.bytes, 'x');
+    std::vector<double> commits;
+    // The first transaction of each partition makes its connection, and does not count.
+    for (auto began = Clock::now();
+         seconds_since(began) < seconds || commits.size() <= kPartitions;) {
+        expect_none(rd_kafka_begin_transaction(client));
+        for (int i = 0; i < kMessages; ++i) {
+            if (rd_kafka_produce(topic, static_cast<std::int32_t>(commits.size() % kPartitions), 0,
+                                 payload.data(), payload.size(), nullptr, 0, nullptr) != 0) {
+                give_up(rd_kafka_err2str(rd_kafka_last_error()));
+            }
+        }
+        while (delivered < (commits.size() + 1) * kMessages) {
+            rd_kafka_poll(client, 100);
+        }
+        const auto acknowledged = Clock::now();
+        expect_none(rd_kafka_commit_transaction(client, kPatienceMs));
+        commits.push_back(seconds_since(acknowledged));
+        began = commits.size() <= kPartitions ? Clock::now() : began;
+    }
+    for (std::size_t i = kPartitions; i < commits.size(); ++i) {
+        fmt::print("{:.0f}\n", commits[i] * 1e6);
+    }
+    rd_kafka_topic_destroy(topic);
+    rd_kafka_destroy(client);
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
     if (argc != 6) {
-        fmt::print(stderr, "usage: kafka_bench produce|consume BOOTSTRAP TOPIC MESSAGES BYTES\n");
+        fmt::print(
+            stderr,
+            "usage: kafka_bench produce|consume|transact BOOTSTRAP TOPIC MESSAGES|SECONDS BYTES\n");
         return 2;
     }
     const Settings settings{argv[2], argv[3], std::strtoull(argv[4], nullptr, 10),
                             std::strtoull(argv[5], nullptr, 10)};
+    if (std::string(argv[1]) == "transact") {
+        transact(settings, std::strtod(argv[4], nullptr));
+        return 0;
+    }
     const double seconds =
         std::string(argv[1]) == "produce" ? produce(settings) : consume(settings);
     fmt::print("{:.0f} {:.3f}\n", static_cast<double>(settings.messages) / seconds, seconds);

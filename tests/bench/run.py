@@ -28,6 +28,7 @@ from free_port import free_port  # noqa: E402
 from operators import measure_operator  # noqa: E402
 from processes import PROGRAM_SECONDS, cpu_seconds, output_of, rss_mib  # noqa: E402
 from tls import measure_tls  # noqa: E402
+from transactions import measure_transactions  # noqa: E402
 
 READERS = 2
 
@@ -254,6 +255,7 @@ class Bench:
         self.compare("broker idle", lambda ours: self.run_idle(lambda: self.idle_broker(ours)))
         for title, measure in Brokers(self.bin, self.jars["kafka"], self.quick).rows().items():
             self.compare(title, measure)
+        self.compare("brokers, transactions", lambda ours: measure_transactions(self.bin, None if ours else self.jars["kafka"], self.quick))
         self.compare("broker TLS", lambda ours: measure_tls(self.bin, None if ours else self.jars["kafka"], self.quick))
         self.alone("ns of an ACL decision", self.acl_decisions)
         self.alone("operator idle", lambda: self.run_idle(lambda: (self.operator(), [])))
