@@ -3,7 +3,7 @@ partition and acknowledge from the page cache. A commit is timed from the acknow
 import contextlib
 import subprocess
 
-from brokers import Cluster, percentile
+from brokers import SPREAD, Cluster, percentile
 from kafka_load import MESSAGE_BYTES
 from processes import PROGRAM_SECONDS
 
@@ -25,20 +25,21 @@ def commit_micros(command, producers):
 
 
 def measure_transactions(binaries, jars, quick):
-    """jars: of Apache Kafka, or None for our brokers."""
-    seconds, warm_up_seconds = (1, 1) if quick else (4, 15 if jars else 1)
+    """Yields the figures of one pair after the other. jars: of Apache Kafka, or None for our brokers."""
+    def transact(producers, for_seconds):
+        """The times of the commits, and the brokers' CPU seconds."""
+        with cluster.scratch("load", 1, SPREAD[:3]) as (topic,):
+            before = cluster.cpu_seconds()
+            return commit_micros([binaries.parent / "tests/kafka_bench", "transact", cluster.first.address, topic, str(for_seconds),
+                                  str(MESSAGE_BYTES)], producers), cluster.cpu_seconds() - before
+
+    seconds = 1 if quick else 3
     with contextlib.ExitStack() as stack:
         cluster = Cluster(stack, binaries, jars, 3, False, ["transaction.state.log.num.partitions=6"])
-        topic, = cluster.create("load", 1, [[0, 1, 2], [1, 2, 0], [2, 0, 1]])
-
-        def transact(producers, for_seconds):
-            return commit_micros([binaries.parent / "tests/kafka_bench", "transact", cluster.first.address, topic, str(for_seconds),
-                                  str(MESSAGE_BYTES)], producers)
-
-        transact(PRODUCERS, warm_up_seconds)
-        cluster.settle(2)
-        alone, before = transact(1, seconds), cluster.cpu_seconds()
-        together = transact(PRODUCERS, seconds)
-        return {"1 producer, msg/s": len(alone) * MESSAGES / seconds, f"{PRODUCERS} producers, msg/s": len(together) * MESSAGES / seconds,
-                "cpu us a transaction": (cluster.cpu_seconds() - before) / len(together) * 1e6,
-                "commit, p50 us": percentile(alone, 0.5), "commit, p99 us": percentile(alone, 0.99)}
+        transact(PRODUCERS, 20 if jars and not quick else 1)  # for the JIT
+        while True:
+            alone, _ = transact(1, seconds)
+            together, cpu = transact(PRODUCERS, seconds)
+            yield {"1 producer, msg/s": len(alone) * MESSAGES / seconds, f"{PRODUCERS} producers, msg/s": len(together) * MESSAGES / seconds,
+                   "cpu us a transaction": cpu / len(together) * 1e6,
+                   "commit, p50 us": percentile(alone, 0.5), "commit, p99 us": percentile(alone, 0.99)}
