@@ -21,6 +21,7 @@
 #include "lib/runtime/processors.h"
 #include "lib/runtime/threaded_network.h"
 #include "lib/runtime/version.h"
+#include "lib/tls/admin_tls.h"
 
 extern char** environ;
 
@@ -128,6 +129,32 @@ std::unexpected<Error> refuse(const Config& config, std::string_view key, std::s
                             key, why));
 }
 
+// The stores of the admin listener; null when it has none.
+Result<std::shared_ptr<const tls::Context>> load_admin_stores(runtime::FileSystem& files,
+                                                              const Config& config) {
+    constexpr std::string_view kKeys = "millrace.admin.ssl.keystore.location";
+    constexpr std::string_view kTrusted = "millrace.admin.ssl.truststore.location";
+    const auto path_of = [&config](std::string_view key) {
+        return config.has(key) ? config.text(key) : std::string();
+    };
+    tls::Settings settings;
+    settings.key_store.path = path_of(kKeys);
+    settings.trust_store.path = path_of(kTrusted);
+    settings.client_auth = tls::ClientAuth::requested;
+    if (settings.key_store.empty() != settings.trust_store.empty()) {
+        return refuse(config, settings.key_store.empty() ? kTrusted : kKeys,
+                      fmt::format("it needs {}", settings.key_store.empty() ? kKeys : kTrusted));
+    }
+    if (settings.key_store.empty()) {
+        return std::shared_ptr<const tls::Context>();
+    }
+    auto context = tls::Context::load(files, settings);
+    if (!context) {
+        return refuse(config, kKeys, context.error().message);
+    }
+    return context;
+}
+
 // What the type of a key does not say.
 Status check_settings(const runtime::Runtime& runtime, const Config& config,
                       const Arguments& arguments) {
@@ -147,6 +174,7 @@ Status check_settings(const runtime::Runtime& runtime, const Config& config,
     if (const auto parsed = runtime::Endpoint::parse(admin); !admin.empty() && !parsed) {
         return refuse(config, "millrace.admin.listener", parsed.error().message);
     }
+    TRY(load_admin_stores(runtime.files, config));
     TRY(settings::check_retention(config));
     TRY(settings::read_listener_limits(config));
     const server::Listeners listeners =
@@ -168,14 +196,16 @@ class Surface {
     Surface(server::Node& node, runtime::Network& network)
         : x_node(node), x_metrics(node, network, std::string(kBinary)) {}
 
-    Status open() {
+    Status open(runtime::FileSystem& files) {
         const std::string& address = x_node.settings().admin_listener;
         if (address.empty()) {
             return {};
         }
         const runtime::Endpoint at = TRY(runtime::Endpoint::parse(address));
-        x_http = runtime::make_admin_http(x_node.loop(), std::string(kBinary),
-                                          [this] { return x_node.ready(); });
+        auto stores = TRY(load_admin_stores(files, x_node.config()));
+        x_http = runtime::make_admin_http(
+            x_node.loop(), std::string(kBinary), [this] { return x_node.ready(); },
+            tls::make_admin_tls(files, {.context = std::move(stores), .allows_plaintext = true}));
         x_metrics.add_route(*x_http);
         server::add_status_route(x_node, *x_http);
         server::add_restart_risk_route(x_node, *x_http);
@@ -223,7 +253,7 @@ int serve(runtime::PosixRuntime& posix, const Config& config) {
                       [&posix](int exit_code) { posix.stop(exit_code); });
     running = &node;
     Surface surface(node, plain.network);
-    const Status opened = surface.open();
+    const Status opened = surface.open(plain.files);
     if (!opened) {
         return report_start(opened.error(), exit_start);
     }

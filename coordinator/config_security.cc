@@ -215,15 +215,19 @@ class SecurityReader {
         }
         options.x509_super_user = x_config.text("X509AuthenticationProvider.superUser");
         options.tls.allows_plaintext = is_on("client.portUnification");
-        if (!options.secure_port && !options.tls.allows_plaintext) {
-            return {};
+        const bool is_forced = is_on("client.forceTls");
+        if (is_forced == (options.secure_port || options.tls.allows_plaintext)) {
+            return is_forced ? refuse(x_config, "client.forceTls",
+                                      "remove secureClientPort and client.portUnification")
+                             : Status();
         }
         if (x_config.text("ssl.authProvider") != zk::kX509Scheme) {
             return refuse(x_config, "ssl.authProvider",
                           "classes of Java cannot be loaded; allowed: x509");
         }
-        const std::string_view key =
-            options.secure_port ? "secureClientPort" : "client.portUnification";
+        const std::string_view key = is_forced             ? "client.forceTls"
+                                     : options.secure_port ? "secureClientPort"
+                                                           : "client.portUnification";
         tls::Settings settings = TRY(read_settings("ssl.", key));
         // The authorities of the system sign for everybody. ZooKeeper accepts no certificate of a client then.
         const bool trusts_nobody = settings.trust_store.empty();
@@ -364,7 +368,12 @@ class SecurityReader {
 
     Status read_admin_tls(server::TlsOptions& options) const {
         const bool is_forced = is_on("admin.forceHttps");
+        constexpr std::string_view kRequires = "admin.requireCertificate";
         if (!is_forced && !is_on("admin.portUnification")) {
+            if (is_on(kRequires)) {
+                return refuse(x_config, kRequires,
+                              "it needs admin.portUnification=true or admin.forceHttps=true");
+            }
             if (is_on("admin.needClientAuth")) {
                 x_config.add_warning(
                     "admin.needClientAuth has no effect: the AdminServer has no TLS without "
@@ -374,8 +383,15 @@ class SecurityReader {
         }
         const std::string_view key = is_forced ? "admin.forceHttps" : "admin.portUnification";
         tls::Settings settings = TRY(read_settings("ssl.quorum.", key));
-        settings.client_auth =
-            is_on("admin.needClientAuth") ? tls::ClientAuth::required : tls::ClientAuth::none;
+        if (is_on(kRequires) && settings.trust_store.empty()) {
+            return refuse(x_config, kRequires, "it needs ssl.quorum.trustStore.location");
+        }
+        // Where there is plain text too, a certificate in each handshake would guard nothing.
+        const bool is_needed = is_on("admin.needClientAuth") && (is_forced || !is_on(kRequires));
+        settings.client_auth = is_needed          ? tls::ClientAuth::required
+                               : is_on(kRequires) ? tls::ClientAuth::requested
+                                                  : tls::ClientAuth::none;
+        options.reloads = is_on("sslQuorumReloadCertFiles");
         options.context = TRY(load(settings, key));
         options.allows_plaintext = !is_forced;
         return {};

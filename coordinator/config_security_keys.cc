@@ -47,6 +47,7 @@ constexpr auto kTlsRows = std::to_array<Row>({
 constexpr auto kRows = std::to_array<Row>({
     {"secureClientPortAddress", T::text, {}, "address of secureClientPort; all without it"},
     {"client.portUnification", T::boolean, "false", "true: clientPort takes TLS too"},
+    {"client.forceTls", T::boolean, "false", "true: clientPort takes nothing but TLS"},
     {"client.certReload", T::boolean, "true",
      "the stores of ssl.* are read again when they change"},
     {"ssl.authProvider", T::text, "x509", "scheme of the identity in a certificate; only x509"},
@@ -58,6 +59,8 @@ constexpr auto kRows = std::to_array<Row>({
     {"admin.forceHttps", T::boolean, "false", "true: the AdminServer has TLS, by ssl.quorum.*"},
     {"admin.portUnification", T::boolean, "false", "true: the same beside plain HTTP"},
     {"admin.needClientAuth", T::boolean, "false", "true: its TLS clients need a certificate"},
+    {"admin.requireCertificate", T::boolean, "false",
+     "true: clients without one get only health and metrics"},
 
     {"java.security.auth.login.config", T::text, {}, "the JAAS file"},
     {"java.security.krb5.conf", T::text, {}, "the file of Kerberos; that of the system without it"},
@@ -115,8 +118,8 @@ std::string_view keep(std::string name) {
 bool protects(std::string_view key) {
     constexpr auto kEndings = std::to_array<std::string_view>(
         {"sslQuorum", "ostnameVerification", ".crl", ".ocsp", "admin.forceHttps",
-         "admin.needClientAuth", "sessionRequireClientSASLAuth", "enforce.auth.enabled",
-         ".enableSasl", "RequireSasl"});
+         "admin.needClientAuth", "admin.requireCertificate", "client.forceTls",
+         "sessionRequireClientSASLAuth", "enforce.auth.enabled", ".enableSasl", "RequireSasl"});
     return std::ranges::any_of(kEndings, [key](auto ending) { return key.ends_with(ending); });
 }
 

@@ -16,7 +16,7 @@
 #include "lib/runtime/metrics.h"
 #include "lib/runtime/posix_runtime.h"
 #include "lib/runtime/version.h"
-#include "lib/tls/network.h"
+#include "lib/tls/admin_tls.h"
 
 extern char** environ;
 
@@ -134,36 +134,18 @@ Result<Config> load_config(runtime::FileSystem& files, const Arguments& argument
     return read_config(input);
 }
 
-runtime::AdminTls admin_tls(const server::TlsOptions& options) {
-    if (!options.context) {
-        return {};
-    }
-    return {.make_network =
-                [options](runtime::Loop& loop, runtime::Network& plain) {
-                    tls::ServerOptions streams;
-                    streams.allow_plaintext = options.allows_plaintext;
-                    return tls::make_network(
-                        loop, plain,
-                        std::make_shared<tls::ReloadingContext>("the AdminServer", options.context),
-                        streams);
-                },
-            .subject_of = [](const runtime::Stream& stream) -> std::optional<std::string> {
-                const tls::Session* session = tls::session_of(stream);
-                return session != nullptr && session->peer ? std::optional(session->peer->subject)
-                                                           : std::nullopt;
-            }};
-}
-
 // The HTTP side of a server: the admin port, and the port of the Prometheus provider. Opened before the node starts, so that a
 // long recovery is seen to be alive.
 class Surface {
  public:
     explicit Surface(server::Node& node) : x_metrics(std::string(kBinary)), x_node(node) {}
 
-    Status open() {
+    Status open(runtime::FileSystem& files) {
         const server::ServerOptions& options = x_node.options();
         if (options.admin) {
-            x_admin = make(admin_tls(options.admin_tls));
+            const server::TlsOptions& secure = options.admin_tls;
+            x_admin = make(tls::make_admin_tls(
+                files, {secure.context, secure.allows_plaintext, secure.reloads}));
             server::add_admin_routes(x_node, *x_admin);
             const Status opened = x_admin->start(*options.admin);
             if (opened) {
@@ -220,7 +202,7 @@ int serve(runtime::PosixRuntime& posix, server::ServerOptions options) {
         posix.stop(exit_code_of(error));
     });
     Surface surface(node);
-    const Status opened = surface.open();
+    const Status opened = surface.open(posix.get().files);
     if (!opened) {
         return report_start(opened.error(), exit_start);
     }

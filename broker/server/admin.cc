@@ -44,6 +44,7 @@ void add_status_route(Node& node, runtime::AdminHttp& http) {
                        {"leaders", static_cast<std::int64_t>(led_partitions(node))},
                        {"offlinePartitions", health.offline},
                        {"underReplicated", health.under_replicated},
+                       {"knowsAdminTls", true},
                        {"cordoned", settings::cordoned_brokers(node.config())}};
         return runtime::AdminResponse{
             .status = 200,

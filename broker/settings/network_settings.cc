@@ -75,6 +75,11 @@ std::vector<Setting> listener_settings() {
          .fallback = "127.0.0.1:9404",
          .into = into<&BrokerSettings::admin_listener>,
          .doc = "host:port of health, metrics and status; empty: none"},
+        {.name = "millrace.admin.ssl.keystore.location",
+         .doc = "PEM file of key and certificate. With it, the admin listener gives clients "
+                "without a certificate only health and metrics"},
+        {.name = "millrace.admin.ssl.truststore.location",
+         .doc = "PEM file of the authorities that issue those certificates"},
     };
 }
 

@@ -34,7 +34,7 @@ bool authenticate(Node& node, const AdminRequest& request, tree::Identities& who
 // Whether a client with these identities would be served on one of the ports for clients.
 bool would_be_served(const ServerOptions& options, const tree::Identities& who) {
     const bool needs_certificate =
-        !options.has_client_port &&
+        (!options.has_client_port || forces_tls(options.security)) &&
         options.security.tls.context->settings().client_auth == tls::ClientAuth::required;
     return is_admitted(options.security, who) &&
            (!needs_certificate ||

@@ -29,4 +29,9 @@ bool is_admitted(const ClientSecurityOptions& options, const tree::Identities& w
 // Whether the certificate names the address of a peer. No name is looked up, but localhost stands for the loopback addresses.
 bool names_address(const tls::Certificate& certificate, const std::string& address);
 
+// Whether the usual port for clients takes nothing but TLS: client.forceTls.
+inline bool forces_tls(const ClientSecurityOptions& options) {
+    return options.tls.context && !options.secure_port && !options.tls.allows_plaintext;
+}
+
 }  // namespace millrace::coordinator::server

@@ -190,7 +190,8 @@ Status Node::open_client_ports() {
     if (!x_options.has_client_port) {
         return {};
     }
-    if (security.required_schemes.empty() && !is_local(x_options.client.host)) {
+    if (security.required_schemes.empty() && !forces_tls(security) &&
+        !is_local(x_options.client.host)) {
         log_info(
             "server",
             "whoever reaches clientPort is served without a login; enforce.auth.enabled and clientPortAddress limit that");
@@ -220,7 +221,7 @@ Result<std::unique_ptr<runtime::Listener>> Node::open_port(const runtime::Endpoi
 }
 
 Status Node::listen(const runtime::Endpoint& at) {
-    x_listener = TRY(open_port(at, false));
+    x_listener = TRY(open_port(at, forces_tls(x_options.security)));
     log_info("server", "serving clients on {}", x_listener->local().to_string());
     return {};
 }

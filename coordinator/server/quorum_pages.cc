@@ -4,6 +4,7 @@
 
 #include "coordinator/server/admin.h"
 #include "coordinator/server/admin_login.h"
+#include "coordinator/server/client_connection.h"
 #include "coordinator/server/node.h"
 #include "lib/runtime/version.h"
 
@@ -22,6 +23,9 @@ Json quorum(Node& node) {
              {"ready", node.ready().has_value()},
              {"version", runtime::version()},
              {"zxid", hex(node.nodes().last_zxid())}};
+    out["plainClients"] = std::ranges::count_if(
+        node.clients().connections(),
+        [](const ClientConnection* one) { return one->session() != 0 && !one->is_secure(); });
     if (!node.peer()) {
         return out;
     }

@@ -61,6 +61,11 @@ AdminRequest admin_request(const HttpRequest& request) {
             .body = request.body};
 }
 
+// What kubelets and Prometheus ask for. The former cannot show a certificate.
+bool is_for_everybody(const AdminRequest& request) {
+    return request.path == kLivePath || request.path == "/readyz" || request.path == "/metrics";
+}
+
 // Handlers call libraries that throw. A request that a handler cannot answer is no reason to end the process.
 void answer_by(const Route& route, const AdminRequest& request,
                const std::shared_ptr<AdminReply>& reply) {
@@ -206,6 +211,10 @@ class ThreadAdminHttp final : public AdminHttp {
         asked.peer = responder->peer().host;
         if (x_tls.subject_of && responder->stream() != nullptr) {
             asked.certificate_subject = x_tls.subject_of(*responder->stream());
+        }
+        if (x_tls.needs_certificate && !asked.certificate_subject && !is_for_everybody(asked)) {
+            responder->send(403, {}, "this page needs HTTPS and a client certificate\n");
+            return;
         }
         if (!x_loop_turns) {
             const bool asks_for_life = asked.method == "GET" && asked.path == kLivePath;

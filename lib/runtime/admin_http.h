@@ -77,6 +77,8 @@ struct AdminTls {
     std::function<std::unique_ptr<Network>(Loop&, Network& plain)> make_network;
     // The subject of the certificate that the client of one of its streams has shown.
     std::function<std::optional<std::string>(const Stream&)> subject_of;
+    // Clients without one get /livez, /readyz and /metrics, and 403 for everything else.
+    bool needs_certificate = false;
 };
 
 // Sets up /livez, /readyz (200 "ok" or 503 with the reason) and /version (JSON: name, version,

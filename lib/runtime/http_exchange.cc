@@ -60,6 +60,40 @@ std::string stamp_of(const HttpClientOptions& options) {
     return stamp;
 }
 
+// OpenSSL verifies the server during the handshake then, and the library does not afterwards. False: a text cannot be used.
+bool use_stores(const HttpClientOptions::Stores& stores, SSL_CTX* context) {
+    const auto reader_of = [](const std::string& text) {
+        return std::unique_ptr<BIO, decltype(&BIO_free)>(
+            BIO_new_mem_buf(text.data(), static_cast<int>(text.size())), BIO_free);
+    };
+    const auto take_certificates = [&reader_of](const std::string& text, auto take) {
+        const auto in = reader_of(text);
+        while (X509* one = PEM_read_bio_X509(in.get(), nullptr, nullptr, nullptr)) {
+            take(one);
+            X509_free(one);
+        }
+    };
+    take_certificates(stores.trusted, [context](X509* one) {
+        X509_STORE_add_cert(SSL_CTX_get_cert_store(context), one);
+    });
+    take_certificates(stores.key_store, [context](X509* one) {
+        SSL_CTX_get0_certificate(context) == nullptr ? SSL_CTX_use_certificate(context, one)
+                                                     : SSL_CTX_add1_chain_cert(context, one);
+    });
+    char no_password = 0;  // or OpenSSL would ask a terminal
+    EVP_PKEY* key =
+        PEM_read_bio_PrivateKey(reader_of(stores.key_store).get(), nullptr, nullptr, &no_password);
+    X509_VERIFY_PARAM* rules = SSL_CTX_get0_param(context);
+    const bool is_usable = key != nullptr && SSL_CTX_use_PrivateKey(context, key) == 1 &&
+                           X509_VERIFY_PARAM_set1_host(rules, stores.server_name.c_str(), 0) == 1;
+    EVP_PKEY_free(key);
+    ERR_clear_error();
+    // A trusted certificate need not be a root.
+    X509_VERIFY_PARAM_set_flags(rules, X509_V_FLAG_PARTIAL_CHAIN);
+    SSL_CTX_set_verify(context, SSL_VERIFY_PEER, nullptr);
+    return is_usable;
+}
+
 // A peer that vanished without a word is noticed within half a minute, also where nothing is sent.
 void notice_dead_peer(socket_t socket) {
     const auto set = [socket](int level, int option, int value) {
@@ -211,7 +245,12 @@ struct HttpConnections::State {
                             fmt::format("cannot use the certificate {} with the key {}",
                                         options.certificate_file, options.key_file));
             }
-            tls->enable_server_certificate_verification(options.verify_server);
+            const bool has_stores = !options.stores.key_store.empty();
+            if (has_stores && !use_stores(options.stores, tls->ssl_context())) {
+                return fail(Errc::invalid_argument,
+                            "the key store holds no PEM key with its certificate");
+            }
+            tls->enable_server_certificate_verification(options.verify_server && !has_stores);
             if (!options.ca_file.empty()) {
                 tls->set_ca_cert_path(options.ca_file);
             }
