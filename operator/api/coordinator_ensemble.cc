@@ -24,6 +24,20 @@ void describe(FieldVisitor& v, CoordinatorEnsembleSpec& spec) {
     v.passthrough("networkPolicyPeers", spec.peers, "array",
                   "Who may connect as a client beside the operator and the brokers of the "
                   "namespace, as in the from of a NetworkPolicy; []: nobody; absent: everybody.");
+    v.text(
+        "tls", spec.tls,
+        {.doc = "Mutual TLS on all ports. Required: nothing else is taken. Optional: clients may "
+                "also speak plain text. Auto: on when a KafkaCluster with TLS, a login or "
+                "authorization uses the ensemble; plain text ends once no client speaks it.",
+         .default_value = "Auto",
+         .allowed = {"Auto", "Required", "Optional", "Disabled"}});
+    if (begin_certificates(v, spec.terms)) {
+        describe_authority(
+            v, "ca", spec.ca,
+            "Issues the certificates of members and their clients: the Secrets "
+            "<name>-coordinator-ca (ca.key) and <name>-coordinator-ca-cert (ca.crt).");
+        v.end_object();
+    }
     describe_paused(v, spec.paused);
 }
 
@@ -48,6 +62,9 @@ void describe(FieldVisitor& v, CoordinatorEnsembleStatus& status) {
            {.doc = "When the first member served. Since then an empty disk is a lost one: it gets "
                    "its data from the other members and never begins a new tree.",
             .date_time = true});
+    v.text(
+        "tls", status.tls,
+        {.doc = "Offered, Required: clients are to use TLS. Off, Preparing, Ending: plain text."});
     describe(v, status.rollout);
     describe(v, status.conditions);
 }

@@ -1,6 +1,7 @@
 // CoordinatorEnsemble (cens): the coordinators that a Kafka cluster, or any client of ZooKeeper, uses.
 #pragma once
 
+#include "operator/api/certificates.h"
 #include "operator/api/metadata.h"
 #include "operator/api/shared_fields.h"
 
@@ -21,6 +22,9 @@ struct CoordinatorEnsembleSpec {
     std::string resources;  // JSON of the container's resources
     PodTemplate pod;
     std::string peers;  // JSON list of NetworkPolicyPeer; empty: everybody may connect
+    std::string tls;    // Auto, Required, Optional or Disabled
+    CertificateTerms terms;
+    AuthoritySpec ca;
     bool paused = false;
 };
 
@@ -35,6 +39,7 @@ struct CoordinatorEnsembleStatus {
     std::vector<std::int64_t> member_ids;    // in rising order; also who joins or leaves
     std::vector<std::int64_t> observer_ids;  // the same
     std::string bootstrapped_at;             // RFC 3339; empty: no member has ever served
+    std::string tls;                         // Off, Preparing, Offered, Required or Ending
     RolloutStatus rollout;
     std::vector<Condition> conditions;
 };

@@ -83,6 +83,8 @@ void describe(FieldVisitor& v, KafkaClusterStatus& status) {
                     .items_max = 1024});
     v.text("balanceCheckedAt", status.balance_checked_at,
            {.doc = "When the last check for imbalance ended.", .date_time = true});
+    v.boolean("adminTls", status.admin_tls,
+              "True: brokers are started with an admin port that asks for a certificate.", false);
     describe(v, status.rollout);
     describe(v, status.conditions);
 }

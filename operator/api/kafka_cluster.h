@@ -47,6 +47,7 @@ struct KafkaClusterStatus {
     std::int64_t internal_topic_replicas = 0;  // chosen with the first brokers; 0: not yet
     std::vector<std::int64_t> balanced_ids;    // brokers that need no rebalance for being new
     std::string balance_checked_at;            // RFC 3339; empty: never
+    bool admin_tls = false;
     RolloutStatus rollout;
     std::vector<Condition> conditions;
 };

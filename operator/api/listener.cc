@@ -5,6 +5,7 @@ namespace {
 
 constexpr std::string_view kPortTemplate = R"(^[1-9][0-9]{0,4}( ?\+ ?\{nodeId\})?$)";
 constexpr std::string_view kHost = "^[A-Za-z0-9._:-]+$";
+constexpr std::string_view kSecretName = "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$";
 
 void describe_broker(FieldVisitor& v, BrokerAddress& broker) {
     v.integer("id", broker.id, {.doc = "broker.id.", .min = 0});
@@ -56,22 +57,61 @@ void describe_services(FieldVisitor& v, ListenerServices& services) {
     v.end_object();
 }
 
-void describe_tls(FieldVisitor& v, ListenerSpec& listener) {
-    v.boolean("tls", listener.tls, "True: connections are encrypted.", false);
-    if (v.begin_object("authentication", {.doc = "How clients log in; absent: they do not."})) {
-        v.text("type", listener.authentication,
-               {.doc = "tls: by a certificate of the clients CA; scram-sha-512: by a password.",
-                .length_max = 16,
-                .allowed = {"tls", "scram-sha-512"},
-                .required = true});
+void describe_oauth(FieldVisitor& v, ListenerOAuth& oauth) {
+    // Kubernetes and brokers put variables in the place of $(…) and ${…}.
+    v.text("validIssuerUri", oauth.issuer,
+           {.doc = "oauth: the issuer that tokens must name.",
+            .pattern = "^[^ $]+$",
+            .length_max = 1024});
+    v.text("jwksEndpointUri", oauth.keys_url,
+           {.doc = "oauth: where the keys of the issuer are.",
+            .pattern = "^https?://[^ $]+$",
+            .length_max = 1024});
+    v.text_list("audiences", oauth.audiences,
+                {.doc = "oauth: tokens must name one of these; absent: they must name none.",
+                 .items_max = 16},
+                {.pattern = "^[^ ,$]+$"});
+    v.text(
+        "userNameClaim", oauth.user_claim,
+        {.doc = "oauth: the claim with the name of the user; absent: sub.", .pattern = "^[^ $]+$"});
+    if (v.begin_object("trustedCertificate", {.doc = "oauth: the CA of jwksEndpointUri. The image "
+                                                     "trusts none by itself."})) {
+        v.text("secretName", oauth.trusted_secret,
+               {.doc = "Secret in the same namespace.", .pattern = kSecretName, .required = true});
+        v.text("certificate", oauth.trusted_entry,
+               {.doc = "Its entry with certificates, as PEM; absent: ca.crt."});
         v.end_object();
     }
+}
+
+void describe_authentication(FieldVisitor& v, ListenerSpec& listener) {
+    const ObjectField field{
+        .doc = "How clients log in; absent: they do not.",
+        .rules = {
+            {"self.type != 'oauth' || (has(self.validIssuerUri) && has(self.jwksEndpointUri))",
+             "type oauth needs validIssuerUri and jwksEndpointUri"},
+            {"self.type == 'oauth' || !(has(self.validIssuerUri) || has(self.jwksEndpointUri) "
+             "|| has(self.audiences) || has(self.userNameClaim) || has(self.trustedCertificate))",
+             "only type oauth has further fields"}}};
+    if (v.begin_object("authentication", field)) {
+        v.text("type", listener.authentication,
+               {.doc = "tls: by a certificate of the clients CA; scram-sha-512: by a password; "
+                       "oauth: by a signed token (OAUTHBEARER).",
+                .length_max = 16,
+                .allowed = {"tls", "scram-sha-512", "oauth"},
+                .required = true});
+        describe_oauth(v, listener.oauth);
+        v.end_object();
+    }
+}
+
+void describe_tls(FieldVisitor& v, ListenerSpec& listener) {
+    v.boolean("tls", listener.tls, "True: connections are encrypted.", false);
+    describe_authentication(v, listener);
     if (v.begin_object("certificate", {.doc = "A certificate of your own for all brokers; absent: "
                                               "the cluster CA issues one for each."})) {
         v.text("secretName", listener.certificate.secret,
-               {.doc = "Secret in the same namespace.",
-                .pattern = "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$",
-                .required = true});
+               {.doc = "Secret in the same namespace.", .pattern = kSecretName, .required = true});
         v.text("certificate", listener.certificate.certificate_key,
                {.doc = "Its entry with the chain, as PEM; absent: tls.crt."});
         v.text("key", listener.certificate.private_key_key,
@@ -99,14 +139,6 @@ void describe_listener(FieldVisitor& v, ListenerSpec& listener) {
     describe_tls(v, listener);
     v.passthrough("networkPolicyPeers", listener.peers, "array",
                   "Who may connect, as in the from of a NetworkPolicy; absent: everybody.");
-}
-
-void describe_authority(FieldVisitor& v, std::string_view name, bool& generates,
-                        std::string_view doc) {
-    if (v.begin_object(name, {.doc = doc})) {
-        v.boolean("generate", generates, "False: the operator waits for your Secrets.", true);
-        v.end_object();
-    }
 }
 
 }  // namespace
@@ -157,26 +189,13 @@ void describe(FieldVisitor& v, ClusterSecurity& security) {
                     {.pattern = "^[^;]+$"});
         v.end_object();
     }
-    const ObjectField certificates{.doc = "The certificates that the operator issues.",
-                                   .rules = {{"self.renewBeforeDays < self.validityDays",
-                                              "renewBeforeDays must be less than validityDays"}}};
-    if (!v.begin_object("certificates", certificates)) {
+    if (!begin_certificates(v, security.terms)) {
         return;
     }
-    v.integer("validityDays", security.validity_days,
-              {.doc = "How long those of brokers and users hold.",
-               .default_value = 365,
-               .min = 2,
-               .max = 3650});
-    v.integer("renewBeforeDays", security.renew_before_days,
-              {.doc = "How long before their end they are renewed.",
-               .default_value = 30,
-               .min = 1,
-               .max = 3650});
-    describe_authority(v, "clusterCa", security.generates_cluster_ca,
+    describe_authority(v, "clusterCa", security.cluster_ca,
                        "Issues the certificates of brokers: the Secrets <cluster>-cluster-ca "
                        "(ca.key) and <cluster>-cluster-ca-cert (ca.crt).");
-    describe_authority(v, "clientsCa", security.generates_clients_ca,
+    describe_authority(v, "clientsCa", security.clients_ca,
                        "Issues the certificates of users: the Secrets <cluster>-clients-ca "
                        "(ca.key) and <cluster>-clients-ca-cert (ca.crt).");
     v.end_object();

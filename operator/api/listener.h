@@ -1,7 +1,7 @@
 // The part of a KafkaCluster that says where clients connect, and who they have to be.
 #pragma once
 
-#include "operator/api/field_visitor.h"
+#include "operator/api/certificates.h"
 
 namespace millrace::kube_operator::api {
 
@@ -32,12 +32,22 @@ struct ListenerCertificate {
     std::string private_key_key;
 };
 
+// The provider whose tokens a listener takes.
+struct ListenerOAuth {
+    std::string issuer;
+    std::string keys_url;  // of its JWKS
+    std::vector<std::string> audiences;
+    std::string user_claim;      // empty: sub
+    std::string trusted_secret;  // with the CA of keys_url; empty: those of the image
+    std::string trusted_entry;   // empty: ca.crt
+};
+
 struct ListenerSpec {
     std::string name;
     std::int64_t port = 9092;
     std::string type;  // internal, cluster-ip, nodeport or loadbalancer
     bool tls = false;
-    std::string authentication{};  // tls or scram-sha-512; empty: none
+    std::string authentication{};  // tls, scram-sha-512 or oauth; empty: none
     std::string host_template{};
     std::string port_template{};
     std::vector<BrokerAddress> brokers{};
@@ -45,6 +55,7 @@ struct ListenerSpec {
     ListenerCertificate certificate{};
     std::vector<std::string> alternative_names{};  // more names in the brokers' certificates
     std::string peers{};  // JSON list of NetworkPolicyPeer; empty: everybody
+    ListenerOAuth oauth{};
 };
 
 struct ListenerStatus {
@@ -55,10 +66,9 @@ struct ListenerStatus {
 struct ClusterSecurity {
     std::string authorization;  // simple; empty: everybody may do everything
     std::vector<std::string> super_users;
-    std::int64_t validity_days = 365;  // of the certificates of brokers and users
-    std::int64_t renew_before_days = 30;
-    bool generates_cluster_ca = true;
-    bool generates_clients_ca = true;
+    CertificateTerms terms;
+    AuthoritySpec cluster_ca;
+    AuthoritySpec clients_ca;
 };
 
 void describe(FieldVisitor& visitor, std::vector<ListenerSpec>& listeners);

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <set>
 
+#include "operator/reconcile/inner_tls.h"
 #include "operator/reconcile/listeners.h"
 #include "operator/reconcile/lost_nodes.h"
 #include "operator/reconcile/nodes.h"
@@ -62,7 +63,11 @@ Node wanted_node(const ClusterInput& input, const api::BrokerPool& pool, std::in
     std::map<std::string, std::string> entries = settings(input, pool, id, connect);
     node.arguments = {fmt::format("{}/server.properties", resources::kConfigPath)};
     missing = give_listeners(input, layout, node);
-    for (const auto& [key, value] : listener_settings(cluster, layout)) {
+    give_broker_tls(input, node);
+    // Brokers of an older image are not restarted for it.
+    const std::string more_super_users =
+        entries.contains("super.users") && knows_admin_tls(input) ? entries["super.users"] : "";
+    for (const auto& [key, value] : listener_settings(cluster, layout, more_super_users)) {
         // As arguments they change with the pod and its ports only. A shared listener has them in the file: moving them would restart brokers.
         if (layout.has_own_listener) {
             node.arguments.insert(node.arguments.end(), {"--override", key + "=" + value});

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "operator/reconcile/inner_tls.h"
 #include "operator/reconcile/listeners.h"
 
 namespace millrace::kube_operator::reconcile {
@@ -14,18 +15,20 @@ using resources::Port;
 constexpr std::int64_t kInterPlainPort = 9091;
 constexpr std::int64_t kInterTlsPort = 9090;
 
-ListenerSpec plain_listener(const Port& port) {
-    return {.name = port.name, .port = port.number, .type = "internal"};
+// A listener that brokers may use among themselves.
+ListenerSpec listener_at(const Port& port) {
+    const bool has_tls = port.name == kInterTls;
+    return {.name = port.name,
+            .port = port.number,
+            .type = "internal",
+            .tls = has_tls,
+            .authentication = has_tls ? "tls" : ""};
 }
 
 // Whether brokers can share a listener with clients.
 bool is_bare(const ListenerSpec& listener) {
     return listener.type == "internal" && listener.host_template.empty() &&
            listener.port_template.empty() && listener.brokers.empty() && listener.peers.empty();
-}
-
-bool is_protected(const ListenerSpec& listener) {
-    return listener.tls || !listener.authentication.empty();
 }
 
 // The listeners over which the pods speak to other brokers, each once.
@@ -45,16 +48,14 @@ bool all_offer(const ClusterInput& input, const ListenerSpec& listener) {
     });
 }
 
-// The listener that brokers are to use in the end. They never go back from TLS to plain text, nor from their own listener to a shared one.
-ListenerSpec wanted_between(const api::KafkaClusterSpec& spec, const std::vector<Port>& used) {
+// The listener that brokers are to use in the end. They never go back from their own listener to a shared one. With an older image they
+// keep TLS once they have it, as under the operator of that image.
+ListenerSpec wanted_between(const ClusterInput& input, const std::vector<Port>& used) {
+    const api::KafkaClusterSpec& spec = input.cluster.spec;
     const std::vector<ListenerSpec> declared = listeners_of(spec);
-    if (std::ranges::any_of(declared, is_protected) || !spec.security.authorization.empty() ||
-        std::ranges::find(used, kInterTls, &Port::name) != used.end()) {
-        return {.name = std::string(kInterTls),
-                .port = kInterTlsPort,
-                .type = "internal",
-                .tls = true,
-                .authentication = "tls"};
+    if (is_secured(spec) || (std::ranges::find(used, kInterTls, &Port::name) != used.end() &&
+                             !knows_admin_tls(input))) {
+        return listener_at({std::string(kInterTls), kInterTlsPort});
     }
     for (const ListenerSpec& listener : declared) {
         const bool is_shared = used.empty()
@@ -64,14 +65,33 @@ ListenerSpec wanted_between(const api::KafkaClusterSpec& spec, const std::vector
             return listener;
         }
     }
-    return plain_listener({std::string(kInterPlain), kInterPlainPort});
+    return listener_at({std::string(kInterPlain), kInterPlainPort});
 }
 
 std::string_view protocol_of(const ListenerSpec& listener) {
-    if (listener.authentication == "scram-sha-512") {
+    if (!listener.authentication.empty() && listener.authentication != "tls") {
         return listener.tls ? "SASL_SSL" : "SASL_PLAINTEXT";
     }
     return listener.tls ? "SSL" : "PLAINTEXT";
+}
+
+void add_oauth_settings(const ListenerSpec& listener, const auto& set) {
+    constexpr std::string_view kPackage = "org.apache.kafka.common.security.oauthbearer";
+    const api::ListenerOAuth& oauth = listener.oauth;
+    const std::string trust =
+        oauth.trusted_secret.empty()
+            ? ""
+            : fmt::format(R"( ssl.truststore.type="PEM" ssl.truststore.location="{}/{}")",
+                          resources::kCertificatesPath, oauth_entry(listener));
+    set("sasl.enabled.mechanisms", "OAUTHBEARER");
+    set("oauthbearer.sasl.jaas.config",
+        fmt::format("{}.OAuthBearerLoginModule required{};", kPackage, trust));
+    set("oauthbearer.sasl.server.callback.handler.class",
+        fmt::format("{}.OAuthBearerValidatorCallbackHandler", kPackage));
+    set("sasl.oauthbearer.jwks.endpoint.url", oauth.keys_url);
+    set("sasl.oauthbearer.expected.issuer", oauth.issuer);
+    set("sasl.oauthbearer.expected.audience", fmt::format("{}", fmt::join(oauth.audiences, ",")));
+    set("sasl.oauthbearer.sub.claim.name", oauth.user_claim.empty() ? "sub" : oauth.user_claim);
 }
 
 void add_login_settings(const ListenerSpec& listener, std::map<std::string, std::string>& entries) {
@@ -90,6 +110,8 @@ void add_login_settings(const ListenerSpec& listener, std::map<std::string, std:
     }
     if (listener.authentication == "tls") {
         set_store("truststore", listener.name == kInterTls ? kClusterCaEntry : kClientsCaEntry);
+    } else if (listener.authentication == "oauth") {
+        add_oauth_settings(listener, set);
     } else if (!listener.authentication.empty()) {
         set("sasl.enabled.mechanisms", "SCRAM-SHA-512");
         set("scram-sha-512.sasl.jaas.config",
@@ -101,14 +123,14 @@ void add_login_settings(const ListenerSpec& listener, std::map<std::string, std:
     }
 }
 
-std::string super_users(const api::KafkaCluster& cluster) {
+std::string super_users(const api::KafkaCluster& cluster, std::string_view more) {
     std::string users =
         fmt::format("User:CN={0},O={2};User:CN={1},O={2}", broker_common_name(cluster),
                     operator_common_name(cluster), kOrganization);
     for (const std::string& user : cluster.spec.security.super_users) {
         users += (user.starts_with("User:") ? ";" : ";User:") + user;
     }
-    return users;
+    return more.empty() ? users : fmt::format("{};{}", users, more);
 }
 
 }  // namespace
@@ -121,6 +143,10 @@ std::string operator_common_name(const api::KafkaCluster& cluster) {
     return cluster.metadata.name + "-operator";
 }
 
+std::string oauth_entry(const ListenerSpec& listener) {
+    return listener.name + "-oauth.crt";
+}
+
 std::string kafka_name(const ListenerSpec& listener) {
     std::string name = listener.name;
     for (char& c : name) {
@@ -130,23 +156,22 @@ std::string kafka_name(const ListenerSpec& listener) {
 }
 
 std::vector<ListenerSpec> listeners_of(const api::KafkaClusterSpec& spec) {
-    return spec.listeners.empty() ? std::vector{plain_listener({"plaintext", 9092})}
-                                  : spec.listeners;
+    return spec.listeners.empty() ? std::vector{listener_at({"plaintext", 9092})} : spec.listeners;
 }
 
 ListenerLayout listener_layout(const ClusterInput& input) {
     const std::vector<Port> used = ports_in_use(input);
-    const ListenerSpec wanted = wanted_between(input.cluster.spec, used);
+    const ListenerSpec wanted = wanted_between(input, used);
     ListenerLayout layout;
     layout.has_own_listener = wanted.name == kInterPlain || wanted.name == kInterTls;
-    layout.needs_certificates = wanted.tls;
     layout.listeners = {wanted};
     for (const Port& port : used) {
         if (port.name != wanted.name) {
-            layout.former.push_back(plain_listener(port));
+            layout.former.push_back(listener_at(port));
             layout.listeners.push_back(layout.former.back());
         }
     }
+    layout.needs_certificates = std::ranges::any_of(layout.listeners, &ListenerSpec::tls);
     const auto common = std::ranges::find_if(
         layout.listeners, [&input](const ListenerSpec& one) { return all_offer(input, one); });
     if (common != layout.listeners.end()) {
@@ -164,7 +189,8 @@ ListenerLayout listener_layout(const ClusterInput& input) {
 }
 
 std::map<std::string, std::string> listener_settings(const api::KafkaCluster& cluster,
-                                                     const ListenerLayout& layout) {
+                                                     const ListenerLayout& layout,
+                                                     std::string_view more_super_users) {
     std::map<std::string, std::string> entries;
     std::vector<std::string> protocols;
     for (const ListenerSpec& listener : layout.listeners) {
@@ -176,7 +202,7 @@ std::map<std::string, std::string> listener_settings(const api::KafkaCluster& cl
     // A broker that still speaks plain text has no name, and the authorizer would refuse it.
     if (!cluster.spec.security.authorization.empty() && layout.former.empty()) {
         entries["authorizer.class.name"] = "kafka.security.authorizer.AclAuthorizer";
-        entries["super.users"] = super_users(cluster);
+        entries["super.users"] = super_users(cluster, more_super_users);
     }
     return entries;
 }

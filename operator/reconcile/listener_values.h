@@ -18,7 +18,7 @@ struct ServiceView {
     std::string ingress;                  // name or address of its load balancer; empty: none
 };
 
-// The certificate that a broker needs.
+// The certificate that a node needs.
 struct WantedCertificate {
     resources::Node node;
     std::set<std::string> names;  // DNS names and addresses

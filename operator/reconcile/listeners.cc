@@ -6,6 +6,7 @@
 #include <charconv>
 
 #include "operator/reconcile/conditions.h"
+#include "operator/reconcile/inner_tls.h"
 #include "operator/reconcile/nodes.h"
 
 namespace millrace::kube_operator::reconcile {
@@ -243,6 +244,21 @@ std::string bootstrap_of(const ClusterInput& input, const ListenerSpec& listener
     return fmt::format("{}", fmt::join(addresses, ","));
 }
 
+// Empty when only brokers and the operator can change the ACLs and passwords there.
+std::string open_coordinators(const ClusterInput& input) {
+    if (!input.ensemble) {
+        return "whoever reaches the coordinators can change ACLs and passwords";
+    }
+    const api::CoordinatorEnsemble& ensemble = *input.ensemble;
+    const bool is_closed =
+        ensemble.status.tls == "Required" &&
+        api::find_condition(ensemble.status.conditions, "Unprotected") == nullptr;
+    return is_closed || !ensemble.spec.peers.empty()
+               ? ""
+               : "the coordinators, which hold ACLs and passwords, take every client: see tls and "
+                 "networkPolicyPeers of the CoordinatorEnsemble";
+}
+
 // Where somebody gets in without a login although that is hardly meant; none: nowhere.
 std::optional<api::Condition> open_ways(const ClusterInput& input, const ListenerLayout& layout) {
     const api::KafkaClusterSpec& spec = input.cluster.spec;
@@ -271,11 +287,8 @@ std::optional<api::Condition> open_ways(const ClusterInput& input, const Listene
     if (has_login && (closes || !layout.former.empty())) {
         ways.emplace_back("former listeners stay open until the brokers have been restarted");
     }
-    if (has_login && (!input.ensemble || input.ensemble->spec.peers.empty())) {
-        ways.emplace_back(input.ensemble
-                              ? "the coordinators, which hold ACLs and passwords, take every "
-                                "client: set networkPolicyPeers of the CoordinatorEnsemble"
-                              : "whoever reaches the coordinators can change ACLs and passwords");
+    if (const std::string way = open_coordinators(input); has_login && !way.empty()) {
+        ways.push_back(way);
     }
     if (ways.empty()) {
         return std::nullopt;
@@ -334,6 +347,7 @@ void plan_listeners(const ClusterInput& input, const std::vector<PoolNodes>& poo
             plan.certificates.push_back({*node, names_of(input, *node)});
         }
     }
+    plan.status.admin_tls = layout.needs_certificates && knows_admin_tls(input);
     plan.status.listeners.clear();
     for (const ListenerSpec& listener : listeners_of(input.cluster.spec)) {
         plan.status.listeners.push_back({listener.name, bootstrap_of(input, listener)});

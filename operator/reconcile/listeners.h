@@ -19,6 +19,9 @@ inline constexpr std::string_view kKeyStoreEntry = "key-store.pem";  // key, the
 inline constexpr std::string_view kClusterCaEntry = "cluster-ca.crt";
 inline constexpr std::string_view kClientsCaEntry = "clients-ca.crt";
 
+// The entry with the CA of a listener's OAuth provider.
+std::string oauth_entry(const api::ListenerSpec& listener);
+
 // The name of a listener as Kafka spells it, in capitals.
 std::string kafka_name(const api::ListenerSpec& listener);
 
@@ -35,9 +38,11 @@ struct ListenerLayout {
 };
 ListenerLayout listener_layout(const ClusterInput& input);
 
-// The settings that give the listeners their protocols, stores and logins, and those of the authorizer.
+// The settings that give the listeners their protocols, stores and logins, and those of the authorizer. more_super_users: a value of
+// super.users that holds too.
 std::map<std::string, std::string> listener_settings(const api::KafkaCluster& cluster,
-                                                     const ListenerLayout& layout);
+                                                     const ListenerLayout& layout,
+                                                     std::string_view more_super_users);
 
 // Gives a node its ports, its certificates and the arguments with its addresses. A listener whose address is not known is left out. Returns
 // what the node waits for; empty: nothing.

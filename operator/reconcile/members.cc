@@ -6,6 +6,7 @@
 #include <charconv>
 
 #include "lib/base/properties.h"
+#include "operator/reconcile/inner_tls.h"
 #include "operator/reconcile/lost_nodes.h"
 #include "operator/reconcile/nodes.h"
 
@@ -256,6 +257,7 @@ std::vector<Node> wanted_members(const EnsembleInput& input) {
     node.arguments = {fmt::format("{}/zoo.cfg", resources::kConfigPath), "-D",
                       fmt::format("clientPortAddress={}", resources::kAnyAddress), "-D",
                       fmt::format("admin.serverAddress={}", resources::kAnyAddress)};
+    give_member_tls(tls_step(input), node);
     node.ports = {{"client", resources::kClientPort}};
     std::ranges::copy(peer_ports(), std::back_inserter(node.ports));
     // An image that has kept its list once can do so, whatever the operator's own image is by now.

@@ -46,6 +46,13 @@ bool serves(const PodView& pod) {
     return pod.ready && !pod.deleting;
 }
 
+bool are_same(const std::vector<PodView>& before, const std::vector<PodView>& after) {
+    const auto state = [](const PodView& pod) {
+        return std::tie(pod.uid, pod.restarts, pod.ready, pod.deleting);
+    };
+    return std::ranges::equal(before, after, {}, state, state);
+}
+
 bool ended(const PodView& pod) {
     return !pod.deleting && (pod.phase == "Failed" || pod.phase == "Succeeded");
 }

@@ -16,6 +16,9 @@ std::string choose_image(const std::string& wanted, const std::string& in_use,
 // A pod that serves and is not going away.
 bool serves(const PodView& pod);
 
+// Whether no pod has come, gone, been restarted or changed its readiness between two looks.
+bool are_same(const std::vector<PodView>& before, const std::vector<PodView>& after);
+
 // A pod that ended for good: only a new one helps.
 bool ended(const PodView& pod);
 

@@ -62,6 +62,8 @@ struct PodView {
     bool is_stranded = false;           // machines would take it, but its volumes are elsewhere
     std::optional<std::string> resources{};  // its resources::kAnnotationResources
     std::string resize_problem{};            // why its machine does not resize it; empty: none
+    resources::TlsStep tls = resources::TlsStep::off;
+    bool has_coordinator_secret = false;
 };
 
 // A reconfiguration of an ensemble: one request, which is refused when the members are others by then.
@@ -146,12 +148,21 @@ struct NodeKnowledge {
     std::map<std::string, ClaimView> claims;
 };
 
+// The KafkaClusters that refer to an ensemble.
+struct EnsembleUsers {
+    std::int64_t clusters = 0;
+    bool is_secured = false;         // one of them is
+    bool has_plain_brokers = false;  // a pod of theirs calls the members in plain text
+    bool has_tls_brokers = false;
+};
+
 struct EnsembleInput {
     api::CoordinatorEnsemble ensemble;
     std::vector<PodView> pods;
     std::vector<MemberReport> reports;  // of the members that answered
     std::vector<api::ClusterNode> nodes;
     NodeKnowledge known;
+    EnsembleUsers users;
     std::string operator_digest;  // by which members know the operator: "user:hash"
     std::string roll_blocked_by;  // why nothing that serves may be restarted now; empty: it may
     Environment environment;

@@ -6,6 +6,7 @@
 #include "operator/reconcile/broker_nodes.h"
 #include "operator/reconcile/budget.h"
 #include "operator/reconcile/conditions.h"
+#include "operator/reconcile/inner_tls.h"
 #include "operator/reconcile/listeners.h"
 #include "operator/reconcile/live_settings.h"
 #include "operator/reconcile/members.h"
@@ -54,6 +55,9 @@ Coordinators find_coordinators(const ClusterInput& input) {
         return {"", condition("Ready", false, "WaitingForEnsemble",
                               fmt::format("CoordinatorEnsemble {} does not serve yet",
                                           cluster.spec.ensemble))};
+    }
+    if (std::string awaited = awaited_tls(input); !awaited.empty()) {
+        return {"", condition("Ready", false, "WaitingForEnsemble", std::move(awaited))};
     }
     return {members + chroot, {}};
 }

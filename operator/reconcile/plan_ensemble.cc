@@ -4,6 +4,7 @@
 
 #include "operator/reconcile/budget.h"
 #include "operator/reconcile/conditions.h"
+#include "operator/reconcile/inner_tls.h"
 #include "operator/reconcile/lost_nodes.h"
 #include "operator/reconcile/members.h"
 #include "operator/reconcile/nodes.h"
@@ -446,6 +447,7 @@ void build_ensemble(const EnsembleInput& input, std::vector<Node> nodes, Ensembl
     plan.status.observer_ids = members.observers.all;
     plan.status.client_endpoint = clients;
     plan_services(input, plan);
+    report_tls(input, plan.status);
     build_members(input, nodes, plan);
     end_former(input, plan);
     if (std::optional<MembersStep> step = next_step(input, nodes);

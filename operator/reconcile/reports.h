@@ -21,6 +21,7 @@ struct BrokerReport {
     std::int64_t offline_partitions = 0;
     std::int64_t under_replicated = 0;
     std::optional<NodeIds> cordoned{};  // in rising order; none: its image knows no cordon
+    bool knows_admin_tls = false;
 };
 
 // What a member of an ensemble says of itself, and of the ensemble, while it serves.
@@ -36,6 +37,8 @@ struct MemberReport {
     // Version of the configuration that names them; none: its image or its settings keep the members as they are.
     std::optional<std::int64_t> config;
     bool tells_observers = true;  // not so: its image keeps the observers as they are
+    // Its sessions without TLS; none: its image cannot close its ports to plain text.
+    std::optional<std::int64_t> plain_clients{};
 };
 
 // A number of partitions, and the first few by name.

@@ -1,6 +1,7 @@
 // One broker or coordinator as it is to be built: everything that its Kubernetes objects are made from. Pure values.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <map>
 #include <string>
@@ -20,6 +21,18 @@ struct Port {
 
 enum class Role { coordinator, broker };
 std::string_view name_of(Role role);
+
+// How far a node has come from plain text to mutual TLS. From the second step on its admin port asks for a certificate; brokers have the
+// first or the last.
+enum class TlsStep {
+    off,
+    accepted,  // on all ports, beside plain text
+    used,      // it calls other members with TLS
+    members,   // it takes nothing else from them
+    required,  // nor from clients
+};
+inline constexpr std::array<std::string_view, 5> kTlsStepNames{"off", "accepted", "used", "members",
+                                                               "required"};
 
 // The resource that owns an object; deleting it deletes the object.
 struct Owner {
@@ -48,6 +61,7 @@ inline constexpr std::string_view kAnnotationAbandoned = "millrace.dev/abandoned
 // Of a pod: the values of api::kAnnotationRestart that its cluster or ensemble, and its pool, had when it was made.
 inline constexpr std::string_view kAnnotationClusterRestart = "millrace.dev/cluster-restart";
 inline constexpr std::string_view kAnnotationPoolRestart = "millrace.dev/pool-restart";
+inline constexpr std::string_view kAnnotationTls = "millrace.dev/tls";  // of a pod; absent: off
 
 // Keys of zoo.cfg that name the members of an ensemble. A member needs them at its first start: their change asks for no restart.
 inline constexpr std::string_view kServerKeys = "server.";
@@ -98,6 +112,8 @@ struct Node {
     std::vector<std::string> arguments;  // of the binary
     std::vector<Port> ports;
     bool mounts_certificates = false;  // its Secret, at kCertificatesPath
+    TlsStep tls = TlsStep::off;
+    std::string coordinator_secret;  // with which a broker calls its coordinators; empty: none
 
     // "<cluster>-<pool>-<id>" or "<cluster>-coordinator-<id>": name of the pod, the claim and the ClusterNode.
     std::string name() const;
@@ -108,6 +124,9 @@ struct Node {
 
 inline constexpr std::string_view kConfigPath = "/etc/millrace";
 inline constexpr std::string_view kCertificatesPath = "/etc/millrace-tls";
+// Where Node::coordinator_secret is mounted, and the name of that volume.
+inline constexpr std::string_view kCoordinatorSecretPath = "/etc/millrace-coordinators";
+inline constexpr std::string_view kCoordinatorVolume = "coordinators";
 inline constexpr std::string_view kDataPath = "/var/lib/millrace";
 
 // Labels that select all nodes of a role in a cluster, as "a=b,c=d".

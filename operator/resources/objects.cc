@@ -93,6 +93,13 @@ json data_volume(const Node& node) {
     return {{"name", "data"}, {"persistentVolumeClaim", {{"claimName", claim_name(node)}}}};
 }
 
+void mount_secret(std::string_view volume, const std::string& secret, std::string_view path,
+                  json& spec) {
+    spec["volumes"].push_back({{"name", volume}, {"secret", {{"secretName", secret}}}});
+    spec["containers"][0]["volumeMounts"].push_back(
+        {{"name", volume}, {"mountPath", path}, {"readOnly", true}});
+}
+
 void mount_volumes(const Node& node, json& spec) {
     for (const Volume& volume : node.volumes) {
         if (!volume.is_mounted) {
@@ -274,6 +281,10 @@ std::string pod(const Node& node) {
     if (!node.resources.empty()) {
         meta["annotations"][kAnnotationResources] = node.resources;
     }
+    meta["annotations"].erase(std::string(kAnnotationTls));
+    if (node.tls != TlsStep::off) {
+        meta["annotations"][kAnnotationTls] = kTlsStepNames[static_cast<std::size_t>(node.tls)];
+    }
     if (!node.cluster_restart.empty()) {
         meta["annotations"][kAnnotationClusterRestart] = node.cluster_restart;
     }
@@ -292,10 +303,10 @@ std::string pod(const Node& node) {
                   {{{"name", "config"}, {"configMap", {{"name", config_map_name(node)}}}},
                    data_volume(node)}}};
     if (node.mounts_certificates) {
-        spec["volumes"].push_back(
-            {{"name", "tls"}, {"secret", {{"secretName", certificates_name(node)}}}});
-        spec["containers"][0]["volumeMounts"].push_back(
-            {{"name", "tls"}, {"mountPath", kCertificatesPath}, {"readOnly", true}});
+        mount_secret("tls", certificates_name(node), kCertificatesPath, spec);
+    }
+    if (!node.coordinator_secret.empty()) {
+        mount_secret(kCoordinatorVolume, node.coordinator_secret, kCoordinatorSecretPath, spec);
     }
     mount_volumes(node, spec);
     for (const auto& [name, text] : node.pod.spec) {

@@ -210,6 +210,18 @@ Result<WallTime> authority_end(const Authority& authority) {
     return end_of(signer.certificate);
 }
 
+Result<std::string> issuing_certificate(const Authority& authority) {
+    const Signer signer = TRY(signer_of(authority));
+    return pem_of(signer.certificate.get());
+}
+
+bool has_issued(const Authority& authority, const std::string& chain) {
+    const ErrorsCleared cleared;
+    const Result<Key> key = read_key(authority.key);
+    const Result<std::vector<Certificate>> all = read_certificates(chain);
+    return key && all && X509_verify(all->front().get(), key->get()) == 1;
+}
+
 Result<std::string> renewed(const Authority& authority, WallTime now, std::int64_t days) {
     const ErrorsCleared cleared;
     const Signer signer = TRY(signer_of(authority));
@@ -258,7 +270,9 @@ std::optional<WallTime> valid_until(const std::string& chain, const Authority& a
                               common_name.size());
     if (request.common_name != common_name.data() ||
         X509_check_issued(signer->certificate.get(), leaf) != X509_V_OK ||
-        X509_verify(leaf, signer->key.get()) != 1) {
+        X509_verify(leaf, signer->key.get()) != 1 ||
+        (all->size() > 1 && X509_self_signed(signer->certificate.get(), 0) != 1 &&
+         X509_cmp((*all)[1].get(), signer->certificate.get()) != 0)) {
         return std::nullopt;
     }
     const Names wanted = alternative_names(request.names);

@@ -36,6 +36,12 @@ Result<std::string> self_signed(const std::string& key, const CertificateRequest
 // The end of the certificate that issues. Errors: malformed, invalid_argument (none belongs to the key, or that one is no CA).
 Result<WallTime> authority_end(const Authority& authority);
 
+// The certificate that issues. Errors: as authority_end.
+Result<std::string> issuing_certificate(const Authority& authority);
+
+// Whether the key of the authority has signed the first certificate in chain.
+bool has_issued(const Authority& authority, const std::string& chain);
+
 // The certificate that issues, with other dates: it holds for all that was issued before. Errors: as authority_end; invalid_argument when
 // another CA has signed it.
 Result<std::string> renewed(const Authority& authority, WallTime now, std::int64_t days);
@@ -43,7 +49,8 @@ Result<std::string> renewed(const Authority& authority, WallTime now, std::int64
 // A new key and its certificate. Errors: as authority_end.
 Result<KeyPair> issue(const Authority& authority, const CertificateRequest& request);
 
-// The end of the first certificate in chain. None: the authority did not issue it, or it lacks the common name or one of the names.
+// The end of the first certificate in chain. None: the authority did not issue it, it lacks the common name or one of the names, or
+// it goes on with a former certificate of the authority.
 std::optional<WallTime> valid_until(const std::string& chain, const Authority& authority,
                                     const CertificateRequest& request);
 

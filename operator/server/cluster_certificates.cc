@@ -3,190 +3,142 @@
 #include <nlohmann/json.hpp>
 
 #include "operator/kube/json_text.h"
+#include "operator/reconcile/inner_tls.h"
 #include "operator/reconcile/listeners.h"
+#include "operator/server/authority.h"
 
 namespace millrace::kube_operator::server {
 namespace {
 
+using reconcile::kClientsCaEntry;
 using reconcile::kClusterCaEntry;
+using reconcile::kCoordinatorCaEntry;
 using reconcile::kKeyStoreEntry;
+using resources::Role;
 
-constexpr std::int64_t kAuthorityDays = 3650;
-// Clients that copied the certificate of a CA have this long to fetch the renewed one.
-constexpr std::int64_t kAuthorityRenewalDays = 730;
-constexpr std::string_view kBrokerRole = "broker";
-
-kube::ObjectName operator_secret(const kube::ObjectName& cluster) {
-    return {cluster.name_space, cluster.name + "-operator-tls"};
+kube::ObjectName operator_secret(const kube::ObjectName& cluster, Role role) {
+    return {cluster.name_space, role == Role::broker ? cluster.name + "-operator-tls"
+                                                     : reconcile::client_secret_name(cluster.name)};
 }
 
-template <class T>
-Result<T> about_secret(const std::string& name, Result<T> result) {
-    if (result) {
-        return result;
-    }
-    return fail(result.error().code, fmt::format("Secret {}: {}", name, result.error().message));
+std::string trusted_entry(Role role) {
+    return std::string(role == Role::broker ? kClusterCaEntry : kCoordinatorCaEntry);
 }
 
-// One reading of the certificates of a cluster; kept alive by the callbacks under way.
-class Loader : public std::enable_shared_from_this<Loader> {
- public:
-    using Done = std::move_only_function<void(Result<ClusterCertificates>)>;
-
-    Loader(World& world, api::KafkaCluster cluster, Done done)
-        : x_world(world),
-          x_cluster(std::move(cluster)),
-          x_done(std::move(done)),
-          x_cluster_ca(x_cluster.metadata.name, "cluster"),
-          x_clients_ca(x_cluster.metadata.name, "clients") {}
-
-    void run() {
-        std::vector<std::string> names{x_cluster_ca.key, x_cluster_ca.certificates,
-                                       x_clients_ca.key, x_clients_ca.certificates};
-        for (const api::ListenerSpec& listener : x_cluster.spec.listeners) {
-            if (!listener.certificate.secret.empty()) {
-                names.push_back(listener.certificate.secret);
-            }
+// Keeps the CA that issues for the nodes of a role.
+void load_node_authority(World& world, const kube::JsonPtr& object, WantedAuthority wanted,
+                         CertificatesLoaded then) {
+    const auto check = [&world, names = wanted.names, entry = std::string(wanted.trusted.name)](
+                           Result<Authority> kept) -> Result<ClusterCertificates> {
+        const Authority authority = TRY(std::move(kept));
+        if (authority.key.empty()) {
+            return fail(Errc::not_found,
+                        fmt::format("there is no Secret {} with a ca.key", names.key));
         }
-        read_secrets(x_world, x_cluster.metadata.namespace_name, std::move(names),
-                     [self = shared_from_this()](Result<Secrets> secrets) {
-                         if (!secrets) {
-                             self->x_done(fail(secrets.error()));
-                             return;
-                         }
-                         self->x_secrets = std::move(*secrets);
-                         self->next();
-                     });
-    }
-
- private:
-    void next() {
-        const api::ClusterSecurity& security = x_cluster.spec.security;
-        if (!(security.generates_cluster_ca && generate(x_cluster_ca)) &&
-            !(security.generates_clients_ca && generate(x_clients_ca))) {
-            x_done(collect());
-        }
-    }
-
-    // Takes the next step that a CA needs: its key, then its certificate. False: it needs none. Secrets of others are never changed.
-    bool generate(const AuthorityNames& names) {
-        const Authority authority = names.read(x_secrets);
-        const Secret* present = find(names.certificates);
-        if (present == nullptr && find(names.key) == nullptr) {
-            write(names.key, {{"ca.key", make_key()}});
-            return true;
-        }
-        const WallTime now = x_world.loop.wall_now();
-        const Result<WallTime> end = authority_end(authority);
-        if (present != nullptr && !(present->is_own(x_cluster.metadata.name, kBrokerRole) && end &&
-                                    is_due(*end, kAuthorityRenewalDays, now))) {
-            return false;
-        }
-        const Result<std::string> certificate =
-            present != nullptr
-                ? renewed(authority, now, kAuthorityDays)
-                : self_signed(authority.key, {.common_name = names.key,
-                                              .organization = std::string(reconcile::kOrganization),
-                                              .now = now,
-                                              .days = kAuthorityDays});
-        if (!certificate) {
-            return false;
-        }
-        SecretEntries entries = present == nullptr ? SecretEntries() : present->entries;
-        entries["ca.crt"] = *certificate;
-        entries.emplace("ca.password", make_password());
-        entries["ca.p12"] = *pkcs12_trust_store(*certificate, entries["ca.password"]);
-        write(names.certificates, std::move(entries));
-        return true;
-    }
-
-    // They have no owner: like claims, they stay for a cluster that comes back.
-    void write(const std::string& name, SecretEntries entries) {
-        write_secret(x_world,
-                     {{x_cluster.metadata.namespace_name, name},
-                      secret_labels(x_cluster.metadata.name, kBrokerRole),
-                      std::nullopt,
-                      std::move(entries)},
-                     find(name), [self = shared_from_this(), name](Result<Secret> stored) {
-                         if (!stored) {
-                             self->x_done(fail(stored.error()));
-                             return;
-                         }
-                         self->x_secrets[name] = std::move(*stored);
-                         self->next();
-                     });
-    }
-
-    const Secret* find(const std::string& name) const {
-        const auto found = x_secrets.find(name);
-        return found == x_secrets.end() ? nullptr : &found->second;
-    }
-
-    Status require(const std::string& name) const {
-        return find(name) != nullptr
-                   ? Status()
-                   : fail(Errc::not_found, fmt::format("there is no Secret {}", name));
-    }
-
-    Result<ClusterCertificates> collect() const {
-        for (const std::string& name :
-             {x_cluster_ca.key, x_cluster_ca.certificates, x_clients_ca.certificates}) {
-            TRY(require(name));
-        }
-        ClusterCertificates all{.cluster_ca = x_cluster_ca.read(x_secrets)};
-        const WallTime end =
-            TRY(about_secret(x_cluster_ca.certificates, authority_end(all.cluster_ca)));
-        if (is_due(end, 0, x_world.loop.wall_now())) {
+        const WallTime end = TRY(about_secret(names.certificates, authority_end(authority)));
+        if (is_due(end, 0, world.loop.wall_now())) {
             return fail(Errc::invalid_argument,
-                        fmt::format("Secret {}: the CA expired at {}; put a new certificate there",
-                                    x_cluster_ca.certificates, to_iso8601(end)));
+                        fmt::format("Secret {}: the CA expired at {}; it needs a new certificate",
+                                    names.certificates, to_iso8601(end)));
         }
-        const std::string clients = x_clients_ca.read(x_secrets).certificates;
-        if (!has_certificate(clients)) {
-            return fail(Errc::malformed, fmt::format("Secret {}: ca.crt holds no PEM certificate",
-                                                     x_clients_ca.certificates));
+        return ClusterCertificates{authority, {{entry, authority.certificates}}};
+    };
+    keep_authority(world, object, std::move(wanted),
+                   [check, then = std::move(then)](Result<Authority> kept) mutable {
+                       then(check(std::move(kept)));
+                   });
+}
+
+// Adds the stores that listeners take from Secrets of the user.
+Status add_listener_stores(const std::vector<api::ListenerSpec>& listeners, const Secrets& secrets,
+                           SecretEntries& entries) {
+    const auto read = [&secrets](const std::string& name, const std::string& entry,
+                                 std::string_view usually) -> Result<std::string> {
+        if (!secrets.contains(name)) {
+            return fail(Errc::not_found, "there is no Secret " + name);
         }
-        all.for_all_brokers = {{std::string(kClusterCaEntry), all.cluster_ca.certificates},
-                               {std::string(reconcile::kClientsCaEntry), clients}};
-        for (const api::ListenerSpec& listener : x_cluster.spec.listeners) {
-            const auto& [name, chain, key] = listener.certificate;
-            if (!name.empty()) {
-                TRY(require(name));
-                const KeyPair pair{find(name)->entry(key.empty() ? "tls.key" : key),
-                                   find(name)->entry(chain.empty() ? "tls.crt" : chain)};
-                all.for_all_brokers[listener.name + ".pem"] =
-                    TRY(about_secret(name, pem_key_store(pair)));
+        return secrets.at(name).entry(entry.empty() ? usually : entry);
+    };
+    for (const api::ListenerSpec& listener : listeners) {
+        if (const auto& [name, chain, key] = listener.certificate; !name.empty()) {
+            KeyPair pair;
+            pair.key = TRY(read(name, key, "tls.key"));
+            pair.chain = TRY(read(name, chain, "tls.crt"));
+            entries[listener.name + ".pem"] = TRY(about_secret(name, pem_key_store(pair)));
+        }
+        if (const std::string& name = listener.oauth.trusted_secret; !name.empty()) {
+            const std::string text = TRY(read(name, listener.oauth.trusted_entry, "ca.crt"));
+            if (!has_certificate(text)) {
+                return fail(Errc::malformed,
+                            fmt::format("Secret {}: the entry that listener {} names holds no PEM "
+                                        "certificate",
+                                        name, listener.name));
             }
+            entries[reconcile::oauth_entry(listener)] = text;
         }
-        return all;
     }
+    return {};
+}
 
-    World& x_world;
-    api::KafkaCluster x_cluster;
-    Done x_done;
-    AuthorityNames x_cluster_ca;
-    AuthorityNames x_clients_ca;
-    Secrets x_secrets;
-};
+void load_listener_stores(World& world, const api::KafkaCluster& cluster, ClusterCertificates all,
+                          CertificatesLoaded then) {
+    std::vector<std::string> names;
+    for (const api::ListenerSpec& listener : cluster.spec.listeners) {
+        names.insert(names.end(), {listener.certificate.secret, listener.oauth.trusted_secret});
+    }
+    std::erase(names, "");
+    read_secrets(world, cluster.metadata.namespace_name, std::move(names),
+                 [listeners = cluster.spec.listeners, all = std::move(all),
+                  then = std::move(then)](const Result<Secrets>& secrets) mutable {
+                     const Status added =
+                         secrets ? add_listener_stores(listeners, *secrets, all.for_all_nodes)
+                                 : fail(secrets.error());
+                     added ? then(std::move(all)) : then(fail(added.error()));
+                 });
+}
 
-// Issues key stores for one cluster and collects the actions that store them.
+void load_clients_authority(World& world, const kube::JsonPtr& object,
+                            const api::KafkaCluster& cluster, ClusterCertificates all,
+                            CertificatesLoaded then) {
+    const api::ClusterSecurity& security = cluster.spec.security;
+    keep_authority(world, object,
+                   {.cluster = kube::name_of(*object),
+                    .names = {cluster.metadata.name, "clients"},
+                    .spec = security.clients_ca,
+                    .overlap_s = security.terms.overlap_s,
+                    .trusted = {name_of(Role::broker), kClientsCaEntry},
+                    .issued = {kUserRole, "user.crt"}},
+                   [&world, cluster, all = std::move(all),
+                    then = std::move(then)](const Result<Authority>& clients) mutable {
+                       if (!clients) {
+                           then(fail(clients.error()));
+                           return;
+                       }
+                       all.for_all_nodes[std::string(kClientsCaEntry)] = clients->certificates;
+                       load_listener_stores(world, cluster, std::move(all), std::move(then));
+                   });
+}
+
+// Issues key stores for the nodes of one role and collects the actions that store them.
 struct Issuer {
     const World& world;
-    const api::KafkaCluster& cluster;
-    const Authority& authority;
+    kube::ObjectName cluster;
+    Role role;
+    const api::CertificateTerms& terms;
+    const ClusterCertificates& certificates;
     std::vector<reconcile::Action> actions{};
 
     // node: whose pod needs the Secret; empty: nobody's.
     void update(WantedSecret wanted, CertificateRequest request, const std::string& node) {
         request.organization = reconcile::kOrganization;
         request.now = world.loop.wall_now();
-        request.days = cluster.spec.security.validity_days;
+        request.days = terms.validity_days;
         const kube::JsonPtr cached = world.caches.find("Secret", wanted.name);
         const Secret before = cached ? read_secret(*cached) : Secret();
         std::string store = before.entry(kKeyStoreEntry);
-        if (is_due(valid_until(store, authority, request), cluster.spec.security.renew_before_days,
+        if (is_due(valid_until(store, certificates.authority, request), terms.renew_before_days,
                    request.now)) {
-            const Result<KeyPair> pair = issue(authority, request);
+            const Result<KeyPair> pair = issue(certificates.authority, request);
             if (!pair) {
                 actions.emplace_back(reconcile::Announce{
                     true, "CertificateNotIssued",
@@ -204,60 +156,159 @@ struct Issuer {
                 reconcile::ApplyObject{kube::to_text(secret_object(wanted)), cached ? "" : node});
         }
     }
+
+    void update_operator(resources::Owner owner, std::string common_name) {
+        update({operator_secret(cluster, role),
+                secret_labels(cluster.name, name_of(role)),
+                std::move(owner),
+                {{trusted_entry(role), certificates.authority.certificates}}},
+               {.common_name = std::move(common_name)}, "");
+    }
+
+    // The local mode has addresses in place of names, and so all of them in place of the wildcard that members have.
+    void add_addresses(const resources::Node& node,
+                       const std::vector<reconcile::WantedCertificate>& all,
+                       std::set<std::string>& names) const {
+        for (const reconcile::WantedCertificate& other : all) {
+            if (world.pod_address && (role == Role::coordinator || other.node.id == node.id)) {
+                names.insert(world.pod_address({cluster.name_space, other.node.name()}));
+            }
+        }
+    }
+
+    // holder: the kind of object, named after a node, that keeps the Secret of one that is not wanted.
+    void update_nodes(const std::vector<reconcile::WantedCertificate>& wanted,
+                      const std::string& common_name, std::string_view holder) {
+        std::set<std::string> needed;
+        for (auto [node, names] : wanted) {
+            add_addresses(node, wanted, names);
+            const std::string secret = *needed.insert(resources::certificates_name(node)).first;
+            update({{cluster.name_space, secret},
+                    node.labels(),
+                    node.owner,
+                    certificates.for_all_nodes},
+                   {.common_name = common_name, .names = std::move(names)}, node.name());
+        }
+        for (const kube::JsonPtr& object : world.caches.all("Secret", cluster.name_space)) {
+            const auto label = [&object](std::string_view key) {
+                return kube::text_at(*object, {"metadata", "labels", key});
+            };
+            const std::string secret = kube::name_of(*object).name;
+            const std::string node = secret.substr(0, secret.rfind('-'));
+            if (label(resources::kLabelCluster) == cluster.name &&
+                label(resources::kLabelRole) == name_of(role) &&
+                !label(resources::kLabelNodeId).empty() && !needed.contains(secret) &&
+                !world.caches.find(holder, {cluster.name_space, node})) {
+                actions.emplace_back(reconcile::DeleteObject{
+                    "Secret", secret, kube::text_at(*object, {"metadata", "uid"})});
+            }
+        }
+    }
 };
 
 }  // namespace
 
-void load_certificates(World& world, const api::KafkaCluster& cluster,
-                       std::move_only_function<void(Result<ClusterCertificates>)> then) {
-    std::make_shared<Loader>(world, cluster, std::move(then))->run();
+void load_certificates(World& world, const kube::JsonPtr& object, const api::KafkaCluster& cluster,
+                       CertificatesLoaded then) {
+    const api::ClusterSecurity& security = cluster.spec.security;
+    load_node_authority(
+        world, object,
+        {.cluster = kube::name_of(*object),
+         .names = {cluster.metadata.name, "cluster"},
+         .spec = security.cluster_ca,
+         .overlap_s = security.terms.overlap_s,
+         .trusted = {name_of(Role::broker), kClusterCaEntry},
+         .issued = {name_of(Role::broker), kKeyStoreEntry}},
+        [&world, object, cluster, then = std::move(then)](Result<ClusterCertificates> all) mutable {
+            all ? load_clients_authority(world, object, cluster, std::move(*all), std::move(then))
+                : then(std::move(all));
+        });
+}
+
+void load_certificates(World& world, const kube::JsonPtr& object,
+                       const api::CoordinatorEnsemble& ensemble, CertificatesLoaded then) {
+    load_node_authority(world, object,
+                        {.cluster = kube::name_of(*object),
+                         .names = {ensemble.metadata.name, "coordinator"},
+                         .spec = ensemble.spec.ca,
+                         .overlap_s = ensemble.spec.terms.overlap_s,
+                         .trusted = {name_of(Role::coordinator), kCoordinatorCaEntry},
+                         .issued = {name_of(Role::coordinator), kKeyStoreEntry}},
+                        std::move(then));
+}
+
+bool is_stale_read(const Error& error) {
+    return error.code == Errc::conflict || error.code == Errc::already_exists;
 }
 
 std::vector<reconcile::Action> certificate_actions(
     const World& world, const api::KafkaCluster& cluster, const ClusterCertificates& certificates,
     const std::vector<reconcile::WantedCertificate>& wanted) {
-    const kube::ObjectName name{cluster.metadata.namespace_name, cluster.metadata.name};
-    Issuer issuer{world, cluster, certificates.cluster_ca};
-    issuer.update({operator_secret(name),
-                   secret_labels(name.name, kBrokerRole),
-                   resources::Owner{"KafkaCluster", name.name, cluster.metadata.uid},
-                   {{std::string(kClusterCaEntry), certificates.cluster_ca.certificates}}},
-                  {.common_name = reconcile::operator_common_name(cluster)}, "");
-    std::set<std::string> needed;
-    for (auto [node, names] : wanted) {
-        if (world.pod_address) {
-            names.insert(world.pod_address({name.name_space, node.name()}));
-        }
-        const std::string secret = *needed.insert(resources::certificates_name(node)).first;
-        issuer.update(
-            {{name.name_space, secret}, node.labels(), node.owner, certificates.for_all_brokers},
-            {.common_name = reconcile::broker_common_name(cluster), .names = std::move(names)},
-            node.name());
-    }
-    for (const kube::JsonPtr& object : world.caches.all("Secret", name.name_space)) {
-        const auto label = [&object](std::string_view key) {
-            return kube::text_at(*object, {"metadata", "labels", key});
-        };
-        const std::string secret = kube::name_of(*object).name;
-        const std::string node = secret.substr(0, secret.rfind('-'));
-        if (label(resources::kLabelCluster) == name.name &&
-            !label(resources::kLabelNodeId).empty() && !needed.contains(secret) &&
-            !world.caches.find("ClusterNode", {name.name_space, node})) {
-            issuer.actions.emplace_back(reconcile::DeleteObject{
-                "Secret", secret, kube::text_at(*object, {"metadata", "uid"})});
-        }
-    }
+    const api::Metadata& own = cluster.metadata;
+    Issuer issuer{world,
+                  {own.namespace_name, own.name},
+                  Role::broker,
+                  cluster.spec.security.terms,
+                  certificates};
+    issuer.update_operator({"KafkaCluster", own.name, own.uid},
+                           reconcile::operator_common_name(cluster));
+    issuer.update_nodes(wanted, reconcile::broker_common_name(cluster), "ClusterNode");
+    return std::move(issuer.actions);
+}
+
+std::vector<reconcile::Action> certificate_actions(
+    const World& world, const api::CoordinatorEnsemble& ensemble,
+    const ClusterCertificates& certificates,
+    const std::vector<reconcile::WantedCertificate>& wanted) {
+    const api::Metadata& own = ensemble.metadata;
+    Issuer issuer{world,
+                  {own.namespace_name, own.name},
+                  Role::coordinator,
+                  ensemble.spec.terms,
+                  certificates};
+    issuer.update_operator({"CoordinatorEnsemble", own.name, own.uid}, own.name + "-client");
+    // The record of a member that has left stays.
+    issuer.update_nodes(wanted, own.name + "-coordinator", "Pod");
     return std::move(issuer.actions);
 }
 
 std::optional<LinkCredentials> operator_credentials(const Caches& caches,
-                                                    const kube::ObjectName& cluster) {
-    const kube::JsonPtr object = caches.find("Secret", operator_secret(cluster));
+                                                    const kube::ObjectName& cluster, Role role) {
+    const kube::JsonPtr object = caches.find("Secret", operator_secret(cluster, role));
     if (!object) {
         return std::nullopt;
     }
     const Secret secret = read_secret(*object);
-    return LinkCredentials{secret.entry(kKeyStoreEntry), secret.entry(kClusterCaEntry)};
+    return LinkCredentials{secret.entry(kKeyStoreEntry), secret.entry(trusted_entry(role))};
+}
+
+LinkCredentials ensemble_credentials(const Caches& caches, const kube::ObjectName& ensemble) {
+    const bool is_taken =
+        std::ranges::count(caches.pods(ensemble, Role::coordinator), resources::TlsStep::off,
+                           &reconcile::PodView::tls) == 0;
+    const auto own = operator_credentials(caches, ensemble, Role::coordinator);
+    return is_taken && own ? *own : LinkCredentials();
+}
+
+NodeProbe::Question admin_question(const Caches& caches, const std::string& name_space,
+                                   const reconcile::PodView& pod, std::string path) {
+    NodeProbe::Question question{
+        pod.ip,
+        pod.role == Role::broker ? resources::kBrokerAdminPort : resources::kCoordinatorAdminPort,
+        std::move(path)};
+    const auto own = pod.tls == resources::TlsStep::off
+                         ? std::nullopt
+                         : operator_credentials(caches, {name_space, pod.cluster}, pod.role);
+    if (own) {
+        // The pod is called by its address: its name may lead to the former pod for a while.
+        question.stores = {own->key_store, own->trusted,
+                           resources::node_host({.role = pod.role,
+                                                 .id = pod.node_id,
+                                                 .namespace_name = name_space,
+                                                 .cluster = pod.cluster,
+                                                 .pool = pod.pool})};
+    }
+    return question;
 }
 
 }  // namespace millrace::kube_operator::server

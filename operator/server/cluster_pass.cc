@@ -43,6 +43,7 @@ BrokerReport report_of(const nlohmann::json& answer) {
             report.cordoned->push_back(kube::number_at(id, {}, -1));
         }
     }
+    report.knows_admin_tls = kube::flag_at(answer, {"knowsAdminTls"});
     return report;
 }
 
@@ -245,26 +246,23 @@ struct RiskRound {
     PassDone done;
 };
 
-// Address of the broker that says it is the controller; empty: none does, or several.
-std::string controller_host(const ClusterInput& input) {
-    std::vector<std::string> hosts;
+// The pod of the broker that says it is the controller; null: none does, or several.
+const reconcile::PodView* controller_pod(const ClusterInput& input) {
+    std::vector<const reconcile::PodView*> pods;
     for (const BrokerReport& report : input.reports) {
         const auto pod =
             std::ranges::find(input.pods, report.broker_id, &reconcile::PodView::node_id);
         if (report.controller_id == report.broker_id && pod != input.pods.end()) {
-            hosts.push_back(pod->ip);
+            pods.push_back(&*pod);
         }
     }
-    return hosts.size() == 1 ? hosts.front() : "";
+    return pods.size() == 1 ? pods.front() : nullptr;
 }
 
 // The answers hold only for the pods as they were. If one has changed, another pass is queued already.
 void act_on_answers(World& world, RiskRound& round) {
-    const auto state = [](const reconcile::PodView& pod) {
-        return std::tie(pod.uid, pod.restarts, pod.ready, pod.deleting);
-    };
     const auto pods = world.caches.pods(kube::name_of(*round.object), resources::Role::broker);
-    if (std::ranges::equal(pods, round.input->pods, {}, state, state)) {
+    if (reconcile::are_same(pods, round.input->pods)) {
         act(world, round.object, round.input, decide(world, round.object, *round.input),
             std::move(round.done));
     } else {
@@ -273,32 +271,32 @@ void act_on_answers(World& world, RiskRound& round) {
 }
 
 void ask_controller(World& world, const std::shared_ptr<RiskRound>& round) {
-    const std::string host = controller_host(*round->input);
-    if (round->questions.empty() || host.empty()) {
+    const reconcile::PodView* pod = controller_pod(*round->input);
+    if (round->questions.empty() || pod == nullptr || pod->ip.empty()) {
         act_on_answers(world, *round);
         return;
     }
-    const std::string ids = fmt::format("{}", fmt::join(round->questions.back(), ","));
-    world.probe.ask_now(
-        {host, resources::kBrokerAdminPort, "/v1/restart-risk", {{"brokers", ids}}},
-        [&world, round](const Result<kube::JsonPtr>& answer) {
-            if (const auto risk = answer ? read_restart_risk(**answer) : std::nullopt) {
-                round->input->risks->emplace(round->questions.back(), *risk);
-                round->questions.pop_back();
-                // An answer may lead to further questions; none is asked twice.
-                if (round->questions.empty()) {
-                    round->questions = decide(world, round->object, *round->input).risk_questions;
-                }
-                ask_controller(world, round);
-                return;
+    NodeProbe::Question question = admin_question(
+        world.caches, round->input->cluster.metadata.namespace_name, *pod, "/v1/restart-risk");
+    question.query = {{"brokers", fmt::format("{}", fmt::join(round->questions.back(), ","))}};
+    world.probe.ask_now(question, [&world, round](const Result<kube::JsonPtr>& answer) {
+        if (const auto risk = answer ? read_restart_risk(**answer) : std::nullopt) {
+            round->input->risks->emplace(round->questions.back(), *risk);
+            round->questions.pop_back();
+            // An answer may lead to further questions; none is asked twice.
+            if (round->questions.empty()) {
+                round->questions = decide(world, round->object, *round->input).risk_questions;
             }
-            // Earlier answers are as old as this failure took.
-            round->input->risks->clear();
-            if (!answer && answer.error().code == Errc::unsupported) {
-                round->input->risks.reset();
-            }
-            act_on_answers(world, *round);
-        });
+            ask_controller(world, round);
+            return;
+        }
+        // Earlier answers are as old as this failure took.
+        round->input->risks->clear();
+        if (!answer && answer.error().code == Errc::unsupported) {
+            round->input->risks.reset();
+        }
+        act_on_answers(world, *round);
+    });
 }
 
 // Sends what the plan asks of the brokers, and plans again with their answers. The controller is asked last: what it says gets old first.
@@ -348,11 +346,14 @@ void gather_certificates(World& world, const kube::JsonPtr& object,
         ask_brokers(world, object, input, std::move(done));
         return;
     }
-    load_certificates(world, cluster,
+    load_certificates(world, object, cluster,
                       [&world, object, input,
                        done = std::move(done)](Result<ClusterCertificates> loaded) mutable {
                           if (loaded) {
                               input->certificates = std::move(*loaded);
+                          } else if (is_stale_read(loaded.error())) {
+                              done({{}, kWhileUnsettled});
+                              return;
                           } else {
                               input->certificates_problem = loaded.error().message;
                           }

@@ -1,5 +1,5 @@
 #include "operator/reconcile/nodes.h"
-#include "operator/server/pass.h"
+#include "operator/server/cluster_certificates.h"
 #include "operator/server/topic_watches.h"
 
 namespace millrace::kube_operator::server {
@@ -124,9 +124,12 @@ void run_drift_pass(World& world, const ObjectName& cluster, PassDone done) {
         return;
     }
     const std::optional<zk::ConnectString> coordinators = coordinators_of(world.caches, *read);
-    const TopicWatches::Changes changes = world.watches != nullptr && coordinators
-                                              ? world.watches->take(cluster, *coordinators)
-                                              : TopicWatches::Changes();
+    const LinkCredentials credentials =
+        ensemble_credentials(world.caches, {cluster.name_space, read->spec.ensemble});
+    const TopicWatches::Changes changes =
+        world.watches != nullptr && coordinators
+            ? world.watches->take(cluster, *coordinators, credentials)
+            : TopicWatches::Changes();
     std::make_shared<DriftPass>(world, cluster, link_to(world, *read), changes, std::move(done))
         ->look_at_next();
 }

@@ -18,8 +18,12 @@ Status status_of(zk::ErrorCode error) {
 
 // One request with a session of its own, which ends with the answer.
 struct Request : std::enable_shared_from_this<Request> {
-    Request(runtime::Loop& loop, runtime::Network& network, zk::ClientOptions options)
-        : loop(loop), client(loop, network, std::move(options), [](zk::SessionEvent) {}) {}
+    Request(const runtime::Runtime& runtime, std::unique_ptr<runtime::Network> tls,
+            zk::ClientOptions options)
+        : loop(runtime.loop),
+          secure(std::move(tls)),
+          client(loop, secure ? *secure : runtime.network, std::move(options),
+                 [](zk::SessionEvent) {}) {}
 
     void start(const reconcile::MembersChange& change, const std::string& login) {
         timer = loop.run_after(kAnswerMax, [self = shared_from_this()] {
@@ -50,6 +54,7 @@ struct Request : std::enable_shared_from_this<Request> {
     }
 
     runtime::Loop& loop;
+    std::unique_ptr<runtime::Network> secure;  // null: plain text
     zk::Client client;
     runtime::TimerId timer = runtime::TimerId::none;
     EnsembleLink::Done done;
@@ -58,12 +63,19 @@ struct Request : std::enable_shared_from_this<Request> {
 }  // namespace
 
 void EnsembleLink::change_members(const reconcile::MembersChange& change, const std::string& login,
-                                  Done done) {
+                                  const LinkCredentials& credentials, Done done) {
+    // Members are called by their addresses. Their CA lets nobody else be a server.
+    auto secure = secure_network(x_runtime, credentials, false);
+    if (!secure) {
+        done(fail(secure.error()));
+        return;
+    }
     zk::ClientOptions options;
     for (const std::string& host : change.hosts) {
         options.servers.servers.push_back({host, resources::kClientPort});
     }
-    const auto request = std::make_shared<Request>(x_loop, x_network, std::move(options));
+    const auto request =
+        std::make_shared<Request>(x_runtime, std::move(*secure), std::move(options));
     request->done = std::move(done);
     request->start(change, login);
 }

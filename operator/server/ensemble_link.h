@@ -5,6 +5,7 @@
 
 #include "lib/runtime/runtime.h"
 #include "operator/reconcile/plan.h"
+#include "operator/server/topic_link.h"
 
 namespace millrace::kube_operator::server {
 
@@ -12,18 +13,15 @@ class EnsembleLink {
  public:
     using Done = std::move_only_function<void(Status)>;
 
-    // Loop and network outlive the link.
-    EnsembleLink(runtime::Loop& loop, runtime::Network& network)
-        : x_loop(loop), x_network(network) {}
+    explicit EnsembleLink(runtime::Runtime runtime) : x_runtime(runtime) {}
 
-    // login: "user:password". Errors: conflict (the ensemble refuses; the message names ZooKeeper's code), timed_out. Without an error it was
-    // done, or the connection broke: whoever asks looks again.
+    // login: "user:password". Errors: conflict (the ensemble refuses; the message names ZooKeeper's code), timed_out, and those of
+    // secure_network. Without an error it was done, or the connection broke: whoever asks looks again.
     void change_members(const reconcile::MembersChange& change, const std::string& login,
-                        Done done);
+                        const LinkCredentials& credentials, Done done);
 
  private:
-    runtime::Loop& x_loop;
-    runtime::Network& x_network;
+    runtime::Runtime x_runtime;
 };
 
 }  // namespace millrace::kube_operator::server

@@ -5,14 +5,43 @@
 #include "lib/zk/acl.h"
 #include "operator/kube/json_text.h"
 #include "operator/reconcile/budget.h"
+#include "operator/reconcile/inner_tls.h"
 #include "operator/reconcile/nodes.h"
-#include "operator/server/pass.h"
+#include "operator/server/cluster_certificates.h"
 
 namespace millrace::kube_operator::server {
 namespace {
 
-using reconcile::EnsembleInput;
 using reconcile::EnsemblePlan;
+
+// What a pass has gathered. Keys are kept out of the plan.
+struct EnsembleInput : reconcile::EnsembleInput {
+    std::optional<ClusterCertificates> certificates;
+};
+
+reconcile::EnsembleUsers users_of(const Caches& caches, const kube::ObjectName& ensemble) {
+    reconcile::EnsembleUsers users;
+    for (const kube::JsonPtr& object : caches.all("KafkaCluster", ensemble.name_space)) {
+        if (kube::text_at(*object, {"spec", "ensembleRef", "name"}) != ensemble.name) {
+            continue;
+        }
+        const Result<api::KafkaCluster> cluster = read_resource<api::KafkaCluster>(object);
+        users.clusters += cluster ? 1 : 0;
+        users.is_secured |= cluster && reconcile::is_secured(cluster->spec);
+        for (const auto& pod : caches.pods(kube::name_of(*object), resources::Role::broker)) {
+            (pod.has_coordinator_secret ? users.has_tls_brokers : users.has_plain_brokers) = true;
+        }
+    }
+    return users;
+}
+
+// A cluster that is applied together with its ensemble arrives a moment later. Members that began in plain text would need four rolls.
+bool awaits_cluster(const nlohmann::json& object, const EnsembleInput& input) {
+    constexpr std::int64_t kMillis = 2000;  // the time of creation is cut to whole seconds
+    const auto created = api::parse_time(kube::text_at(object, {"metadata", "creationTimestamp"}));
+    return input.ensemble.spec.tls == "Auto" && input.users.clusters == 0 && input.nodes.empty() &&
+           created && std::abs(input.environment.now.millis - created->millis) < kMillis;
+}
 
 Duration pause_after(const EnsemblePlan& plan) {
     const api::Condition* ready = api::find_condition(plan.status.conditions, "Ready");
@@ -35,6 +64,11 @@ void perform(World& world, Decided decided, PassDone done) {
     const kube::JsonPtr object = decided.object;
     const Duration again = pause_after(decided.plan);
     std::vector<reconcile::Action> actions = std::move(decided.plan.actions);
+    if (const EnsembleInput& input = *decided.input; input.certificates) {
+        const auto first = certificate_actions(world, input.ensemble, *input.certificates,
+                                               reconcile::member_certificates(input));
+        actions.insert(actions.begin(), first.begin(), first.end());
+    }
     auto report = [&world,
                    decided = std::move(decided)](std::vector<reconcile::Refusal> refusals) mutable {
         EnsemblePlan& plan = decided.plan;
@@ -70,18 +104,18 @@ void act(World& world, const kube::JsonPtr& object, const std::shared_ptr<Ensemb
     const reconcile::MembersChange change = *decided.plan.change;
     log_info("operator", "{}: members join: [{}], leave: [{}]", key.name.to_string(),
              change.joining, change.leaving);
-    world.ensembles.change_members(change, world.key.login(key.name),
-                                   [&world, decided = std::move(decided),
-                                    done = std::move(done)](const Status& changed) mutable {
-                                       // What members said before is outdated.
-                                       world.probe.outdate();
-                                       if (!changed) {
-                                           decided.refused = {
-                                               "", std::string(reconcile::kMembersChangeFailed),
-                                               changed.error().message};
-                                       }
-                                       perform(world, std::move(decided), std::move(done));
-                                   });
+    world.ensembles.change_members(
+        change, world.key.login(key.name), ensemble_credentials(world.caches, key.name),
+        [&world, decided = std::move(decided),
+         done = std::move(done)](const Status& changed) mutable {
+            // What members said before is outdated.
+            world.probe.outdate();
+            if (!changed) {
+                decided.refused = {"", std::string(reconcile::kMembersChangeFailed),
+                                   changed.error().message};
+            }
+            perform(world, std::move(decided), std::move(done));
+        });
 }
 
 std::vector<std::int64_t> ids_in(const nlohmann::json& list) {
@@ -121,6 +155,9 @@ std::vector<reconcile::MemberReport> reports_of(const std::vector<reconcile::Pod
         }
         std::erase_if(report.observers, [](std::int64_t id) { return id < api::kFirstObserver; });
         report.tells_observers = told.contains("observers");
+        if (told.contains("plainClients")) {
+            report.plain_clients = kube::number_at(told, {"plainClients"});
+        }
         const std::string config = kube::text_at(told, {"config"});
         if (config.starts_with("0x")) {
             std::int64_t version = 0;
@@ -132,13 +169,40 @@ std::vector<reconcile::MemberReport> reports_of(const std::vector<reconcile::Pod
     return reports;
 }
 
+// It comes last, since what members say decides whether they are to have TLS. Without certificates they go on as with refused settings.
+void gather_certificates(World& world, const kube::JsonPtr& object,
+                         const std::shared_ptr<EnsembleInput>& input, PassDone done) {
+    const api::CoordinatorEnsemble& ensemble = input->ensemble;
+    if (ensemble.spec.paused || ensemble.metadata.deleting() ||
+        reconcile::member_certificates(*input).empty()) {
+        act(world, object, input, std::move(done));
+        return;
+    }
+    auto take = [&world, object, input,
+                 done = std::move(done)](Result<ClusterCertificates> loaded) mutable {
+        // What members said holds only for the pods as they were.
+        const auto pods = world.caches.pods(kube::name_of(*object), resources::Role::coordinator);
+        if (!reconcile::are_same(pods, input->pods) || (!loaded && is_stale_read(loaded.error()))) {
+            done({{}, kWhileUnsettled});
+            return;
+        }
+        if (loaded) {
+            input->certificates = std::move(*loaded);
+        } else {
+            input->known.refused_settings.emplace("", loaded.error().message);
+        }
+        act(world, object, input, std::move(done));
+    };
+    load_certificates(world, object, ensemble, std::move(take));
+}
+
 void ask_members(World& world, const kube::JsonPtr& object,
                  const std::shared_ptr<EnsembleInput>& input, PassDone done) {
     ask_nodes(
         world, kube::name_of(*object), resources::Role::coordinator, input->pods, input->known,
         [&world, object, input, done = std::move(done)](const NodeProbe::Answers& answers) mutable {
             input->reports = reports_of(input->pods, answers);
-            act(world, object, input, std::move(done));
+            gather_certificates(world, object, input, std::move(done));
         });
 }
 
@@ -166,6 +230,11 @@ void run_ensemble_pass(World& world, const kube::ObjectName& name, PassDone done
     input->environment = world.environment();
     input->nodes = nodes_of(world.caches, name, resources::Role::coordinator);
     input->known = knowledge_of(world.caches, name, resources::Role::coordinator, "zoo.cfg");
+    input->users = users_of(world.caches, name);
+    if (awaits_cluster(*object, *input)) {
+        done({{}, 250ms});
+        return;
+    }
     const auto hash = input->ensemble.spec.config.find("DigestAuthenticationProvider.digestAlg");
     const Result<std::string> digest = zk::digest_id(
         world.key.login(name), hash == input->ensemble.spec.config.end() ? "SHA1" : hash->second);

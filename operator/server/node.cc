@@ -43,9 +43,9 @@ Node::Node(runtime::Runtime runtime, kube::Client& client, runtime::Metrics& met
       x_applier(*x_client, x_caches, x_events),
       x_probe(runtime.loop),
       x_links(runtime),
-      x_ensembles(runtime.loop, runtime.network),
+      x_ensembles(runtime),
       x_key(runtime.loop, *x_client, x_options.key),
-      x_watches(std::make_shared<TopicWatches>(runtime.loop, runtime.network,
+      x_watches(std::make_shared<TopicWatches>(runtime,
                                                [this](const kube::ObjectName& cluster) {
                                                    x_topic_queue.add_at(
                                                        WorkKey{Subject::drift, cluster}.to_string(),

@@ -21,17 +21,26 @@ kube::JsonPtr read_answer(const Result<runtime::HttpResponse>& response) {
 
 std::string url_of(const NodeProbe::Question& question) {
     const bool is_v6 = question.host.find(':') != std::string::npos;
-    return is_v6 ? fmt::format("http://[{}]:{}", question.host, question.port)
-                 : fmt::format("http://{}:{}", question.host, question.port);
+    return fmt::format(fmt::runtime(is_v6 ? "{}://[{}]:{}" : "{}://{}:{}"),
+                       question.stores.key_store.empty() ? "http" : "https", question.host,
+                       question.port);
+}
+
+// Other stores get another client. The former one may have questions under way, and is forgotten later.
+std::string key_of(const NodeProbe::Question& question) {
+    const auto& [key_store, trusted, name] = question.stores;
+    return fmt::format("{} {} {}", url_of(question), name,
+                       std::hash<std::string>()(key_store + trusted));
 }
 
 }  // namespace
 
-NodeProbe::Node& NodeProbe::node_at(const std::string& url) {
-    Node& node = x_nodes[url];
+NodeProbe::Node& NodeProbe::node_at(const Question& question) {
+    Node& node = x_nodes[key_of(question)];
     if (!node.http) {
         runtime::HttpClientOptions options;
-        options.base_url = url;
+        options.base_url = url_of(question);
+        options.stores = question.stores;
         options.connect_timeout = x_limits.timeout;
         options.read_timeout = x_limits.timeout;
         options.response_bytes_max = kAnswerBytesMax;
@@ -58,18 +67,18 @@ void NodeProbe::outdate() {
 
 void NodeProbe::ask_now(const Question& question, std::function<void(Result<kube::JsonPtr>)> then) {
     runtime::HttpRequest request{.path = question.path, .query = question.query};
-    node_at(url_of(question))
-        .http->request(std::move(request),
-                       [then = std::move(then)](const Result<runtime::HttpResponse>& response) {
-                           constexpr int kNotFound = 404;
-                           if (const kube::JsonPtr answer = read_answer(response)) {
-                               then(answer);
-                           } else if (response && response->status == kNotFound) {
-                               then(fail(Errc::unsupported, "the node lacks the call"));
-                           } else {
-                               then(fail(Errc::busy, "the node gave no answer"));
-                           }
-                       });
+    node_at(question).http->request(
+        std::move(request),
+        [then = std::move(then)](const Result<runtime::HttpResponse>& response) {
+            constexpr int kNotFound = 404;
+            if (const kube::JsonPtr answer = read_answer(response)) {
+                then(answer);
+            } else if (response && response->status == kNotFound) {
+                then(fail(Errc::unsupported, "the node lacks the call"));
+            } else {
+                then(fail(Errc::busy, "the node gave no answer"));
+            }
+        });
 }
 
 void NodeProbe::ask(const std::vector<Question>& questions, Done done) {
@@ -83,26 +92,26 @@ void NodeProbe::ask(const std::vector<Question>& questions, Done done) {
         }
     };
     for (const Question& question : questions) {
-        const std::string url = url_of(question);
-        Node& node = node_at(url);
+        Node& node = node_at(question);
         if (node.answer && x_loop.now() - node.answered < x_limits.fresh_for) {
             round->answers[question.host] = node.answer;
             continue;
         }
         ++round->open;
         runtime::HttpRequest request{.path = question.path, .query = question.query};
-        node.http->request(std::move(request), [this, round, finish, host = question.host, url,
-                                                asked = x_outdated](const auto& response) {
-            const kube::JsonPtr answer = read_answer(response);
-            if (answer) {
-                round->answers[host] = answer;
-            }
-            if (answer && asked == x_outdated) {
-                x_nodes[url].answer = answer;
-                x_nodes[url].answered = x_loop.now();
-            }
-            finish(round);
-        });
+        node.http->request(std::move(request),
+                           [this, round, finish, host = question.host, key = key_of(question),
+                            asked = x_outdated](const auto& response) {
+                               const kube::JsonPtr answer = read_answer(response);
+                               if (answer) {
+                                   round->answers[host] = answer;
+                               }
+                               if (answer && asked == x_outdated) {
+                                   x_nodes[key].answer = answer;
+                                   x_nodes[key].answered = x_loop.now();
+                               }
+                               finish(round);
+                           });
     }
     finish(round);
 }

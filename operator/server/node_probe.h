@@ -29,6 +29,7 @@ class NodeProbe {
         std::int64_t port = 0;
         std::string path;  // the same for all questions of a port
         std::map<std::string, std::string> query{};
+        runtime::HttpClientOptions::Stores stores{};  // empty: plain text
     };
 
     explicit NodeProbe(runtime::Loop& loop, ProbeLimits limits = {})
@@ -54,12 +55,12 @@ class NodeProbe {
         Done done;
     };
 
-    Node& node_at(const std::string& url);
+    Node& node_at(const Question& question);
     void forget_silent();
 
     runtime::Loop& x_loop;
     ProbeLimits x_limits;
-    std::map<std::string, Node> x_nodes;  // by URL
+    std::map<std::string, Node> x_nodes;  // by URL and stores
     std::uint64_t x_outdated = 0;         // how often: answers to earlier questions are not kept
 };
 

@@ -34,7 +34,9 @@ std::shared_ptr<TopicLink> link_to(World& world, const api::KafkaCluster& cluste
         endpoints.push_back({is_tls && !world.pod_address ? resources::node_host(node) : pod.ip,
                              static_cast<std::uint16_t>(port.number)});
     }
-    const auto credentials = is_tls ? operator_credentials(world.caches, name) : LinkCredentials();
+    const auto credentials = is_tls
+                                 ? operator_credentials(world.caches, name, resources::Role::broker)
+                                 : LinkCredentials();
     return credentials ? world.links.find(name, endpoints, *credentials) : nullptr;
 }
 
@@ -144,9 +146,8 @@ void ask_nodes(World& world, const kube::ObjectName& cluster, resources::Role ro
     std::vector<NodeProbe::Question> questions;
     for (const reconcile::PodView& pod : pods) {
         if (pod.phase == "Running" && !pod.ip.empty() && !pod.deleting) {
-            questions.push_back(
-                {pod.ip, is_broker ? resources::kBrokerAdminPort : resources::kCoordinatorAdminPort,
-                 is_broker ? "/v1/status" : "/v1/quorum"});
+            questions.push_back(admin_question(world.caches, cluster.name_space, pod,
+                                               is_broker ? "/v1/status" : "/v1/quorum"));
         }
     }
     world.probe.ask(questions, [&world, cluster, role, &pods, &known,

@@ -130,8 +130,14 @@ void read_requests(const json& pod, reconcile::PodView& view) {
     }
     view.cluster_restart = text_at(annotations, {resources::kAnnotationClusterRestart});
     view.pool_restart = text_at(annotations, {resources::kAnnotationPoolRestart});
+    const auto& steps = resources::kTlsStepNames;
+    const auto step = std::ranges::find(steps, text_at(annotations, {resources::kAnnotationTls}));
+    if (step != steps.end()) {
+        view.tls = static_cast<resources::TlsStep>(step - steps.begin());
+    }
     for (const json& volume : value_at(pod, {"spec", "volumes"})) {
         const std::string name = text_at(volume, {"name"});
+        view.has_coordinator_secret |= name == resources::kCoordinatorVolume;
         if (name.starts_with(resources::kVolumePrefix)) {
             view.volumes.insert(integer_in(name.substr(resources::kVolumePrefix.size())));
         }

@@ -29,6 +29,9 @@ Secret read_secret(const json& object) {
     for (const auto& [name, value] : kube::value_at(object, {"metadata", "labels"}).items()) {
         secret.labels[name] = kube::text_at(value, {});
     }
+    for (const auto& [name, value] : kube::value_at(object, {"metadata", "annotations"}).items()) {
+        secret.annotations.insert(name);
+    }
     return secret;
 }
 
@@ -102,6 +105,9 @@ void write_secret(World& world, const WantedSecret& wanted, const Secret* before
         return;
     }
     object["metadata"]["resourceVersion"] = before->resource_version;
+    if (before->annotations.contains(std::string(wanted.dropped_annotation))) {
+        object["metadata"]["annotations"][wanted.dropped_annotation] = nullptr;
+    }
     for (const auto& [name, value] : before->entries) {
         if (!wanted.entries.contains(name)) {
             object["data"][name] = nullptr;

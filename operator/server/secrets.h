@@ -13,6 +13,7 @@ struct Secret {
     std::map<std::string, std::string> labels;
     std::string uid;
     std::string resource_version;
+    std::set<std::string> annotations{};  // their names
 
     // Empty when it is absent.
     std::string entry(std::string_view name) const;
@@ -35,6 +36,7 @@ struct WantedSecret {
     std::map<std::string, std::string> labels;
     std::optional<resources::Owner> owner;
     SecretEntries entries;
+    std::string_view dropped_annotation{};  // write_secret removes it; may be empty
 };
 std::map<std::string, std::string> secret_labels(const std::string& cluster, std::string_view role);
 nlohmann::json secret_object(const WantedSecret& wanted);
@@ -44,10 +46,19 @@ nlohmann::json secret_object(const WantedSecret& wanted);
 void write_secret(World& world, const WantedSecret& wanted, const Secret* before,
                   std::move_only_function<void(Result<Secret>)> then);
 
+// An error gets the name of the Secret before its message.
+template <class T>
+Result<T> about_secret(const std::string& name, Result<T> result) {
+    if (result) {
+        return result;
+    }
+    return fail(result.error().code, "Secret " + name + ": " + result.error().message);
+}
+
 // 32 letters and digits.
 std::string make_password();
 
-// The two Secrets of a CA, named as Strimzi names them. purpose: "cluster" or "clients".
+// The two Secrets of a CA, named as Strimzi names them. purpose: "cluster", "clients" or "coordinator".
 struct AuthorityNames {
     AuthorityNames(const std::string& cluster, std::string_view purpose);
     std::string key;           // entry ca.key

@@ -337,6 +337,22 @@ void TopicLink::remove(const reconcile::DeleteTopic& topic, Callback<void> then)
          .error_of = [](const auto& response) { return controller_error(response.responses); }});
 }
 
+Result<std::unique_ptr<runtime::Network>> secure_network(const runtime::Runtime& runtime,
+                                                         const LinkCredentials& credentials,
+                                                         bool checks_names) {
+    if (credentials == LinkCredentials()) {
+        return std::unique_ptr<runtime::Network>();
+    }
+    tls::Settings settings;
+    settings.key_store.text = credentials.key_store;
+    settings.trust_store.text = credentials.trusted;
+    settings.verify_server_name = checks_names;
+    auto context = TRY(tls::Context::load(runtime.files, settings));
+    return tls::make_network(
+        runtime.loop, runtime.network,
+        std::make_shared<tls::ReloadingContext>("the operator", std::move(context)));
+}
+
 std::shared_ptr<TopicLink> TopicLinks::find(const kube::ObjectName& cluster,
                                             const std::vector<runtime::Endpoint>& bootstrap,
                                             const LinkCredentials& credentials) {
@@ -345,24 +361,14 @@ std::shared_ptr<TopicLink> TopicLinks::find(const kube::ObjectName& cluster,
         return entry.link;
     }
     entry = {bootstrap, credentials, nullptr, std::move(entry.seen)};
-    std::unique_ptr<runtime::Network> secure;
-    if (credentials != LinkCredentials()) {
-        tls::Settings settings;
-        settings.key_store.text = credentials.key_store;
-        settings.trust_store.text = credentials.trusted;
-        auto context = tls::Context::load(x_runtime.files, settings);
-        if (!context) {
-            log_warning("operator",
-                        "KafkaCluster {}: the operator's certificate cannot be used: {}",
-                        cluster.to_string(), context.error().message);
-            return nullptr;
-        }
-        secure = tls::make_network(
-            x_runtime.loop, x_runtime.network,
-            std::make_shared<tls::ReloadingContext>(cluster.to_string(), std::move(*context)));
+    auto secure = secure_network(x_runtime, credentials, true);
+    if (!secure) {
+        log_warning("operator", "KafkaCluster {}: the operator's certificate cannot be used: {}",
+                    cluster.to_string(), secure.error().message);
+        return nullptr;
     }
     entry.link = std::make_shared<TopicLink>(x_runtime.loop, x_runtime.network, bootstrap,
-                                             std::move(secure));
+                                             std::move(*secure));
     return entry.link;
 }
 

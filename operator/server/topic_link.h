@@ -25,13 +25,19 @@ struct TopicRefusal {
 // "INVALID_REPLICATION_FACTOR" as reasons of conditions are spelled: "InvalidReplicationFactor".
 std::string reason_of(kafka::ErrorCode code);
 
-// What the operator shows and trusts where brokers speak TLS; PEM. Empty: plain text.
+// What the operator shows and trusts where nodes speak TLS; PEM. Empty: plain text.
 struct LinkCredentials {
     std::string key_store;
     std::string trusted;
 
     bool operator==(const LinkCredentials&) const = default;
 };
+
+// A network that speaks TLS with them; null for empty ones. checks_names: a certificate must name the host that is called. Errors: those
+// of tls::Context::load.
+Result<std::unique_ptr<runtime::Network>> secure_network(const runtime::Runtime& runtime,
+                                                         const LinkCredentials& credentials,
+                                                         bool checks_names);
 
 // Equal for equal observations.
 std::size_t digest_of(const std::optional<reconcile::ObservedTopic>& topic);

@@ -15,11 +15,15 @@ constexpr std::array<std::string_view, 2> kFolders{"/brokers/topics", "/config/t
 // One session. It makes no request after those for its watches.
 class TopicWatches::Watch {
  public:
-    Watch(runtime::Loop& loop, runtime::Network& network, const zk::ConnectString& coordinators,
+    Watch(const runtime::Runtime& runtime, const zk::ConnectString& coordinators,
+          LinkCredentials credentials, std::unique_ptr<runtime::Network> secure,
           std::function<void()> on_change)
         : x_coordinators(coordinators),
           x_on_change(std::move(on_change)),
-          x_client(loop, network, {.servers = coordinators}, [this](zk::SessionEvent) { miss(); }) {
+          x_credentials(std::move(credentials)),
+          x_secure(std::move(secure)),
+          x_client(runtime.loop, x_secure ? *x_secure : runtime.network, {.servers = coordinators},
+                   [this](zk::SessionEvent) { miss(); }) {
         x_client.start();
         for (const std::string_view folder : kFolders) {
             x_client.add_watch(
@@ -34,8 +38,10 @@ class TopicWatches::Watch {
     }
 
     // Whether a new session would do better.
-    bool is_outdated(const zk::ConnectString& coordinators) const {
-        return x_is_broken || x_client.expired() || x_coordinators.chroot != coordinators.chroot ||
+    bool is_outdated(const zk::ConnectString& coordinators,
+                     const LinkCredentials& credentials) const {
+        return x_is_broken || x_credentials != credentials || x_client.expired() ||
+               x_coordinators.chroot != coordinators.chroot ||
                (!x_client.connected() && x_coordinators.servers != coordinators.servers);
     }
 
@@ -78,20 +84,28 @@ class TopicWatches::Watch {
     std::size_t x_watches = 0;
     bool x_is_complete = false;
     bool x_is_broken = false;
+    LinkCredentials x_credentials;
+    std::unique_ptr<runtime::Network> x_secure;  // null: plain text
     zk::Client x_client;
 };
 
-TopicWatches::TopicWatches(runtime::Loop& loop, runtime::Network& network,
+TopicWatches::TopicWatches(runtime::Runtime runtime,
                            std::function<void(const kube::ObjectName&)> on_change)
-    : x_loop(loop), x_network(network), x_on_change(std::move(on_change)) {}
+    : x_runtime(runtime), x_on_change(std::move(on_change)) {}
 
 TopicWatches::~TopicWatches() = default;
 
 TopicWatches::Changes TopicWatches::take(const kube::ObjectName& cluster,
-                                         const zk::ConnectString& coordinators) {
+                                         const zk::ConnectString& coordinators,
+                                         const LinkCredentials& credentials) {
     std::unique_ptr<Watch>& watch = x_watches[cluster];
-    if (!watch || watch->is_outdated(coordinators)) {
-        watch = std::make_unique<Watch>(x_loop, x_network, coordinators,
+    if (!watch || watch->is_outdated(coordinators, credentials)) {
+        auto secure = secure_network(x_runtime, credentials, false);
+        if (!secure) {
+            forget(cluster);
+            return {};
+        }
+        watch = std::make_unique<Watch>(x_runtime, coordinators, credentials, std::move(*secure),
                                         [this, cluster] { x_on_change(cluster); });
     }
     return watch->take();

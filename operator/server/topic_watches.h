@@ -9,6 +9,7 @@
 #include "lib/runtime/runtime.h"
 #include "lib/zk/connect_string.h"
 #include "operator/kube/client.h"
+#include "operator/server/topic_link.h"
 
 namespace millrace::kube_operator::server {
 
@@ -25,13 +26,14 @@ class TopicWatches {
         std::set<std::string> topics{};
     };
 
-    // on_change: there is something to take. Loop and network outlive the watches.
-    TopicWatches(runtime::Loop& loop, runtime::Network& network,
+    // on_change: there is something to take.
+    TopicWatches(runtime::Runtime runtime,
                  std::function<void(const kube::ObjectName& cluster)> on_change);
     ~TopicWatches();
 
     // Begins to watch if nobody does. Coordinators that refuse it, as ZooKeeper before 3.6 does, leave is_watched false.
-    Changes take(const kube::ObjectName& cluster, const zk::ConnectString& coordinators);
+    Changes take(const kube::ObjectName& cluster, const zk::ConnectString& coordinators,
+                 const LinkCredentials& credentials);
     // What was taken could not be looked at: the next Changes are not complete.
     void miss(const kube::ObjectName& cluster);
     void forget(const kube::ObjectName& cluster);
@@ -39,8 +41,7 @@ class TopicWatches {
  private:
     class Watch;
 
-    runtime::Loop& x_loop;
-    runtime::Network& x_network;
+    runtime::Runtime x_runtime;
     std::function<void(const kube::ObjectName&)> x_on_change;
     std::map<kube::ObjectName, std::unique_ptr<Watch>> x_watches;
 };

@@ -97,6 +97,12 @@ std::vector<WorkKey> touched_keys(const Caches& caches, const JsonPtr& before,
         add_clusters_of_ensemble(caches, name, keys);
     } else if (kind == "KafkaCluster") {
         keys.push_back({Subject::cluster, name});
+        // Its TLS follows its clusters and their brokers.
+        const kube::ObjectName ensemble{name.name_space,
+                                        text_at(object, {"spec", "ensembleRef", "name"})};
+        if (caches.find("CoordinatorEnsemble", ensemble)) {
+            keys.push_back({Subject::ensemble, ensemble});
+        }
         if (concerns_topics(before, after)) {
             add_topics_and_users(caches, name, keys);
             keys.push_back({Subject::drift, name});

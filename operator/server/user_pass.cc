@@ -159,15 +159,15 @@ class UserPass : public std::enable_shared_from_this<UserPass> {
                             "operator makes one for a cluster with TLS or a login",
                             x_authority.key, x_authority.certificates, end.error().message));
         }
-        const api::ClusterSecurity& security = x_cluster->spec.security;
+        const api::CertificateTerms& terms = x_cluster->spec.security.terms;
         const CertificateRequest request{.common_name = x_name.name,
                                          .now = x_world.loop.wall_now(),
-                                         .days = security.validity_days};
+                                         .days = terms.validity_days};
         KeyPair pair{present.entry("user.key"), present.entry("user.crt")};
         std::string store = present.entry("user.p12");
         std::string password = present.entry("user.password");
         if (!pem_key_store(pair) || is_due(valid_until(pair.chain, authority, request),
-                                           security.renew_before_days, request.now)) {
+                                           terms.renew_before_days, request.now)) {
             pair = TRY(issue(authority, request));
             store.clear();
         }

@@ -84,7 +84,7 @@ bool is_ignored_for_brokers(std::string_view key) {
                                   "ssl.cipher.suites", "ssl.protocol", "ssl.enabled.protocols"});
 }
 
-// Its exceptions are about TLS between members, which they do not speak here.
+// Its exceptions are about TLS between members, which the operator sets here.
 bool is_ignored_for_coordinators(std::string_view key) {
     return begins_with_any(key, {"server.", "dataDir", "dataLogDir", "clientPort", "authProvider",
                                  "quorum.auth", "requireClientAuthScheme", "snapshot.trust.empty",
@@ -221,8 +221,9 @@ json import_ensemble(const Source& kafka, const std::vector<Source>& pools) {
         zookeeper["replicas"].note(fmt::format("{} became {}: an ensemble has 1, 3, 5 or 7 members",
                                                members, spec["members"].dump()));
     }
-    // Strimzi lets nobody else reach its ZooKeeper.
+    // Strimzi lets nobody else reach its ZooKeeper, which speaks nothing but TLS.
     spec["networkPolicyPeers"] = json::array();
+    spec["tls"] = "Required";
     return ensemble;
 }
 
@@ -237,6 +238,9 @@ void import_security(const Source& source, json& spec) {
     }
     for (const char* ca : {"clusterCa", "clientsCa"}) {
         source[ca]["generateCertificateAuthority"].move_to(spec, {"certificates", ca, "generate"});
+        if (source[ca]["certificateExpirationPolicy"].take_text() == "replace-key") {
+            spec["certificates"][ca]["expirationPolicy"] = "ReplaceKey";
+        }
     }
     source["clientsCa"]["validityDays"].move_to(spec, {"certificates", "validityDays"});
     source["clientsCa"]["renewalDays"].move_to(spec, {"certificates", "renewBeforeDays"});

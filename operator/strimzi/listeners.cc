@@ -65,16 +65,50 @@ void import_configuration(const Source& configuration, const std::string& type, 
     }
 }
 
+// Why a login cannot be carried over; empty: it can.
+std::string login_obstacle(const Source& authentication) {
+    const std::string type = authentication["type"].text();
+    if (type != "oauth") {
+        return type.empty() || type == "tls" || type == "scram-sha-512"
+                   ? ""
+                   : "there is no authentication of type " + type;
+    }
+    if (!authentication["jwksEndpointUri"].exists() || !authentication["validIssuerUri"].exists()) {
+        return "tokens are checked by jwksEndpointUri and validIssuerUri only";
+    }
+    if (authentication["checkAudience"].text() == "true" && !authentication["clientId"].exists()) {
+        return "checkAudience needs clientId";
+    }
+    return authentication["customClaimCheck"].exists() ? "there is no customClaimCheck" : "";
+}
+
+void import_oauth(const Source& oauth, json& listener) {
+    for (const char* field : {"validIssuerUri", "jwksEndpointUri", "userNameClaim"}) {
+        oauth[field].move_to(listener, {"authentication", field});
+    }
+    if (oauth["checkAudience"].take_text() == "true") {
+        listener["authentication"]["audiences"].push_back(oauth["clientId"].take());
+    } else {
+        oauth.note("tokens that name an audience are refused until you list it in audiences");
+    }
+    const std::vector<Source> trusted = oauth["tlsTrustedCertificates"].items();
+    if (!trusted.empty()) {
+        for (const char* field : {"secretName", "certificate"}) {
+            trusted.front()[field].move_to(listener,
+                                           {"authentication", "trustedCertificate", field});
+        }
+    } else if (listener["authentication"]["jwksEndpointUri"].dump().contains("https://")) {
+        oauth.note("the image trusts no CA: name that of jwksEndpointUri in trustedCertificate");
+    }
+}
+
 // listener: what the source does not say itself.
 void import_listener(const Source& source, json listener, json& all) {
-    const std::string login = source["authentication"]["type"].take_text();
-    if (!login.empty() && login != "tls" && login != "scram-sha-512") {
-        source.drop(
-            fmt::format("there is no authentication of type {}, and without it the "
-                        "listener would be open",
-                        login));
+    if (const std::string why = login_obstacle(source["authentication"]); !why.empty()) {
+        source.drop(why + ", and without it the listener would let others in");
         return;
     }
+    const std::string login = source["authentication"]["type"].take_text();
     for (const char* field : {"name", "port", "tls"}) {
         source[field].move_to(listener, {field});
     }
@@ -89,6 +123,9 @@ void import_listener(const Source& source, json listener, json& all) {
     }
     if (!login.empty()) {
         listener["authentication"]["type"] = login;
+    }
+    if (login == "oauth") {
+        import_oauth(source["authentication"], listener);
     }
     source["networkPolicyPeers"].move_to(listener, {"networkPolicyPeers"});
     import_configuration(source["configuration"], type, listener);

@@ -174,8 +174,11 @@ class Scenario:
 
     def znode(self, path):
         server = self.cluster.get("cens", "demo")["status"]["clientEndpoint"]
-        return subprocess.run([self.binaries / "zkCli.sh", "-server", server, "get", "/default-demo" + path], text=True, capture_output=True,
-                              timeout=30).stdout
+        settings = self.folder / "zookeeper.properties"
+        settings.write_text(f"zookeeper.client.secure=true\nzookeeper.ssl.keyStore.location={self.file_of('demo-client-tls', 'key-store.pem')}\n"
+                            f"zookeeper.ssl.trustStore.location={self.file_of('demo-client-tls', 'coordinator-ca.crt')}\n")
+        return subprocess.run([self.binaries / "zkCli.sh", "-server", server, "-client-configuration", settings, "get", "/default-demo" + path],
+                              text=True, capture_output=True, timeout=30).stdout
 
     def own_certificate(self):
         """The operator also finds its way back to the brokers after a restart of its own."""

@@ -36,13 +36,17 @@ def decisions(cluster):
     cluster.kubectl("apply", "--dry-run=server", "--validate=strict", "-f", "-", text_in=done.stdout)
     ensemble, kafka, pool, user = (one["spec"] for one in yaml.safe_load_all(done.stdout))
     assert ensemble["members"] == 3 and ensemble["storage"]["size"] == "5Gi" and ensemble["networkPolicyPeers"] == []
-    inside, ports, web = kafka["listeners"]
+    assert ensemble["tls"] == "Required"
+    inside, ports, web, tokens = kafka["listeners"]
+    assert tokens["authentication"] == {"type": "oauth", "validIssuerUri": "https://login.example.org", "audiences": ["kafka"],
+                                        "jwksEndpointUri": "https://login.example.org/keys",
+                                        "trustedCertificate": {"secretName": "login-ca", "certificate": "tls.crt"}}
     assert inside["authentication"] == {"type": "tls"} and inside["networkPolicyPeers"]
     assert ports["brokers"] == [{"id": 0, "host": "b0.example.org", "nodePort": 31001}] and ports["certificate"]["key"] == "key.pem"
     assert web["type"] == "cluster-ip" and web["advertised"] == {"hostTemplate": "web-{nodeId}.example.org", "portTemplate": "443"}
     assert kafka["authorization"] == {"type": "simple", "superUsers": ["CN=root"]} and kafka["paused"]
     assert kafka["config"] == {"auto.create.topics.enable": "false", "num.partitions": "6", "zookeeper.connection.timeout.ms": "6000"}
-    assert kafka["certificates"] == {"clientsCa": {"generate": False}, "validityDays": 90}
+    assert kafka["certificates"] == {"clusterCa": {"expirationPolicy": "ReplaceKey"}, "clientsCa": {"generate": False}, "validityDays": 90}
     assert pool["replicas"] == 4 and pool["storage"]["size"] == "1536Gi" and pool["volumes"] == [{"id": 1, "size": "200Gi"}]
     assert pool["resources"] == {"requests": {"memory": "2Gi"}} and pool["podTemplate"] == {"priorityClassName": "high"}
     assert [acl["operations"] for acl in user["authorization"]["acls"]] == [["Read"], ["IdempotentWrite"]]

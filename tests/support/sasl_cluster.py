@@ -63,9 +63,11 @@ class Provider(http.server.ThreadingHTTPServer):
     """Publishes an RSA key and an EC key at /keys, and gives the client "app" with the secret "app-secret" tokens at /token; bad ones at
     /expired and /garbled."""
 
-    def __init__(self, folder):
+    def __init__(self, folder, tls=None):
         super().__init__(("127.0.0.1", 0), ProviderRequest)
-        self.url = f"http://127.0.0.1:{self.server_port}"
+        if tls:
+            self.socket = tls.wrap_socket(self.socket, server_side=True)
+        self.url = f"{'https' if tls else 'http'}://127.0.0.1:{self.server_port}"
         self.files = {"RSA": pathlib.Path(folder) / "rsa.pem", "EC": pathlib.Path(folder) / "ec.pem"}
         for kind, option in ("RSA", "rsa_keygen_bits:2048"), ("EC", "ec_paramgen_curve:P-256"):
             openssl("genpkey", "-quiet", "-algorithm", kind, "-pkeyopt", option, "-out", self.files[kind])

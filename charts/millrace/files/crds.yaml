@@ -57,6 +57,54 @@ spec:
           spec:
             description: "What is wanted."
             properties:
+              certificates:
+                description: "The certificates that the operator issues."
+                properties:
+                  ca:
+                    description: "Issues the certificates of members and their clients: the Secrets <name>-coordinator-ca (ca.key) and <name>-coordinator-ca-cert (ca.crt)."
+                    properties:
+                      expirationPolicy:
+                        default: RenewCertificate
+                        description: "What a generated CA gets two years before its end."
+                        enum:
+                        - RenewCertificate
+                        - ReplaceKey
+                        maxLength: 253
+                        type: string
+                      generate:
+                        default: true
+                        description: "False: without secretName, the operator waits until you have made these Secrets."
+                        type: boolean
+                      secretName:
+                        description: "A Secret with a CA in tls.crt and tls.key, as cert-manager writes it for a Certificate with isCA. The operator follows its renewals."
+                        maxLength: 253
+                        pattern: "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"
+                        type: string
+                    type: object
+                  overlapSeconds:
+                    default: 86400
+                    description: "When a CA gets another key: how long pods and clients have to read their Secrets again, before the key is used and before the former one is dropped. Kubernetes takes up to two minutes to update a mounted Secret."
+                    format: int64
+                    minimum: 1
+                    type: integer
+                  renewBeforeDays:
+                    default: 30
+                    description: "How long before their end they are renewed."
+                    format: int64
+                    maximum: 3650
+                    minimum: 1
+                    type: integer
+                  validityDays:
+                    default: 365
+                    description: "How long those of nodes and users hold."
+                    format: int64
+                    maximum: 3650
+                    minimum: 2
+                    type: integer
+                type: object
+                x-kubernetes-validations:
+                - message: "renewBeforeDays must be less than validityDays"
+                  rule: "self.renewBeforeDays < self.validityDays"
               config:
                 additionalProperties:
                   maxLength: 4096
@@ -253,6 +301,16 @@ spec:
                   rule: "self.type == oldSelf.type"
                 - message: "storage.storageClass cannot change: claims keep theirs"
                   rule: "has(self.storageClass) == has(oldSelf.storageClass) && (!has(self.storageClass) || self.storageClass == oldSelf.storageClass)"
+              tls:
+                default: Auto
+                description: "Mutual TLS on all ports. Required: nothing else is taken. Optional: clients may also speak plain text. Auto: on when a KafkaCluster with TLS, a login or authorization uses the ensemble; plain text ends once no client speaks it."
+                enum:
+                - Auto
+                - Required
+                - Optional
+                - Disabled
+                maxLength: 253
+                type: string
             type: object
             x-kubernetes-validations:
             - message: "config holds an empty key"
@@ -383,6 +441,10 @@ spec:
                     maxLength: 512
                     type: string
                 type: object
+              tls:
+                description: "Offered, Required: clients are to use TLS. Off, Preparing, Ending: plain text."
+                maxLength: 253
+                type: string
               version:
                 description: "Version that the members run."
                 maxLength: 253
@@ -528,19 +590,51 @@ spec:
                   clientsCa:
                     description: "Issues the certificates of users: the Secrets <cluster>-clients-ca (ca.key) and <cluster>-clients-ca-cert (ca.crt)."
                     properties:
+                      expirationPolicy:
+                        default: RenewCertificate
+                        description: "What a generated CA gets two years before its end."
+                        enum:
+                        - RenewCertificate
+                        - ReplaceKey
+                        maxLength: 253
+                        type: string
                       generate:
                         default: true
-                        description: "False: the operator waits for your Secrets."
+                        description: "False: without secretName, the operator waits until you have made these Secrets."
                         type: boolean
+                      secretName:
+                        description: "A Secret with a CA in tls.crt and tls.key, as cert-manager writes it for a Certificate with isCA. The operator follows its renewals."
+                        maxLength: 253
+                        pattern: "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"
+                        type: string
                     type: object
                   clusterCa:
                     description: "Issues the certificates of brokers: the Secrets <cluster>-cluster-ca (ca.key) and <cluster>-cluster-ca-cert (ca.crt)."
                     properties:
+                      expirationPolicy:
+                        default: RenewCertificate
+                        description: "What a generated CA gets two years before its end."
+                        enum:
+                        - RenewCertificate
+                        - ReplaceKey
+                        maxLength: 253
+                        type: string
                       generate:
                         default: true
-                        description: "False: the operator waits for your Secrets."
+                        description: "False: without secretName, the operator waits until you have made these Secrets."
                         type: boolean
+                      secretName:
+                        description: "A Secret with a CA in tls.crt and tls.key, as cert-manager writes it for a Certificate with isCA. The operator follows its renewals."
+                        maxLength: 253
+                        pattern: "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"
+                        type: string
                     type: object
+                  overlapSeconds:
+                    default: 86400
+                    description: "When a CA gets another key: how long pods and clients have to read their Secrets again, before the key is used and before the former one is dropped. Kubernetes takes up to two minutes to update a mounted Secret."
+                    format: int64
+                    minimum: 1
+                    type: integer
                   renewBeforeDays:
                     default: 30
                     description: "How long before their end they are renewed."
@@ -550,7 +644,7 @@ spec:
                     type: integer
                   validityDays:
                     default: 365
-                    description: "How long those of brokers and users hold."
+                    description: "How long those of nodes and users hold."
                     format: int64
                     maximum: 3650
                     minimum: 2
@@ -627,16 +721,60 @@ spec:
                     authentication:
                       description: "How clients log in; absent: they do not."
                       properties:
+                        audiences:
+                          description: "oauth: tokens must name one of these; absent: they must name none."
+                          items:
+                            maxLength: 253
+                            pattern: "^[^ ,$]+$"
+                            type: string
+                          maxItems: 16
+                          type: array
+                        jwksEndpointUri:
+                          description: "oauth: where the keys of the issuer are."
+                          maxLength: 1024
+                          pattern: "^https?://[^ $]+$"
+                          type: string
+                        trustedCertificate:
+                          description: "oauth: the CA of jwksEndpointUri. The image trusts none by itself."
+                          properties:
+                            certificate:
+                              description: "Its entry with certificates, as PEM; absent: ca.crt."
+                              maxLength: 253
+                              type: string
+                            secretName:
+                              description: "Secret in the same namespace."
+                              maxLength: 253
+                              pattern: "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"
+                              type: string
+                          required:
+                          - secretName
+                          type: object
                         type:
-                          description: "tls: by a certificate of the clients CA; scram-sha-512: by a password."
+                          description: "tls: by a certificate of the clients CA; scram-sha-512: by a password; oauth: by a signed token (OAUTHBEARER)."
                           enum:
                           - tls
                           - scram-sha-512
+                          - oauth
                           maxLength: 16
+                          type: string
+                        userNameClaim:
+                          description: "oauth: the claim with the name of the user; absent: sub."
+                          maxLength: 253
+                          pattern: "^[^ $]+$"
+                          type: string
+                        validIssuerUri:
+                          description: "oauth: the issuer that tokens must name."
+                          maxLength: 1024
+                          pattern: "^[^ $]+$"
                           type: string
                       required:
                       - type
                       type: object
+                      x-kubernetes-validations:
+                      - message: "type oauth needs validIssuerUri and jwksEndpointUri"
+                        rule: "self.type != 'oauth' || (has(self.validIssuerUri) && has(self.jwksEndpointUri))"
+                      - message: "only type oauth has further fields"
+                        rule: "self.type == 'oauth' || !(has(self.validIssuerUri) || has(self.jwksEndpointUri) || has(self.audiences) || has(self.userNameClaim) || has(self.trustedCertificate))"
                     brokers:
                       description: "Brokers that differ from the templates."
                       items:
@@ -901,6 +1039,9 @@ spec:
           status:
             description: "What is so."
             properties:
+              adminTls:
+                description: "True: brokers are started with an admin port that asks for a certificate."
+                type: boolean
               balanceCheckedAt:
                 description: "When the last check for imbalance ended."
                 format: date-time

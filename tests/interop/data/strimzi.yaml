@@ -36,10 +36,22 @@ spec:
       type: loadbalancer
       tls: true
       authentication: {type: oauth, validIssuerUri: "https://login.example.org"}
+    - name: tokens
+      port: 9097
+      type: internal
+      tls: true
+      authentication:
+        type: oauth
+        validIssuerUri: https://login.example.org
+        jwksEndpointUri: https://login.example.org/keys
+        checkAudience: true
+        clientId: kafka
+        tlsTrustedCertificates: [{secretName: login-ca, certificate: tls.crt}]
     authorization: {type: opa, url: "http://opa", superUsers: [CN=root]}
     config: {auto.create.topics.enable: false, num.partitions: 6, advertised.listeners: x,
              log.dir: /x, authorizer.class.name: x, zookeeper.connection.timeout.ms: 6000}
     rack: {topologyKey: zone}
+  clusterCa: {certificateExpirationPolicy: replace-key}
   clientsCa: {generateCertificateAuthority: false, validityDays: 90}
 ---
 apiVersion: v1

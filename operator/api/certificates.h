@@ -1,0 +1,29 @@
+// The part of a KafkaCluster or a CoordinatorEnsemble that says where its certificates come from, and for how long they hold.
+#pragma once
+
+#include "operator/api/field_visitor.h"
+
+namespace millrace::kube_operator::api {
+
+// On the Secret with the key of a CA: it is to get another key. The operator removes the annotation when it begins.
+inline constexpr std::string_view kAnnotationForceReplace = "millrace.dev/force-replace";
+
+struct CertificateTerms {
+    std::int64_t validity_days = 365;  // of the certificates of nodes and users
+    std::int64_t renew_before_days = 30;
+    std::int64_t overlap_s = 86'400;  // between the steps that replace the key of a CA
+};
+
+struct AuthoritySpec {
+    bool generates = true;
+    std::string
+        secret{};  // of type kubernetes.io/tls, to take the CA from; counts before generates
+    std::string expiration_policy{};  // RenewCertificate or ReplaceKey
+};
+
+// Opens the object "certificates", as FieldVisitor::begin_object does. Its CAs follow.
+bool begin_certificates(FieldVisitor& visitor, CertificateTerms& terms);
+void describe_authority(FieldVisitor& visitor, std::string_view name, AuthoritySpec& authority,
+                        std::string_view doc);
+
+}  // namespace millrace::kube_operator::api

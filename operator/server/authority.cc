@@ -1,0 +1,311 @@
+#include "operator/server/authority.h"
+
+#include <nlohmann/json.hpp>
+
+#include "operator/reconcile/listeners.h"
+
+namespace millrace::kube_operator::server {
+namespace {
+
+constexpr std::int64_t kAuthorityDays = 3650;
+// Clients that copied the certificate of a CA have this long to fetch the renewed one.
+constexpr std::int64_t kAuthorityRenewalDays = 730;
+
+// Entries beside ca.key while it is replaced.
+constexpr const char* kNextKey = "next.key";
+constexpr const char* kNextCertificate = "next.crt";
+constexpr const char* kFormerCertificate = "former.crt";
+constexpr const char* kPauseEnd = "next-step-at";  // RFC 3339
+
+using Step = std::optional<AuthorityStep>;
+
+class Keeper {
+ public:
+    Keeper(const WantedAuthority& wanted, const Secrets& secrets,
+           const std::vector<Secret>& holders, WallTime now)
+        : x_wanted(wanted),
+          x_names(wanted.names),
+          x_secrets(secrets),
+          x_holders(holders),
+          x_now(now),
+          x_key(find(x_names.key)),
+          x_bundle(find(x_names.certificates)),
+          x_present(x_names.read(secrets)) {}
+
+    Result<Step> next() {
+        const bool has_source = !x_wanted.spec.secret.empty();
+        if (!has_source && !x_wanted.spec.generates) {
+            return Step();
+        }
+        if (has_source) {
+            TRY(read_source());
+        }
+        if (x_bundle == nullptr) {
+            return begin();
+        }
+        if (!is_own(x_bundle) || x_key == nullptr || !authority_end(x_present)) {
+            return Step();
+        }
+        if (x_key->entries.contains(kNextKey)) {
+            return trust_next();
+        }
+        return x_key->entries.contains(kFormerCertificate) ? drop_former() : renew();
+    }
+
+ private:
+    const Secret* find(const std::string& name) const {
+        const auto found = x_secrets.find(name);
+        return found == x_secrets.end() ? nullptr : &found->second;
+    }
+
+    bool is_own(const Secret* secret) const {
+        return secret == nullptr || secret->is_own(x_wanted.cluster.name, x_wanted.trusted.role);
+    }
+
+    // Only the certificate of the key is taken. To trust those above it would admit whatever else they have signed.
+    Status read_source() {
+        const std::string& name = x_wanted.spec.secret;
+        const Secret* secret = find(name);
+        if (secret == nullptr) {
+            return fail(Errc::not_found, "there is no Secret " + name);
+        }
+        const Authority named{secret->entry("tls.crt"), secret->entry("tls.key")};
+        x_source = {TRY(about_secret(name, issuing_certificate(named))), named.key};
+        if (!is_own(x_key) || !is_own(x_bundle)) {
+            return fail(Errc::invalid_argument,
+                        fmt::format("the CA in Secret {} is to be copied into the Secrets {} and "
+                                    "{}, which belong to something else",
+                                    name, x_names.key, x_names.certificates));
+        }
+        return {};
+    }
+
+    Result<std::string> certificate_for(const std::string& key, std::string common_name) const {
+        return self_signed(key, {.common_name = std::move(common_name),
+                                 .organization = std::string(reconcile::kOrganization),
+                                 .now = x_now,
+                                 .days = kAuthorityDays});
+    }
+
+    Result<Step> publish(const std::string& certificates, std::string news = "") const {
+        SecretEntries entries = x_bundle == nullptr ? SecretEntries() : x_bundle->entries;
+        entries["ca.crt"] = certificates;
+        entries.emplace("ca.password", make_password());
+        entries["ca.p12"] = TRY(pkcs12_trust_store(certificates, entries["ca.password"]));
+        return Step({x_names.certificates, std::move(entries), std::move(news)});
+    }
+
+    // First the key, then its certificate.
+    Result<Step> begin() const {
+        if (x_key == nullptr || (x_source && x_source->key != x_present.key)) {
+            return Step({x_names.key, {{"ca.key", x_source ? x_source->key : make_key()}}});
+        }
+        return publish(
+            x_source ? x_source->certificates
+                     : TRY(about_secret(x_names.key, certificate_for(x_present.key, x_names.key))));
+    }
+
+    Result<Step> renew() const {
+        if (x_source) {
+            if (!authority_end({x_source->certificates, x_present.key})) {
+                return announce(*x_source);
+            }
+            return x_bundle->entry("ca.crt") == x_source->certificates
+                       ? Step()
+                       : publish(x_source->certificates);
+        }
+        const bool is_old = is_due(*authority_end(x_present), kAuthorityRenewalDays, x_now);
+        const bool is_asked =
+            x_key->annotations.contains(std::string(api::kAnnotationForceReplace));
+        const bool replaces =
+            is_own(x_key) &&
+            (is_asked || (is_old && x_wanted.spec.expiration_policy == "ReplaceKey"));
+        if (!replaces && !is_old) {
+            return Step();
+        }
+        if (!replaces) {
+            if (const Result<std::string> again = renewed(x_present, x_now, kAuthorityDays)) {
+                return publish(*again);
+            }
+        }
+        if (!is_own(x_key)) {
+            return Step();
+        }
+        // Another subject spares clients the choice between two CAs of one name.
+        const std::string key = make_key();
+        const std::string name = fmt::format("{} {:x}", x_names.key, x_now.millis / 1000);
+        return announce({TRY(certificate_for(key, name)), key});
+    }
+
+    Step announce(const Authority& next) const {
+        SecretEntries entries = x_key->entries;
+        entries[kNextKey] = next.key;
+        entries[kNextCertificate] = next.certificates;
+        return AuthorityStep{x_names.key, std::move(entries)};
+    }
+
+    template <class Test>
+    bool holds_for_all(const HeldEntry& held, Test test) const {
+        return std::ranges::all_of(x_holders, [&](const Secret& secret) {
+            const std::string text = secret.entry(held.name);
+            return !secret.is_own(x_wanted.cluster.name, held.role) || text.empty() || test(text);
+        });
+    }
+
+    // A pause begins when all Secrets have what the last step gave them, however long the operator was away.
+    Step begin_pause(bool is_spread, std::string_view what_follows) const {
+        if (!is_spread || x_key->entries.contains(kPauseEnd)) {
+            return std::nullopt;
+        }
+        SecretEntries entries = x_key->entries;
+        entries[kPauseEnd] = to_iso8601({x_now.millis + x_wanted.overlap_s * 1000});
+        std::string news = fmt::format("Secret {} has the former and the next CA. At {} {}.",
+                                       x_names.certificates, entries[kPauseEnd], what_follows);
+        return AuthorityStep{x_names.key, std::move(entries), std::move(news)};
+    }
+
+    bool has_paused() const {
+        const std::optional<WallTime> end = api::parse_time(x_key->entry(kPauseEnd));
+        return end && end->millis <= x_now.millis;
+    }
+
+    Result<Step> trust_next() const {
+        const Authority next{x_key->entry(kNextCertificate), x_key->entry(kNextKey)};
+        TRY(about_secret(x_names.key, authority_end(next)));
+        const std::string former = TRY(issuing_certificate(x_present));
+        if (!x_present.certificates.contains(next.certificates)) {
+            return publish(former + next.certificates);
+        }
+        // A CA that has expired is of use to nobody.
+        if (!has_paused() && !is_due(*authority_end(x_present), 0, x_now)) {
+            const auto has_next = [&next](const std::string& trusted) {
+                return trusted.contains(next.certificates);
+            };
+            return begin_pause(holds_for_all(x_wanted.trusted, has_next),
+                               "the next one begins to issue: clients have to trust it by then");
+        }
+        return Step({x_names.key, {{"ca.key", next.key}, {kFormerCertificate, former}}});
+    }
+
+    Result<Step> drop_former() const {
+        if (!has_paused()) {
+            const auto is_new = [this](const std::string& chain) {
+                return has_issued(x_present, chain);
+            };
+            return begin_pause(holds_for_all(x_wanted.issued, is_new),
+                               "the former one is dropped: its certificates end then");
+        }
+        if (x_bundle->entry("ca.crt").contains(x_key->entry(kFormerCertificate))) {
+            return publish(TRY(issuing_certificate(x_present)));
+        }
+        return Step({x_names.key,
+                     {{"ca.key", x_present.key}},
+                     fmt::format("The key in Secret {} has been replaced.", x_names.key)});
+    }
+
+    const WantedAuthority& x_wanted;
+    const AuthorityNames& x_names;
+    const Secrets& x_secrets;
+    const std::vector<Secret>& x_holders;
+    WallTime x_now;
+    const Secret* x_key;     // null: it does not exist
+    const Secret* x_bundle;  // the same
+    Authority x_present;
+    std::optional<Authority> x_source;
+};
+
+// One call of keep_authority; kept alive by the callbacks under way.
+struct Round : std::enable_shared_from_this<Round> {
+    Round(World& world, kube::JsonPtr about, WantedAuthority wanted)
+        : world(world), about(std::move(about)), wanted(std::move(wanted)) {}
+
+    // They matter only while a key is replaced.
+    std::vector<Secret> holders() const {
+        std::vector<Secret> all;
+        const auto key = secrets.find(wanted.names.key);
+        if (key != secrets.end() && key->second.entries.size() > 1) {
+            for (const auto& object : world.caches.all("Secret", wanted.cluster.name_space)) {
+                all.push_back(read_secret(*object));
+            }
+        }
+        return all;
+    }
+
+    void next() {
+        Result<Step> step = next_authority_step(wanted, secrets, holders(), world.loop.wall_now());
+        if (!step || !*step) {
+            then(step ? result() : fail(step.error()));
+            return;
+        }
+        const auto before = secrets.find((*step)->secret);
+        // They have no owner: like claims, they stay for a cluster that comes back.
+        WantedSecret secret{{wanted.cluster.name_space, (*step)->secret},
+                            secret_labels(wanted.cluster.name, wanted.trusted.role),
+                            std::nullopt,
+                            (*step)->entries};
+        // A request that comes during a replacement is kept for the next one.
+        if (secret.entries.contains(kNextKey) && !before->second.entries.contains(kNextKey)) {
+            secret.dropped_annotation = api::kAnnotationForceReplace;
+        }
+        write_secret(world, secret, before == secrets.end() ? nullptr : &before->second,
+                     [self = shared_from_this(), step = std::move(**step)](Result<Secret> stored) {
+                         stored ? self->written(step, std::move(*stored))
+                                : self->then(fail(stored.error()));
+                     });
+    }
+
+    void written(const AuthorityStep& step, Secret stored) {
+        if (!step.news.empty()) {
+            record_event(world, *about, reconcile::Announce{false, "CaKeyReplacement", step.news});
+        }
+        secrets[step.secret] = std::move(stored);
+        next();
+    }
+
+    Result<Authority> result() const {
+        const std::string& name = wanted.names.certificates;
+        if (!secrets.contains(name)) {
+            return fail(Errc::not_found, "there is no Secret " + name);
+        }
+        Authority authority = wanted.names.read(secrets);
+        if (!has_certificate(authority.certificates)) {
+            return fail(Errc::malformed,
+                        fmt::format("Secret {}: ca.crt holds no PEM certificate", name));
+        }
+        return authority;
+    }
+
+    World& world;
+    kube::JsonPtr about;
+    WantedAuthority wanted;
+    Secrets secrets;
+    std::move_only_function<void(Result<Authority>)> then;
+};
+
+}  // namespace
+
+Result<Step> next_authority_step(const WantedAuthority& wanted, const Secrets& secrets,
+                                 const std::vector<Secret>& holders, WallTime now) {
+    return Keeper(wanted, secrets, holders, now).next();
+}
+
+void keep_authority(World& world, kube::JsonPtr about, WantedAuthority wanted,
+                    std::move_only_function<void(Result<Authority>)> then) {
+    std::vector<std::string> names{wanted.names.key, wanted.names.certificates};
+    if (!wanted.spec.secret.empty()) {
+        names.push_back(wanted.spec.secret);
+    }
+    const auto round = std::make_shared<Round>(world, std::move(about), std::move(wanted));
+    round->then = std::move(then);
+    read_secrets(world, round->wanted.cluster.name_space, std::move(names),
+                 [round](Result<Secrets> secrets) {
+                     if (!secrets) {
+                         round->then(fail(secrets.error()));
+                         return;
+                     }
+                     round->secrets = std::move(*secrets);
+                     round->next();
+                 });
+}
+
+}  // namespace millrace::kube_operator::server

@@ -1,0 +1,301 @@
+#!/usr/bin/env python3
+"""TLS within a cluster, on the embedded API server with real servers: no port speaks plain text, certificates and the keys of CAs change
+without a restart, and TLS goes off and on again while a producer writes.
+
+Usage: operator_tls.py BIN PAGE [STEP…]. The shell blocks of PAGE are one of the steps.
+"""
+import base64
+import contextlib
+import http.client
+import pathlib
+import random
+import socket
+import ssl
+import struct
+import sys
+import threading
+
+import kafka
+
+from operator_access import Scenario as Access, resource, secret
+from operator_cluster import run_steps, type_page, wait_until
+from sasl_cluster import Provider, openssl
+from zk_client import GET, connect, framed, read
+from zk_workload import Session
+
+API_VERSIONS = framed(struct.pack(">hhih", 18, 0, 1, -1))
+ELECTION_GREETING = struct.pack(">qqi", -65536, 9, 14) + b"127.0.0.1:3888"
+TLS_ALERT = b"\x15\x03"
+# The Secret of each role that the operator uses itself, and its entry with the CA.
+OWN = {"broker": ("demo-operator-tls", "cluster-ca.crt"), "coordinator": ("demo-client-tls", "coordinator-ca.crt")}
+GUARDED = {"broker": ["/v1/status", "/v1/restart-risk?brokers=0", "/version"], "coordinator": ["/v1/quorum", "/commands/conf", "/version"]}
+TLS = {"name": "tls", "port": 9093, "tls": True, "authentication": {"type": "tls"}}
+PLAIN = {"name": "plaintext", "port": 9092}
+
+
+def answer_to(address, request, context=None):
+    """All that comes until the server closes, or the first bytes over TLS. A server that keeps the connection open fails the test."""
+    with contextlib.suppress(ConnectionError, ssl.SSLError), socket.create_connection(address, 20) as plain:
+        with context.wrap_socket(plain, server_hostname=address[0]) if context else plain as line:
+            line.sendall(request)
+            return line.recv(4096) if context else line.makefile("rb").read()
+    return b""
+
+
+def is_turned_away(address, request):
+    return answer_to(address, request)[:2] in (b"", TLS_ALERT)
+
+
+def status_of(address, path, context=None, method="GET"):
+    line = http.client.HTTPSConnection(*address, context=context, timeout=20) if context else http.client.HTTPConnection(*address, timeout=20)
+    with contextlib.closing(line):
+        line.request(method, path)
+        return line.getresponse().status
+
+
+def listening_ports(address):
+    """What the kernel lists, whatever the pod declares."""
+    local = socket.inet_aton(address)[::-1].hex().upper()
+    rows = [line.split() for table in pathlib.Path("/proc/net").glob("tcp*") for line in table.read_text().splitlines()[1:]]
+    return {int(row[1].split(":")[1], 16) for row in rows if row[3] == "0A" and row[1].split(":")[0].endswith(local)}
+
+
+@contextlib.contextmanager
+def repeated(work):
+    """Does the work again and again beside the block; its first failure fails the block."""
+    over, failures = threading.Event(), []
+
+    def run():
+        try:
+            while not over.wait(0.5):
+                work()
+        except Exception as failure:
+            failures.append(failure)
+
+    thread = threading.Thread(target=run)
+    thread.start()
+    try:
+        yield
+    finally:
+        over.set()
+        thread.join()
+    assert not failures, failures
+
+
+class Scenario(Access):
+    def steps(self, names):
+        steps = (self.create, self.no_plain_text, self.oauth, self.renewal, self.other_keys, self.cert_manager, self.off_and_on,
+                 self.more_members)
+        return [(step.__name__, step) for step in steps if not names or step.__name__ in names]
+
+    def pods(self, role):
+        return [pod["status"]["podIP"] for pod in self.cluster.items("pods") if pod["metadata"]["labels"]["millrace.dev/role"] == role]
+
+    def context(self, role, shows=None):
+        """Trusts the CA of a role, and shows the operator's certificate for a role, if one is named."""
+        context = ssl.create_default_context(cadata=self.entry(*OWN[role]).decode())
+        context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN
+        if shows:
+            context.load_cert_chain(self.file_of(OWN[shows][0], "key-store.pem"))
+        return context
+
+    def shown(self):
+        """The certificate on each port with TLS."""
+        found = {}
+        for role in OWN:
+            context = self.context(role, role)
+            context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+            for pod in self.pods(role):
+                for port in listening_ports(pod):
+                    with context.wrap_socket(socket.create_connection((pod, port), 20)) as line:
+                        found[pod, port] = line.getpeercert(True)
+        return found
+
+    @contextlib.contextmanager
+    def new_certificates_without_restarts(self):
+        processes, before = self.operator.processes(), set(self.shown().values())
+        yield
+        wait_until("every port shows another certificate", lambda: not before & set(self.shown().values()))
+        self.settle()
+        assert self.operator.processes() == processes
+
+    def write(self):
+        done = self.kcat(9093, self.as_billing(), "-P", "-t", "orders", text_in="one more\n")
+        assert done.returncode == 0 and "SSL" not in done.stderr, done.stderr
+
+    def create(self):
+        provider_key, provider_ca = self.folder / "provider.key", self.folder / "provider.crt"
+        openssl("req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", "/CN=provider", "-addext", "subjectAltName=IP:127.0.0.1",
+                "-keyout", provider_key, "-out", provider_ca)
+        secure = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        secure.load_cert_chain(provider_ca, provider_key)
+        self.provider = Provider(self.folder, secure)
+        login = {"type": "oauth", "validIssuerUri": "idp", "jwksEndpointUri": self.provider.url + "/keys", "audiences": ["kafka"],
+                 "userNameClaim": "who", "trustedCertificate": {"secretName": "provider"}}
+        wait_until("the kinds are served", lambda: self.cluster.kubectl("get", "kafkausers", check=False).returncode == 0)
+        self.cluster.apply(secret("provider", **{"ca.crt": provider_ca.read_text()}), resource("CoordinatorEnsemble", "demo", members=3),
+                           resource("KafkaCluster", "demo", ensembleRef={"name": "demo"}, config={"super.users": "User:root"},
+                                    authorization={"type": "simple", "superUsers": ["CN=billing"]},
+                                    listeners=[TLS, {"name": "tokens", "port": 9094, "tls": True, "authentication": login}]),
+                           resource("BrokerPool", "main", clusterRef={"name": "demo"}, replicas=2),
+                           resource("KafkaTopic", "orders", clusterRef={"name": "demo"}, partitions=2, replicas=2),
+                           resource("KafkaUser", "billing", clusterRef={"name": "demo"}, authentication={"type": "tls"}))
+        self.cluster.wait_ready()
+        self.wait_protected()
+        self.cluster.wait_reason("kus", "billing", "Ready")
+        self.write()
+
+    def wait_protected(self):
+        wait_until("nothing is unprotected", lambda: self.cluster.get("cens", "demo")["status"]["tls"] == "Required"
+                   and not self.cluster.condition("cens", "demo", "Unprotected"), 300)
+        self.settle()
+
+    def no_plain_text(self):
+        for role, admin, others in (("broker", 9404, {9090, 9093, 9094}), ("coordinator", 8080, {2181, 2888, 3888})):
+            stranger = self.context(role, next(other for other in OWN if other != role))
+            anonymous, own = self.context(role), self.context(role, role)
+            for pod in self.pods(role):
+                ports = listening_ports(pod)
+                assert {admin} < ports <= others | {admin}, ports
+                for port in ports - {admin}:
+                    for request in (API_VERSIONS, framed(connect()), b"srvr" * 4, ELECTION_GREETING, b"GET /metrics HTTP/1.0\r\n\r\n"):
+                        assert is_turned_away((pod, port), request), (pod, port, request)
+                for context in (None, anonymous):
+                    assert {status_of((pod, admin), path, context) for path in ("/livez", "/readyz", "/metrics")} == {200}
+                    assert {status_of((pod, admin), path, context) for path in GUARDED[role]} == {403}
+                    assert status_of((pod, admin), "/v1/handoff", context, "POST") == 403
+                assert status_of((pod, admin), GUARDED[role][0], own) == 200
+                assert not answer_to((pod, admin), b"GET /version HTTP/1.0\r\n\r\n", stranger)
+                inner, request = (9090, API_VERSIONS) if role == "broker" else (2181, b"ruok")
+                assert [bool(answer_to((pod, inner), request, context)) for context in (own, anonymous, stranger)] == [True, False, False]
+        assert self.cluster.condition("kcl", "demo", "Unprotected") is None
+
+    def topics_for(self, **claims):
+        """What the bearer of a token is told."""
+        class Tokens:
+            token = staticmethod(lambda: self.provider.token(**claims))
+
+        consumer = kafka.KafkaConsumer(bootstrap_servers=f"{self.pods('broker')[0]}:9094", security_protocol="SASL_SSL", api_version=(2, 5),
+                                       ssl_context=self.context("broker"), sasl_mechanism="OAUTHBEARER", sasl_oauth_token_provider=Tokens)
+        with contextlib.closing(consumer):
+            return consumer.topics()
+
+    def oauth(self):
+        """root is a super user by spec.config."""
+        assert "orders" in self.topics_for(who="root")
+        assert self.topics_for(who="nobody") == set()
+        first = (self.pods("broker")[0], 9094)
+        for claims, is_taken in (({}, True), ({"iss": "other"}, False), ({"aud": "other"}, False)):
+            token = f"n,,\1auth=Bearer {self.provider.token(who='root', **claims)}\1\1".encode()
+            with self.context("broker").wrap_socket(socket.create_connection(first, 20), server_hostname=first[0]) as line:
+                answers = line.makefile("rb")
+                for request in (struct.pack(">hhihh", 17, 0, 1, -1, 11) + b"OAUTHBEARER", token):
+                    line.sendall(framed(request))
+                    answer = answers.read(struct.unpack(">i", answers.read(4))[0])
+                assert (b"invalid_token" not in answer) == is_taken, (claims, answer)
+
+    def renewal(self):
+        with self.new_certificates_without_restarts():
+            for kind in ("kcl", "cens"):
+                self.cluster.patch(kind, "demo", {"spec": {"certificates": {"validityDays": 500, "renewBeforeDays": 400}}})
+        self.write()
+
+    def more_members(self):
+        """The operator asks for them over TLS."""
+        for members in (5, 3):
+            self.cluster.patch("cens", "demo", {"spec": {"members": members}})
+            self.cluster.wait_reason("cens", "demo", "Serving")
+            assert len(self.pods("coordinator")) == members
+        wait_until("the Secret of a member that has left is gone", lambda: not self.cluster.get("secret", "demo-coordinator-5-tls"))
+
+    def certificates_in(self, name):
+        return self.entry(name, "ca.crt").count(b"BEGIN CERTIFICATE")
+
+    def restart_one(self, role):
+        """Connections that are open prove nothing about new certificates."""
+        pod = {"broker": "demo-main-1", "coordinator": "demo-coordinator-1"}[role]
+        before = self.cluster.get("pod", pod)["metadata"]["uid"]
+        self.cluster.kubectl("delete", "pod", pod, "--wait=false")
+        wait_until("the pod is back", lambda: (self.cluster.get("pod", pod) or {}).get("metadata", {}).get("uid", before) != before)
+        wait_until("the node serves", lambda: self.cluster.ready("cnode", pod))
+        self.settle()
+
+    def other_keys(self):
+        """A client that reads its Secrets before each connection never fails."""
+        names = ["demo-cluster-ca", "demo-clients-ca", "demo-coordinator-ca"]
+        keys = {self.entry(name, "ca.key") for name in names}
+        former = self.context("broker", "broker")
+        for kind in ("kcl", "cens"):
+            self.cluster.patch(kind, "demo", {"spec": {"certificates": {"overlapSeconds": 5}}})
+        with self.new_certificates_without_restarts(), repeated(self.write):
+            self.cluster.kubectl("annotate", "secret", *names[1:], "millrace.dev/force-replace=true")
+            type_page(self.pages, self.binaries, self.cluster)
+            wait_until("all keys are replaced", lambda: all(list(self.cluster.get("secret", name)["data"]) == ["ca.key"] for name in names)
+                       and not keys & {self.entry(name, "ca.key") for name in names}, 200)
+        assert [self.certificates_in(name + "-cert") for name in names] == [1, 1, 1]
+        former.load_verify_locations(cadata=self.entry(*OWN["broker"]).decode())
+        wait_until("the former CA is refused", lambda: not answer_to((self.pods("broker")[0], 9090), API_VERSIONS, former))
+        for role in OWN:
+            self.restart_one(role)
+        self.write()
+
+    def as_billing(self):
+        """Key and certificate from one look at the Secret."""
+        data = self.cluster.get("secret", "billing")["data"]
+        return {"security.protocol": "SSL", **{f"ssl.{setting}.pem": base64.b64decode(data[entry]).decode()
+                                               for setting, entry in (("certificate", "user.crt"), ("key", "user.key"))}}
+
+    def cert_manager(self):
+        """The test is the issuer of a Certificate with isCA: it signs with its root, and writes a new key each time."""
+        def new_ca(name, *issuer):
+            openssl("req", "-x509", "-newkey", "rsa:2048", "-nodes", "-days", "90", "-subj", f"/CN={name}", *issuer,
+                    "-keyout", self.folder / f"{name}.key", "-out", self.folder / f"{name}.crt")
+            return {f"tls.{part}": (self.folder / f"{name}.{part}").read_text() for part in ("key", "crt")}
+
+        root = new_ca("root")["tls.crt"]
+        for _ in range(2):
+            issued = new_ca("kafka", "-CA", self.folder / "root.crt", "-CAkey", self.folder / "root.key")
+            with self.new_certificates_without_restarts():
+                self.cluster.apply({**secret("issued", **issued, **{"ca.crt": root}), "type": "kubernetes.io/tls"})
+                for kind, ca in (("kcl", "clusterCa"), ("cens", "ca")):
+                    self.cluster.patch(kind, "demo", {"spec": {"certificates": {"overlapSeconds": 5, ca: {"secretName": "issued"}}}})
+                wait_until("only that CA is trusted", lambda: {self.entry(*own).decode() for own in OWN.values()} == {issued["tls.crt"]}, 200)
+            done = self.kcat(9093, {**self.as_billing(), "ssl.ca.location": self.folder / "root.crt"}, "-P", "-t", "orders", text_in="x\n")
+            assert done.returncode == 0, done.stderr
+        for role in OWN:
+            self.restart_one(role)
+
+    def off_and_on(self):
+        """Every record is acknowledged and kept. A client of the ensemble in plain text keeps its port open, and its session."""
+        self.cluster.patch("kcl", "demo", {"spec": {"listeners": [TLS, PLAIN], "authorization": None}})
+        self.cluster.wait_reason("kcl", "demo", "Serving")
+        self.settle()
+        bootstrap, sent = ",".join(f"{pod}:9092" for pod in self.pods("broker")), []
+
+        def produce():
+            self.cluster.kcat("-P", "-t", "orders", "-X", "message.timeout.ms=45000", text_in=f"n{len(sent)}\n", bootstrap=bootstrap)
+            sent.append(f"n{len(sent)}")
+
+        with repeated(produce):
+            self.cluster.patch("kcl", "demo", {"spec": {"listeners": [PLAIN]}})
+            wait_until("TLS is off", lambda: self.cluster.get("cens", "demo")["status"]["tls"] == "Off", 400)
+            self.settle()
+            assert all(listening_ports(pod) == {9091, 9092, 9404} for pod in self.pods("broker"))
+            assert status_of((self.pods("coordinator")[0], 8080), "/v1/quorum") == 200
+            session = Session([(pod, 2181) for pod in self.pods("coordinator")], [], random.Random(1))
+            with repeated(lambda: session.insist(GET, read("/"))):
+                self.cluster.patch("kcl", "demo", {"spec": {"listeners": [PLAIN, TLS]}})
+                wait_until("the ensemble says who keeps it open",
+                           lambda: "clients use it" in (self.cluster.condition("cens", "demo", "Unprotected") or {}).get("message", ""), 400)
+                self.settle()
+            session.leave()
+            assert not session.faults, session.faults
+            self.wait_protected()
+        assert sent and set(sent) <= set(self.cluster.kcat("-C", "-e", "-t", "orders", bootstrap=bootstrap).split())
+        assert all(is_turned_away((pod, 2181), framed(connect())) for pod in self.pods("coordinator"))
+        self.write()
+
+
+if __name__ == "__main__":
+    BIN = pathlib.Path(sys.argv[1]).resolve()
+    run_steps(BIN / "millrace-operator", [], lambda *both: Scenario(BIN, pathlib.Path(sys.argv[2]), *both).steps(sys.argv[3:]))
