@@ -16,13 +16,22 @@ using Settings = std::map<std::string, std::string>;
 
 constexpr const char* kFile = "server.properties";
 
-Settings settings_of(const Node& node) {
+Settings settings_in(const std::string& file) {
     Settings settings;
-    for (const Property& one :
-         parse_properties(node.files.at(kFile)).value_or(std::vector<Property>())) {
+    for (const Property& one : parse_properties(file).value_or(std::vector<Property>())) {
         settings[one.key] = one.value;
     }
     return settings;
+}
+
+Settings settings_of(const Node& node) {
+    return settings_in(node.files.at(kFile));
+}
+
+// Whether both have the same value for the key, or both none.
+bool agree_on(const std::string& key, const Settings& one, const Settings& other) {
+    return one.contains(key) ? other.contains(key) && one.at(key) == other.at(key)
+                             : !other.contains(key);
 }
 
 // The node with the file that its pod was started with; none when the pod differs in more than that.
@@ -143,6 +152,29 @@ LiveSettings plan_live_settings(const ClusterInput& input, const PoolNodes& pool
         live.node = *started;
     }
     return live;
+}
+
+bool are_changes_tried(const ClusterInput& input, const Node& node) {
+    const std::optional<Node> started = as_started(input, node, *find_pod(input.pods, node.name()));
+    if (!started) {
+        return false;
+    }
+    const Settings before = settings_of(*started);
+    const Settings wanted = settings_of(node);
+    Settings changed = before;
+    changed.insert(wanted.begin(), wanted.end());
+    std::erase_if(changed,
+                  [&](const auto& entry) { return agree_on(entry.first, before, wanted); });
+    return changed.empty() || std::ranges::any_of(input.pods, [&](const PodView& pod) {
+               const auto stored = input.known.stored_settings.find(pod.name);
+               if (!serves(pod) || stored == input.known.stored_settings.end()) {
+                   return false;
+               }
+               const Settings other = settings_in(stored->second);
+               return std::ranges::all_of(changed, [&](const auto& entry) {
+                   return agree_on(entry.first, other, wanted);
+               });
+           });
 }
 
 }  // namespace millrace::kube_operator::reconcile

@@ -20,4 +20,8 @@ struct LiveSettings {
 LiveSettings plan_live_settings(const ClusterInput& input, const PoolNodes& pool,
                                 const resources::Node& node, ClusterPlan& plan);
 
+// Whether a restart would give the broker nothing but settings that one broker which serves was started with. False when anything else of
+// its pod changes.
+bool are_changes_tried(const ClusterInput& input, const resources::Node& node);
+
 }  // namespace millrace::kube_operator::reconcile

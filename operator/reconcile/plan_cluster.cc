@@ -146,6 +146,17 @@ api::BrokerPoolStatus pool_status(const ClusterInput& input, const PoolNodes& wa
     return status;
 }
 
+// A Rebalance of the cluster's own that is not complete, for the column Status; empty: none.
+std::string rebalance_activity(const ClusterInput& input) {
+    for (const api::Rebalance& own : input.rebalances) {
+        const api::Condition* done = api::find_condition(own.status.conditions, "Ready");
+        if (done != nullptr && done->status != "True") {
+            return fmt::format("; Rebalance {}: {}", own.metadata.name, done->message);
+        }
+    }
+    return "";
+}
+
 // A pool that nothing is done about yet.
 api::BrokerPoolStatus waiting_pool(const api::BrokerPool& pool, const api::Condition& why,
                                    WallTime now) {
@@ -199,9 +210,10 @@ api::Condition readiness(const ClusterInput& input, const ClusterPlan& plan) {
             "Ready", false, "PartitionsOffline",
             fmt::format("{} partitions have no leader", plan.status.offline_partitions));
     }
-    return condition(
-        "Ready", true, "Serving",
-        fmt::format("{} brokers serve{}", plan.status.brokers_summary, activity(plan)));
+    const std::string doing = activity(plan);
+    return condition("Ready", true, "Serving",
+                     fmt::format("{} brokers serve{}", plan.status.brokers_summary,
+                                 doing.empty() ? rebalance_activity(input) : doing));
 }
 
 // The brokers as the roll sees them.

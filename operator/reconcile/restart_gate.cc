@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "operator/reconcile/budget.h"
+#include "operator/reconcile/live_settings.h"
 
 namespace millrace::kube_operator::reconcile {
 namespace {
@@ -13,23 +14,36 @@ using resources::Node;
 
 constexpr std::string_view kNoAnswer = "the controller to say what a restart would break";
 
-// broker.rack of the node's pool; empty: none.
-std::string rack_of(const ClusterInput& input, const Node& node) {
+// broker.rack of a pool; empty: none.
+std::string rack_of(const ClusterInput& input, const std::string& pool_name) {
     for (const api::BrokerPool& pool : input.pools) {
         const auto rack = pool.spec.config.find("broker.rack");
-        if (pool.metadata.name == node.pool && rack != pool.spec.config.end()) {
+        if (pool.metadata.name == pool_name && rack != pool.spec.config.end()) {
             return rack->second;
         }
     }
     return "";
 }
 
-// Whether a broker of the node's pool serves with the wanted settings: a bad image or setting must cost one broker, not a rack.
+// The controller's rack goes first: it takes two turns in any case, and the first one shows whether the new settings work.
+const Node* next_broker(const ClusterInput& input, const NodeList& in_turn,
+                        std::optional<std::int64_t> controller) {
+    const auto pod = std::ranges::find(input.pods, controller, &PodView::node_id);
+    const std::string rack = pod == input.pods.end() ? "" : rack_of(input, pod->pool);
+    const auto mate = std::ranges::find_if(in_turn, [&](const Node* node) {
+        return !rack.empty() && node->id != controller && rack_of(input, node->pool) == rack;
+    });
+    return mate == in_turn.end() ? in_turn.front() : *mate;
+}
+
+// Whether another broker serves with what the node is to get: a bad image or setting must cost one broker, not a rack. Settings are the
+// same in any pool. For an image, or anything else of a pod, only the node's own pool counts: others may have other machines.
 bool is_proven(const ClusterInput& input, const NodeList& outdated, const Node& node) {
-    return std::ranges::any_of(input.pods, [&](const PodView& pod) {
+    const auto is_current_in_pool = [&](const PodView& pod) {
         return pod.pool == node.pool && serves(pod) &&
                std::ranges::count(outdated, pod.node_id, &Node::id) == 0;
-    });
+    };
+    return std::ranges::any_of(input.pods, is_current_in_pool) || are_changes_tried(input, node);
 }
 
 // For brokers that cannot tell the risk: every partition has to be fully in sync. Every broker is heard, since one that was just
@@ -102,16 +116,16 @@ const RestartRisk* find_risk(const ClusterInput& input, const NodeIds& brokers, 
 
 Turn choose_brokers(const ClusterInput& input, const NodeList& in_turn, const NodeList& outdated,
                     ClusterPlan& plan) {
-    const Node* next = in_turn.front();
+    const Node* next = next_broker(input, in_turn, plan.status.controller_id);
     if (!input.risks) {
         return {.nodes = {next}, .blocked_by = health_blocker(input)};
     }
-    const std::string rack = rack_of(input, *next);
+    const std::string rack = rack_of(input, next->pool);
     NodeList mates;
     NodeIds ids;
     for (const Node* node : in_turn) {
         if (node == next ||
-            (!rack.empty() && rack_of(input, *node) == rack &&
+            (!rack.empty() && rack_of(input, node->pool) == rack &&
              node->id != plan.status.controller_id && is_proven(input, outdated, *node))) {
             mates.push_back(node);
             ids.push_back(node->id);

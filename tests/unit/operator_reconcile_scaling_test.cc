@@ -93,6 +93,59 @@ TEST_CASE("a rack is restarted together only when the controller says that nothi
     REQUIRE(deleted_pods(plan_cluster(input)) == Names{"demo-brokers-1"});
 }
 
+TEST_CASE("settings that the controller's rack has tried go to each other rack at once") {
+    // Brokers 0 and 1 are rack a; 2, the controller, and 3 are rack b.
+    ClusterInput input = fresh(2);
+    input.pools.push_back(pool_of(2));
+    input.pools[1].metadata.name = "more";
+    input.pools[0].spec.config["broker.rack"] = "a";
+    input.pools[1].spec.config["broker.rack"] = "b";
+    input.cluster.spec.config["log.retention.hours"] = "1";
+    input = settled(input, 2);
+    input.risks = Risks{{{0}, {}}, {{2}, {}}, {{3}, {}}, {{0, 1}, {}}};
+    const auto start = [&input](std::size_t id) {
+        const resources::Node node =
+            wanted_brokers(input, "zoo:2181/default-demo")[id / 2].nodes[id % 2];
+        input.pods[id].settings_hash = node.settings_hash();
+        input.known.stored_settings[node.name()] = node.files.at("server.properties");
+    };
+    for (std::size_t id = 0; id < 4; ++id) {
+        start(id);
+    }
+    input.cluster.spec.config = {{"num.network.threads", "4"}};
+    REQUIRE(deleted_pods(plan_cluster(input)) == Names{"demo-more-3"});
+    start(3);
+    SECTION("nothing else changes") {
+        REQUIRE(deleted_pods(plan_cluster(input)) == Names{"demo-brokers-0", "demo-brokers-1"});
+        start(0);
+        start(1);
+        REQUIRE(deleted_pods(plan_cluster(input)) == Names{"demo-more-2"});
+    }
+    SECTION("the pool has a value of its own") {
+        input.pools[0].spec.config["num.network.threads"] = "5";
+        REQUIRE(deleted_pods(plan_cluster(input)) == Names{"demo-brokers-0"});
+    }
+    SECTION("the image changes too") {
+        input.cluster.spec.image = "millrace:next";
+        start(3);
+        REQUIRE(deleted_pods(plan_cluster(input)) == Names{"demo-brokers-0"});
+    }
+}
+
+TEST_CASE("the cluster's status tells of a Rebalance of its own until that is complete") {
+    ClusterInput input = running();
+    input.rebalances = {rebalance_of("demo-scale-up", "AddBrokers", {2})};
+    input.rebalances[0].status.conditions = {
+        {.type = "Ready", .status = "False", .message = "1/4 moves done"}};
+    const auto told = [&input] {
+        const ClusterPlan plan = plan_cluster(input);
+        return api::find_condition(plan.status.conditions, "Ready")->message;
+    };
+    REQUIRE(told() == "3/3 brokers serve; Rebalance demo-scale-up: 1/4 moves done");
+    input.rebalances[0].status.conditions[0].status = "True";
+    REQUIRE(told() == "3/3 brokers serve");
+}
+
 TEST_CASE("a broker is removed only when the controller finds it empty before and after its stop") {
     ClusterInput input = running();
     input.pools[0].spec.replicas = 2;
