@@ -22,8 +22,9 @@ OWN = "millrace.dev/cluster"
 OBSERVES = "millrace.dev/observer"
 
 
-def wait_until(what, condition, seconds=READY_SECONDS):
+def wait_until(what, condition, seconds=None):
     """The first true value of the condition."""
+    seconds = READY_SECONDS if seconds is None else seconds
     deadline = time.monotonic() + seconds
     while True:
         value = condition()

@@ -24,6 +24,11 @@ SERVICE_CIDR=198.19.0.0/16
 SERVICE_API=198.19.0.1
 node_ip() { echo "198.18.0.$((10 + $1))"; }
 pod_cidr() { echo "198.18.$((64 + $1)).0/24"; }
+node_zone() { local zones=(a b c); echo "zone-${zones[($1 - 1) % 3]}"; }
+
+# What each node tells the scheduler that it has at least, whatever this machine has: pods of the examples ask for more than they use here.
+NODE_CPUS=16
+NODE_MEMORY_GIB=64
 
 BEGAN=$EPOCHREALTIME
 say() { printf '%6.1fs  %s\n' "$(awk -v a="$EPOCHREALTIME" -v b="$BEGAN" 'BEGIN {print a - b}')" "$*"; }

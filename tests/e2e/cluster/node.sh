@@ -25,10 +25,22 @@ for pair in kernel/panic=10 kernel/panic_on_oops=1 vm/overcommit_memory=1 vm/pan
   mount --bind "$file" "/proc/sys/${pair%=*}"
 done
 
+# The kubelet adds up the processors of all NUMA nodes, and finds each of this machine's in several. Containers mount /sys and /proc anew,
+# and see the true ones.
+cpus=(/sys/devices/system/cpu/cpu[0-9]*)
+for ((copy = 0; copy * ${#cpus[@]} < NODE_CPUS; copy++)); do
+  mkdir -p "$N/numa/node$copy"
+  ln -sf "${cpus[@]}" "$N/numa/node$copy/"
+  echo "Node $copy MemTotal: 1048576 kB" >"$N/numa/node$copy/meminfo"
+done
+sed "s/^MemTotal:.*/MemTotal: $((NODE_MEMORY_GIB << 20)) kB/" /proc/meminfo >"$N/meminfo"
+mount --bind "$N/numa" /sys/devices/system/node
+mount --bind "$N/meminfo" /proc/meminfo
+
 # up.sh puts eth0 in. Without a default route whatever leaves the cluster fails at once; the services' route only brings
 # packets as far as kube-proxy's rules.
 ip link set lo up
-wait_for 20 eth0 /dev/null ip link show eth0
+wait_for 120 eth0 /dev/null ip link show eth0
 ip addr add "$(node_ip "$i")/24" dev eth0
 ip link set eth0 up
 ip route add "$SERVICE_CIDR" dev eth0
@@ -57,7 +69,7 @@ version = 2
     [plugins."io.containerd.grpc.v1.cri".containerd.runtimes.runc]
       runtime_type = "io.containerd.runc.v2"
 END
-# Images cannot be pulled again, so they are never collected; a disk that others fill evicts nobody.
+# Images cannot be pulled again, so they are never collected; a disk that others fill evicts nobody. Logs of clients are read whole.
 cat >"$N/kubelet.yaml" <<END
 apiVersion: kubelet.config.k8s.io/v1beta1
 kind: KubeletConfiguration
@@ -75,6 +87,8 @@ clusterDomain: cluster.local
 clusterDNS: [$HOST_IP]
 resolvConf: ""
 volumePluginDir: /var/lib/kubelet/volume-plugins
+nodeLeaseDurationSeconds: 20
+containerLogMaxSize: 200Mi
 failSwapOn: false
 oomScoreAdj: 0
 imageGCHighThresholdPercent: 100
@@ -101,11 +115,11 @@ keep() {
   done &
 }
 keep containerd --config "$N/containerd.toml"
-wait_for 60 containerd "$N/log/containerd.log" ctr version
+wait_for 180 containerd "$N/log/containerd.log" ctr version
 for archive in "$IMAGES"/*.tar; do
   load_image "$i" "$archive" 2>>"$N/log/images.log" || true
 done
 keep kubelet --config "$N/kubelet.yaml" --kubeconfig "$PKI/$name.kubeconfig" --hostname-override "$name" \
-  --node-ip "$(node_ip "$i")" --node-labels "topology.kubernetes.io/zone=zone-$i"
+  --node-ip "$(node_ip "$i")" --node-labels "topology.kubernetes.io/zone=$(node_zone "$i"),for=kafka"
 keep kube-proxy --config "$N/kube-proxy.yaml"
 while :; do wait -n || sleep 1; done # and reaps what the runtime leaves behind

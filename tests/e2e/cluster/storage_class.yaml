@@ -1,4 +1,4 @@
-# Volumes of src/kube/provisioner.go, as disks of a network: a volume follows its pod to any node.
+# Volumes of provisioner.py, as disks of a network: a volume follows its pod to any node.
 apiVersion: storage.k8s.io/v1
 kind: StorageClass
 metadata:

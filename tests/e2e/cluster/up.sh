@@ -76,7 +76,7 @@ start etcd etcd --name default --data-dir "$CLUSTER_DIR/etcd" --unsafe-no-fsync 
   --advertise-client-urls "http://127.0.0.1:$CLUSTER_ETCD_PORT"
 start kube-apiserver kube-apiserver --etcd-servers "http://127.0.0.1:$CLUSTER_ETCD_PORT" \
   --bind-address $HOST_IP --advertise-address $HOST_IP --secure-port "$CLUSTER_API_PORT" \
-  --service-cluster-ip-range $SERVICE_CIDR --allow-privileged \
+  --service-cluster-ip-range $SERVICE_CIDR --allow-privileged --default-unreachable-toleration-seconds 10 \
   --authorization-mode Node,RBAC --enable-admission-plugins NodeRestriction \
   --client-ca-file "$PKI/ca.crt" --tls-cert-file "$PKI/apiserver.crt" --tls-private-key-file "$PKI/apiserver.key" \
   --kubelet-certificate-authority "$PKI/ca.crt" --kubelet-preferred-address-types InternalIP \
@@ -87,7 +87,7 @@ start kube-apiserver kube-apiserver --etcd-servers "http://127.0.0.1:$CLUSTER_ET
   --requestheader-username-headers X-Remote-User --requestheader-group-headers X-Remote-Group \
   --requestheader-extra-headers-prefix X-Remote-Extra- \
   --proxy-client-cert-file "$PKI/front-proxy.crt" --proxy-client-key-file "$PKI/front-proxy.key"
-wait_for 120 "the API server" "$LOG/kube-apiserver.log" kubectl get --raw /readyz
+wait_for 300 "the API server" "$LOG/kube-apiserver.log" kubectl get --raw /readyz
 
 as() { # NAME: the three options by which a controller finds and trusts the API server
   echo "--kubeconfig=$PKI/$1.kubeconfig --authentication-kubeconfig=$PKI/$1.kubeconfig --authorization-kubeconfig=$PKI/$1.kubeconfig"
@@ -95,12 +95,12 @@ as() { # NAME: the three options by which a controller finds and trusts the API 
 # shellcheck disable=SC2046
 start kube-controller-manager kube-controller-manager $(as controllers) --bind-address 127.0.0.1 --leader-elect=false \
   --use-service-account-credentials --service-account-private-key-file "$PKI/accounts.key" \
-  --root-ca-file "$PKI/ca.crt" --service-cluster-ip-range $SERVICE_CIDR
+  --root-ca-file "$PKI/ca.crt" --service-cluster-ip-range $SERVICE_CIDR --node-monitor-grace-period 25s --node-monitor-period 2s
 # shellcheck disable=SC2046
 start kube-scheduler kube-scheduler $(as scheduler) --bind-address 127.0.0.1 --leader-elect=false
 start provisioner python3 "$HERE/provisioner.py" "$HOST_IP:$CLUSTER_API_PORT" "$PKI" "$CLUSTER_DIR/volumes"
 kubectl apply -f "$HERE/storage_class.yaml" >/dev/null
-wait_for 60 "the default service account" "$LOG/kube-controller-manager.log" kubectl get serviceaccount default
+wait_for 180 "the default service account" "$LOG/kube-controller-manager.log" kubectl get serviceaccount default
 say "control plane"
 
 cat >"$CLUSTER_DIR/Corefile" <<END
@@ -136,21 +136,24 @@ for tree in /sys/fs/cgroup/*/; do
   make_group "$tree" millrace-cluster
   for ((i = 1; i <= CLUSTER_NODES; i++)); do make_group "$tree" "millrace-cluster/node$i"; done
 done
+# A group counts as one process when processors are short. This one has twenty, with sessions that run out.
+shares=/sys/fs/cgroup/cpu/millrace-cluster/cpu.shares
+[ ! -e $shares ] || echo $((20 * 1024)) >$shares
 mkdir -p /var/lib/kubelet /var/lib/containerd /var/lib/cni # the nodes mount their own directories over them
 for ((i = 1; i <= CLUSTER_NODES; i++)); do
   alive "node$i" && continue
   mkdir -p "$CLUSTER_DIR/node$i"
   start "node$i" unshare --net --mount --pid --uts --fork --kill-child=KILL --mount-proc \
     --propagation private bash "$HERE/node.sh" "$i"
-  wait_for 10 "node$i" "$LOG/node$i.log" node_pid "$i"
+  wait_for 60 "node$i" "$LOG/node$i.log" node_pid "$i"
   ip link delete "mr-node$i" 2>/dev/null || true
   ip link add "mr-node$i" type veth peer name eth0 netns "$(node_pid "$i")"
   ip link set "mr-node$i" master $BRIDGE up
 done
 for ((i = 1; i <= CLUSTER_NODES; i++)); do
   log=$CLUSTER_DIR/node$i/log/kubelet.log
-  wait_for 60 "the kubelet of node$i" "$log" in_node "$i" curl -fsS http://127.0.0.1:10248/healthz
-  wait_for 120 "node$i" "$log" kubectl wait --for condition=Ready "node/node$i" --timeout 1s
+  wait_for 180 "the kubelet of node$i" "$log" in_node "$i" curl -fsS http://127.0.0.1:10248/healthz
+  wait_for 300 "node$i" "$log" kubectl wait --for condition=Ready "node/node$i" --timeout 1s
 done
-wait_for 30 DNS "$LOG/coredns.log" curl -fsS http://127.0.0.1:8181/ready
+wait_for 120 DNS "$LOG/coredns.log" curl -fsS http://127.0.0.1:8181/ready
 say "up, $CLUSTER_NODES nodes"

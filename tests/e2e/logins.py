@@ -1,0 +1,85 @@
+"""A cluster with TLS, logins and ACLs. One user comes from a pod with a certificate, one from this machine, through node ports, with a
+password."""
+import base64
+import tempfile
+
+from namespace import Namespace, is_settled, resource, wait
+from testbed import PROGRAMS, run
+
+CLUSTER, TOPIC = "vault", "payments"
+INSIDE, OUTSIDE = 0, 1  # among the listeners
+LINES = [f"payment {number}" for number in range(30)]
+
+
+def user(name, login, *acls):
+    return resource("KafkaUser", name, clusterRef={"name": CLUSTER}, authentication={"type": login}, authorization={"acls": [
+        {"resource": {"type": kind, "name": what}, "operations": [operation]} for kind, what, operation in acls]})
+
+
+def properties(settings):
+    """PEM texts keep their line ends."""
+    return "".join(key + "=" + value.replace("\n", "\\n") + "\n" for key, value in settings.items())
+
+
+class Logins:
+    def __init__(self, testbed):
+        self.space = Namespace(testbed, "bank")
+
+    def steps(self):
+        return [("apply", self.apply), ("node-port-and-password", self.write_from_outside), ("certificate", self.read_from_inside),
+                ("delete", self.space.empty)]
+
+    def apply(self):
+        listeners = [{"name": "inside", "port": 9093, "tls": True, "authentication": {"type": "tls"}},
+                     {"name": "outside", "port": 9094, "type": "nodeport", "tls": True, "authentication": {"type": "scram-sha-512"}}]
+        self.space.create()
+        self.space.apply(
+            resource("CoordinatorEnsemble", "zoo", members=1),
+            resource("KafkaCluster", CLUSTER, ensembleRef={"name": "zoo"}, listeners=listeners, authorization={"type": "simple"},
+                     config={"group.initial.rebalance.delay.ms": "0"}),
+            resource("BrokerPool", "main", clusterRef={"name": CLUSTER}, replicas=2),
+            resource("KafkaTopic", TOPIC, clusterRef={"name": CLUSTER}, partitions=4, replicas=2),
+            user("till", "scram-sha-512", ("topic", TOPIC, "Write")),
+            user("audit", "tls", ("topic", TOPIC, "Read"), ("group", "audit", "Read")))
+        self.space.open_toolbox()
+        self.space.wait_settled()
+        wait("the users are ready", lambda: all(map(is_settled, self.space.items("kafkausers"))))
+
+    def secret(self, name, entry):
+        return base64.b64decode(self.space.get("secret", name)["data"][entry]).decode()
+
+    def trust(self):
+        return {"ssl.truststore.type": "PEM", "ssl.truststore.certificates": self.secret(f"{CLUSTER}-cluster-ca-cert", "ca.crt")}
+
+    def from_outside(self, jaas, tool, option, *words, text_in=None):
+        """This machine knows no name of the cluster, so the brokers have to tell it addresses of their machines."""
+        settings = {"security.protocol": "SASL_SSL", "sasl.mechanism": "SCRAM-SHA-512", "sasl.jaas.config": jaas, **self.trust()}
+        with tempfile.NamedTemporaryFile("w") as file:
+            file.write(properties(settings))
+            file.flush()
+            return run(PROGRAMS / tool, "--bootstrap-server", self.space.bootstrap(CLUSTER, OUTSIDE), option, file.name, *words,
+                       text_in=text_in, check=False)
+
+    def write_from_outside(self):
+        jaas = self.secret("till", "sasl.jaas.config")
+        told = self.from_outside(jaas, "kafka-broker-api-versions.sh", "--command-config")
+        for name, pod in self.space.pods("broker").items():
+            address = f"{pod['status']['hostIP']}:{self.space.get('service', f'{name}-outside')['spec']['ports'][0]['nodePort']}"
+            assert address in told.stdout, f"{name} is not at {address}: {told.stdout[:300]}{told.stderr}"
+        done = self.from_outside(jaas, "kafka-console-producer.sh", "--producer.config", "--topic", TOPIC, "--property", "parse.key=true",
+                                 text_in="".join(f"{line}\t{line}\n" for line in LINES))
+        assert done.returncode == 0, done.stderr
+        done = self.from_outside(jaas, "kafka-console-consumer.sh", "--consumer.config", "--topic", TOPIC, "--partition", 0,
+                                 "--offset", "earliest", "--max-messages", 1)
+        assert not done.stdout and "authoriz" in done.stderr.lower(), f"who may only write has read: {done.stdout}{done.stderr}"
+        done = self.from_outside(jaas.replace(self.secret("till", "password"), "guessed"), "kafka-topics.sh", "--command-config", "--list")
+        assert done.returncode != 0 and "Authentication failed" in done.stdout + done.stderr, f"{done.stdout}{done.stderr}"
+
+    def read_from_inside(self):
+        settings = {"security.protocol": "SSL", "ssl.keystore.type": "PEM", "ssl.keystore.key": self.secret("audit", "user.key"),
+                    "ssl.keystore.certificate.chain": self.secret("audit", "user.crt"), **self.trust()}
+        self.space.tool("bash", "-c", "cat >/tmp/audit.properties", text_in=properties(settings))
+        printed = self.space.tool("kafka-console-consumer.sh", "--bootstrap-server", self.space.bootstrap(CLUSTER, INSIDE), "--topic", TOPIC,
+                                  "--consumer.config", "/tmp/audit.properties", "--group", "audit", "--from-beginning",
+                                  "--max-messages", len(LINES), "--timeout-ms", 60_000)
+        assert sorted(printed.splitlines()) == sorted(LINES), printed

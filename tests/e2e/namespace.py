@@ -1,0 +1,131 @@
+"""A namespace of the test cluster: its objects, and a pod in which our command line runs."""
+import json
+
+from cluster.admin_api import NotFound
+from cluster_life import is_ready, wait_until
+from testbed import IMAGE, PATIENCE
+
+USER = 10001
+TOOLBOX = "toolbox"
+CORE, OURS = "api/v1", "apis/millrace.dev/v1alpha1"
+# By the names that kubectl knows: group and plural.
+KINDS = {name: (group, names[0]) for group, *names in (
+    (CORE, "pods", "pod"), (CORE, "services", "service"), (CORE, "persistentvolumeclaims", "pvc"), (CORE, "configmaps"), (CORE, "events"),
+    (CORE, "secrets", "secret"), ("apis/policy/v1", "poddisruptionbudgets"), ("apis/networking.k8s.io/v1", "networkpolicies"),
+    (OURS, "coordinatorensembles", "cens"), (OURS, "kafkaclusters", "kcl"), (OURS, "brokerpools", "bpl"), (OURS, "kafkatopics", "ktp"),
+    (OURS, "clusternodes", "clusternodes.millrace.dev", "cnode"), (OURS, "rebalances", "rebalances.millrace.dev", "rbl"),
+    (OURS, "kafkausers")) for name in names}
+
+
+def wait(what, condition):
+    return wait_until(what, condition, PATIENCE)
+
+
+def name_of(thing):
+    return thing["metadata"]["name"]
+
+
+def resource(kind, name, **spec):
+    return {"apiVersion": "millrace.dev/v1alpha1", "kind": kind, "metadata": {"name": name}, "spec": spec}
+
+
+def is_settled(thing):
+    """Ready, and that is said of the present spec."""
+    return any(c["type"] == "Ready" and c["status"] == "True" and c.get("observedGeneration") == thing["metadata"]["generation"]
+               for c in thing.get("status", {}).get("conditions", []))
+
+
+def client_pod(name, script):
+    """A pod of our image, as the strictest of the Pod Security Standards wants it. No step takes its machine away."""
+    container = {"name": "client", "image": IMAGE, "command": ["bash", "-c", script], "volumeMounts": [{"name": "tmp", "mountPath": "/tmp"}],
+                 "securityContext": {"allowPrivilegeEscalation": False, "readOnlyRootFilesystem": True, "capabilities": {"drop": ["ALL"]}}}
+    return {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": name, "labels": {"app": "client"}},
+            "spec": {"restartPolicy": "Never", "automountServiceAccountToken": False, "containers": [container],
+                     "nodeSelector": {"kubernetes.io/hostname": "node2"}, "volumes": [{"name": "tmp", "emptyDir": {}}],
+                     "securityContext": {"runAsNonRoot": True, "runAsUser": USER, "seccompProfile": {"type": "RuntimeDefault"}}}}
+
+
+class Namespace:
+    def __init__(self, testbed, name):
+        self.testbed = testbed
+        self.name = name
+
+    def create(self):
+        """It admits only pods that are `restricted`."""
+        labels = {"pod-security.kubernetes.io/enforce": "restricted"}
+        self.apply({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": self.name, "labels": labels}})
+        wait("the namespace has its service account", lambda: self.kubectl("get", "serviceaccount", "default", check=False).returncode == 0)
+
+    def kubectl(self, *words, **options):
+        return self.testbed.kubectl("--namespace", self.name, *words, **options)
+
+    def path(self, kind):
+        group, plural = KINDS[kind]
+        return f"/{group}/namespaces/{self.name}/{plural}"
+
+    def get(self, kind, name):
+        try:
+            return self.testbed.api.ask("GET", f"{self.path(kind)}/{name}")
+        except NotFound:
+            return None
+
+    def items(self, kind):
+        return self.testbed.api.ask("GET", self.path(kind))["items"]
+
+    def apply(self, *things):
+        self.kubectl("apply", "-f", "-", text_in=json.dumps({"apiVersion": "v1", "kind": "List", "items": things}))
+
+    def patch(self, kind, name, patch):
+        self.kubectl("patch", kind, name, "--type=merge", "-p", json.dumps(patch))
+
+    def pods(self, role=None):
+        """The operator's pods by name; role: broker or coordinator."""
+        wanted = (role,) if role else ("broker", "coordinator")
+        return {name_of(pod): pod for pod in self.items("pods") if pod["metadata"].get("labels", {}).get("millrace.dev/role") in wanted}
+
+    def processes(self):
+        """Changes when any broker or coordinator is restarted, in its pod or with it."""
+        return {name: (pod["metadata"]["uid"], sum(c["restartCount"] for c in pod["status"].get("containerStatuses", [])))
+                for name, pod in self.pods().items()}
+
+    def unsettled(self):
+        """What is not ready, rolls, drains or has replicas that are behind."""
+        found = []
+        for thing in (thing for kind in ("cens", "kcl", "bpl", "ktp") for thing in self.items(kind)):
+            status = thing.get("status", {})
+            if (not is_settled(thing) or status.get("rollout", {}).get("phase", "Idle") != "Idle" or status.get("underReplicated")
+                    or status.get("draining")):
+                found.append(f"{thing['kind']} {name_of(thing)}: {[c['message'] for c in status.get('conditions', [])]}")
+        return found + [name for name, pod in self.pods().items() if not is_ready(pod) or "deletionTimestamp" in pod["metadata"]]
+
+    def wait_settled(self):
+        try:
+            wait("everything is ready and at rest", lambda: not self.unsettled())
+        except AssertionError as error:
+            raise AssertionError(f"{error}: {self.unsettled()}") from None
+
+    def bootstrap(self, cluster, listener=0):
+        return self.get("kcl", cluster)["status"]["listeners"][listener]["bootstrap"]
+
+    def start_pods(self, **scripts):
+        self.apply(*(client_pod(name, script) for name, script in scripts.items()))
+        for name in scripts:
+            wait(f"{name} has started", lambda: self.get("pod", name)["status"]["phase"] != "Pending")
+
+    def open_toolbox(self):
+        self.start_pods(**{TOOLBOX: "trap exit TERM; sleep 86400 & wait"})
+
+    def close_toolbox(self):
+        self.kubectl("delete", "pod", TOOLBOX)
+
+    def tool(self, *words, text_in=None):
+        """Runs a command in the toolbox, and gives what it printed."""
+        return self.kubectl("exec", *(["-i"] if text_in else []), TOOLBOX, "--", *words, text_in=text_in).stdout
+
+    def empty(self):
+        """Deletes every resource in the order of docs/kubernetes/install.md, then the claims."""
+        for kinds in ("rebalances,kafkatopics.millrace.dev,kafkausers.millrace.dev", "brokerpools,kafkaclusters,coordinatorensembles"):
+            self.kubectl("delete", kinds, "--all", f"--timeout={PATIENCE}s")
+        self.close_toolbox()
+        wait("no pod is left", lambda: not self.items("pods"))
+        self.kubectl("delete", "pvc", "--all", "--wait=false")
