@@ -12,7 +12,8 @@ bool is_passing(const std::string& reason) {
     return reason == "Creating" || reason == "Starting" || reason == "Altering" ||
            reason == "MembersChange" || reason == "WaitingForEnsemble" ||
            reason == "WaitingForListener" || reason == "NoController" || reason == "Draining" ||
-           reason == "ReplicasBehind" || reason == "ChangingReplicas";
+           reason == "ReplicasBehind" || reason == "ChangingReplicas" ||
+           reason == "ContainerCreating" || reason == "PodInitializing";
 }
 
 std::optional<Announce> change_of(const api::Condition* before, const api::Condition& after) {

@@ -1,3 +1,4 @@
+#include "operator/reconcile/conditions.h"
 #include "operator/reconcile/plan_rebalance.h"
 #include "tests/unit/operator_reconcile_cluster.h"
 
@@ -144,6 +145,15 @@ TEST_CASE("the cluster's status tells of a Rebalance of its own until that is co
     REQUIRE(told() == "3/3 brokers serve; Rebalance demo-scale-up: 1/4 moves done");
     input.rebalances[0].status.conditions[0].status = "True";
     REQUIRE(told() == "3/3 brokers serve");
+}
+
+TEST_CASE("a restart is no warning while the kubelet makes the container") {
+    const auto warns = [](const char* reason) {
+        return news({}, {condition("Ready", false, reason, "")}, "").at(0).warning;
+    };
+    REQUIRE_FALSE(warns("ContainerCreating"));
+    REQUIRE_FALSE(warns("PodInitializing"));
+    REQUIRE(warns("CrashLoopBackOff"));
 }
 
 TEST_CASE("a broker is removed only when the controller finds it empty before and after its stop") {
