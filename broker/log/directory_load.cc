@@ -11,6 +11,8 @@ namespace millrace::broker::log {
 namespace {
 
 constexpr std::uint64_t kMetaBytesMax = 64 << 10;
+// Telling wakes another thread, which costs as much as opening a log that was closed in order.
+constexpr std::size_t kProgressSteps = 200;
 
 }  // namespace
 
@@ -86,7 +88,8 @@ Status LogDirectory::State::open_logs(std::vector<Folder>& folders) {
         return {};
     };
     const auto tell_progress = [&](std::size_t done) {
-        if (options.on_progress) {
+        const std::size_t step = std::max<std::size_t>(folders.size() / kProgressSteps, 1);
+        if (options.on_progress && (done % step == 0 || done == folders.size())) {
             options.on_progress(done, folders.size());
         }
     };

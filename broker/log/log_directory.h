@@ -37,7 +37,7 @@ struct LogDirectoryOptions {
     runtime::RecentLatency* sync_times = nullptr;
     // Told once, on the loop, when the directory goes offline.
     std::function<void(const Error&)> on_offline;
-    // Told during open, at first and after each partition, by one thread at a time: how many are loaded, and how many there are.
+    // Told during open, at first and then in some hundred steps, by one thread at a time: how many are loaded, and how many there are.
     std::function<void(std::size_t done, std::size_t all)> on_progress;
 };
 

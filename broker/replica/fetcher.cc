@@ -294,8 +294,11 @@ void Fetcher::append(Entry& entry, Partition& partition,
 void Fetcher::perform(const Follower::Step& step, Entry& entry, Partition& partition) {
     log::PartitionLog& log = partition.log();
     if (const auto* cut = std::get_if<Follower::Cut>(&step)) {
-        log_info("replica", "{}: cut from {} to {}, where the log of broker {} parts from it",
-                 entry.first.to_string(), log.log_end_offset(), cut->end, x_options.leader_id);
+        // A former leader that wrote nothing only forgets its epoch.
+        if (cut->end < log.log_end_offset()) {
+            log_info("replica", "{}: cut from {} to {}, where the log of broker {} parts from it",
+                     entry.first.to_string(), log.log_end_offset(), cut->end, x_options.leader_id);
+        }
         if (cut->end < log.high_watermark()) {
             log_error(
                 "replica",

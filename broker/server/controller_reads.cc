@@ -128,9 +128,10 @@ void ControllerLink::perform(const controller::ReadTopics&) {
 
 void ControllerLink::settings_changed(const std::optional<std::string>& topic) {
     std::vector<std::string> outdated;
-    for (const auto& [name, info] : x_core.state().topics()) {
-        if ((!topic || *topic == name) &&
-            info.unclean_election != x_options.unclean_election(name)) {
+    const auto& all = x_core.state().topics();
+    const auto [first, last] = topic ? all.equal_range(*topic) : std::pair(all.begin(), all.end());
+    for (const auto& [name, info] : std::ranges::subrange(first, last)) {
+        if (info.unclean_election != x_options.unclean_election(name)) {
             outdated.push_back(name);
         }
     }

@@ -43,6 +43,10 @@ void DynamicConfigs::attach(zk::Client& client, std::int32_t broker_id,
     x_broker_id = broker_id;
     x_session = std::make_shared<int>();
     x_notices.clear();
+    // A topic whose read was lost with the session is new again.
+    std::erase_if(x_topics, [this](const auto& listed) {
+        return !x_configs.contains(paths::topic_entity(listed.first));
+    });
     const Loading loading = begin_loading(std::move(on_loaded));
     read_notices(false);
     load(std::string(paths::kAllBrokersEntity), loading);
@@ -140,30 +144,40 @@ void DynamicConfigs::read_topics(const Loading& loading) {
             read_topics(nullptr);
         }
     };
-    x_client->get_children(
-        paths::kTopicConfigs, on_event,
-        [this, loading,
-         session = std::weak_ptr(x_session)](const zk::Answer<zk::NodeChildren>& answer) {
-            if (!is_current(session)) {
-                return;
-            }
-            if (!answer.ok()) {
-                later([this, loading] { read_topics(loading); });
-                return;
-            }
-            std::set<std::string> entities;
-            for (const std::string& name : answer.value.names) {
-                entities.insert(paths::topic_entity(name));
-            }
-            std::erase_if(x_configs, [&](const auto& entry) {
-                return entry.first.starts_with(kTopicPrefix) && !entities.contains(entry.first);
-            });
-            for (const std::string& entity : entities) {
-                if (!x_configs.contains(entity)) {
-                    load(entity, loading);
-                }
-            }
-        });
+    x_client->get_children(paths::kTopicConfigs, on_event,
+                           [this, loading, session = std::weak_ptr(x_session)](
+                               const zk::Answer<zk::NodeChildren>& answer) {
+                               if (!is_current(session)) {
+                                   return;
+                               }
+                               if (!answer.ok()) {
+                                   later([this, loading] { read_topics(loading); });
+                                   return;
+                               }
+                               take_topics(answer.value.names, loading);
+                           });
+}
+
+// Every new topic brings the list of all: a name that is known costs one look-up and no copy.
+void DynamicConfigs::take_topics(const std::vector<std::string>& names, const Loading& loading) {
+    ++x_listing;
+    for (const std::string& name : names) {
+        const auto [listed, is_new] = x_topics.try_emplace(name);
+        listed->second = x_listing;
+        if (is_new) {
+            load(paths::topic_entity(name), loading);
+        }
+    }
+    if (x_topics.size() == names.size()) {
+        return;
+    }
+    std::erase_if(x_topics, [this](const auto& listed) {
+        const bool is_gone = listed.second != x_listing;
+        if (is_gone) {
+            x_configs.erase(paths::topic_entity(listed.first));
+        }
+        return is_gone;
+    });
 }
 
 void DynamicConfigs::read_quotas(const std::string& folder, const Loading& loading) {
@@ -212,6 +226,9 @@ void DynamicConfigs::load(const std::string& entity, const Loading& loading) {
 void DynamicConfigs::take(const std::string& entity, const zk::Answer<zk::NodeData>& answer) {
     if (answer.error == zk::ErrorCode::no_node) {
         x_configs.erase(entity);
+        if (entity.starts_with(kTopicPrefix)) {
+            x_topics.erase(entity.substr(kTopicPrefix.size()));
+        }
         x_on_change(entity);
         return;
     }
@@ -230,6 +247,7 @@ void DynamicConfigs::take(const std::string& entity, const zk::Answer<zk::NodeDa
             log_warning("config", "settings of {}: {}; the default counts", entity, remark);
         }
         x_configs[entity] = std::move(stored.readable);
+        x_topics.try_emplace(entity.substr(kTopicPrefix.size()));
     } else if (config->empty()) {
         x_configs.erase(entity);
     } else {

@@ -7,6 +7,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <unordered_map>
 #include <vector>
 
 #include "broker/controller/zk_records.h"
@@ -49,6 +50,7 @@ class DynamicConfigs {
     // Reads later what the coordinators did not answer.
     void later(std::function<void()> read);
     void read_topics(const Loading& loading);
+    void take_topics(const std::vector<std::string>& names, const Loading& loading);
     // All entities in a folder below /config, and the clients of users.
     void read_quotas(const std::string& folder, const Loading& loading);
     void after_round_trips(int count, std::function<void()> then);
@@ -64,6 +66,9 @@ class DynamicConfigs {
     zk::Client* x_client = nullptr;
     std::int32_t x_broker_id = -1;
     std::map<std::string, controller::ConfigMap> x_configs;
+    // Topics whose settings are read or asked for, and the last listing that had them.
+    std::unordered_map<std::string, std::uint64_t> x_topics;
+    std::uint64_t x_listing = 0;
     std::map<std::string, std::int64_t>
         x_notices;                   // those still in the coordinators, and when they were made, ms
     std::shared_ptr<int> x_session;  // watches of an older session find it gone

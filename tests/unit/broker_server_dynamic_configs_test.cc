@@ -58,9 +58,9 @@ struct Rig {
         tree["/config/changes/" + name] = {R"({"version":2,"entity_path":")" + entity + "\"}",
                                            ctime};
     }
-    // Somebody has written below /config/changes.
-    void fire() {
-        peer->send(testing::notification(4, "/config/changes", 9));
+    // Somebody has written below the folder.
+    void fire(const std::string& folder = "/config/changes") {
+        peer->send(testing::notification(4, folder, 9));
         serve();
     }
     // Answers until nothing is asked any more.
@@ -167,6 +167,39 @@ TEST_CASE("settings of topics and brokers are read before anything else begins")
     REQUIRE(rig.configs.of("topics/t") == controller::ConfigMap{{"retention.ms", "-1"}});
     REQUIRE(rig.configs.of("brokers/<default>") == controller::ConfigMap{{"max.connections", "5"}});
     REQUIRE(rig.configs.of("brokers/1").empty());
+}
+
+TEST_CASE("the list of topics says which settings are read and which are forgotten") {
+    Rig rig;
+    rig.put("/config/topics/stays", R"("retention.ms":"1")");
+    rig.put("/config/topics/goes", R"("retention.ms":"2")");
+    rig.attach();
+    rig.serve();
+    rig.changed.clear();
+    rig.tree.erase("/config/topics/goes");
+    rig.put("/config/topics/comes", R"("retention.ms":"3")");
+    rig.fire("/config/topics");
+    REQUIRE(rig.changed == std::vector<std::string>{"topics/comes"});
+    REQUIRE(rig.configs.of("topics/goes").empty());
+    REQUIRE(rig.configs.of("topics/stays").size() == 1);
+
+    rig.put("/config/topics/goes", R"("retention.ms":"4")");
+    rig.fire("/config/topics");
+    REQUIRE(rig.configs.of("topics/goes") == controller::ConfigMap{{"retention.ms", "4"}});
+}
+
+TEST_CASE("a topic whose read was lost with the session is read in the next") {
+    Rig rig;
+    rig.put("/config/topics/t", R"("retention.ms":"1")");
+    rig.attach();
+    for (const auto& request : testing::split_requests(std::exchange(rig.peer->received, {}))) {
+        rig.peer->send(rig.answer(request));
+    }
+    rig.loop.run_until_idle();
+    rig.configs.detach();
+    rig.attach();
+    rig.serve();
+    REQUIRE(rig.configs.of("topics/t").size() == 1);
 }
 
 TEST_CASE("reads that were lost with the connection are made again") {
