@@ -173,15 +173,20 @@ def bad_handshakes(rig):
         checks.check("a password beyond ASCII, as pure-sasl hashes it", bob.exists("/") is not None)
 
 
-def renewal(rig):
-    def subject():
-        with rig.ca.client(rig.secure, rig.carol) as client:
-            return client.socket.getpeercert()["subject"][0][0][1]
+def subject_at(rig, port):
+    with rig.ca.client(port, rig.carol) as client:
+        return client.socket.getpeercert()["subject"][0][0][1]
 
+
+def renew(rig, name):
+    rig.ca.issue(name).with_suffix(".p12").replace(rig.own.with_suffix(".p12"))
+
+
+def renewal(rig):
     with rig.ca.client(rig.secure, rig.carol) as before:
         before.open()
-        rig.ca.issue("renewed").with_suffix(".p12").replace(rig.own.with_suffix(".p12"))
-        rig.checks.check("a renewed certificate is used without a restart", eventually(lambda: subject() == "renewed", 30, 0.1))
+        renew(rig, "renewed")
+        rig.checks.check("a renewed certificate is used without a restart", eventually(lambda: subject_at(rig, rig.secure) == "renewed", 30, 0.1))
         rig.checks.equal("and open connections stay", before.ask(EXISTS, read("/"))[1], 0)
 
 
@@ -273,6 +278,9 @@ def admin_server(rig, port):
                      [status("ruok", rig.carol), status("ruok", None), status("ruok", None, "http")], ["ruok", None, None])
     rig.checks.equal("a certificate is the login for a snapshot",
                      [status("snapshot", who, Authorization="x509") for who in (rig.own, rig.carol)], [403, 200])
+    if not rig.is_java:
+        renew(rig, "for-admin")
+        rig.checks.check("the AdminServer takes a renewed certificate", eventually(lambda: subject_at(rig, port) == "for-admin", 30, 0.1))
 
 
 def forgiven_login(rig):
