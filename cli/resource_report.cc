@@ -92,6 +92,11 @@ bool is_ready(const json& resource) {
     return field_text(readiness(resource), "/status") == "True";
 }
 
+// The record of a member that its ensemble goes on without. It stays for good, and is never ready.
+bool has_left(const json& resource) {
+    return is_a(resource, "ClusterNode") && field_text(resource, "/status/phase") == "Left";
+}
+
 // Everything of a status that is worth a line, beside the condition Ready.
 std::vector<std::string> remarks_on(const json& resource) {
     std::vector<std::string> lines;
@@ -252,6 +257,10 @@ std::string status_text(const json& list, const Resources& chosen) {
 std::string trouble_text(const Resources& resources, const json& events) {
     std::string text;
     for (const json* one : resources) {
+        // Only who asks for it alone is told.
+        if (has_left(*one) && resources.size() > 1) {
+            continue;
+        }
         std::vector<std::string> lines = remarks_on(*one);
         // It holds nothing up; status shows it.
         std::erase_if(lines,

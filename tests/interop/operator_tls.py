@@ -205,6 +205,7 @@ class Scenario(Access):
         for members in (5, 3):
             self.cluster.patch("cens", "demo", {"spec": {"members": members}})
             self.cluster.wait_reason("cens", "demo", "Serving")
+            self.settle()
             assert len(self.pods("coordinator")) == members
         wait_until("the Secret of a member that has left is gone", lambda: not self.cluster.get("secret", "demo-coordinator-5-tls"))
 
