@@ -18,7 +18,7 @@ import threading
 import kafka
 
 from operator_access import Scenario as Access, resource, secret
-from operator_cluster import run_steps, type_page, wait_until
+from operator_cluster import is_ready, run_steps, type_page, wait_until
 from sasl_cluster import Provider, openssl
 from zk_client import GET, connect, framed, read
 from zk_workload import Session
@@ -31,6 +31,7 @@ OWN = {"broker": ("demo-operator-tls", "cluster-ca.crt"), "coordinator": ("demo-
 GUARDED = {"broker": ["/v1/status", "/v1/restart-risk?brokers=0", "/version"], "coordinator": ["/v1/quorum", "/commands/conf", "/version"]}
 TLS = {"name": "tls", "port": 9093, "tls": True, "authentication": {"type": "tls"}}
 PLAIN = {"name": "plaintext", "port": 9092}
+OVERLAP_SECONDS = 10  # nodes look at their stores every 5 seconds or more often
 
 
 def answer_to(address, request, context=None):
@@ -83,6 +84,8 @@ def repeated(work):
 
 
 class Scenario(Access):
+    root = None  # the file of what has signed the cluster CA, if anything has; librdkafka trusts no CA without it
+
     def steps(self, names):
         steps = (self.create, self.no_plain_text, self.oauth, self.renewal, self.other_keys, self.cert_manager, self.off_and_on,
                  self.more_members)
@@ -120,7 +123,8 @@ class Scenario(Access):
         assert self.operator.processes() == processes
 
     def write(self):
-        done = self.kcat(9093, self.as_billing(), "-P", "-t", "orders", text_in="one more\n")
+        trust = {"ssl.ca.location": self.root} if self.root else {}
+        done = self.kcat(9093, {**self.as_billing(), **trust}, "-P", "-t", "orders", text_in="one more\n")
         assert done.returncode == 0 and "SSL" not in done.stderr, done.stderr
 
     def create(self):
@@ -217,8 +221,7 @@ class Scenario(Access):
         pod = {"broker": "demo-main-1", "coordinator": "demo-coordinator-1"}[role]
         before = self.cluster.get("pod", pod)["metadata"]["uid"]
         self.cluster.kubectl("delete", "pod", pod, "--wait=false")
-        wait_until("the pod is back", lambda: (self.cluster.get("pod", pod) or {}).get("metadata", {}).get("uid", before) != before)
-        wait_until("the node serves", lambda: self.cluster.ready("cnode", pod))
+        wait_until("its next pod serves", lambda: (found := self.cluster.get("pod", pod)) and found["metadata"]["uid"] != before and is_ready(found))
         self.settle()
 
     def other_keys(self):
@@ -227,7 +230,7 @@ class Scenario(Access):
         keys = {self.entry(name, "ca.key") for name in names}
         former = self.context("broker", "broker")
         for kind in ("kcl", "cens"):
-            self.cluster.patch(kind, "demo", {"spec": {"certificates": {"overlapSeconds": 5}}})
+            self.cluster.patch(kind, "demo", {"spec": {"certificates": {"overlapSeconds": OVERLAP_SECONDS}}})
         with self.new_certificates_without_restarts(), repeated(self.write):
             self.cluster.kubectl("annotate", "secret", *names[1:], "millrace.dev/force-replace=true")
             type_page(self.pages, self.binaries, self.cluster)
@@ -254,17 +257,18 @@ class Scenario(Access):
             return {f"tls.{part}": (self.folder / f"{name}.{part}").read_text() for part in ("key", "crt")}
 
         root = new_ca("root")["tls.crt"]
+        self.root = self.folder / "root.crt"
         for _ in range(2):
-            issued = new_ca("kafka", "-CA", self.folder / "root.crt", "-CAkey", self.folder / "root.key")
+            issued = new_ca("kafka", "-CA", self.root, "-CAkey", self.folder / "root.key")
             with self.new_certificates_without_restarts():
                 self.cluster.apply({**secret("issued", **issued, **{"ca.crt": root}), "type": "kubernetes.io/tls"})
                 for kind, ca in (("kcl", "clusterCa"), ("cens", "ca")):
-                    self.cluster.patch(kind, "demo", {"spec": {"certificates": {"overlapSeconds": 5, ca: {"secretName": "issued"}}}})
+                    self.cluster.patch(kind, "demo", {"spec": {"certificates": {"overlapSeconds": OVERLAP_SECONDS, ca: {"secretName": "issued"}}}})
                 wait_until("only that CA is trusted", lambda: {self.entry(*own).decode() for own in OWN.values()} == {issued["tls.crt"]}, 200)
-            done = self.kcat(9093, {**self.as_billing(), "ssl.ca.location": self.folder / "root.crt"}, "-P", "-t", "orders", text_in="x\n")
-            assert done.returncode == 0, done.stderr
+            self.write()
         for role in OWN:
             self.restart_one(role)
+        self.write()
 
     def off_and_on(self):
         """Every record is acknowledged and kept. A client of the ensemble in plain text keeps its port open, and its session."""
