@@ -454,7 +454,8 @@ void declare(CLI::App& app, Arguments& arguments) {
     app.add_flag("--no-secrets", arguments.no_secrets,
                  "start without the right to list Secrets, which TLS and logins need");
     app.add_flag("--no-dns", arguments.no_dns,
-                 "the server is an embedded one, whose pods have lasting addresses and no names")
+                 "the server is an embedded one, whose pods have lasting addresses and no names; "
+                 "its clusters cannot have TLS or logins")
         ->needs(remote);
     app.add_flag("--print-crds", arguments.print_crds,
                  "print the CustomResourceDefinitions as YAML and end");
