@@ -85,7 +85,12 @@ LogComparison::Decision LogComparison::decide(const std::vector<std::int32_t>& l
                             [&](auto id) { return find({id, x_leader_epoch})->is_suspect; })) {
         std::ranges::copy(down, std::back_inserter(x_missing));
         std::ranges::copy(silent, std::back_inserter(x_missing));
-        if (!silent.empty() || (!down.empty() && !is_unclean)) {
+        if (!silent.empty()) {
+            return decision;
+        }
+        if (!down.empty() && !is_unclean) {
+            // An unclean election that somebody asks for sends no queries, so those it needs go out now.
+            decision.queries = decide(live, isr, down, true).queries;
             return decision;
         }
     }

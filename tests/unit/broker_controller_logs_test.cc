@@ -196,6 +196,19 @@ TEST_CASE("KIP-966: a suspect last member of the ISR waits for every replica") {
     }
 }
 
+TEST_CASE("an unclean election ends the wait of a suspect that has lost a whole leader epoch") {
+    Outage cluster({1});
+    cluster.logs = {{1, {1}}, {3, {1, 2}}};
+    cluster.suspect = {1};
+    cluster.restart_replicas();
+    cluster.kill(2);
+    cluster.run();
+    REQUIRE(cluster.zk.state("t", 0)->leader == kNoLeader);
+    cluster.active()->take(cluster.active()->controller.elect_leaders(
+        ControlToken(1), ElectionKind::unclean, {{"t", kafka::PartitionId(0)}}));
+    REQUIRE(cluster.elected() == Ids{3});
+}
+
 TEST_CASE("a suspect member of the ISR waits for nobody when another member is sure of its log") {
     Outage cluster({1, 2});
     cluster.logs = {{1, {1}}, {2, {1, 1}}};
