@@ -19,8 +19,9 @@ LogComparison::Reply* LogComparison::find(const Query& query) {
 }
 
 void LogComparison::answered(const Query& query, std::optional<LogEnd> end, bool is_suspect) {
-    // Without an epoch, as after retention has taken every record, an offset cannot be compared.
-    if (end && end->epoch < 0 && end->offset > 0) {
+    // Without an epoch, as after retention has taken every record, an offset cannot be compared. A suspect log may be
+    // so because it has lost all that came later: it is taken for an empty one that ends there.
+    if (end && end->epoch < 0 && end->offset > 0 && !is_suspect) {
         end.reset();
     }
     if (Reply* reply = find(query)) {
@@ -47,7 +48,7 @@ std::optional<bool> LogComparison::extends(std::int32_t broker_id, const LogEnd&
     if (!end || end->offset <= shorter.offset || end->epoch < shorter.epoch) {
         return false;
     }
-    if (shorter.offset == 0 || end->epoch == shorter.epoch) {
+    if (shorter.offset == 0 || shorter.epoch < 0 || end->epoch == shorter.epoch) {
         return true;
     }
     const Reply& shared = ask({broker_id, shorter.epoch}, decision);

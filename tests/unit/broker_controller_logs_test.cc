@@ -209,6 +209,15 @@ TEST_CASE("an unclean election ends the wait of a suspect that has lost a whole 
     REQUIRE(cluster.elected() == Ids{3});
 }
 
+TEST_CASE("a suspect that has lost all that retention had left gives way to a longer log") {
+    const bool is_last = GENERATE(true, false);
+    Outage cluster(is_last ? Ids{1} : Ids{1, 2});
+    cluster.logs = {{1, {-1}}, {2, {1, 1}}, {3, {1}}};
+    cluster.suspect = {1};
+    cluster.restart_replicas();
+    REQUIRE(cluster.elected() == Ids{2});
+}
+
 TEST_CASE("a suspect member of the ISR waits for nobody when another member is sure of its log") {
     Outage cluster({1, 2});
     cluster.logs = {{1, {1}}, {2, {1, 1}}};
