@@ -25,6 +25,14 @@ bool waits_for_cordon(const PodView& pod) {
     return pod.message.contains("were unschedulable");
 }
 
+// How long a pod is stranded before it gets new claims. A storage class may put those out of reach too, and every claim stays. So each
+// further attempt waits as long as all before it have taken.
+std::int64_t stranded_millis(const api::LostNodes& policy, const PodView& pod, WallTime lost) {
+    const std::int64_t shortest = std::min(kStrandedSeconds, policy.after_s) * kMillisPerSecond;
+    const std::int64_t spent = pod.created.millis - lost.millis - policy.after_s * kMillisPerSecond;
+    return pod.claim_generation == 0 ? shortest : std::max(shortest, spent);
+}
+
 // What is done about a lost node, or waited for.
 struct Step {
     std::string reason;
@@ -91,8 +99,8 @@ Step next_step(const LossInput& input, api::ClusterNodeStatus& status,
     if (pod == nullptr || pod->deleting) {
         return {"Replacing", "its pod is replaced"};
     }
-    const std::int64_t patience = std::min(kStrandedSeconds, policy.after_s) * kMillisPerSecond;
-    if (pod->is_stranded && input.now.millis - pod->created.millis >= patience) {
+    if (pod->is_stranded &&
+        input.now.millis - pod->created.millis >= stranded_millis(policy, *pod, *since)) {
         return replace_claims(input, status, actions);
     }
     return {"Replacing",

@@ -150,6 +150,19 @@ TEST_CASE("a broker whose volumes cannot follow gets new claims, unless they hol
     REQUIRE(c.applies(R"("claimName":"demo-brokers-3-data-g1")"));
 }
 
+TEST_CASE("new claims that no machine reaches either are replaced ever more slowly") {
+    Cluster c;
+    c.silence();
+    c.pass();
+    c.pass(1600);
+    c.strand();
+    c.last().claim_generation = 1;
+    c.pass(999);
+    REQUIRE(c.input.nodes[3].status.claim_generation == 1);
+    c.pass(1);
+    REQUIRE(c.input.nodes[3].status.claim_generation == 2);
+}
+
 TEST_CASE("a broker that waits for its cordoned machine is not lost") {
     Cluster c;
     c.strand();
