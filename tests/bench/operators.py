@@ -14,7 +14,8 @@ from operator_cluster import wait_until  # noqa: E402
 from processes import cpu_seconds, rss_mib  # noqa: E402
 
 CLUSTERS = 10
-QUIET_SECONDS = 20  # two looks at each cluster
+LOOK_SECONDS = 10  # between two looks of the operator at a settled cluster
+QUIET_SECONDS = 2 * LOOK_SECONDS
 
 
 def exact_cpu_seconds(pid):
@@ -27,8 +28,9 @@ def steady(operator, title):
         return operator.metric("api_requests_total") - operator.metric("api_requests_total", 'verb="watch"')
 
     def is_quiet():
+        """The next look at a cluster still writes what has changed before, such as the number of partitions that each broker leads."""
         before = calls()
-        time.sleep(2)
+        time.sleep(LOOK_SECONDS + 1)
         return calls() == before and not operator.metric("queue_keys", 'state="ready"')
 
     wait_until("the operator has come to rest", is_quiet)
