@@ -122,9 +122,9 @@ std::vector<ConfigKey> producer_keys() {
                 "After so long the brokers abort a transaction."),
         refused_key("partitioner.class", "", "classes cannot be loaded"),
         refused_key("partitioner.ignore.keys", "false", "the key always chooses the partition"),
-        refused_key(
-            "transactional.id", "",
-            "only kafka-producer-perf-test.sh sends in transactions, with --transaction-duration-ms"),
+        refused_key("transactional.id", "",
+                    "leave it out; for transactions give kafka-producer-perf-test.sh "
+                    "--transactional-id and --transaction-duration-ms"),
     };
 }
 
