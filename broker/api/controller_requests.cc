@@ -79,7 +79,7 @@ bool stays_without_log(Services& services, const log::TopicPartition& id,
         return false;
     }
     log_warning("replica",
-                "{}: this broker is in the ISR and has no log of it; start the other replicas "
+                "{}: this broker is in the ISR and has no log of it; start all replicas "
                 "({}), or give up their records by an unclean election",
                 id.to_string(), fmt::join(state.replicas, ", "));
     return true;
