@@ -1,5 +1,8 @@
 #include "operator/server/authority.h"
 
+#include <openssl/err.h>
+#include <openssl/pem.h>
+
 #include <nlohmann/json.hpp>
 
 #include "operator/reconcile/listeners.h"
@@ -214,6 +217,56 @@ class Keeper {
     std::optional<Authority> x_source;
 };
 
+// One certificate of a PEM text.
+struct Link {
+    std::string text;
+    std::shared_ptr<X509> certificate;
+
+    // Two certificates of one CA do not count.
+    bool has_signed(const Link& other) const {
+        const X509_NAME* name = X509_get_subject_name(certificate.get());
+        return X509_NAME_cmp(name, X509_get_issuer_name(other.certificate.get())) == 0 &&
+               X509_NAME_cmp(name, X509_get_subject_name(other.certificate.get())) != 0;
+    }
+};
+
+std::vector<Link> links_of(const std::string& text) {
+    std::vector<Link> links;
+    BIO* const in = BIO_new_mem_buf(text.data(), static_cast<int>(text.size()));
+    std::size_t begin = 0;
+    char no_password[] = "";
+    while (X509* const read = PEM_read_bio_X509(in, nullptr, nullptr, no_password)) {
+        const std::size_t end = text.size() - BIO_ctrl_pending(in);
+        links.push_back({text.substr(begin, end - begin), {read, X509_free}});
+        begin = end;
+    }
+    BIO_free(in);
+    ERR_clear_error();
+    return links;
+}
+
+// What nodes trust. Of a chain in one entry that is only its lowest CA: those above it would admit whatever else they have signed.
+// The CAs that issue, or that take part in the replacement of a key, always count.
+std::string trusted_certificates(const Secret& bundle, const Secret& key) {
+    const std::string changing = key.entry(kFormerCertificate) + key.entry(kNextCertificate);
+    std::string trusted;
+    for (const auto& [name, text] : bundle.entries) {
+        if (!name.ends_with(".crt")) {
+            continue;
+        }
+        const std::vector<Link> links = links_of(text.ends_with('\n') ? text : text + "\n");
+        for (const Link& link : links) {
+            const bool is_above = std::ranges::any_of(
+                links, [&link](const Link& other) { return link.has_signed(other); });
+            if (!is_above || changing.contains(link.text) ||
+                authority_end({link.text, key.entry("ca.key")})) {
+                trusted += link.text;
+            }
+        }
+    }
+    return trusted;
+}
+
 // One call of keep_authority; kept alive by the callbacks under way.
 struct Round : std::enable_shared_from_this<Round> {
     Round(World& world, kube::JsonPtr about, WantedAuthority wanted)
@@ -267,7 +320,9 @@ struct Round : std::enable_shared_from_this<Round> {
         if (!secrets.contains(name)) {
             return fail(Errc::not_found, "there is no Secret " + name);
         }
-        Authority authority = wanted.names.read(secrets);
+        const auto found = secrets.find(wanted.names.key);
+        const Secret key = found == secrets.end() ? Secret() : found->second;
+        Authority authority{trusted_certificates(secrets.at(name), key), key.entry("ca.key")};
         if (!has_certificate(authority.certificates)) {
             return fail(Errc::malformed,
                         fmt::format("Secret {}: ca.crt holds no PEM certificate", name));

@@ -3,13 +3,16 @@
 
 Usage: operator_strimzi.py BIN PAGE. The shell blocks of PAGE are one of the steps.
 """
+import base64
 import pathlib
 import subprocess
 import sys
 
 import yaml
 
+from operator_access import resource, secret
 from operator_cluster import run_steps, type_page, wait_until
+from sasl_cluster import openssl
 
 BIN = pathlib.Path(sys.argv[1]).resolve()
 SOURCE = (pathlib.Path(__file__).parent / "data" / "strimzi.yaml").read_text()
@@ -64,6 +67,29 @@ def page(cluster):
     assert '"carts" with 3 partitions' in cluster.kcat("-L", bootstrap=cluster.bootstrap("shop"))
 
 
+def own_chain(cluster, folder):
+    """Strimzi asks for the whole chain in ca.crt. Brokers must not trust the CAs above their own, but do trust those beside it."""
+    def new_ca(name, signer=None):
+        issuer = ["-CA", folder / f"{signer}.crt", "-CAkey", folder / f"{signer}.key"] if signer else []
+        openssl("req", "-x509", "-newkey", "ed25519", "-nodes", "-days", "90", "-subj", f"/CN={name}", *issuer,
+                "-keyout", folder / f"{name}.key", "-out", folder / f"{name}.crt")
+        return (folder / f"{name}.crt").read_text()
+
+    root, middle, other = new_ca("root"), new_ca("middle", "root"), new_ca("other")
+    brokers, clients = new_ca("brokers", "middle"), new_ca("clients", "middle")
+    cluster.apply(secret("own-cluster-ca", **{"ca.key": (folder / "brokers.key").read_text()}),
+                  secret("own-cluster-ca-cert", **{"ca.crt": brokers + middle + root}),
+                  secret("own-clients-ca-cert", **{"ca.crt": clients + middle + root + other}),
+                  resource("KafkaCluster", "own", ensembleRef={"name": "shop"},
+                           listeners=[{"name": "tls", "port": 9093, "tls": True, "authentication": {"type": "tls"}}],
+                           certificates={"clusterCa": {"generate": False}, "clientsCa": {"generate": False}}),
+                  resource("BrokerPool", "main", clusterRef={"name": "own"}, replicas=1))
+    wait_until("the cluster is ready", lambda: cluster.ready("kcl", "own"))
+    data = cluster.get("secret", "own-main-0-tls")["data"]
+    assert [base64.b64decode(data[entry]).decode() for entry in ("cluster-ca.crt", "clients-ca.crt")] == [brokers, clients + other]
+
+
 if __name__ == "__main__":
     run_steps(BIN / "millrace-operator", [],
-              lambda _, cluster: [("bad input", bad_input), ("page", lambda: page(cluster)), ("decisions", lambda: decisions(cluster))])
+              lambda operator, cluster: [("bad input", bad_input), ("page", lambda: page(cluster)), ("decisions", lambda: decisions(cluster)),
+                                         ("own chain", lambda: own_chain(cluster, operator.directory.parent))])
