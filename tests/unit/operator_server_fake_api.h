@@ -80,8 +80,10 @@ class FakeApi : public kube::Client {
     }
     void merge_patch(const kube::ResourceType& type, const kube::ObjectName& name,
                      kube::JsonPtr patch, kube::Subresource, Reply reply) override {
-        json object = objects[key(type.kind, name)];
-        object.merge_patch(*patch);
+        json object = *patch;  // with its nulls, which remove
+        object["kind"] = type.kind;
+        object["metadata"]["name"] = name.name;
+        object["metadata"]["namespace"] = name.name_space;
         write("patch " + type.kind, shared(std::move(object)), std::move(reply));
     }
     void remove(const kube::ResourceType& type, const kube::ObjectName& name,
