@@ -469,7 +469,9 @@ class Planner {
 
 bool Restrictions::excludes(std::string_view topic) const {
     return std::ranges::any_of(excluded_topics, [topic](std::string_view name) {
-        return name.ends_with('*') ? topic.starts_with(name.substr(0, name.size() - 1))
+        // Users of Cruise Control write a prefix as a regular expression.
+        const std::size_t wildcard = name.ends_with(".*") ? 2 : 1;
+        return name.ends_with('*') ? topic.starts_with(name.substr(0, name.size() - wildcard))
                                    : topic == name;
     });
 }

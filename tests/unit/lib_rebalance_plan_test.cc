@@ -283,4 +283,14 @@ TEST_CASE("what others changed is left alone, and a move waits for its broker") 
     REQUIRE(stop(snapshot, moves, false).reassign.empty());
 }
 
+TEST_CASE("a prefix of excluded topics may be written as a regular expression") {
+    const Restrictions restrictions{.excluded_topics = {"logs-*", "test-.*", "a.b"}};
+    for (const char* topic : {"logs-1", "test-1", "a.b"}) {
+        REQUIRE(restrictions.excludes(topic));
+    }
+    for (const char* topic : {"logs", "test", "a.bc"}) {
+        REQUIRE_FALSE(restrictions.excludes(topic));
+    }
+}
+
 }  // namespace millrace::rebalance
