@@ -221,6 +221,17 @@ bool mends_drift(const TopicInput& input) {
            (drift_policy == "Revert" || is_new_spec);
 }
 
+// A topic that is made before all brokers are there would leave out their racks. One that does not come is given up after a while.
+bool awaits_new_broker(const TopicInput& input) {
+    constexpr std::int64_t kPatienceMillis = 300'000;
+    const api::Condition* ready = api::find_condition(input.cluster->status.conditions, "Ready");
+    if (input.new_broker.empty() || ready == nullptr || ready->status == "True") {
+        return false;
+    }
+    const auto since = api::parse_time(ready->last_transition_time);
+    return since && input.environment.now.millis - since->millis < kPatienceMillis;
+}
+
 void plan_missing(const TopicInput& input, TopicPlan& plan, api::Condition& ready) {
     const api::KafkaTopicSpec& spec = input.topic.spec;
     const std::string name = topic_name(input.topic);
@@ -238,6 +249,12 @@ void plan_missing(const TopicInput& input, TopicPlan& plan, api::Condition& read
         ready =
             condition("Ready", false, "TopicMissing",
                       fmt::format("there is no topic {}, and this resource only observes", name));
+        return;
+    }
+    if (awaits_new_broker(input)) {
+        ready = condition(
+            "Ready", false, "Creating",
+            fmt::format("topic {} waits for the first start of broker {}", name, input.new_broker));
         return;
     }
     const bool was_there = !input.topic.status.topic_id.empty();

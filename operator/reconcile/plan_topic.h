@@ -45,6 +45,7 @@ struct TopicInput {
     api::KafkaTopic topic;
     std::optional<api::KafkaCluster> cluster;  // the one referred to, if it exists
     bool cluster_reachable = false;
+    std::string new_broker;  // a broker of the cluster that has not served yet; empty: none
     std::optional<ObservedTopic> observed;  // none: the brokers know no such topic
     // Other KafkaTopic of the same cluster and topic name that was there before; empty: none.
     std::string earlier_owner;

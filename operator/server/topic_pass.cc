@@ -24,6 +24,18 @@ std::string topic_name(const api::KafkaTopic& topic) {
     return topic.spec.topic_name.empty() ? topic.metadata.name : topic.spec.topic_name;
 }
 
+// A broker of the topic's cluster that has not served yet; empty: none.
+std::string find_new_broker(const Caches& caches, const api::KafkaTopic& topic) {
+    for (const JsonPtr& node : caches.all("ClusterNode", topic.metadata.namespace_name)) {
+        if (kube::text_at(*node, {"spec", "clusterRef", "name"}) == topic.spec.cluster &&
+            kube::text_at(*node, {"spec", "role"}) == "broker" &&
+            kube::text_at(*node, {"status", "servedHash"}).empty()) {
+            return kube::name_of(*node).name;
+        }
+    }
+    return "";
+}
+
 // Whether a Rebalance moves partitions of the topic's cluster.
 bool is_rebalancing(const Caches& caches, const api::KafkaTopic& topic) {
     return std::ranges::any_of(
@@ -84,6 +96,7 @@ class TopicPass : public std::enable_shared_from_this<TopicPass> {
             return;
         }
         x_input.cluster = std::move(*cluster);
+        x_input.new_broker = find_new_broker(x_world.caches, x_input.topic);
         x_link = link_to(x_world, *x_input.cluster);
     }
 
@@ -240,6 +253,9 @@ class TopicPass : public std::enable_shared_from_this<TopicPass> {
             const bool vain = before != nullptr && before->reason == "Altering" &&
                               before->observed_generation == x_input.topic.metadata.generation;
             return vain ? kAfterVainChange : kAfterChange;
+        }
+        if (!x_input.observed && !x_input.new_broker.empty() && x_link) {
+            return kWhileUnsettled;
         }
         // What others change is found by the drift pass.
         return x_input.cluster_reachable ? Duration{}

@@ -1,5 +1,7 @@
 #include "operator/reconcile/plan_topic.h"
 
+#include "operator/reconcile/conditions.h"
+
 namespace millrace::kube_operator::reconcile {
 namespace {
 
@@ -40,6 +42,18 @@ TEST_CASE("a topic that is not there is created with the declared counts") {
     REQUIRE(find<CreateTopic>(plan)->partitions == 6);
     REQUIRE(find<CreateTopic>(plan)->replicas == -1);
     REQUIRE(ready_reason(plan) == "Creating");
+}
+
+TEST_CASE("a new topic waits for brokers that start for the first time, but not for ever") {
+    TopicInput input = input_of(std::nullopt);
+    stamp(input.cluster->status.conditions, condition("Ready", false, "Starting", ""), 1,
+          input.environment.now);
+    REQUIRE(find<CreateTopic>(plan_topic(input)) != nullptr);
+    input.new_broker = "demo-zone-c-5";
+    REQUIRE(plan_topic(input).actions.empty());
+    REQUIRE(ready_reason(plan_topic(input)) == "Creating");
+    input.environment.now.millis += 301'000;
+    REQUIRE(find<CreateTopic>(plan_topic(input)) != nullptr);
 }
 
 TEST_CASE("a topic as declared is in sync and nothing is done") {
