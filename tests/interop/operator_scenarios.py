@@ -76,7 +76,7 @@ class Scenarios(Machines):
             before = self.uids()
             self.cluster.patch("kcl", "demo", {"spec": {"image": "wrong", "rollout": {"strategy": "OnDelete"}}})
             self.wait_status("kcl", "somebody to delete")
-            self.cluster.kubectl("delete", "pod", "demo-main-1")
+            self.cluster.kubectl("delete", "pod", "demo-main-1", "--wait=false")
             wait_until("it has the new image", lambda: self.uid("demo-main-1") not in (None, before["demo-main-1"]))
             stuck = self.pretend("demo-main-1", status, rollout=None)
             wait_until("the roll waits for it", lambda: says in self.status("kcl", "demo")["rollout"].get("waitingFor", ""))
