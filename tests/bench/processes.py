@@ -1,4 +1,5 @@
 """What processes cost, and programs that print figures."""
+import concurrent.futures
 import contextlib
 import os
 import pathlib
@@ -36,3 +37,9 @@ def output_of(command):
     if done.returncode != 0:
         raise RuntimeError(f"{' '.join(map(str, command))} ended with {done.returncode}: {done.stderr}")
     return done.stdout.split()
+
+
+def outputs_of(command, count):
+    """The words that each of so many programs prints, which run side by side."""
+    with concurrent.futures.ThreadPoolExecutor(count) as threads:
+        return list(threads.map(output_of, [command] * count))

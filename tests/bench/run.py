@@ -26,7 +26,7 @@ from brokers import Brokers  # noqa: E402
 from coordinators import Coordinators  # noqa: E402
 from free_port import free_port  # noqa: E402
 from operators import measure_operator  # noqa: E402
-from processes import PROGRAM_SECONDS, cpu_seconds, output_of, rss_mib  # noqa: E402
+from processes import cpu_seconds, output_of, outputs_of, rss_mib  # noqa: E402
 from tls import measure_tls  # noqa: E402
 from transactions import measure_transactions  # noqa: E402
 
@@ -165,16 +165,7 @@ class Bench:
 
     def read(self, at, topic, count, size):
         """Two readers at a time: one alone leaves cores idle and measures the client. Messages per second of both."""
-        readers = [subprocess.Popen(self.client("consume", at, topic, count, size), stdout=subprocess.PIPE, text=True)
-                   for _ in range(READERS)]
-        try:
-            outputs = [reader.communicate(timeout=PROGRAM_SECONDS)[0] for reader in readers]
-        finally:
-            for reader in readers:
-                reader.kill()
-        if any(reader.returncode != 0 for reader in readers):
-            raise RuntimeError("a reader failed")
-        return sum(float(output.split()[0]) for output in outputs)
+        return sum(float(words[0]) for words in outputs_of(self.client("consume", at, topic, count, size), READERS))
 
     def client(self, what, at, topic, count, size):
         return [self.tests / "kafka_bench", what, at, topic, str(count), str(size)]

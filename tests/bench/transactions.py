@@ -1,11 +1,10 @@
 """The row of `make bench` about transactions: librdkafka's producers write 100 messages of 1 KiB in each, to three brokers that hold every
 partition and acknowledge from the page cache. A commit is timed from the acknowledgement of the messages, with one producer."""
 import contextlib
-import subprocess
 
 from brokers import SPREAD, Cluster, percentile
 from kafka_load import MESSAGE_BYTES
-from processes import PROGRAM_SECONDS
+from processes import outputs_of
 
 MESSAGES = 100  # of a transaction of kafka_bench
 PRODUCERS = 4
@@ -13,15 +12,7 @@ PRODUCERS = 4
 
 def commit_micros(command, producers):
     """The sorted times of all commits of so many producers side by side."""
-    processes = [subprocess.Popen(command, stdout=subprocess.PIPE, text=True) for _ in range(producers)]
-    try:
-        outputs = [process.communicate(timeout=PROGRAM_SECONDS)[0] for process in processes]
-    finally:
-        for process in processes:
-            process.kill()
-    if any(process.returncode != 0 for process in processes):
-        raise RuntimeError("a producer failed")
-    return sorted(int(line) for output in outputs for line in output.split())
+    return sorted(int(word) for words in outputs_of(command, producers) for word in words)
 
 
 def measure_transactions(binaries, jars, quick):
