@@ -66,7 +66,11 @@ struct SegmentScan {
         TRY(segment.reset_indexes());
         TRY(segment.txn_index().reset());
         TRY(walk_on());
+        std::optional<BatchFault> first_fault;  // since the last batch that was taken
         while (fault) {
+            if (!follows_damage) {
+                first_fault = fault;
+            }
             const auto file = TRY(segment.file());
             const auto found = TRY(find_intact_batch(file, fault->position + 1, segment.size(),
                                                      next_offset, offset_limit));
@@ -78,6 +82,11 @@ struct SegmentScan {
             position = *found;
             follows_damage = true;
             TRY(walk_on());
+        }
+        // The batch behind the damage had a right checksum and a wrong offset.
+        if (fault && follows_damage) {
+            fault = first_fault;
+            has_batch_behind_fault = true;
         }
         const bool may_lack_markers =
             segment.damage() || (fault && next_offset < bounds.synced_end);

@@ -38,7 +38,9 @@ RetentionPlan plan_retention(std::span<const SegmentFacts> segments, const LogCo
     }
     RetentionPlan plan;
     for (const SegmentFacts& segment : segments) {
-        const bool is_empty_end = &segment == &segments.back() && segment.size == 0;
+        // Damaged bytes may hold no offset, and then no new segment can begin behind them.
+        const bool is_empty_end = &segment == &segments.back() &&
+                                  (segment.size == 0 || segment.end_offset == segment.base_offset);
         if (is_empty_end || segment.end_offset > bounds.high_watermark ||
             plan.drop == kRetentionLooksAhead) {
             break;

@@ -163,6 +163,24 @@ TEST_CASE("A wrong checksum ends the log only at or above the recovery point") {
     REQUIRE(log->active_producers().front().last_sequence == end - 1);
 }
 
+TEST_CASE("Damage that only batches with wrong offsets follow is set aside with them") {
+    World world;
+    Bytes bytes(100, std::byte{0x5a});
+    for (const int offset : {9, 3}) {
+        Bytes batch = make_batch();
+        batch[7] = static_cast<std::byte>(offset);
+        bytes.insert(bytes.end(), batch.begin(), batch.end());
+    }
+    bytes.back() ^= std::byte{1};
+    world.files.put(kFirstLog, bytes);
+    const auto log = world.open(small_segments(), {.recovery_point = 7});
+    REQUIRE(log->log_end_offset() == 0);
+    REQUIRE(log->size_bytes() == 0);
+    REQUIRE(log->damage().empty());
+    fill(*log, 1);
+    REQUIRE(read_all(world, *log, 0).size() == make_batch().size());
+}
+
 TEST_CASE("Missing indexes are built again") {
     World world;
     put_golden(world);

@@ -34,7 +34,8 @@ TEST_CASE("An expired active segment goes too") {
 
 TEST_CASE("An empty active segment stays") {
     auto facts = segments();
-    facts.push_back({30, 30, 0, -1, 0});
+    const std::uint64_t damaged_bytes = GENERATE(0U, 100U);
+    facts.push_back({30, 30, damaged_bytes, -1, 0});
     REQUIRE(plan_retention(facts, limits(500, -1), {0, 30, 9000}).drop == 3);
 }
 
