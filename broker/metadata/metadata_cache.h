@@ -8,9 +8,11 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <unordered_map>
 #include <vector>
 
 #include "broker/metadata/zk_records.h"
+#include "lib/base/bytes.h"
 #include "lib/kafka/controller.h"
 #include "lib/kafka/error_code.h"
 #include "lib/kafka/uuid.h"
@@ -109,7 +111,13 @@ class MetadataCache {
     std::int32_t x_controller_id = -1;
     std::map<std::int32_t, CachedBroker> x_brokers;
     std::map<std::string, CachedTopic, std::less<>> x_topics;
-    std::map<kafka::Uuid, std::string> x_names;
+    // A fetch looks up each of its topics here, and a follower may have tens of thousands.
+    struct IdHash {
+        std::size_t operator()(const kafka::Uuid& id) const noexcept {
+            return std::hash<std::string_view>{}(as_text(id.bytes));
+        }
+    };
+    std::unordered_map<kafka::Uuid, std::string, IdHash> x_names;
 };
 
 }  // namespace millrace::broker::controller
