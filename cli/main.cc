@@ -17,7 +17,6 @@
 #include "cli/kafka/admin/rebalance.h"
 #include "cli/kafka/admin/streams_reset.h"
 #include "cli/kafka/records/load_tools.h"
-#include "cli/kafka/records/replica_verification.h"
 #include "cli/kube/kubernetes.h"
 #include "cli/missing_tools.h"
 #include "cli/run_class.h"

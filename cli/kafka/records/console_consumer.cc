@@ -6,12 +6,10 @@
 #include <array>
 #include <charconv>
 
-#include "cli/frame/command.h"
-#include "cli/frame/input_file.h"
 #include "cli/kafka/connection/kafka_connection.h"
 #include "cli/kafka/records/consumer_run.h"
+#include "cli/kafka/records/load_tools.h"
 #include "cli/kafka/records/record_printer.h"
-#include "lib/base/properties.h"
 #include "lib/runtime/posix/posix_error.h"
 
 namespace millrace::cli {
@@ -65,7 +63,6 @@ constexpr Usage kConsoleConsumerUsage{
         "audit\n",
     .misuse = exit_failed,
 };
-constexpr std::int64_t kInt32Max = 2'147'483'647;
 constexpr std::size_t kOutputBytes = 256 * 1024;
 
 // What Java's tool checks before it connects. The message, or nothing.
@@ -86,20 +83,7 @@ std::optional<std::string> misuse(const Options& options) {
     if (options.has("group") && options.has("partition")) {
         return "Options group and partition cannot be specified together.";
     }
-    if (!options.has("bootstrap-server")) {
-        return "Missing required argument \"[bootstrap-server]\"";
-    }
     return std::nullopt;
-}
-
-// A property that is none of the formatter's is left out, as Java's tool does; here the user hears of it.
-Status add_formatter_property(RecordFormat& format, std::string_view name, std::string_view value) {
-    Status set = set_property(format, name, value);
-    if (!set && set.error().code == Errc::not_found) {
-        fmt::print(stderr, "WARNING: {}\n", set.error().message);
-        return {};
-    }
-    return set;
 }
 
 Result<RecordFormat> record_format(const Options& options) {
@@ -113,20 +97,15 @@ Result<RecordFormat> record_format(const Options& options) {
                    "Please use {}{} instead\n",
                    formatter, kFormatterPackage, name);
     }
-    if (const auto file = options.text("formatter-config")) {
-        for (const Property& entry : TRY(parse_input_file(*file, parse_properties))) {
-            TRY(add_formatter_property(format, entry.key, entry.value));
-        }
-    }
-    for (const std::string_view part : {"key", "value"}) {
+    std::vector<std::string> pairs = options.all("property");
+    // --property overrides these options, so they go before it.
+    for (const std::string_view part : {"value", "key"}) {
         if (const auto name = options.text(fmt::format("{}-deserializer", part))) {
-            TRY(add_formatter_property(format, fmt::format("{}.deserializer", part), *name));
+            pairs.insert(pairs.begin(), fmt::format("{}.deserializer={}", part, *name));
         }
     }
-    for (const std::string& pair : options.all("property")) {
-        const auto [name, value] = split_pair(pair);
-        TRY(add_formatter_property(format, name, value));
-    }
+    TRY(set_properties(options.text("formatter-config"), pairs,
+                       [&](auto name, auto value) { return set_property(format, name, value); }));
     return format;
 }
 
@@ -150,29 +129,6 @@ Result<std::int64_t> start_offset(const Options& options) {
     return offset;
 }
 
-Status check_from_beginning(const Config& properties) {
-    if (!properties.has("auto.offset.reset")) {
-        return {};
-    }
-    if (const std::string& reset = properties.text("auto.offset.reset"); reset != "earliest") {
-        return fail(Errc::invalid_argument,
-                    fmt::format("Can't simultaneously specify --from-beginning and "
-                                "'auto.offset.reset={}', please remove one option",
-                                reset));
-    }
-    return {};
-}
-
-PropertySources consumer_property_sources(const Options& options) {
-    PropertySources sources{.file = options.text_or("consumer.config", ""),
-                            .pairs = options.all("consumer-property"),
-                            .pairs_option = "--consumer-property"};
-    if (const auto level = options.text("isolation-level")) {
-        sources.pairs.push_back("isolation.level=" + *level);
-    }
-    return sources;
-}
-
 // The group that every place names which names one. Errors: invalid_argument when they differ.
 Result<std::string> group_id(const Options& options, const Config& properties) {
     const std::string given = options.text_or("group", "");
@@ -188,8 +144,13 @@ Result<std::string> group_id(const Options& options, const Config& properties) {
 }
 
 Result<ConsumerPlan> plan_console_consumer(const Options& options) {
-    const Config properties =
-        TRY(client_properties(ClientKind::consumer, consumer_property_sources(options)));
+    PropertySources sources{.file = options.text_or("consumer.config", ""),
+                            .pairs = options.all("consumer-property"),
+                            .pairs_option = "--consumer-property"};
+    if (const auto level = options.text("isolation-level")) {
+        sources.pairs.push_back("isolation.level=" + *level);
+    }
+    const Config properties = TRY(client_properties(ClientKind::consumer, sources));
     ConsumerPlan plan =
         TRY(consumer_plan(*options.text("bootstrap-server"), properties, "console-consumer"));
     plan.topic = options.text("topic");
@@ -198,22 +159,26 @@ Result<ConsumerPlan> plan_console_consumer(const Options& options) {
             options.text_or("include", options.text_or("whitelist", ""))));
     }
     if (options.has("from-beginning")) {
-        TRY(check_from_beginning(properties));
+        if (properties.has("auto.offset.reset") &&
+            plan.fetch.reset != kafka::OffsetReset::earliest) {
+            return fail(Errc::invalid_argument,
+                        fmt::format("Can't simultaneously specify --from-beginning and "
+                                    "'auto.offset.reset={}', please remove one option",
+                                    properties.text("auto.offset.reset")));
+        }
         plan.fetch.reset = kafka::OffsetReset::earliest;
     }
-    if (const auto partition = TRY(options.number("partition", 0, kInt32Max))) {
+    if (const auto partition = TRY(options.number("partition", 0, INT32_MAX))) {
         plan.partition = static_cast<std::int32_t>(*partition);
         plan.start = TRY(start_offset(options));
         plan.group.reset();
     } else {
         plan.group = group_options(properties, TRY(group_id(options, properties)));
     }
-    plan.max_messages = TRY(options.number("max-messages", -1, INT64_MAX));
-    if (plan.max_messages && *plan.max_messages < 0) {
-        plan.max_messages.reset();
+    if (const auto most = TRY(options.number("max-messages", -1, INT64_MAX)); most >= 0) {
+        plan.max_messages = most;
     }
-    if (const auto timeout = TRY(options.number("timeout-ms", -1, INT64_MAX));
-        timeout && *timeout >= 0) {
+    if (const auto timeout = TRY(options.number("timeout-ms", -1, INT64_MAX)); timeout >= 0) {
         plan.timeout = std::chrono::milliseconds(*timeout);
     }
     return plan;
@@ -261,37 +226,26 @@ class Printer final : public ConsumerListener {
 }  // namespace
 
 int console_consumer(const Invocation& invocation) {
-    const auto options = read_options(kConsoleConsumerUsage, invocation);
-    if (!options) {
-        return options.error();
-    }
-    if (const auto message = misuse(*options)) {
-        return misuse_error(invocation, *message);
-    }
-    auto format = record_format(*options);
-    if (!format) {
-        return refusal(invocation, format.error());
-    }
-    const auto plan = plan_console_consumer(*options);
-    if (!plan) {
-        return refusal(invocation, plan.error());
-    }
-    // A reader that went away shall not keep the group waiting for the session timeout.
-    ::signal(SIGPIPE, SIG_IGN);
-    EventRunner runner;
-    runner.take_signals();
-    Printer printer(std::move(*format), options->has("skip-message-on-error"));
-    ConsumerRun run(runner, *plan, printer);
-    const Status done = run.run();
-    if (run.timed_out()) {
-        fmt::print(stderr, "No message for {} ms.\n", to_millis(*plan->timeout));
-    }
-    run.close();
-    fmt::print(stderr, "Processed a total of {} messages\n", run.messages());
-    if (!done) {
-        return failure(invocation, done.error().message);
-    }
-    return runner.interrupted() == 0 ? exit_ok : exit_of_signals + runner.interrupted();
+    return run_tool(kConsoleConsumerUsage, invocation, [&](const Options& options) -> Result<int> {
+        if (const auto message = misuse(options)) {
+            return misuse_error(invocation, *message);
+        }
+        TRY(require_options(options, {"bootstrap-server"}));
+        Printer printer(TRY(record_format(options)), options.has("skip-message-on-error"));
+        const ConsumerPlan plan = TRY(plan_console_consumer(options));
+        // A reader that went away shall not keep the group waiting for the session timeout.
+        ::signal(SIGPIPE, SIG_IGN);
+        EventRunner runner;
+        runner.take_signals();
+        ConsumerRun run(runner, plan, printer);
+        const Status done = run.run();
+        if (run.timed_out()) {
+            fmt::print(stderr, "No message for {} ms.\n", to_millis(*plan.timeout));
+        }
+        run.close();
+        fmt::print(stderr, "Processed a total of {} messages\n", run.messages());
+        return exit_code_of(invocation, done, done ? runner.interrupted() : 0);
+    });
 }
 
 }  // namespace millrace::cli

@@ -5,14 +5,12 @@
 #include <array>
 #include <cstdio>
 
-#include "cli/frame/command.h"
 #include "cli/frame/event_runner.h"
-#include "cli/frame/input_file.h"
 #include "cli/frame/line_input.h"
 #include "cli/kafka/connection/kafka_connection.h"
 #include "cli/kafka/records/line_format.h"
+#include "cli/kafka/records/load_tools.h"
 #include "cli/kafka/records/producer_run.h"
-#include "lib/base/properties.h"
 #include "lib/base/unicode.h"
 
 namespace millrace::cli {
@@ -69,27 +67,16 @@ constexpr Usage kConsoleProducerUsage{
     .misuse = exit_failed,
 };
 
-// Java's reader ignores the properties of other readers. Here they get a warning.
-Status add_reader_property(LineFormat& format, std::string_view name, std::string_view value) {
-    Status set = set_property(format, name, value);
-    if (!set && set.error().code == Errc::not_found) {
-        fmt::print(stderr, "WARNING: {}\n", set.error().message);
-        return {};
-    }
-    return set;
-}
-
 Result<LineFormat> line_format(const Options& options) {
+    if (const auto reader = options.text("line-reader"); reader && *reader != kDefaultReader) {
+        return fail(Errc::unsupported,
+                    fmt::format("--line-reader {}: classes cannot be loaded; only "
+                                "LineMessageReader is built in",
+                                *reader));
+    }
     LineFormat format;
-    if (const auto file = options.text("reader-config")) {
-        for (const Property& entry : TRY(parse_input_file(*file, parse_properties))) {
-            TRY(add_reader_property(format, entry.key, entry.value));
-        }
-    }
-    for (const std::string& text : options.all("property")) {
-        const auto [key, value] = split_pair(text);
-        TRY(add_reader_property(format, key, value));
-    }
+    TRY(set_properties(options.text("reader-config"), options.all("property"),
+                       [&](auto name, auto value) { return set_property(format, name, value); }));
     TRY(check(format));
     if (format.parse_headers && !format.headers_separator_is_pattern &&
         format.headers_separator.find_first_of(R"(\[(*+?|{^$.)") != std::string::npos) {
@@ -101,7 +88,7 @@ Result<LineFormat> line_format(const Options& options) {
     return format;
 }
 
-PropertySources producer_property_sources(const Options& options) {
+Result<ProducerPlan> plan_console_producer(const Options& options) {
     PropertySources sources{.file = options.text_or("producer.config", ""),
                             .pairs = options.all("producer-property"),
                             .pairs_option = "--producer-property"};
@@ -122,7 +109,14 @@ PropertySources producer_property_sources(const Options& options) {
             sources.pairs.push_back(fmt::format("{}={}", key, *value));
         }
     }
-    return sources;
+    const Config properties = TRY(client_properties(ClientKind::producer, sources));
+    const std::string bootstrap = TRY(bootstrap_option(options));
+    ProducerPlan plan =
+        TRY(producer_plan(bootstrap, *options.text("topic"), properties, "console-producer"));
+    if (options.has("sync")) {
+        plan.producer.batch_bytes = 0;
+    }
+    return plan;
 }
 
 // From lines to the producer.
@@ -180,8 +174,7 @@ class LineSender {
             complain(message.error().message);
             return;
         }
-        const Status added = x_producer.add(*message);
-        if (!added) {
+        if (const Status added = x_producer.add(*message); !added) {
             fmt::print(stderr, "{}\n", added.error().message);
         }
         if (x_producer.full()) {
@@ -198,8 +191,7 @@ class LineSender {
 
     void prompt() const {
         if (x_prompting) {
-            fmt::print(">");
-            std::fflush(stdout);
+            print_now(">");
         }
     }
 
@@ -213,70 +205,30 @@ class LineSender {
     std::uint64_t x_lines = 0;
 };
 
-struct ConsoleProducerPlan {
-    LineFormat format;
-    ProducerPlan sending;
-};
-
-Result<ConsoleProducerPlan> plan_console_producer(const Options& options) {
-    ConsoleProducerPlan plan;
-    const std::string reader = options.text_or("line-reader", kDefaultReader);
-    if (reader != kDefaultReader) {
-        return fail(
-            Errc::unsupported,
-            fmt::format(
-                "--line-reader {}: classes cannot be loaded; only LineMessageReader is built in",
-                reader));
-    }
-    plan.format = TRY(line_format(options));
-    const Config properties =
-        TRY(client_properties(ClientKind::producer, producer_property_sources(options)));
-    plan.sending =
-        TRY(producer_plan(options.text_or("bootstrap-server", options.text_or("broker-list", "")),
-                          options.text_or("topic", ""), properties, "console-producer"));
-    if (options.has("sync")) {
-        plan.sending.producer.batch_bytes = 0;
-    }
-    return plan;
-}
-
-int produce(const Invocation& invocation, ConsoleProducerPlan plan) {
-    EventRunner runner;
-    runner.take_signals();
-    LineSender* sender = nullptr;
-    ProducerRun run(runner, std::move(plan.sending),
-                    {.on_progress = [&sender] { sender->on_progress(); },
-                     .on_loss = [](const std::string& why) { fmt::print(stderr, "{}\n", why); }});
-    const Status started = run.start();
-    if (runner.interrupted() != 0) {
-        return exit_of_signals + runner.interrupted();
-    }
-    if (!started) {
-        return failure(invocation, started.error().message);
-    }
-    LineSender lines(runner, run.producer(), std::move(plan.format));
-    sender = &lines;
-    return lines.run();
-}
-
 }  // namespace
 
 int console_producer(const Invocation& invocation) {
-    const auto options = read_options(kConsoleProducerUsage, invocation);
-    if (!options) {
-        return options.error();
-    }
-    if (!options->has("bootstrap-server") && !options->has("broker-list")) {
-        return misuse_error(invocation, "Missing required option(s) [bootstrap-server]");
-    }
-    if (!options->has("topic")) {
-        return misuse_error(invocation, "Missing required argument \"[topic]\"");
-    }
-    auto plan = plan_console_producer(*options);
-    if (!plan) {
-        return refusal(invocation, plan.error());
-    }
-    return produce(invocation, std::move(*plan));
+    return run_tool(kConsoleProducerUsage, invocation, [&](const Options& options) -> Result<int> {
+        if (!bootstrap_option(options)) {
+            return misuse_error(invocation, "Missing required option(s) [bootstrap-server]");
+        }
+        TRY(require_options(options, {"topic"}));
+        LineFormat format = TRY(line_format(options));
+        ProducerPlan plan = TRY(plan_console_producer(options));
+        EventRunner runner;
+        runner.take_signals();
+        LineSender* sender = nullptr;
+        ProducerRun run(
+            runner, std::move(plan),
+            {.on_progress = [&sender] { sender->on_progress(); },
+             .on_loss = [](const std::string& why) { fmt::print(stderr, "{}\n", why); }});
+        if (const Status started = run.start(); !started || runner.interrupted() != 0) {
+            return exit_code_of(invocation, started, runner.interrupted());
+        }
+        LineSender lines(runner, run.producer(), std::move(format));
+        sender = &lines;
+        return lines.run();
+    });
 }
 
 }  // namespace millrace::cli

@@ -146,40 +146,35 @@ class ConsumerPerfMeter final : public ConsumerListener {
 }  // namespace
 
 int consumer_perf(const Invocation& invocation) {
-    const auto options = read_options(kConsumerPerfUsage, invocation);
-    if (!options) {
-        return options.error();
-    }
-    EventRunner runner;
-    runner.take_signals();
-    const auto plan = plan_consumer_perf(*options, runner.loop().random());
-    if (!plan) {
-        return refusal(invocation, plan.error());
-    }
-    if (options->has("threads") || options->has("num-fetch-threads")) {
-        print_now(
-            "WARNING: option [threads] and [num-fetch-threads] have been deprecated and will be ignored by the test\n");
-    }
-    if (!options->has("hide-header")) {
-        print_now(fmt::format(
-            "{}, data.consumed.in.MB, MB.sec, data.consumed.in.nMsg, nMsg.sec, rebalance.time.ms, fetch.time.ms, fetch.MB.sec, fetch.nMsg.sec\n",
-            plan->interval ? "time, threadId" : "start.time, end.time"));
-    }
-    ConsumerPerfMeter meter(runner.loop(), *plan);
-    ConsumerRun run(runner, plan->reading, meter);
-    const Status end = run.run();
-    // Reads the clock, so that the work on the last records counts.
-    runner.loop().run_turn(Duration{});
-    if (run.timed_out()) {
-        print_now(fmt::format(
-            "WARNING: Exiting before consuming the expected number of messages: timeout ({} ms) exceeded. You can use the --timeout option to increase the timeout.\n",
-            to_millis(*plan->reading.timeout)));
-    }
-    if (end) {
-        meter.print_end(options->has("print-metrics"));
-    }
-    run.close();
-    return exit_code_of(invocation, end, runner.interrupted());
+    return run_tool(kConsumerPerfUsage, invocation, [&](const Options& options) -> Result<int> {
+        EventRunner runner;
+        runner.take_signals();
+        const ConsumerPerfPlan plan = TRY(plan_consumer_perf(options, runner.loop().random()));
+        if (options.has("threads") || options.has("num-fetch-threads")) {
+            print_now(
+                "WARNING: option [threads] and [num-fetch-threads] have been deprecated and will be ignored by the test\n");
+        }
+        if (!options.has("hide-header")) {
+            print_now(fmt::format(
+                "{}, data.consumed.in.MB, MB.sec, data.consumed.in.nMsg, nMsg.sec, rebalance.time.ms, fetch.time.ms, fetch.MB.sec, fetch.nMsg.sec\n",
+                plan.interval ? "time, threadId" : "start.time, end.time"));
+        }
+        ConsumerPerfMeter meter(runner.loop(), plan);
+        ConsumerRun run(runner, plan.reading, meter);
+        const Status end = run.run();
+        // Reads the clock, so that the work on the last records counts.
+        runner.loop().run_turn(Duration{});
+        if (run.timed_out()) {
+            print_now(fmt::format(
+                "WARNING: Exiting before consuming the expected number of messages: timeout ({} ms) exceeded. You can use the --timeout option to increase the timeout.\n",
+                to_millis(*plan.reading.timeout)));
+        }
+        if (end) {
+            meter.print_end(options.has("print-metrics"));
+        }
+        run.close();
+        return exit_code_of(invocation, end, runner.interrupted());
+    });
 }
 
 }  // namespace millrace::cli

@@ -153,8 +153,7 @@ void ConsumerRun::discover() {
     request.allow_auto_topic_creation = x_plan.topic && x_plan.create_topic;
     request.topics.reset();
     if (x_plan.topic) {
-        request.topics.emplace();
-        request.topics->emplace_back().name = x_plan.topic;
+        request.topics.emplace().emplace_back().name = x_plan.topic;
     }
     kafka::ClusterClient::Plan<kafka::MetadataRequest> plan;
     plan.versions.least = 4;
@@ -181,7 +180,12 @@ void ConsumerRun::discovered(Result<kafka::MetadataResponse> response) {
     if (x_plan.topic && !response->topics.empty()) {
         const auto code = kafka::error_from_wire(response->topics.front().error_code);
         if (kafka::is_retriable(code)) {
-            warn_of_missing_topic(code);
+            // Java's consumer warns too. The name may be misspelled even if the topic is created.
+            if (!std::exchange(x_warned_of_topic, true)) {
+                fmt::print(stderr,
+                           "Topic {} does not exist or is being created ({}); waiting for it.\n",
+                           *x_plan.topic, kafka::name_of(code));
+            }
             discover_again(kTopicRetry);
             return;
         }
@@ -191,39 +195,19 @@ void ConsumerRun::discovered(Result<kafka::MetadataResponse> response) {
             return;
         }
     }
-    use_topics(*response);
+    if (Status used = use_topics(*response); !used) {
+        finish(std::move(used));
+    }
     discover_again(x_plan.metadata_interval);
 }
 
-// Java's consumer warns here too. The name may be misspelled even if the broker creates the topic.
-void ConsumerRun::warn_of_missing_topic(kafka::ErrorCode code) {
-    if (!std::exchange(x_warned_of_topic, true)) {
-        fmt::print(stderr, "Topic {} does not exist or is being created ({}); waiting for it.\n",
-                   *x_plan.topic, kafka::name_of(code));
-    }
-}
-
-Result<bool> ConsumerRun::is_wanted(const kafka::MetadataResponse::Topic& topic) const {
-    if (x_plan.topic) {
-        return true;
-    }
-    if (topic.is_internal && x_plan.exclude_internal) {
-        return false;
-    }
-    return x_plan.include->matches(topic.name.value_or(""));
-}
-
-void ConsumerRun::use_topics(const kafka::MetadataResponse& response) {
+Status ConsumerRun::use_topics(const kafka::MetadataResponse& response) {
     std::vector<std::string> names;
     kafka::PartitionFetcher::Starts starts;
     for (const auto& topic : response.topics) {
         const std::string name = topic.name.value_or("");
-        const auto wanted = is_wanted(topic);
-        if (!wanted) {
-            finish(fail(wanted.error()));
-            return;
-        }
-        if (!*wanted) {
+        const bool is_excluded = topic.is_internal && x_plan.exclude_internal;
+        if (!x_plan.topic && (is_excluded || !TRY(x_plan.include->matches(name)))) {
             continue;
         }
         names.push_back(name);
@@ -234,18 +218,17 @@ void ConsumerRun::use_topics(const kafka::MetadataResponse& response) {
     if (x_member != nullptr) {
         x_member->subscribe(std::move(names));
         x_member->check_partitions();
-        return;
+        return {};
     }
     if (x_plan.partition) {
         const kafka::TopicPartition only{*x_plan.topic, kafka::PartitionId(*x_plan.partition)};
         if (!starts.contains(only)) {
-            finish(
-                fail(Errc::not_found, fmt::format("there is no partition {}", only.to_string())));
-            return;
+            return fail(Errc::not_found, fmt::format("there is no partition {}", only.to_string()));
         }
         starts = {{only, x_plan.start}};
     }
     x_fetcher.add(starts);
+    return {};
 }
 
 bool ConsumerRun::take(const kafka::TopicPartition& partition, kafka::TimestampType timestamp_type,

@@ -73,9 +73,7 @@ class ConsumerRun {
     void discover();
     void discovered(Result<kafka::MetadataResponse> response);
     void discover_again(Duration delay);
-    void warn_of_missing_topic(kafka::ErrorCode code);
-    Result<bool> is_wanted(const kafka::MetadataResponse::Topic& topic) const;
-    void use_topics(const kafka::MetadataResponse& response);
+    Status use_topics(const kafka::MetadataResponse& response);
     bool take(const kafka::TopicPartition& partition, kafka::TimestampType timestamp_type,
               const kafka::Record& record);
     void end_records();

@@ -177,13 +177,10 @@ class RoundTrips {
 }  // namespace
 
 int e2e_latency(const Invocation& invocation) {
-    const auto options = read_options(kLatencyUsage, invocation);
-    if (!options) {
-        return options.error();
-    }
-    const auto plan = plan_latency(options->operands());
-    return plan ? exit_code_of(invocation, RoundTrips(*plan).run(), 0)
-                : refusal(invocation, plan.error());
+    return run_tool(kLatencyUsage, invocation, [&](const Options& options) -> Result<int> {
+        const LatencyPlan plan = TRY(plan_latency(options.operands()));
+        return exit_code_of(invocation, RoundTrips(plan).run(), 0);
+    });
 }
 
 }  // namespace millrace::cli

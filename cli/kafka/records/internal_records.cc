@@ -21,6 +21,11 @@ Json or_null(const std::optional<std::string>& text) {
     return text ? Json(*text) : Json(nullptr);
 }
 
+// What is not UTF-8 becomes U+FFFD.
+std::string dumped(const Json& json) {
+    return json.dump(-1, ' ', false, Json::error_handler_t::replace);
+}
+
 Json json_of(const kafka::OffsetCommitKey& key, std::int16_t) {
     return {{"group", key.group}, {"topic", key.topic}, {"partition", key.partition}};
 }
@@ -130,7 +135,7 @@ std::string some(const std::optional<std::string>& text) {
     return text ? fmt::format("Some({})", *text) : "None";
 }
 
-std::string text_of(const kafka::OffsetCommitValue& value) {
+std::string text_of(const std::string&, const kafka::OffsetCommitValue& value) {
     const bool expires = value.expire_timestamp != -1;
     return fmt::format(
         "OffsetAndMetadata(offset={}, leaderEpoch={}, metadata={}, commitTimestamp={}, "
@@ -191,29 +196,26 @@ std::string text_of(const std::string& id, const kafka::TransactionLogValue& val
         value.transaction_start_timestamp_ms, value.transaction_last_update_timestamp_ms);
 }
 
+// "key::value" and a line end.
+template <class Value>
+Result<std::string> line_with(const std::string& key, const std::optional<BytesView>& value) {
+    return fmt::format("{}::{}\n", key,
+                       value ? text_of(key, TRY(kafka::decode_versioned<Value>(*value))) : "NULL");
+}
+
 Result<std::string> line_of(InternalRecords kind, BytesView key,
                             const std::optional<BytesView>& value) {
     if (kind == InternalRecords::offsets) {
         const auto of = TRY(kafka::decode_versioned<kafka::OffsetCommitKey>(key));
-        return fmt::format(
-            "[{},{},{}]::{}", of.group, of.topic, of.partition,
-            value ? text_of(TRY(kafka::decode_versioned<kafka::OffsetCommitValue>(*value)))
-                  : "NULL");
+        return line_with<kafka::OffsetCommitValue>(
+            fmt::format("[{},{},{}]", of.group, of.topic, of.partition), value);
     }
     if (kind == InternalRecords::groups) {
         const auto of = TRY(kafka::decode_versioned<kafka::GroupMetadataKey>(key));
-        return fmt::format(
-            "{}::{}", of.group,
-            value
-                ? text_of(of.group, TRY(kafka::decode_versioned<kafka::GroupMetadataValue>(*value)))
-                : "NULL");
+        return line_with<kafka::GroupMetadataValue>(of.group, value);
     }
     const auto of = TRY(kafka::decode_versioned<kafka::TransactionLogKey>(key));
-    return fmt::format(
-        "{}::{}", of.transactional_id,
-        value ? text_of(of.transactional_id,
-                        TRY(kafka::decode_versioned<kafka::TransactionLogValue>(*value)))
-              : "NULL");
+    return line_with<kafka::TransactionLogValue>(of.transactional_id, value);
 }
 
 // What a member told the group, instead of its bytes.
@@ -254,7 +256,7 @@ void decode_member_field(Json& field, BytesView bytes) {
     }
 }
 
-Result<std::string> decoded_group_value(BytesView bytes) {
+Result<Json> decoded_group_value(BytesView bytes) {
     Json json = TRY(versioned_json<kafka::GroupMetadataValue>(bytes));
     const auto group = TRY(kafka::decode_versioned<kafka::GroupMetadataValue>(bytes));
     for (std::size_t i = 0; i < group.members.size() && group.protocol_type == "consumer"; ++i) {
@@ -264,8 +266,7 @@ Result<std::string> decoded_group_value(BytesView bytes) {
         decode_member_field<kafka::ConsumerProtocolAssignment>(member["assignment"],
                                                                group.members[i].assignment);
     }
-    json["version"] = json["version"].dump();
-    return json.dump(-1, ' ', false, Json::error_handler_t::replace);
+    return json;
 }
 
 Result<std::string> decoded_offsets(const std::optional<BytesView>& key,
@@ -276,15 +277,13 @@ Result<std::string> decoded_offsets(const std::optional<BytesView>& key,
         TRY(key_json(is_group ? InternalRecords::groups : InternalRecords::offsets, *key));
     const Json shown_key{{"type", std::to_string(version)}, {"data", of["data"]}};
     std::string payload = "<DELETE>";
-    if (value && is_group) {
-        payload = TRY(decoded_group_value(*value));
-    } else if (value) {
-        Json json = TRY(versioned_json<kafka::OffsetCommitValue>(*value));
+    if (value) {
+        Json json = TRY(is_group ? decoded_group_value(*value)
+                                 : versioned_json<kafka::OffsetCommitValue>(*value));
         json["version"] = json["version"].dump();
-        payload = json.dump(-1, ' ', false, Json::error_handler_t::replace);
+        payload = dumped(json);
     }
-    return fmt::format(" key: {} payload: {}",
-                       shown_key.dump(-1, ' ', false, Json::error_handler_t::replace), payload);
+    return fmt::format(" key: {} payload: {}", dumped(shown_key), payload);
 }
 
 Result<std::string> decoded_transaction(const std::optional<BytesView>& key,
@@ -327,7 +326,7 @@ Status append_internal_json(std::string& out, InternalRecords kind,
     if (value) {
         json["value"] = TRY(value_json(kind, *value));
     }
-    out += json.dump(-1, ' ', false, Json::error_handler_t::replace);
+    out += dumped(json);
     return {};
 }
 
@@ -340,13 +339,9 @@ Status append_internal_text(std::string& out, InternalRecords kind,
     const std::int16_t version = TRY(kafka::peek_version(*key));
     if (kind == InternalRecords::transactions && version != 0) {
         out += fmt::format("unknown::version={}\n", version);
-        return {};
+    } else if (!TRY(is_of_other_kind(kind, *key)) && version >= 0 && version <= kGroupKeyVersion) {
+        out += TRY(line_of(kind, *key, value));
     }
-    if (TRY(is_of_other_kind(kind, *key)) || version < 0 || version > kGroupKeyVersion) {
-        return {};
-    }
-    out += TRY(line_of(kind, *key, value));
-    out += '\n';
     return {};
 }
 

@@ -24,12 +24,13 @@ class LineParser {
         if (x_format.parse_headers) {
             const auto headers = TRY(take_until(x_format.headers_delimiter, "headers delimiter"));
             if (headers && headers != x_format.null_marker) {
-                message.headers = TRY(split_headers(*headers));
+                for (const std::string_view pair : TRY(split_pairs(*headers))) {
+                    message.headers.push_back(TRY(split_header(pair)));
+                }
             }
         }
         if (x_format.parse_key) {
-            const auto key = TRY(take_until(x_format.key_separator, "key separator"));
-            if (key) {
+            if (const auto key = TRY(take_until(x_format.key_separator, "key separator"))) {
                 message.key = with_null(*key);
             }
         }
@@ -39,10 +40,7 @@ class LineParser {
 
  private:
     std::optional<BytesView> with_null(std::string_view text) const {
-        if (x_format.null_marker && text == *x_format.null_marker) {
-            return std::nullopt;
-        }
-        return as_bytes(text);
+        return text == x_format.null_marker ? std::nullopt : std::optional(as_bytes(text));
     }
 
     // What stands before the separator, which is taken too; nothing when it is missing and that is no error.
@@ -59,14 +57,6 @@ class LineParser {
         const std::string_view part = x_rest.substr(0, at);
         x_rest.remove_prefix(at + separator.size());
         return std::optional(part);
-    }
-
-    Result<std::vector<kafka::RecordHeader>> split_headers(std::string_view text) const {
-        std::vector<kafka::RecordHeader> headers;
-        for (const std::string_view pair : TRY(split_pairs(text))) {
-            headers.push_back(TRY(split_header(pair)));
-        }
-        return headers;
     }
 
     // Splits as String.split() does, which drops empty pieces at the end.
@@ -156,18 +146,14 @@ Status set_property(LineFormat& format, std::string_view name, std::string_view 
     std::vector<std::string_view> known{"null.marker"};
     std::ranges::copy(flags | std::views::keys, std::back_inserter(known));
     std::ranges::copy(texts | std::views::keys, std::back_inserter(known));
-    if (const auto nearest = nearest_name(name, known)) {
-        return fail(Errc::not_found,
-                    fmt::format("--property {} is unknown and is ignored; did you mean {}?", name,
-                                *nearest));
-    }
-    return fail(
-        Errc::not_found,
-        fmt::format(
-            "--property {} is unknown and is ignored; the known properties are parse.key, parse.headers, ignore.error, "
-            "key.separator, headers.delimiter, headers.separator, "
-            "headers.key.separator and null.marker",
-            name));
+    const auto nearest = nearest_name(name, known);
+    const std::string hint =
+        nearest ? fmt::format("did you mean {}?", *nearest)
+                : "the known properties are parse.key, parse.headers, ignore.error, "
+                  "key.separator, headers.delimiter, headers.separator, "
+                  "headers.key.separator and null.marker";
+    return fail(Errc::not_found,
+                fmt::format("--property {} is unknown and is ignored; {}", name, hint));
 }
 
 std::optional<std::string_view> encoding_warning(std::string_view first_line) {

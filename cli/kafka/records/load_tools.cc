@@ -4,7 +4,41 @@
 
 #include <cstdio>
 
+#include "cli/frame/input_file.h"
+#include "lib/base/properties.h"
+
 namespace millrace::cli {
+
+int run_tool(const Usage& usage, const Invocation& invocation,
+             const std::function<Result<int>(const Options&)>& tool) {
+    const auto options = read_options(usage, invocation);
+    if (!options) {
+        return options.error();
+    }
+    const Result<int> code = tool(*options);
+    return code ? *code : refusal(invocation, code.error());
+}
+
+Status set_properties(const std::optional<std::string>& file, const std::vector<std::string>& pairs,
+                      const std::function<Status(std::string_view, std::string_view)>& set) {
+    std::vector<Property> entries;
+    if (file) {
+        entries = TRY(parse_input_file(*file, parse_properties));
+    }
+    for (const std::string& pair : pairs) {
+        const auto [key, value] = split_pair(pair);
+        entries.push_back({.key = key, .value = value});
+    }
+    for (const Property& entry : entries) {
+        if (Status done = set(entry.key, entry.value); !done) {
+            if (done.error().code != Errc::not_found) {
+                return done;
+            }
+            fmt::print(stderr, "WARNING: {}\n", done.error().message);
+        }
+    }
+    return {};
+}
 
 Status require_options(const Options& options, std::initializer_list<std::string_view> names) {
     for (const std::string_view name : names) {

@@ -1,6 +1,7 @@
-// The commands that put load on a cluster, to measure it or to verify it, and what they share.
+// The commands that measure or verify a cluster, and what all tools of this folder share.
 #pragma once
 
+#include <functional>
 #include <initializer_list>
 #include <string_view>
 
@@ -13,6 +14,16 @@ int consumer_perf(const Invocation& invocation);
 int e2e_latency(const Invocation& invocation);
 int verifiable_producer(const Invocation& invocation);
 int verifiable_consumer(const Invocation& invocation);
+int replica_verification(const Invocation& invocation);
+
+// Parses the command line and runs the tool, which returns its exit code or a reason for refusal().
+int run_tool(const Usage& usage, const Invocation& invocation,
+             const std::function<Result<int>(const Options&)>& tool);
+
+// Sets the properties of a formatter or a reader: those of the file, then the "key=value" pairs.
+// Java's tools ignore unknown properties. Here they get a warning if `set` answers not_found.
+Status set_properties(const std::optional<std::string>& file, const std::vector<std::string>& pairs,
+                      const std::function<Status(std::string_view, std::string_view)>& set);
 
 // Errors: invalid_argument, with the first of the options that is absent.
 Status require_options(const Options& options, std::initializer_list<std::string_view> names);

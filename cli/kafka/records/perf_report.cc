@@ -16,45 +16,38 @@ double mebibytes(std::uint64_t bytes) {
 
 // What `width` times the letter stand for.
 Result<std::string> date_field(char letter, std::size_t width, const std::tm& local, int millis) {
-    const auto number = [width](int value) { return fmt::format("{:0{}}", value, width); };
-    const auto word = [&local](const char* format) {
-        std::array<char, 64> text{};
-        return std::string(text.data(), std::strftime(text.data(), text.size(), format, &local));
+    struct Field {
+        char letter;
+        int number;
+        const char* word = nullptr;  // a format of strftime, which is shown instead of the number
     };
-    switch (letter) {
-        case 'y':
-            return number(width == 2 ? local.tm_year % 100 : local.tm_year + 1900);
-        case 'M':
-            return width < 3 ? number(local.tm_mon + 1) : word(width == 3 ? "%b" : "%B");
-        case 'd':
-            return number(local.tm_mday);
-        case 'D':
-            return number(local.tm_yday + 1);
-        case 'E':
-            return word(width < 4 ? "%a" : "%A");
-        case 'a':
-            return word("%p");
-        case 'H':
-            return number(local.tm_hour);
-        case 'h':
-            return number((local.tm_hour + 11) % 12 + 1);
-        case 'm':
-            return number(local.tm_min);
-        case 's':
-            return number(local.tm_sec);
-        case 'S':
-            return number(millis);
-        case 'z':
-            return word("%Z");
-        case 'Z':
-            return word("%z");
-        default:
-            return fail(
-                Errc::unsupported,
-                fmt::format(
-                    "the date format has the letter '{}'; offered are y M d D E a H h m s S z Z",
-                    letter));
+    const char* const month = width == 3 ? "%b" : "%B";
+    const std::array fields{
+        Field{'y', width == 2 ? local.tm_year % 100 : local.tm_year + 1900},
+        Field{'M', local.tm_mon + 1, width < 3 ? nullptr : month},
+        Field{'d', local.tm_mday},
+        Field{'D', local.tm_yday + 1},
+        Field{'E', 0, width < 4 ? "%a" : "%A"},
+        Field{'a', 0, "%p"},
+        Field{'H', local.tm_hour},
+        Field{'h', (local.tm_hour + 11) % 12 + 1},
+        Field{'m', local.tm_min},
+        Field{'s', local.tm_sec},
+        Field{'S', millis},
+        Field{'z', 0, "%Z"},
+        Field{'Z', 0, "%z"},
+    };
+    const auto field = std::ranges::find(fields, letter, &Field::letter);
+    if (field == fields.end()) {
+        return fail(Errc::unsupported, fmt::format("the date format has the letter '{}'; offered "
+                                                   "are y M d D E a H h m s S z Z",
+                                                   letter));
     }
+    if (field->word == nullptr) {
+        return fmt::format("{:0{}}", field->number, width);
+    }
+    std::array<char, 64> text{};
+    return std::string(text.data(), std::strftime(text.data(), text.size(), field->word, &local));
 }
 
 }  // namespace

@@ -209,22 +209,15 @@ Status measure(EventRunner& runner, const ProducerPerfPlan& plan, Payloads& payl
 }  // namespace
 
 int producer_perf(const Invocation& invocation) {
-    const auto options = read_options(kProducerPerfUsage, invocation);
-    if (!options) {
-        return options.error();
-    }
-    const auto plan = plan_producer_perf(*options);
-    if (!plan) {
-        return refusal(invocation, plan.error());
-    }
-    Payloads payloads;
-    if (const Status loaded = payloads.load(*options); !loaded) {
-        return refusal(invocation, loaded.error());
-    }
-    EventRunner runner;
-    runner.take_signals();
-    const Status end = measure(runner, *plan, payloads);
-    return exit_code_of(invocation, end, runner.interrupted());
+    return run_tool(kProducerPerfUsage, invocation, [&](const Options& options) -> Result<int> {
+        const ProducerPerfPlan plan = TRY(plan_producer_perf(options));
+        Payloads payloads;
+        TRY(payloads.load(options));
+        EventRunner runner;
+        runner.take_signals();
+        const Status end = measure(runner, plan, payloads);
+        return exit_code_of(invocation, end, runner.interrupted());
+    });
 }
 
 }  // namespace millrace::cli

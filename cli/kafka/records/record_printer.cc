@@ -6,98 +6,61 @@
 #include <array>
 #include <bit>
 #include <charconv>
-#include <cmath>
 #include <map>
+#include <utility>
 
 #include "lib/base/java_values.h"
 
 namespace millrace::cli {
 namespace {
 
-void append_timestamp(std::string& out, kafka::TimestampType type, std::int64_t timestamp) {
-    if (timestamp < 0) {
-        out += "NO_TIMESTAMP";
-        return;
-    }
-    const bool created = type == kafka::TimestampType::create_time;
-    fmt::format_to(std::back_inserter(out), "{}:{}", created ? "CreateTime" : "LogAppendTime",
-                   timestamp);
-}
+struct Deserializer {
+    std::string_view name;
+    std::size_t bytes;  // 0: any length
+};
+// In the order of FieldType.
+constexpr std::array<Deserializer, 9> kDeserializers{{
+    {"String", 0},
+    {"Short", 2},
+    {"Integer", 4},
+    {"Long", 8},
+    {"Float", 4},
+    {"Double", 8},
+    {"Boolean", 1},
+    {"UUID", 36},
+    {"Bytes", 0},
+}};
 
 Result<FieldType> type_of_deserializer(std::string_view name) {
-    constexpr std::string_view kPackage = "org.apache.kafka.common.serialization.";
-    const std::map<std::string_view, FieldType> types{
-        {"StringDeserializer", FieldType::text},     {"ShortDeserializer", FieldType::int16},
-        {"IntegerDeserializer", FieldType::int32},   {"LongDeserializer", FieldType::int64},
-        {"FloatDeserializer", FieldType::float32},   {"DoubleDeserializer", FieldType::float64},
-        {"BooleanDeserializer", FieldType::boolean}, {"UUIDDeserializer", FieldType::uuid},
-        {"BytesDeserializer", FieldType::escaped},
-    };
-    const auto found =
-        name.starts_with(kPackage) ? types.find(name.substr(kPackage.size())) : types.end();
-    if (found == types.end()) {
-        return fail(
-            Errc::unsupported,
-            fmt::format("deserializer {}: classes cannot be loaded; there are Kafka's for "
-                        "String, Short, Integer, Long, Float, Double, Boolean, UUID and Bytes",
-                        name));
+    for (std::size_t type = 0; type < kDeserializers.size(); ++type) {
+        if (name == fmt::format("org.apache.kafka.common.serialization.{}Deserializer",
+                                kDeserializers[type].name)) {
+            return static_cast<FieldType>(type);
+        }
     }
-    return found->second;
+    return fail(Errc::unsupported,
+                fmt::format("deserializer {}: classes cannot be loaded; there are Kafka's for "
+                            "String, Short, Integer, Long, Float, Double, Boolean, UUID and Bytes",
+                            name));
 }
 
-// Double.toString and Float.toString: the shortest digits that mean the number, with a point; scientific below 0.001 and from
-// ten million on.
-template <class T>
-std::string real_text(T number) {
-    if (std::isnan(number) || std::isinf(number)) {
-        return std::isnan(number) ? "NaN" : number < 0 ? "-Infinity" : "Infinity";
-    }
-    const T size = std::abs(number);
-    const bool plain = size == 0 || (size >= T(0.001) && size < T(10'000'000));
-    std::array<char, 400> text{};
-    const auto end =
-        std::to_chars(text.data(), text.data() + text.size(), number,
-                      plain ? std::chars_format::fixed : std::chars_format::scientific);
-    std::string out(text.data(), end.ptr);
-    if (plain) {
-        return out.find('.') == std::string::npos ? out + ".0" : out;
-    }
-    const std::size_t e = out.find('e');
-    const std::string digits = out.substr(0, e);
-    return fmt::format("{}{}E{}", digits, digits.find('.') == std::string::npos ? ".0" : "",
-                       std::atoi(out.c_str() + e + 1));
+// Float.toString, which is Double.toString of the shortest digits that identify the float.
+std::string float_text(float number) {
+    std::array<char, 32> digits{};
+    const auto end = std::to_chars(digits.data(), digits.data() + digits.size(), number,
+                                   std::chars_format::scientific);
+    double widened = 0;
+    std::from_chars(digits.data(), end.ptr, widened);
+    return java::to_text(widened);
 }
 
 std::string escaped(BytesView bytes) {
     std::string out;
     for (const char c : as_text(bytes)) {
         const bool plain = c >= ' ' && c <= '~' && c != '\\';
-        out += plain
-                   ? std::string(1, c)
-                   : fmt::format("\\x{:02X}", static_cast<unsigned>(static_cast<unsigned char>(c)));
+        out += plain ? std::string(1, c) : fmt::format("\\x{:02X}", static_cast<std::uint8_t>(c));
     }
     return out;
-}
-
-std::size_t size_of(FieldType type) {
-    switch (type) {
-        case FieldType::boolean:
-            return 1;
-        case FieldType::int16:
-            return 2;
-        case FieldType::int32:
-        case FieldType::float32:
-            return 4;
-        case FieldType::int64:
-        case FieldType::float64:
-            return 8;
-        case FieldType::uuid:
-            return 36;
-        case FieldType::text:
-        case FieldType::escaped:
-            break;
-    }
-    return 0;
 }
 
 std::string shown(FieldType type, BytesView bytes) {
@@ -113,9 +76,9 @@ std::string shown(FieldType type, BytesView bytes) {
         case FieldType::int64:
             return std::to_string(static_cast<std::int64_t>(number));
         case FieldType::float32:
-            return real_text(std::bit_cast<float>(static_cast<std::uint32_t>(number)));
+            return float_text(std::bit_cast<float>(static_cast<std::uint32_t>(number)));
         case FieldType::float64:
-            return real_text(std::bit_cast<double>(number));
+            return java::to_text(std::bit_cast<double>(number));
         case FieldType::boolean:
             return number == 0 ? "false" : "true";
         case FieldType::escaped:
@@ -133,7 +96,7 @@ Status append_field(std::string& out, const RecordFormat& format, FieldType type
         out += format.null_literal;
         return {};
     }
-    const std::size_t size = size_of(type);
+    const std::size_t size = kDeserializers[static_cast<std::size_t>(type)].bytes;
     if (size != 0 && bytes->size() != size) {
         return fail(Errc::malformed, fmt::format("a value of {} bytes, not {}: it was not written "
                                                  "for this deserializer",
@@ -146,14 +109,10 @@ Status append_field(std::string& out, const RecordFormat& format, FieldType type
 Status append_headers(std::string& out, const RecordFormat& format, const kafka::Record& record) {
     if (record.headers.empty()) {
         out += "NO_HEADERS";
-        return {};
     }
-    bool first = true;
+    std::string_view separator;
     for (const kafka::RecordHeader& header : record.headers) {
-        if (!first) {
-            out += format.headers_separator;
-        }
-        first = false;
+        out += std::exchange(separator, format.headers_separator);
         out += header.key;
         out += ':';
         TRY(append_field(out, format, format.header_type, header.value));
@@ -164,43 +123,34 @@ Status append_headers(std::string& out, const RecordFormat& format, const kafka:
 }  // namespace
 
 std::string java_real(double number) {
-    return real_text(number);
+    return java::to_text(number);
 }
 
 Status set_formatter(RecordFormat& format, std::string_view class_name) {
     struct Row {
-        std::string_view package;
         std::string_view name;
+        std::string_view old_package;
         RecordForm form;
         InternalRecords internal = InternalRecords::offsets;
     };
     constexpr std::string_view kTools = "kafka.tools.";
     constexpr std::string_view kGroups = "kafka.coordinator.group.GroupMetadataManager$";
     constexpr std::string_view kTransactions = "kafka.coordinator.transaction.TransactionLog$";
-    constexpr std::string_view kOffsetsName = "OffsetsMessageFormatter";
-    constexpr std::string_view kGroupsName = "GroupMetadataMessageFormatter";
-    constexpr std::string_view kTransactionsName = "TransactionLogMessageFormatter";
     constexpr auto kJson = RecordForm::internal_json;
-    constexpr auto kText = RecordForm::internal_text;
     constexpr std::array kRows{
-        Row{kFormatterPackage, "DefaultMessageFormatter", RecordForm::columns},
-        Row{kTools, "DefaultMessageFormatter", RecordForm::columns},
+        Row{"DefaultMessageFormatter", kTools, RecordForm::columns},
         // What it logs besides is below the level at which Kafka's tools log.
-        Row{kFormatterPackage, "LoggingMessageFormatter", RecordForm::columns},
-        Row{kTools, "LoggingMessageFormatter", RecordForm::columns},
-        Row{kFormatterPackage, "NoOpMessageFormatter", RecordForm::nothing},
-        Row{kTools, "NoOpMessageFormatter", RecordForm::nothing},
-        Row{kFormatterPackage, kOffsetsName, kJson, InternalRecords::offsets},
-        Row{kGroups, kOffsetsName, kText, InternalRecords::offsets},
-        Row{kFormatterPackage, kGroupsName, kJson, InternalRecords::groups},
-        Row{kGroups, kGroupsName, kText, InternalRecords::groups},
-        Row{kFormatterPackage, kTransactionsName, kJson, InternalRecords::transactions},
-        Row{kTransactions, kTransactionsName, kText, InternalRecords::transactions},
+        Row{"LoggingMessageFormatter", kTools, RecordForm::columns},
+        Row{"NoOpMessageFormatter", kTools, RecordForm::nothing},
+        Row{"OffsetsMessageFormatter", kGroups, kJson, InternalRecords::offsets},
+        Row{"GroupMetadataMessageFormatter", kGroups, kJson, InternalRecords::groups},
+        Row{"TransactionLogMessageFormatter", kTransactions, kJson, InternalRecords::transactions},
     };
     for (const Row& row : kRows) {
-        if (class_name.starts_with(row.package) &&
-            class_name.substr(row.package.size()) == row.name) {
-            format.form = row.form;
+        const bool is_old = class_name == fmt::format("{}{}", row.old_package, row.name);
+        if (is_old || class_name == fmt::format("{}{}", kFormatterPackage, row.name)) {
+            // The old classes print internal records as text.
+            format.form = is_old && row.form == kJson ? RecordForm::internal_text : row.form;
             format.internal = row.internal;
             return {};
         }
@@ -274,7 +224,10 @@ Status append_record(std::string& out, const RecordFormat& format, std::int32_t 
         return shown;
     };
     if (begin_column(format.timestamp)) {
-        append_timestamp(out, timestamp_type, record.timestamp);
+        const bool created = timestamp_type == kafka::TimestampType::create_time;
+        out += record.timestamp < 0 ? "NO_TIMESTAMP"
+                                    : fmt::format("{}:{}", created ? "CreateTime" : "LogAppendTime",
+                                                  record.timestamp);
     }
     if (begin_column(format.partition)) {
         fmt::format_to(std::back_inserter(out), "Partition:{}", partition);

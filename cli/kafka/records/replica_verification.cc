@@ -1,16 +1,15 @@
-#include "cli/kafka/records/replica_verification.h"
-
-#include <fmt/chrono.h>
+// kafka-replica-verification.sh: checks that all replicas of a partition have the same batches.
 #include <fmt/format.h>
 #include <unistd.h>
 
 #include <array>
 #include <csignal>
 #include <cstdio>
-#include <ctime>
 
 #include "cli/kafka/connection/admin_session.h"
 #include "cli/kafka/connection/kafka_connection.h"
+#include "cli/kafka/records/load_tools.h"
+#include "cli/kafka/records/perf_report.h"
 #include "cli/kafka/records/replica_comparison.h"
 #include "lib/kafka/java_pattern.h"
 #include "lib/kafka/produce_fetch.h"
@@ -105,12 +104,8 @@ class Verifier {
     runtime::Loop& loop() { return x_session.runner().loop(); }
 
     void print(std::string_view line) {
-        const std::int64_t millis = loop().wall_now().millis;
-        const std::time_t seconds = millis / 1000;
-        std::tm local{};
-        ::localtime_r(&seconds, &local);
-        fmt::print("{:%Y-%m-%d %H:%M:%S},{:03}: {}\n", local, millis % 1000, line);
-        std::fflush(stdout);
+        const auto date = format_java_date("yyyy-MM-dd HH:mm:ss,SSS", loop().wall_now());
+        print_now(fmt::format("{}: {}\n", *date, line));
     }
 
     Status find_partitions() {
@@ -269,31 +264,23 @@ class Verifier {
 }  // namespace
 
 int replica_verification(const Invocation& invocation) {
-    const auto options = read_options(kReplicaVerificationUsage, invocation);
-    if (!options) {
-        return options.error();
-    }
-    if (!options->has("broker-list")) {
-        return misuse_error(invocation, "Missing required argument \"[broker-list]\"");
-    }
-    if (options->has("topics-include") && options->has("topic-white-list")) {
-        return misuse_error(
-            invocation,
-            R"(Option "[topics-include]" can't be used with option "[topic-white-list]")");
-    }
-    auto settings = settings_of(*options);
-    if (!settings) {
-        return refusal(invocation, settings.error());
-    }
-    const auto session = AdminSession::open(*options);
-    if (!session) {
-        return refusal(invocation, session.error());
-    }
-    // Every line is flushed and there is nothing to close, so a signal ends the tool at once.
-    for (const int number : {SIGINT, SIGTERM, SIGHUP}) {
-        std::signal(number, [](int received) { ::_exit(exit_of_signals + received); });
-    }
-    return failure(invocation, Verifier(**session, std::move(*settings)).run().error().message);
+    return run_tool(
+        kReplicaVerificationUsage, invocation, [&](const Options& options) -> Result<int> {
+            TRY(require_options(options, {"broker-list"}));
+            if (options.has("topics-include") && options.has("topic-white-list")) {
+                return misuse_error(
+                    invocation,
+                    R"(Option "[topics-include]" can't be used with option "[topic-white-list]")");
+            }
+            Settings settings = TRY(settings_of(options));
+            const auto session = TRY(AdminSession::open(options));
+            // Every line is flushed and there is nothing to close, so a signal ends the tool at once.
+            for (const int number : {SIGINT, SIGTERM, SIGHUP}) {
+                std::signal(number, [](int received) { ::_exit(exit_of_signals + received); });
+            }
+            return failure(invocation,
+                           Verifier(*session, std::move(settings)).run().error().message);
+        });
 }
 
 }  // namespace millrace::cli

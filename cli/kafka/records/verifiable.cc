@@ -5,6 +5,7 @@
 #include <array>
 #include <nlohmann/json.hpp>
 
+#include "cli/frame/input_file.h"
 #include "cli/frame/java_exception.h"
 #include "cli/kafka/records/consumer_run.h"
 #include "cli/kafka/records/load_tools.h"
@@ -337,39 +338,29 @@ class ConsumerEvents final : public ConsumerListener {
 }  // namespace
 
 int verifiable_producer(const Invocation& invocation) {
-    const auto options = read_options(kProducerUsage, invocation);
-    if (!options) {
-        return options.error();
-    }
-    const auto plan = send_plan(*options);
-    if (!plan) {
-        return refusal(invocation, plan.error());
-    }
-    EventRunner runner;
-    runner.take_signals();
-    const Status end = send_numbers(runner, *plan);
-    return exit_code_of(invocation, end, runner.interrupted());
+    return run_tool(kProducerUsage, invocation, [&](const Options& options) -> Result<int> {
+        const SendPlan plan = TRY(send_plan(options));
+        EventRunner runner;
+        runner.take_signals();
+        const Status end = send_numbers(runner, plan);
+        return exit_code_of(invocation, end, runner.interrupted());
+    });
 }
 
 int verifiable_consumer(const Invocation& invocation) {
-    const auto options = read_options(kConsumerUsage, invocation);
-    if (!options) {
-        return options.error();
-    }
-    auto plan = read_plan(*options);
-    if (!plan) {
-        return refusal(invocation, plan.error());
-    }
-    EventRunner runner;
-    runner.take_signals();
-    ConsumerEvents events(runner.loop(), *options);
-    ConsumerRun run(runner, std::move(*plan), events);
-    print_now(event_line(runner.loop(), "startup_complete"));
-    const Status end = run.run();
-    run.close();
-    events.on_revoked();
-    print_now(event_line(runner.loop(), "shutdown_complete"));
-    return exit_code_of(invocation, end, runner.interrupted());
+    return run_tool(kConsumerUsage, invocation, [&](const Options& options) -> Result<int> {
+        ConsumerPlan plan = TRY(read_plan(options));
+        EventRunner runner;
+        runner.take_signals();
+        ConsumerEvents events(runner.loop(), options);
+        ConsumerRun run(runner, std::move(plan), events);
+        print_now(event_line(runner.loop(), "startup_complete"));
+        const Status end = run.run();
+        run.close();
+        events.on_revoked();
+        print_now(event_line(runner.loop(), "shutdown_complete"));
+        return exit_code_of(invocation, end, runner.interrupted());
+    });
 }
 
 }  // namespace millrace::cli
