@@ -46,6 +46,10 @@ struct Target {
     std::string path;  // absolute; of a coordinator its version-2
 };
 
+bool belongs_to_segment(const runtime::DirectoryEntry& entry) {
+    return log::parse_segment_file_name(entry.name).has_value();
+}
+
 Result<Target> classify(runtime::FileSystem& files, const std::string& operand) {
     const std::vector<runtime::DirectoryEntry> entries = TRY(files.list(operand));
     std::error_code error;
@@ -53,21 +57,17 @@ Result<Target> classify(runtime::FileSystem& files, const std::string& operand) 
     if (error) {
         return fail(Errc::io_error, fmt::format("cannot resolve {}: {}", operand, error.message()));
     }
-    const auto has = [&entries](const auto& matches) {
-        return std::ranges::any_of(entries, matches);
+    const auto has = [&entries](std::string_view name) {
+        return std::ranges::count(entries, name, &runtime::DirectoryEntry::name) > 0;
     };
-    if (has([](const auto& entry) {
-            return entry.name == log::kMetaPropertiesFile || entry.name == log::kRecoveryPointFile;
-        })) {
+    if (has(log::kMetaPropertiesFile) || has(log::kRecoveryPointFile)) {
         return Target{DirectoryKind::log_directory, path};
     }
-    if (has([](const auto& entry) { return entry.name == storage::kVersionFolder; })) {
+    if (has(storage::kVersionFolder)) {
         return Target{DirectoryKind::coordinator,
                       runtime::join_path(path, storage::kVersionFolder)};
     }
-    if (has([](const auto& entry) {
-            return log::parse_segment_file_name(entry.name) || entry.name == log::kLeaderEpochFile;
-        })) {
+    if (has(log::kLeaderEpochFile) || std::ranges::any_of(entries, belongs_to_segment)) {
         return Target{DirectoryKind::partition, path};
     }
     if (!TRY(storage::list_snapshots(files, path)).empty() ||
@@ -75,16 +75,13 @@ Result<Target> classify(runtime::FileSystem& files, const std::string& operand) 
         return Target{DirectoryKind::coordinator, path};
     }
     // Names such as "broker-1" look like partitions too, so there has to be a segment inside.
-    if (has([&](const auto& entry) {
-            if (!entry.is_directory || !log::parse_partition_folder(entry.name)) {
-                return false;
-            }
+    for (const runtime::DirectoryEntry& entry : entries) {
+        if (entry.is_directory && log::parse_partition_folder(entry.name)) {
             const auto inside = files.list(runtime::join_path(path, entry.name));
-            return inside && std::ranges::any_of(*inside, [](const auto& file) {
-                       return log::parse_segment_file_name(file.name).has_value();
-                   });
-        })) {
-        return Target{DirectoryKind::log_directory, path};
+            if (inside && std::ranges::any_of(*inside, belongs_to_segment)) {
+                return Target{DirectoryKind::log_directory, path};
+            }
+        }
     }
     return fail(Errc::invalid_argument,
                 fmt::format("{} holds no files of a broker or a coordinator. Name an entry of "

@@ -29,10 +29,9 @@ std::string without_controls(std::string_view text) {
 }  // namespace
 
 void VerifyReport::add(Severity severity, std::string_view what, std::string_view advice) {
-    const bool is_note = severity == Severity::note;
-    const bool is_damage = severity == Severity::damage;
-    ++(is_note ? x_notes : is_damage ? x_damages : x_unreadable);
-    const std::string_view label = is_note ? "note" : is_damage ? "DAMAGE" : "UNREADABLE";
+    constexpr std::array kLabels{"note", "DAMAGE", "UNREADABLE"};
+    const std::string_view label = kLabels[std::to_underlying(severity)];
+    ++x_counts[std::to_underlying(severity)];
     x_findings(
         fmt::format("{}: {}\n  {}\n", label, without_controls(what), without_controls(advice)));
 }
@@ -41,12 +40,6 @@ void VerifyReport::add_unreadable(const Error& error) {
     add(Severity::unreadable, error.message,
         "This was not checked. Run the command as the user of the server; after an input/output "
         "error, check the disk.");
-}
-
-std::uint64_t VerifyReport::count(Severity severity) const {
-    return severity == Severity::note     ? x_notes
-           : severity == Severity::damage ? x_damages
-                                          : x_unreadable;
 }
 
 void VerifyReport::expect_file(std::uint64_t bytes) {
@@ -78,11 +71,12 @@ void VerifyReport::finish_file() {
 }
 
 std::string VerifyReport::summary() const {
-    return fmt::format(
-        "Checked {}, {}: {}{}{}.\n", counted(x_done.files, "data file"), mebibytes(x_done.bytes),
-        x_damages == 0 ? "no damage found" : "damage in " + counted(x_damages, "place"),
-        x_unreadable == 0 ? "" : ", " + counted(x_unreadable, "unreadable file"),
-        x_notes == 0 ? "" : ", " + counted(x_notes, "note"));
+    const auto [notes, damages, unreadable] = x_counts;
+    return fmt::format("Checked {}, {}: {}{}{}.\n", counted(x_done.files, "data file"),
+                       mebibytes(x_done.bytes),
+                       damages == 0 ? "no damage found" : "damage in " + counted(damages, "place"),
+                       unreadable == 0 ? "" : ", " + counted(unreadable, "unreadable file"),
+                       notes == 0 ? "" : ", " + counted(notes, "note"));
 }
 
 }  // namespace millrace::cli

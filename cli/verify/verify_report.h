@@ -1,16 +1,18 @@
 // The findings and the progress of `millrace verify`.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <functional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "lib/base/result.h"
 
 namespace millrace::cli {
 
-enum class Severity {
+enum class Severity : std::uint8_t {
     note,        // nothing is lost, or the files cannot tell
     damage,      // data is wrong or missing
     unreadable,  // a file could not be checked
@@ -27,7 +29,7 @@ class VerifyReport {
     // `what` begins with the path of the file. `advice` says what to do.
     void add(Severity severity, std::string_view what, std::string_view advice);
     void add_unreadable(const Error& error);
-    std::uint64_t count(Severity severity) const;
+    std::uint64_t count(Severity severity) const { return x_counts[std::to_underlying(severity)]; }
 
     // Adds a file of this size to the work that the progress is measured against.
     void expect_file(std::uint64_t bytes);
@@ -51,9 +53,7 @@ class VerifyReport {
 
     Sink x_findings;
     Sink x_progress;
-    std::uint64_t x_notes = 0;
-    std::uint64_t x_damages = 0;
-    std::uint64_t x_unreadable = 0;
+    std::array<std::uint64_t, 3> x_counts{};  // by severity
     Work x_expected;
     Work x_done;
     std::uint64_t x_cost_shown = 0;  // x_done.cost() at the last line of progress
