@@ -3,6 +3,7 @@
 #include <signal.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <charconv>
 
@@ -46,16 +47,12 @@ constexpr std::array kConsoleConsumerOptions{
            "One of Kafka's built-in deserializers for a single value, such as LongDeserializer."},
     Option{"skip-message-on-error", "",
            "Skip a message that cannot be printed instead of exiting."},
-    Option{.name = "enable-systest-events",
-           .value = "",
-           .doc = "",
-           .refusal = "is for Kafka's own system tests"},
+    java_only_option("enable-systest-events", "", "is for Kafka's own system tests"),
 };
 constexpr Usage kConsoleConsumerUsage{
     .program = "kafka-console-consumer.sh",
     .summary = "Reads messages of topics and prints them.",
     .options = kConsoleConsumerOptions,
-    .operands = "",
     .examples =
         "  kafka-console-consumer.sh --bootstrap-server localhost:9092 --topic orders "
         "--from-beginning\n"
@@ -97,13 +94,13 @@ Result<RecordFormat> record_format(const Options& options) {
                    "Please use {}{} instead\n",
                    formatter, kFormatterPackage, name);
     }
-    std::vector<std::string> pairs = options.all("property");
-    // --property overrides these options, so they go before it.
-    for (const std::string_view part : {"value", "key"}) {
+    std::vector<std::string> pairs;
+    for (const std::string_view part : {"key", "value"}) {
         if (const auto name = options.text(fmt::format("{}-deserializer", part))) {
-            pairs.insert(pairs.begin(), fmt::format("{}.deserializer={}", part, *name));
+            pairs.push_back(fmt::format("{}.deserializer={}", part, *name));
         }
     }
+    std::ranges::move(options.all("property"), std::back_inserter(pairs));
     TRY(set_properties(options.text("formatter-config"), pairs,
                        [&](auto name, auto value) { return set_property(format, name, value); }));
     return format;

@@ -46,20 +46,14 @@ constexpr std::array kConsoleProducerOptions{
     Option{"message-send-max-retries", "number", "The maximum number of retries of a batch."},
     Option{"line-reader", "class",
            "The reader class. Only Kafka's LineMessageReader is supported."},
-    Option{.name = "metadata-expiry-ms",
-           .value = "ms",
-           .doc = "",
-           .refusal = "metadata is asked for again when a broker says that it has changed"},
-    Option{.name = "socket-buffer-size",
-           .value = "bytes",
-           .doc = "",
-           .refusal = "the kernel sizes the buffers of sockets"},
+    java_only_option("metadata-expiry-ms", "ms",
+                     "metadata is asked for again when a broker says that it has changed"),
+    java_only_option("socket-buffer-size", "bytes", "the kernel sizes the buffers of sockets"),
 };
 constexpr Usage kConsoleProducerUsage{
     .program = "kafka-console-producer.sh",
     .summary = "Reads lines from standard input and sends each as a message.",
     .options = kConsoleProducerOptions,
-    .operands = "",
     .examples =
         "  kafka-console-producer.sh --bootstrap-server localhost:9092 --topic orders\n"
         "  kafka-console-producer.sh --bootstrap-server localhost:9092 --topic orders \\\n"

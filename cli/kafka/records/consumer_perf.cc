@@ -38,7 +38,6 @@ constexpr Usage kConsumerPerfUsage{
     .program = "kafka-consumer-perf-test.sh",
     .summary = "Reads messages and prints their rate.",
     .options = kConsumerPerfOptions,
-    .operands = "",
     .examples =
         "  kafka-consumer-perf-test.sh --bootstrap-server localhost:9092 --topic test --messages 1000000\n",
     .misuse = exit_failed,

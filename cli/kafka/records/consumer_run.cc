@@ -98,12 +98,9 @@ ConsumerRun::ConsumerRun(EventRunner& runner, ConsumerPlan plan, ConsumerListene
                          return take(partition, timestamp_type, record);
                      },
                  .on_failure = [this](const Error& error) { finish(fail(error)); }}) {
-    if (x_plan.group) {
-        start_group();
+    if (!x_plan.group) {
+        return;
     }
-}
-
-void ConsumerRun::start_group() {
     x_patient = std::make_unique<kafka::ClusterClient>(
         x_runner.loop(), x_runner.network(), x_plan.bootstrap,
         patient_options(x_plan.cluster, *x_plan.group));

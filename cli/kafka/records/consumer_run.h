@@ -2,7 +2,6 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -69,7 +68,6 @@ class ConsumerRun {
     bool timed_out() const { return x_timed_out; }
 
  private:
-    void start_group();
     void discover();
     void discovered(Result<kafka::MetadataResponse> response);
     void discover_again(Duration delay);

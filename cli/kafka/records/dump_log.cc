@@ -30,32 +30,20 @@ constexpr std::array kDumpLogOptions{
     Option{"max-bytes", "number", "The maximum number of bytes to read from a log file."},
     Option{"max-message-size", "number", "No effect: a message may have any size."},
     Option{"verify-index-only", "", "Verify an index without printing its entries."},
-    Option{.name = "index-sanity-check",
-           .value = "",
-           .doc = "",
-           .refusal = "a broker checks its indexes when it starts; see --verify-index-only"},
-    Option{.name = "key-decoder-class",
-           .value = "class",
-           .doc = "",
-           .refusal = "classes cannot be loaded; keys are printed as text"},
-    Option{.name = "value-decoder-class",
-           .value = "class",
-           .doc = "",
-           .refusal = "classes cannot be loaded; values are printed as text"},
-    Option{.name = "cluster-metadata-decoder",
-           .value = "",
-           .doc = "",
-           .refusal = "brokers in ZooKeeper mode have no such topic"},
-    Option{.name = "remote-log-metadata-decoder",
-           .value = "",
-           .doc = "",
-           .refusal = "tiered storage is not offered"},
+    java_only_option("index-sanity-check", "",
+                     "a broker checks its indexes when it starts; see --verify-index-only"),
+    java_only_option("key-decoder-class", "class",
+                     "classes cannot be loaded; keys are printed as text"),
+    java_only_option("value-decoder-class", "class",
+                     "classes cannot be loaded; values are printed as text"),
+    java_only_option("cluster-metadata-decoder", "",
+                     "brokers in ZooKeeper mode have no such topic"),
+    java_only_option("remote-log-metadata-decoder", "", "tiered storage is not offered"),
 };
 constexpr Usage kDumpLogUsage{
     .program = "kafka-dump-log.sh",
     .summary = "Dumps log segments, indexes and producer snapshots.",
     .options = kDumpLogOptions,
-    .operands = "",
     .examples =
         "  kafka-dump-log.sh --print-data-log --files "
         "/var/lib/kafka/orders-0/00000000000000000000.log\n",
@@ -92,40 +80,6 @@ Result<LogDumpOptions> dump_options(const Options& options) {
         TRY(options.number("max-bytes", 0, INT32_MAX)).value_or(INT32_MAX));
     return made;
 }
-
-// A segment, of which one batch is in memory at a time.
-class LogFile {
- public:
-    // Errors: not_found, io_error.
-    static Result<LogFile> open(runtime::FileSystem& files, const std::string& path) {
-        LogFile log;
-        log.x_file = TRY(files.open(path, runtime::OpenMode::read));
-        log.x_size = TRY(log.x_file->size());
-        return log;
-    }
-
-    // The whole batch there, of any magic. Empty at the end, and where there is no whole batch.
-    Result<BytesView> batch_at(std::uint64_t position) {
-        x_batch.resize(kPrefixBytes);
-        if (TRY(x_file->read_at(position, x_batch)) < kPrefixBytes) {
-            return BytesView();
-        }
-        const auto prefix = kafka::peek_batch(x_batch);
-        if (!prefix || prefix->size > kBatchBytesMax || position + prefix->size > x_size) {
-            return BytesView();
-        }
-        x_batch.resize(prefix->size);
-        TRY(x_file->read_at(position, x_batch));
-        return BytesView(x_batch);
-    }
-
-    std::uint64_t size() const { return x_size; }
-
- private:
-    std::unique_ptr<runtime::File> x_file;
-    std::uint64_t x_size = 0;
-    Bytes x_batch;
-};
 
 std::string_view time_name(kafka::TimestampType type) {
     return type == kafka::TimestampType::log_append_time ? "LogAppendTime" : "CreateTime";
@@ -192,15 +146,24 @@ std::string contents_text(const kafka::Record& record, const LogDumpOptions& opt
     return out;
 }
 
+// Prints one segment or one of its indexes. One batch is in memory at a time.
 class LogPrinter {
  public:
-    explicit LogPrinter(const LogDumpOptions& options) : x_options(options) {}
+    LogPrinter(const LogDumpOptions& options, std::string_view path)
+        : x_options(options), x_path(path) {}
 
-    Status print(LogFile& log, const std::string& path) {
-        const std::uint64_t end = std::min(log.size(), x_options.bytes_max);
+    // Needed for print_log() and print_offset_index(). Errors: not_found, io_error.
+    Status open_segment(runtime::FileSystem& files, const std::string& path) {
+        x_file = TRY(files.open(path, runtime::OpenMode::read));
+        x_size = TRY(x_file->size());
+        return {};
+    }
+
+    Status print_log() {
+        const std::uint64_t end = std::min(x_size, x_options.bytes_max);
         std::uint64_t position = 0;
         while (position < end) {
-            const BytesView batch = TRY(log.batch_at(position));
+            const BytesView batch = TRY(batch_at(position));
             if (batch.empty() || position + batch.size() > end) {
                 break;
             }
@@ -209,17 +172,84 @@ class LogPrinter {
                                                 : print_batch(batch, position));
             position += batch.size();
         }
-        if (position < log.size() && x_options.bytes_max >= log.size()) {
-            fmt::print("Found {} invalid bytes at the end of {}\n", log.size() - position,
-                       path.substr(path.rfind('/') + 1));
+        if (position < x_size && x_options.bytes_max >= x_size) {
+            fmt::print("Found {} invalid bytes at the end of {}\n", x_size - position,
+                       x_path.substr(x_path.rfind('/') + 1));
         }
-        if (!x_gaps.empty()) {
-            fmt::print(stderr, "Non-consecutive offsets in {}\n{}", path, x_gaps);
+        print_faults("Non-consecutive offsets in ");
+        return {};
+    }
+
+    Status print_offset_index(BytesView bytes, std::int64_t base_offset) {
+        if (bytes.empty()) {
+            fmt::print("{} is empty.\n", x_path);
         }
+        wire::Reader entries(bytes);
+        for (bool first = true; entries.remaining() >= 8; first = false) {
+            const std::int64_t offset = base_offset + entries.int32();
+            const std::int32_t position = entries.int32();
+            // A broker that died leaves zeros behind the last entry.
+            if (offset == base_offset && !first) {
+                break;
+            }
+            const auto at = static_cast<std::uint64_t>(std::max(position, 0));
+            const auto batch = kafka::BatchView::parse(TRY(batch_at(at)));
+            if (!batch || batch->last_offset().value() != offset) {
+                x_faults += fmt::format("  Index offset: {}, log offset: {}\n", offset,
+                                        batch ? batch->last_offset().value() : -1);
+            }
+            if (x_options.entries) {
+                fmt::print("offset: {} position: {}\n", offset, position);
+            }
+        }
+        print_faults("Mismatches in :");
+        return {};
+    }
+
+    Status print_time_index(BytesView bytes, std::int64_t base_offset) {
+        wire::Reader entries(bytes);
+        std::int64_t previous = kafka::kNoTimestamp;
+        for (bool first = true; entries.remaining() >= 12; first = false) {
+            const std::int64_t timestamp = entries.int64();
+            const std::int64_t offset = base_offset + entries.int32();
+            if (offset == base_offset && !first) {
+                break;
+            }
+            if (previous >= timestamp) {
+                x_faults += fmt::format("  Index timestamp: {}, Previously indexed timestamp: {}\n",
+                                        timestamp, previous);
+            }
+            if (x_options.entries) {
+                fmt::print("timestamp: {} offset: {}\n", timestamp, offset);
+            }
+            previous = timestamp;
+        }
+        print_faults("Found out of order timestamp in :");
         return {};
     }
 
  private:
+    // The whole batch there, of any magic. Empty at the end, and where there is no whole batch.
+    Result<BytesView> batch_at(std::uint64_t position) {
+        x_batch.resize(kPrefixBytes);
+        if (TRY(x_file->read_at(position, x_batch)) < kPrefixBytes) {
+            return BytesView();
+        }
+        const auto prefix = kafka::peek_batch(x_batch);
+        if (!prefix || prefix->size > kBatchBytesMax || position + prefix->size > x_size) {
+            return BytesView();
+        }
+        x_batch.resize(prefix->size);
+        TRY(x_file->read_at(position, x_batch));
+        return BytesView(x_batch);
+    }
+
+    void print_faults(std::string_view heading) const {
+        if (!x_faults.empty()) {
+            fmt::print(stderr, "{}{}\n{}", heading, x_path, x_faults);
+        }
+    }
+
     Status print_batch(BytesView bytes, std::uint64_t position) {
         const auto batch = TRY(kafka::BatchView::parse(bytes));
         fmt::print("{}", batch_line(batch, position));
@@ -264,76 +294,19 @@ class LogPrinter {
 
     void note(std::int64_t offset) {
         if (x_last && offset != *x_last + 1) {
-            x_gaps += fmt::format("  {} is followed by {}\n", *x_last, offset);
+            x_faults += fmt::format("  {} is followed by {}\n", *x_last, offset);
         }
         x_last = offset;
     }
 
     const LogDumpOptions& x_options;
-    std::optional<std::int64_t> x_last;
-    std::string x_gaps;
+    std::string_view x_path;
+    std::unique_ptr<runtime::File> x_file;
+    std::uint64_t x_size = 0;
+    Bytes x_batch;
+    std::optional<std::int64_t> x_last;  // the offset of the last record
+    std::string x_faults;
 };
-
-struct IndexDump {
-    BytesView bytes;
-    std::int64_t base_offset = 0;
-    std::string path;
-    bool verify_only = false;  // only faults are printed, on standard error
-};
-
-Status print_offset_index(const IndexDump& index, LogFile& log) {
-    if (index.bytes.empty()) {
-        fmt::print("{} is empty.\n", index.path);
-    }
-    std::string mismatches;
-    wire::Reader entries(index.bytes);
-    for (bool first = true; entries.remaining() >= 8; first = false) {
-        const std::int64_t offset = index.base_offset + entries.int32();
-        const std::int32_t position = entries.int32();
-        // A broker that died leaves zeros behind the last entry.
-        if (offset == index.base_offset && !first) {
-            break;
-        }
-        const auto bytes = TRY(log.batch_at(static_cast<std::uint64_t>(std::max(position, 0))));
-        const auto batch = kafka::BatchView::parse(bytes);
-        if (!batch || batch->last_offset().value() != offset) {
-            mismatches += fmt::format("  Index offset: {}, log offset: {}\n", offset,
-                                      batch ? batch->last_offset().value() : -1);
-        }
-        if (!index.verify_only) {
-            fmt::print("offset: {} position: {}\n", offset, position);
-        }
-    }
-    if (!mismatches.empty()) {
-        fmt::print(stderr, "Mismatches in :{}\n{}", index.path, mismatches);
-    }
-    return {};
-}
-
-Status print_time_index(const IndexDump& index) {
-    std::string disorder;
-    wire::Reader entries(index.bytes);
-    std::int64_t previous = kafka::kNoTimestamp;
-    for (bool first = true; entries.remaining() >= 12; first = false) {
-        const std::int64_t timestamp = entries.int64();
-        const std::int64_t offset = index.base_offset + entries.int32();
-        if (offset == index.base_offset && !first) {
-            break;
-        }
-        if (previous >= timestamp) {
-            disorder += fmt::format("  Index timestamp: {}, Previously indexed timestamp: {}\n",
-                                    timestamp, previous);
-        }
-        if (!index.verify_only) {
-            fmt::print("timestamp: {} offset: {}\n", timestamp, offset);
-        }
-        previous = timestamp;
-    }
-    if (!disorder.empty()) {
-        fmt::print(stderr, "Found out of order timestamp in :{}\n{}", index.path, disorder);
-    }
-    return {};
-}
 
 Status print_transaction_index(BytesView bytes) {
     constexpr std::size_t kEntryBytes = 34;
@@ -397,10 +370,11 @@ Status dump(const std::string& path, const LogDumpOptions& form) {
         fmt::print(stderr, "Ignoring unknown file {}\n", path);
         return {};
     }
+    LogPrinter printer(form, path);
     if (suffix == ".log") {
         fmt::print("Log starting offset: {}\n", *base);
-        LogFile log = TRY(LogFile::open(*files, path));
-        return LogPrinter(form).print(log, path);
+        TRY(printer.open_segment(*files, path));
+        return printer.print_log();
     }
     const Bytes bytes = TRY(files->read_file(path, kFileBytesMax));
     if (suffix == ".txnindex") {
@@ -409,12 +383,11 @@ Status dump(const std::string& path, const LogDumpOptions& form) {
     if (suffix == ".snapshot") {
         return print_producer_snapshot(bytes);
     }
-    const IndexDump index{bytes, *base, path, !form.entries};
     if (suffix == ".timeindex") {
-        return print_time_index(index);
+        return printer.print_time_index(bytes, *base);
     }
-    LogFile log = TRY(LogFile::open(*files, path.substr(0, path.rfind('.')) + ".log"));
-    return print_offset_index(index, log);
+    TRY(printer.open_segment(*files, path.substr(0, path.rfind('.')) + ".log"));
+    return printer.print_offset_index(bytes, *base);
 }
 
 }  // namespace

@@ -14,7 +14,6 @@ namespace {
 constexpr Usage kLatencyUsage{
     .program = "kafka-e2e-latency.sh",
     .summary = "Sends messages one at a time and prints their end-to-end latency.",
-    .options = {},
     .operands = "broker_list topic num_messages producer_acks message_size_bytes [properties_file]",
     .examples = "  kafka-e2e-latency.sh localhost:9092 test 10000 all 1024\n",
     .misuse = exit_failed,

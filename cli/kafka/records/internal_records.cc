@@ -108,19 +108,15 @@ Result<Json> versioned_json(BytesView bytes) {
 }
 
 Result<Json> key_json(InternalRecords kind, BytesView key) {
-    if (kind == InternalRecords::transactions) {
-        return versioned_json<kafka::TransactionLogKey>(key);
-    }
-    return kind == InternalRecords::groups ? versioned_json<kafka::GroupMetadataKey>(key)
-                                           : versioned_json<kafka::OffsetCommitKey>(key);
+    return kind == InternalRecords::offsets  ? versioned_json<kafka::OffsetCommitKey>(key)
+           : kind == InternalRecords::groups ? versioned_json<kafka::GroupMetadataKey>(key)
+                                             : versioned_json<kafka::TransactionLogKey>(key);
 }
 
 Result<Json> value_json(InternalRecords kind, BytesView value) {
-    if (kind == InternalRecords::transactions) {
-        return versioned_json<kafka::TransactionLogValue>(value);
-    }
-    return kind == InternalRecords::groups ? versioned_json<kafka::GroupMetadataValue>(value)
-                                           : versioned_json<kafka::OffsetCommitValue>(value);
+    return kind == InternalRecords::offsets  ? versioned_json<kafka::OffsetCommitValue>(value)
+           : kind == InternalRecords::groups ? versioned_json<kafka::GroupMetadataValue>(value)
+                                             : versioned_json<kafka::TransactionLogValue>(value);
 }
 
 // __consumer_offsets holds records of two kinds, told apart by the version of the key.

@@ -16,6 +16,12 @@ int verifiable_producer(const Invocation& invocation);
 int verifiable_consumer(const Invocation& invocation);
 int replica_verification(const Invocation& invocation);
 
+// An option of the Java tool that is refused here, and why.
+constexpr Option java_only_option(std::string_view name, std::string_view value,
+                                  std::string_view why) {
+    return {.name = name, .value = value, .refusal = why};
+}
+
 // Parses the command line and runs the tool, which returns its exit code or a reason for refusal().
 int run_tool(const Usage& usage, const Invocation& invocation,
              const std::function<Result<int>(const Options&)>& tool);

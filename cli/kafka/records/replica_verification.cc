@@ -29,11 +29,10 @@ constexpr std::array kReplicaVerificationOptions{
     Option{"fetch-size", "bytes", "Bytes of a partition in one fetch; default 1048576."},
     Option{"max-wait-ms", "ms", "How long a fetch waits for records; default 1000."},
 };
-constexpr Usage kReplicaVerificationUsage{
+constexpr Usage kReplicasUsage{
     .program = "kafka-replica-verification.sh",
     .summary = "Checks that all replicas of the topics have the same data, until it is stopped.",
     .options = kReplicaVerificationOptions,
-    .operands = "",
     .examples = "  kafka-replica-verification.sh --broker-list localhost:9092 --time -2\n",
     .misuse = exit_failed,
 };
@@ -264,23 +263,21 @@ class Verifier {
 }  // namespace
 
 int replica_verification(const Invocation& invocation) {
-    return run_tool(
-        kReplicaVerificationUsage, invocation, [&](const Options& options) -> Result<int> {
-            TRY(require_options(options, {"broker-list"}));
-            if (options.has("topics-include") && options.has("topic-white-list")) {
-                return misuse_error(
-                    invocation,
-                    R"(Option "[topics-include]" can't be used with option "[topic-white-list]")");
-            }
-            Settings settings = TRY(settings_of(options));
-            const auto session = TRY(AdminSession::open(options));
-            // Every line is flushed and there is nothing to close, so a signal ends the tool at once.
-            for (const int number : {SIGINT, SIGTERM, SIGHUP}) {
-                std::signal(number, [](int received) { ::_exit(exit_of_signals + received); });
-            }
-            return failure(invocation,
-                           Verifier(*session, std::move(settings)).run().error().message);
-        });
+    return run_tool(kReplicasUsage, invocation, [&](const Options& options) -> Result<int> {
+        TRY(require_options(options, {"broker-list"}));
+        if (options.has("topics-include") && options.has("topic-white-list")) {
+            return misuse_error(
+                invocation,
+                R"(Option "[topics-include]" can't be used with option "[topic-white-list]")");
+        }
+        Settings settings = TRY(settings_of(options));
+        const auto session = TRY(AdminSession::open(options));
+        // Every line is flushed and there is nothing to close, so a signal ends the tool at once.
+        for (const int number : {SIGINT, SIGTERM, SIGHUP}) {
+            std::signal(number, [](int received) { ::_exit(exit_of_signals + received); });
+        }
+        return failure(invocation, Verifier(*session, std::move(settings)).run().error().message);
+    });
 }
 
 }  // namespace millrace::cli

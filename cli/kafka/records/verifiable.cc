@@ -37,7 +37,6 @@ constexpr Usage kProducerUsage{
     .program = "kafka-verifiable-producer.sh",
     .summary = "Sends increasing integers and prints for each whether it was acknowledged.",
     .options = kProducerOptions,
-    .operands = "",
     .examples =
         "  kafka-verifiable-producer.sh --bootstrap-server localhost:9092 --topic test --max-messages 10\n",
     .misuse = exit_failed,
@@ -59,16 +58,13 @@ constexpr std::array kConsumerOptions{
     Option{"assignment-strategy", "class", "One of Kafka's four assignors; default range."},
     Option{"group-protocol", "name", "Only classic."},
     Option{"consumer.config", "file", "A file of consumer properties. The options override them."},
-    Option{.name = "group-remote-assignor",
-           .value = "name",
-           .doc = "",
-           .refusal = "belongs to the group protocol consumer; there is only classic"},
+    java_only_option("group-remote-assignor", "name",
+                     "belongs to the group protocol consumer; there is only classic"),
 };
 constexpr Usage kConsumerUsage{
     .program = "kafka-verifiable-consumer.sh",
     .summary = "Reads a topic in a group and prints assignments, records and commits.",
     .options = kConsumerOptions,
-    .operands = "",
     .examples =
         "  kafka-verifiable-consumer.sh --bootstrap-server localhost:9092 --topic test --group-id g\n",
     .misuse = exit_failed,
