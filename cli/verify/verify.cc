@@ -10,8 +10,6 @@
 
 #include "broker/log/checkpoints.h"
 #include "broker/log/file_names.h"
-#include "cli/verify/verify_broker.h"
-#include "cli/verify/verify_coordinator.h"
 #include "coordinator/storage/data_directory.h"
 #include "lib/runtime/posix/posix_file_system.h"
 

@@ -1,11 +1,10 @@
-#include "cli/verify/verify_broker.h"
-
 #include <fmt/format.h>
 
 #include <set>
 
 #include "broker/log/checkpoints.h"
 #include "broker/log/file_names.h"
+#include "cli/verify/verify.h"
 #include "cli/verify/verify_partition.h"
 
 namespace millrace::cli {
@@ -66,9 +65,8 @@ class Checkpoints {
                     ? "No record is lost, but records that DeleteRecords has removed may be served again. Delete this file, start the broker, and repeat the deletions."
                     : "No record is lost. Delete this file; the broker writes it again, and its "
                       "next start may take longer.");
-            return {};
         }
-        return std::move(*offsets);
+        return std::move(offsets).value_or(log::OffsetCheckpoint());
     }
 
     bool x_was_shut_down = false;

@@ -1,9 +1,8 @@
-#include "cli/verify/verify_coordinator.h"
-
 #include <fmt/format.h>
 
 #include <algorithm>
 
+#include "cli/verify/verify.h"
 #include "coordinator/storage/data_directory.h"
 #include "coordinator/storage/epochs.h"
 #include "coordinator/storage/snapshot_reader.h"
@@ -24,11 +23,6 @@ constexpr std::string_view kMoveFileAway =
 constexpr std::string_view kReplayLogs =
     "The server skips this snapshot and replays the logs over an older one. If no log is reported "
     "here, move this file out of the directory.";
-
-// A reader's error without the advice at its end, which is meant for a log that the server needs.
-std::string without_advice(const std::string& message) {
-    return message.substr(0, message.rfind(". Restore "));
-}
 
 struct DamagedSnapshot {
     std::int64_t zxid = 0;
@@ -82,12 +76,12 @@ Status CoordinatorCheck::run() {
         const bool is_needed = index + needed >= logs.size();
         std::uint64_t checked_bytes = 0;
         if (const Status checked = check_log(log, is_needed, checked_bytes); !checked) {
-            const Errc code = checked.error().code;
+            const auto& [code, message] = checked.error();
             if (code == Errc::malformed || code == Errc::unsupported) {
-                x_report.add(
-                    Severity::damage,
-                    is_needed ? checked.error().message : without_advice(checked.error().message),
-                    is_needed ? kReplaceData : kMoveFileAway);
+                // The advice at the end of the message is meant for a log that the server needs.
+                const std::size_t end = is_needed ? message.size() : message.rfind(". Restore ");
+                x_report.add(Severity::damage, message.substr(0, end),
+                             is_needed ? kReplaceData : kMoveFileAway);
             } else {
                 x_report.add_unreadable(checked.error());
             }

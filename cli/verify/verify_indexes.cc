@@ -30,11 +30,10 @@ Result<IndexReader> IndexReader::open(runtime::FileSystem& files, std::string pa
     reader.x_path = std::move(path);
     reader.x_entry_bytes = entry_bytes;
     Result<FileWindow> file = FileWindow::open(files, reader.x_path);
-    if (!file) {
-        return file.error().code == Errc::not_found ? Result<IndexReader>(std::move(reader))
-                                                    : fail(file.error());
+    if (!file && file.error().code == Errc::not_found) {
+        return reader;
     }
-    reader.x_file = std::move(*file);
+    reader.x_file = TRY(std::move(file));
     // The first entry may be all zeros: the first offset of the segment, at position or time 0.
     if (reader.x_file->size() >= entry_bytes && TRY(reader.entry()).empty()) {
         reader.advance();
@@ -104,25 +103,26 @@ Result<IndexCheck> IndexCheck::open(runtime::FileSystem& files, const std::strin
     return check;
 }
 
-Status IndexCheck::add(const IndexedBatch& batch) {
-    TRY(check_offsets(batch));
-    TRY(check_times(batch.header));
-    TRY(check_aborted(batch));
-    x_next_offset = batch.header.next_offset();
+Status IndexCheck::add(const log::BatchHeader& header, std::uint64_t position,
+                       bool aborts_records) {
+    TRY(check_offsets(position));
+    TRY(check_times(header));
+    TRY(check_aborted(header, aborts_records));
+    x_next_offset = header.next_offset();
     return {};
 }
 
 // A read that starts at the position of an entry must not miss its offset. The offset need not be
 // in that very batch: Kafka's followers make one entry for all the batches of a fetch.
-Status IndexCheck::check_offsets(const IndexedBatch& batch) {
+Status IndexCheck::check_offsets(std::uint64_t batch_position) {
     for (BytesView bytes; !(bytes = TRY(x_offsets.entry())).empty();) {
         wire::Reader entry(bytes);
         const std::int64_t offset = absolute_offset(x_base_offset, entry.int32());
         const std::uint64_t position = entry.uint32();
-        if (position > batch.position) {
+        if (position > batch_position) {
             break;
         }
-        if (position < batch.position) {
+        if (position < batch_position) {
             x_offsets.refuse(fmt::format("no batch begins at byte {} of the segment", position));
         } else if (offset < x_next_offset || offset <= x_indexed_offset) {
             x_offsets.refuse(
@@ -153,8 +153,7 @@ Status IndexCheck::check_times(const log::BatchHeader& header) {
     return {};
 }
 
-Status IndexCheck::check_aborted(const IndexedBatch& batch) {
-    const log::BatchHeader& header = batch.header;
+Status IndexCheck::check_aborted(const log::BatchHeader& header, bool aborts_records) {
     bool is_listed = false;
     for (BytesView bytes; !(bytes = TRY(x_aborted.entry())).empty();) {
         wire::Reader entry(bytes);
@@ -179,7 +178,7 @@ Status IndexCheck::check_aborted(const IndexedBatch& batch) {
         }
         x_aborted.advance();
     }
-    if (batch.aborts_records && !is_listed) {
+    if (aborts_records && !is_listed) {
         x_aborted.refuse(fmt::format(
             "the transaction that was aborted at offset {} is missing, so its records would be "
             "served as committed",

@@ -44,14 +44,6 @@ class IndexReader {
 Result<std::uint64_t> search_start_of(runtime::FileSystem& files, const std::string& directory,
                                       std::int64_t base_offset, std::int64_t offset);
 
-// An intact batch of a segment.
-struct IndexedBatch {
-    const broker::log::BatchHeader& header;
-    std::uint64_t position = 0;
-    // Whether it is a marker that aborts a transaction whose records are in the log.
-    bool aborts_records = false;
-};
-
 class IndexCheck {
  public:
     // Errors: io_error.
@@ -60,15 +52,16 @@ class IndexCheck {
 
     // Whether the offset index or the time index is missing. The broker then rebuilds all three.
     bool is_incomplete() const { return !x_offsets.exists() || !x_times.exists(); }
-    // Takes the next batch of the segment. Errors: io_error.
-    Status add(const IndexedBatch& batch);
+    // Takes the next intact batch of the segment. aborts_records: it is a marker that aborts a
+    // transaction whose records are in the log. Errors: io_error.
+    Status add(const broker::log::BatchHeader& header, std::uint64_t position, bool aborts_records);
     // The first fault of each index, after the last batch. Errors: io_error.
     Result<std::vector<std::string>> finish();
 
  private:
-    Status check_offsets(const IndexedBatch& batch);
+    Status check_offsets(std::uint64_t batch_position);
     Status check_times(const broker::log::BatchHeader& header);
-    Status check_aborted(const IndexedBatch& batch);
+    Status check_aborted(const broker::log::BatchHeader& header, bool aborts_records);
 
     std::int64_t x_base_offset = 0;
     IndexReader x_offsets;

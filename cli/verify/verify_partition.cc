@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <limits>
 #include <map>
 #include <set>
 
@@ -60,8 +59,9 @@ class PartitionCheck {
     Status run();
 
  private:
-    std::string path_of(std::string_view name) const {
-        return runtime::join_path(x_facts.path, name);
+    std::string segment_path(std::int64_t base_offset) const {
+        return runtime::join_path(x_facts.path,
+                                  log::segment_file_name(base_offset, log::kLogSuffix));
     }
     // After a crash the broker rebuilds what belongs to offsets from its recovery point on.
     bool is_recovered_at_start(std::int64_t offset) const {
@@ -108,11 +108,10 @@ Status PartitionCheck::run() {
         const auto [base, size] = *at;
         const auto next = std::next(at);
         const bool is_last = next == x_segments.end();
-        SegmentWalk walk{
-            .path = path_of(log::segment_file_name(base, log::kLogSuffix)),
-            .base_offset = base,
-            .offset_limit = is_last ? std::numeric_limits<std::int64_t>::max() : next->first,
-            .is_last = is_last};
+        SegmentWalk walk{.path = segment_path(base),
+                         .base_offset = base,
+                         .offset_limit = is_last ? INT64_MAX : next->first,
+                         .is_last = is_last};
         if (const Status checked = check_segment(walk); !checked) {
             x_report.add_unreadable(checked.error());
             x_is_end_known = false;
@@ -155,7 +154,7 @@ Status PartitionCheck::check_small_file(const std::string& name) {
     if (!snapshot && name != log::kLeaderEpochFile && name != log::kPartitionMetadataFile) {
         return {};
     }
-    const std::string path = path_of(name);
+    const std::string path = runtime::join_path(x_facts.path, name);
     const Bytes bytes = TRY(x_files.read_file(path, log::kCheckpointBytesMax));
     const Status decoded = [&]() -> Status {
         if (snapshot) {
@@ -230,7 +229,7 @@ Status PartitionCheck::take_batch(FileWindow& file, SegmentWalk& walk,
     } else if (header.transactional() && header.record_count > 0) {
         x_open_transactions.insert(header.producer_id);
     }
-    TRY(indexes.add({header, walk.position, aborts_records}));
+    TRY(indexes.add(header, walk.position, aborts_records));
     x_is_end_known = !is_outside;
     if (!is_outside) {
         x_next_offset = header.next_offset();
@@ -361,7 +360,7 @@ void PartitionCheck::check_start() {
         x_facts.was_shut_down ? Severity::damage : Severity::note,
         fmt::format(
             "{}: the segment is missing, but its index is there; the log begins at offset {}",
-            path_of(log::segment_file_name(*orphan, log::kLogSuffix)), x_segments.begin()->first),
+            segment_path(*orphan), x_segments.begin()->first),
         fmt::format("If its records were due for deletion, delete its index files. {}",
                     kReplaceReplica));
 }
@@ -370,13 +369,11 @@ void PartitionCheck::check_end() {
     const std::int64_t promised = std::max(x_facts.recovery_point, x_facts.high_watermark);
     if (x_is_end_known && x_next_offset < promised &&
         !(x_segments.empty() && x_last_leftover >= 0)) {
-        const std::string last =
-            x_segments.empty()
-                ? x_facts.path + ": there is no segment"
-                : fmt::format(
-                      "{} at position {}: the log ends at offset {}",
-                      path_of(log::segment_file_name(x_segments.rbegin()->first, log::kLogSuffix)),
-                      x_segments.rbegin()->second, x_next_offset);
+        const std::string last = x_segments.empty()
+                                     ? x_facts.path + ": there is no segment"
+                                     : fmt::format("{} at position {}: the log ends at offset {}",
+                                                   segment_path(x_segments.rbegin()->first),
+                                                   x_segments.rbegin()->second, x_next_offset);
         x_report.add(
             Severity::damage,
             fmt::format("{}, but the checkpoints say that it reached offset {}", last, promised),

@@ -1,6 +1,5 @@
+#include "cli/verify/verify.h"
 #include "broker/log/file_names.h"
-#include "cli/verify/verify_broker.h"
-#include "cli/verify/verify_coordinator.h"
 #include "lib/kafka/record.h"
 #include "tests/unit/coordinator/storage/history.h"
 
