@@ -7,6 +7,7 @@
 #include <cstdio>
 #include <exception>
 #include <filesystem>
+#include <variant>
 
 #include "cli/frame/command.h"
 #include "cli/kafka/admin/delegation_tokens.h"
@@ -17,12 +18,9 @@
 #include "cli/kafka/admin/rebalance.h"
 #include "cli/kafka/admin/streams_reset.h"
 #include "cli/kafka/records/load_tools.h"
-#include "cli/kube/kubernetes.h"
 #include "cli/missing_tools.h"
-#include "cli/run_class.h"
 #include "cli/verify/verify.h"
 #include "cli/zk/connection/zoo_settings.h"
-#include "cli/zk/shell/zk_security_migration.h"
 #include "lib/base/config.h"
 #include "lib/base/log.h"
 #include "lib/runtime/version.h"
@@ -34,7 +32,7 @@ struct Row {
     std::string_view name;        // as `millrace <name>`; with ".sh" behind it, the name of a link
     std::string_view short_name;  // another word for it; empty: none
     std::string_view doc;
-    Command run;
+    std::variant<int (*)(const Invocation&), Result<int> (*)(const Invocation&)> run;
 };
 
 constexpr std::array kCommands{
@@ -195,8 +193,10 @@ int run(const std::string& called, std::vector<std::string> words) {
         take_config_folder(words);
     }
     configure_log(LogLevel::error, LogFormat::text);
-    return row->run(
-        {.program = program, .words = std::move(words), .bin_directory = bin_directory()});
+    const Invocation invocation{program, std::move(words), bin_directory()};
+    const Result<int> code =
+        std::visit([&](auto command) -> Result<int> { return command(invocation); }, row->run);
+    return code ? *code : failure(invocation, code.error().message);
 }
 
 }  // namespace

@@ -1,14 +1,13 @@
-#include "cli/run_class.h"
-
+// kafka-run-class.sh: runs the tool or the server that replaces a Java class.
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <array>
 #include <cstdlib>
 
+#include "cli/frame/command.h"
 #include "cli/launch/daemon.h"
 #include "cli/missing_tools.h"
-#include "cli/zk/connection/zoo_settings.h"
 #include "lib/base/config.h"
 #include "lib/base/java_values.h"
 
@@ -153,7 +152,7 @@ Result<std::string_view> command_of_class(std::string_view class_name) {
 
 }  // namespace
 
-int run_class(const Invocation& invocation) {
+Result<int> run_class(const Invocation& invocation) {
     Invocation own = invocation;
     own.words.clear();
     std::span<const std::string> rest = invocation.words;
@@ -186,7 +185,7 @@ int run_class(const Invocation& invocation) {
         return start_daemon(invocation, process,
                             options->text_or("name", simple_name(class_name)) + ".out");
     }
-    return failure(invocation, run_in_place(process).error().message);
+    return fail(run_in_place(process).error());
 }
 
 }  // namespace millrace::cli

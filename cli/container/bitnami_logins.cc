@@ -12,11 +12,6 @@ namespace {
 
 using Commands = std::vector<std::vector<std::string>>;
 
-std::string value_of(const Variables& variables, const std::string& name) {
-    const auto found = variables.find(name);
-    return found == variables.end() ? "" : found->second;
-}
-
 // The image takes commas, semicolons and blanks between the elements.
 std::vector<std::string> take_list(Variables& variables, const std::string& name) {
     std::string text = take_variable(variables, name);
@@ -49,7 +44,7 @@ std::string spelled(std::string_view part) {
 }
 
 bool has_sasl(const Variables& variables, const std::string& listener) {
-    const std::string map = value_of(variables, "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP");
+    const std::string_view map = value_of(variables, "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP");
     for (const std::string_view entry : java::parse_list(map)) {
         if (entry.starts_with(listener + ":")) {
             return entry.contains(":SASL_");
@@ -176,7 +171,7 @@ Result<Commands> translate_bitnami_logins(Variables& variables,
     const std::string mechanisms =
         variables.try_emplace("KAFKA_SASL_ENABLED_MECHANISMS", "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512")
             .first->second;
-    std::string inter_broker = value_of(variables, "KAFKA_INTER_BROKER_LISTENER_NAME");
+    std::string inter_broker(value_of(variables, "KAFKA_INTER_BROKER_LISTENER_NAME"));
     if (inter_broker.empty()) {
         inter_broker = value_of(variables, "KAFKA_SECURITY_INTER_BROKER_PROTOCOL");
     }

@@ -6,7 +6,6 @@
 #include <unistd.h>
 
 #include <array>
-#include <cstdio>
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>
@@ -173,21 +172,15 @@ void run_beside(const std::vector<std::vector<std::string>>& commands,
 
 // What a line of shell prints, without the last line feed.
 Result<std::string> output_of(const std::string& variable, const std::string& line) {
-    FILE* const pipe = ::popen(line.c_str(), "r");
-    if (pipe == nullptr) {
+    const auto output = run_shell_line(line);
+    if (!output) {
         return runtime::fail_errno(errno, "run", variable);
     }
-    std::string text;
-    std::array<char, 256> part{};
-    while (std::fgets(part.data(), static_cast<int>(part.size()), pipe) != nullptr) {
-        text += part.data();
-    }
-    if (::pclose(pipe) != 0 || text.empty()) {
+    if (!output->succeeded || output->text.empty()) {
         return fail(Errc::invalid_argument,
                     fmt::format("{}: '{}' has failed or printed nothing", variable, line));
     }
-    text.erase(text.find_last_not_of("\r\n") + 1);
-    return text;
+    return output->text.substr(0, output->text.find_last_not_of("\r\n") + 1);
 }
 
 // wurstmeister/kafka: lines of shell whose output stands for _{NAME} in the settings, or is a setting.
@@ -222,48 +215,32 @@ Status run_shell_lines(std::map<std::string, std::string>& variables) {
 
 }  // namespace
 
-int container_start(const Invocation& invocation) {
-    if (const Status read = read_environment_files(invocation.bin_directory); !read) {
-        return failure(invocation, read.error().message);
-    }
+Result<int> container_start(const Invocation& invocation) {
+    TRY(read_environment_files(invocation.bin_directory));
     std::array<char, 256> host{};
     ::gethostname(host.data(), host.size() - 1);
     std::map<std::string, std::string> variables = own_environment();
-    const Status filled = invocation.words.empty() ? run_shell_lines(variables) : Status{};
-    if (!filled) {
-        return failure(invocation, filled.error().message);
+    if (invocation.words.empty()) {
+        TRY(run_shell_lines(variables));
     }
     const std::string zoo_config = find_zoo_config(invocation);
-    const auto plan = plan_container({.environment = std::move(variables),
-                                      .words = invocation.words,
-                                      .host_name = host.data(),
-                                      .mounts = find_mounts(),
-                                      .zoo_config = zoo_config,
-                                      .zoo_folders = folders_in(zoo_config),
-                                      .read_file = read_text_file});
-    if (!plan) {
-        return failure(invocation, plan.error().message);
+    const auto plan = TRY(plan_container({.environment = std::move(variables),
+                                          .words = invocation.words,
+                                          .host_name = host.data(),
+                                          .mounts = find_mounts(),
+                                          .zoo_config = zoo_config,
+                                          .zoo_folders = folders_in(zoo_config),
+                                          .read_file = read_text_file}));
+    if (!plan.data.empty()) {
+        const Owner owner = owner_of(plan.data.front());
+        TRY(prepare_folders(plan));
+        TRY(leave_root(plan, owner));
     }
-    if (!plan->data.empty()) {
-        const Owner owner = owner_of(plan->data.front());
-        Status ready = prepare_folders(*plan);
-        if (ready) {
-            ready = leave_root(*plan, owner);
-        }
-        if (!ready) {
-            return failure(invocation, ready.error().message);
-        }
-    }
-    set_environment(plan->environment);
-    run_beside(plan->afterwards, invocation.bin_directory);
-    std::vector<std::string> words = plan->command;
-    std::vector<char*> pointers;
-    for (std::string& word : words) {
-        pointers.push_back(word.data());
-    }
-    pointers.push_back(nullptr);
-    ::execvp(pointers.front(), pointers.data());
-    return failure(invocation, runtime::fail_errno(errno, "run", words.front()).error().message);
+    set_environment(plan.environment);
+    run_beside(plan.afterwards, invocation.bin_directory);
+    std::vector<std::string> words = plan.command;
+    ::execvp(words.front().c_str(), pointers_to(words).data());
+    return runtime::fail_errno(errno, "run", words.front());
 }
 
 }  // namespace millrace::cli

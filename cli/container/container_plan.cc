@@ -4,11 +4,13 @@
 
 #include <algorithm>
 #include <array>
-#include <optional>
+#include <span>
 
 #include "cli/container/bitnami_logins.h"
 #include "cli/container/container_tls.h"
+#include "cli/frame/event_runner.h"
 #include "lib/base/java_values.h"
+#include "lib/base/text.h"
 #include "lib/runtime/network.h"
 
 namespace millrace::cli {
@@ -70,16 +72,11 @@ bool holds(std::string_view list, std::string_view word) {
     return std::ranges::find(words, word) != words.end();
 }
 
-bool is_everywhere(const std::string& host) {
-    return host.empty() || host == "0.0.0.0" || host == "::";
-}
-
 // What Kubernetes and Docker's links tell of services that happen to be named kafka or zookeeper: KAFKA_PORT=tcp://10.0.0.1:9092,
 // KAFKA_SERVICE_HOST, ZOOKEEPER_PORT_2181_TCP_ADDR. They are no settings.
 bool tells_of_service(std::string_view name, std::string_view value) {
-    const bool is_port = name.find("_PORT_") != std::string_view::npos &&
-                         (name.find("_TCP") != std::string_view::npos ||
-                          name.find("_UDP") != std::string_view::npos);
+    const bool is_port =
+        name.contains("_PORT_") && (name.contains("_TCP") || name.contains("_UDP"));
     return is_port || name.ends_with("_SERVICE_HOST") || name.contains("_SERVICE_PORT") ||
            value.starts_with("tcp://") || value.starts_with("udp://");
 }
@@ -124,11 +121,8 @@ class Planner {
     }
 
  private:
-    bool has(const std::string& name) const {
-        const auto found = x_variables.find(name);
-        return found != x_variables.end() && !found->second.empty();
-    }
-
+    std::string_view get(const std::string& name) const { return value_of(x_variables, name); }
+    bool has(const std::string& name) const { return !get(name).empty(); }
     std::string take(const std::string& name) { return take_variable(x_variables, name); }
 
     // By a variable, or by the name that compose files give such a host.
@@ -143,29 +137,16 @@ class Planner {
         });
     }
 
-    template <std::size_t Count>
-    DataFolder mounted(const std::array<DataFolder, Count>& folders) const {
+    DataFolder mounted(std::span<const DataFolder> folders) const {
         const auto found = std::ranges::find_if(folders, [this](const DataFolder& folder) {
             return x_container.mounts.contains(std::string(folder.mounted));
         });
         return found == folders.end() ? DataFolder{"", "", ""} : *found;
     }
 
-    template <std::size_t Count>
-    std::string mounted_file(const std::array<std::string_view, Count>& files) const {
-        for (const std::string_view file : files) {
-            if (x_container.mounts.contains(std::string(file))) {
-                return std::string(file);
-            }
-        }
-        return "";
-    }
-
     Result<std::vector<ListenerText>> listeners_of(const std::string& variable) const {
         std::vector<ListenerText> listeners;
-        const auto found = x_variables.find(variable);
-        for (const std::string_view text :
-             java::parse_list(found == x_variables.end() ? "" : found->second)) {
+        for (const std::string_view text : java::parse_list(get(variable))) {
             const std::size_t mark = text.find("://");
             auto at = runtime::Endpoint::parse(
                 text.substr(mark == std::string_view::npos ? 0 : mark + 3));
@@ -212,7 +193,7 @@ class Planner {
             }
         }
         for (ListenerText& listener : told) {
-            listener.at.host = is_everywhere(listener.at.host) ? host : listener.at.host;
+            listener.at.host = is_wildcard(listener.at.host) ? host : listener.at.host;
         }
         x_variables["KAFKA_LISTENERS"] = joined(bound);
         x_variables["KAFKA_ADVERTISED_LISTENERS"] = joined(told);
@@ -227,10 +208,9 @@ class Planner {
         separator = separator.empty() ? "," : separator;
         std::string_view rest = wished;
         while (!rest.empty()) {
-            const std::string_view entry = java::trim(rest.substr(0, rest.find(separator)));
-            rest.remove_prefix(std::min(
-                rest.size(), rest.substr(0, rest.find(separator)).size() + separator.size()));
-            if (!entry.empty()) {
+            const std::string_view part = rest.substr(0, rest.find(separator));
+            rest.remove_prefix(std::min(rest.size(), part.size() + separator.size()));
+            if (const std::string_view entry = java::trim(part); !entry.empty()) {
                 x_plan.afterwards.push_back(TRY(topic_command(entry)));
             }
         }
@@ -238,47 +218,36 @@ class Planner {
     }
 
     Result<std::vector<std::string>> topic_command(std::string_view entry) const {
-        std::array<std::string, 4> parts;
-        std::size_t count = 0;
-        for (std::string_view rest = entry; count < parts.size(); ++count) {
-            const std::size_t colon = count + 1 == parts.size() ? rest.npos : rest.find(':');
-            parts[count] = java::trim(rest.substr(0, colon));
-            if (colon == std::string_view::npos) {
-                ++count;
-                break;
-            }
-            rest.remove_prefix(colon + 1);
+        std::vector<std::string> parts;
+        for (const std::string_view part : split_text(entry, ':', 4)) {
+            parts.emplace_back(java::trim(part));
         }
-        if (count < 3) {
+        if (parts.size() < 3) {
             return fail(Errc::invalid_argument,
                         fmt::format("KAFKA_CREATE_TOPICS: '{}' is not of the form "
                                     "name:partitions:replicas",
                                     entry));
         }
-        const std::string host =
-            is_everywhere(x_first_listener.host) ? "localhost" : x_first_listener.host;
-        std::vector<std::string> command{
-            "kafka-topics.sh",
-            "--create",
-            "--if-not-exists",
-            "--topic",
-            parts[0],
-            "--partitions",
-            parts[1],
-            "--replication-factor",
-            parts[2],
-            "--bootstrap-server",
-            runtime::Endpoint{.host = host, .port = x_first_listener.port}.to_string()};
-        if (!parts[3].empty()) {
+        std::vector<std::string> command{"kafka-topics.sh",
+                                         "--create",
+                                         "--if-not-exists",
+                                         "--topic",
+                                         parts[0],
+                                         "--partitions",
+                                         parts[1],
+                                         "--replication-factor",
+                                         parts[2],
+                                         "--bootstrap-server",
+                                         seen_from_here(x_first_listener).to_string()};
+        if (parts.size() > 3 && !parts[3].empty()) {
             command.insert(command.end(), {"--config", "cleanup.policy=" + parts[3]});
         }
         return command;
     }
 
     std::string broker_data() const {
-        const auto given = x_variables.find("KAFKA_LOG_DIRS");
-        if (given != x_variables.end() && !given->second.empty()) {
-            return given->second;
+        if (has("KAFKA_LOG_DIRS")) {
+            return std::string(get("KAFKA_LOG_DIRS"));
         }
         const DataFolder folder = mounted(kBrokerFolders);
         return folder.data.empty() ? fmt::format("{}/kafka", kHome) : std::string(folder.data);
@@ -304,8 +273,11 @@ class Planner {
             x_plan.data.emplace_back(folder);
         }
         x_plan.command = {"millrace-broker"};
-        if (const std::string file = mounted_file(kBrokerFiles); !file.empty()) {
-            x_plan.command.push_back(file);
+        for (const std::string_view file : kBrokerFiles) {
+            if (x_container.mounts.contains(std::string(file))) {
+                x_plan.command.emplace_back(file);
+                break;
+            }
         }
         return {};
     }
@@ -405,9 +377,7 @@ class Planner {
 
     // "NAME:PROTOCOL" of a controller's listener with TLS or SASL; empty if there is none.
     std::string secured_controller_listener() const {
-        const auto list = [this](const std::string& name) {
-            return java::parse_list(has(name) ? std::string_view(x_variables.at(name)) : "");
-        };
+        const auto list = [this](const std::string& name) { return java::parse_list(get(name)); };
         for (const std::string_view name : list("KAFKA_CONTROLLER_LISTENER_NAMES")) {
             std::string_view protocol = name;
             for (const std::string_view entry : list("KAFKA_LISTENER_SECURITY_PROTOCOL_MAP")) {
@@ -426,9 +396,8 @@ class Planner {
 
     // The host of the controller's listener if that is on loopback; else empty.
     Result<std::string> local_controller_host() const {
-        const auto names = x_variables.find("KAFKA_CONTROLLER_LISTENER_NAMES");
         for (const auto& [name, at] : TRY(listeners_of("KAFKA_LISTENERS"))) {
-            if (names != x_variables.end() && holds(names->second, name)) {
+            if (holds(get("KAFKA_CONTROLLER_LISTENER_NAMES"), name)) {
                 const bool is_loopback =
                     at.host == "localhost" || at.host == "::1" || at.host.starts_with("127.");
                 return is_loopback ? at.host : "";
@@ -456,9 +425,8 @@ class Planner {
         if (!node.empty()) {
             x_variables["KAFKA_BROKER_ID"] = node;
         }
-        if (has("KAFKA_AUTHORIZER_CLASS_NAME") &&
-            java::trim(x_variables["KAFKA_AUTHORIZER_CLASS_NAME"]) ==
-                "org.apache.kafka.metadata.authorizer.StandardAuthorizer") {
+        if (java::trim(get("KAFKA_AUTHORIZER_CLASS_NAME")) ==
+            "org.apache.kafka.metadata.authorizer.StandardAuthorizer") {
             x_variables["KAFKA_AUTHORIZER_CLASS_NAME"] = "kafka.security.authorizer.AclAuthorizer";
         }
         std::uint16_t port = kCoordinatorPort;

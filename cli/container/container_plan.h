@@ -20,6 +20,12 @@ inline std::string take_variable(Variables& variables, const std::string& name) 
     return node.empty() ? "" : node.mapped();
 }
 
+// The value of a variable, which is empty if the variable is not set. It points into the map.
+inline std::string_view value_of(const Variables& variables, const std::string& name) {
+    const auto found = variables.find(name);
+    return found == variables.end() ? std::string_view() : found->second;
+}
+
 struct Container {
     using ReadFile = std::function<Result<std::string>(const std::string& path)>;
 

@@ -1,6 +1,9 @@
 // What every command is given, and how it ends.
 #pragma once
 
+#include <fmt/format.h>
+
+#include <cstdio>
 #include <expected>
 #include <string>
 #include <vector>
@@ -22,8 +25,7 @@ struct Invocation {
     std::string bin_directory;       // where the real binary lies, without a slash at the end
 };
 
-using Command = int (*)(const Invocation&);
-
+// A command returns its exit code, or an error that is then reported as `failure` does.
 int kafka_topics(const Invocation& invocation);
 int console_producer(const Invocation& invocation);
 int console_consumer(const Invocation& invocation);
@@ -37,24 +39,28 @@ int reassign_partitions(const Invocation& invocation);
 int broker_api_versions(const Invocation& invocation);
 int dump_log(const Invocation& invocation);
 int get_offsets(const Invocation& invocation);
-int kafka_server_start(const Invocation& invocation);
+Result<int> kafka_server_start(const Invocation& invocation);
 int kafka_server_stop(const Invocation& invocation);
-int zookeeper_server_start(const Invocation& invocation);
+Result<int> zookeeper_server_start(const Invocation& invocation);
 int zookeeper_server_stop(const Invocation& invocation);
-int zk_server(const Invocation& invocation);
+Result<int> zk_server(const Invocation& invocation);
 int txn_log_toolkit(const Invocation& invocation);
 int snapshot_toolkit(const Invocation& invocation);
-int snapshot_comparer(const Invocation& invocation);
-int snapshot_summary(const Invocation& invocation);
-int zk_cleanup(const Invocation& invocation);
-int zk_server_initialize(const Invocation& invocation);
-int zk_shell(const Invocation& invocation);
-int zookeeper_shell(const Invocation& invocation);
-int container_start(const Invocation& invocation);
-int dev(const Invocation& invocation);
+Result<int> snapshot_comparer(const Invocation& invocation);
+Result<int> snapshot_summary(const Invocation& invocation);
+Result<int> zk_cleanup(const Invocation& invocation);
+Result<int> zk_server_initialize(const Invocation& invocation);
+Result<int> zk_shell(const Invocation& invocation);
+Result<int> zookeeper_shell(const Invocation& invocation);
+Result<int> container_start(const Invocation& invocation);
+Result<int> zookeeper_security_migration(const Invocation& invocation);
+Result<int> run_class(const Invocation& invocation);
+Result<int> dev(const Invocation& invocation);
 int local_up(const Invocation& invocation);
-int local_status(const Invocation& invocation);
-int local_down(const Invocation& invocation);
+Result<int> local_status(const Invocation& invocation);
+Result<int> local_down(const Invocation& invocation);
+Result<int> kubectl_plugin(const Invocation& invocation);
+int import_resources(const Invocation& invocation);
 
 // Parses the words. For --help, --version and a wrong line everything is printed, and the exit code comes back.
 std::expected<Options, int> read_options(const Usage& usage, const Invocation& invocation);
@@ -67,5 +73,12 @@ int misuse_error(const Invocation& invocation, std::string_view message);
 int refusal(const Invocation& invocation, const Error& error);
 // Prints "program: message"; returns exit_failed.
 int failure(const Invocation& invocation, std::string_view message);
+
+// Prints to standard output and flushes it, for text that the user must see before a wait.
+template <class... Arguments>
+void print_flushed(fmt::format_string<Arguments...> format, Arguments&&... arguments) {
+    fmt::print(format, std::forward<Arguments>(arguments)...);
+    std::fflush(stdout);
+}
 
 }  // namespace millrace::cli

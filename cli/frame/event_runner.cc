@@ -104,4 +104,13 @@ bool EventRunner::poll_until(const std::function<bool()>& done, Duration at_most
     return true;
 }
 
+bool EventRunner::can_connect(const runtime::Endpoint& server, Duration at_most) {
+    const auto connect = [&](auto then) { x_network.connect(server, at_most, std::move(then)); };
+    return await<Result<std::unique_ptr<runtime::Stream>>>(connect).has_value();
+}
+
+runtime::Endpoint seen_from_here(const runtime::Endpoint& at) {
+    return {.host = is_wildcard(at.host) ? "localhost" : at.host, .port = at.port};
+}
+
 }  // namespace millrace::cli

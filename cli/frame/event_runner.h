@@ -47,6 +47,8 @@ class EventRunner {
         return std::move(**answer);
     }
 
+    bool can_connect(const runtime::Endpoint& server, Duration at_most);
+
     // Printed to stderr once, when a wait takes longer than three seconds.
     void when_slow(std::string text) { x_slow_text = std::move(text); }
 
@@ -56,5 +58,12 @@ class EventRunner {
     std::unique_ptr<SignalWatch> x_signals;
     std::string x_slow_text;
 };
+
+// Whether a listener on this host takes connections at every address of the machine.
+inline bool is_wildcard(std::string_view host) {
+    return host.empty() || host == "0.0.0.0" || host == "::";
+}
+// The address with localhost in place of a wildcard, for clients on the machine of the server.
+runtime::Endpoint seen_from_here(const runtime::Endpoint& at);
 
 }  // namespace millrace::cli

@@ -16,12 +16,12 @@ constexpr std::size_t kPieceBytes = 128 * 1024;
 // Pieces of one turn, so that the network gets its share.
 constexpr int kPiecesOfTurn = 4;
 
-bool readable_now() {
+}  // namespace
+
+bool is_input_readable() {
     pollfd wanted{.fd = STDIN_FILENO, .events = POLLIN, .revents = 0};
     return ::poll(&wanted, 1, 0) > 0;
 }
-
-}  // namespace
 
 LineInput::~LineInput() {
     if (x_watch) {
@@ -66,7 +66,7 @@ void LineInput::read_later() {
 
 void LineInput::read_pieces() {
     for (int i = 0; i < kPiecesOfTurn; ++i) {
-        if (x_paused || x_ended || (x_watch && !readable_now())) {
+        if (x_paused || x_ended || (x_watch && !is_input_readable())) {
             return;
         }
         const ssize_t count = runtime::retry_interrupted(

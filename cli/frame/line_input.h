@@ -12,6 +12,9 @@
 
 namespace millrace::cli {
 
+// Whether a read of standard input would return at once.
+bool is_input_readable();
+
 class LineInput final : private runtime::Watched {
  public:
     // A longer line ends the input with too_large.

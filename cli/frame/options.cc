@@ -201,24 +201,20 @@ class OptionParser {
         if (const Option* const option = exact(name)) {
             return option;
         }
-        std::vector<const Option*> begun;
+        std::vector<std::string_view> begun;
         std::vector<std::string_view> names;
         for (const Option& option : x_known) {
             names.push_back(option.name);
             if (option.name.starts_with(name)) {
-                begun.push_back(&option);
+                begun.push_back(option.name);
             }
         }
         if (begun.size() == 1) {
-            return begun.front();
+            return exact(begun.front());
         }
         std::string message = fmt::format("{} is not a recognized option", name);
         if (begun.size() > 1) {
-            names.clear();
-            for (const Option* const option : begun) {
-                names.push_back(option->name);
-            }
-            message += fmt::format("; it may mean --{}", fmt::join(names, " or --"));
+            message += fmt::format("; it may mean --{}", fmt::join(begun, " or --"));
         } else if (const auto nearest = nearest_name(name, names)) {
             message += fmt::format("; did you mean --{}?", *nearest);
         }
@@ -293,11 +289,8 @@ std::string half_width(std::string_view text) {
 }
 
 std::string help_text(const Usage& usage) {
-    std::string out = fmt::format("{}\n\nUsage: {}{}{}\n\nOptions:\n", usage.summary, usage.program,
-                                  " [options]", usage.operands.empty() ? "" : " ");
-    if (!usage.operands.empty()) {
-        out.insert(out.find("\n\nOptions:"), usage.operands);
-    }
+    std::string out = fmt::format("{}\n\nUsage: {} [options]{}{}\n\nOptions:\n", usage.summary,
+                                  usage.program, usage.operands.empty() ? "" : " ", usage.operands);
     for (const Option& option : usage.options) {
         if (option.refusal.empty()) {
             out += option_row(option);

@@ -1,6 +1,5 @@
 #include "cli/frame/server_process.h"
 
-#include <dirent.h>
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <signal.h>
@@ -9,7 +8,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include <charconv>
+#include <array>
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>
@@ -26,15 +25,6 @@ namespace {
 
 constexpr mode_t kLogMode = 0644;
 constexpr std::uint64_t kPidBytesMax = 64;
-
-std::vector<char*> pointers_to(std::vector<std::string>& words) {
-    std::vector<char*> pointers;
-    for (std::string& word : words) {
-        pointers.push_back(word.data());
-    }
-    pointers.push_back(nullptr);
-    return pointers;
-}
 
 std::vector<std::string> words_of(const ServerCommand& command) {
     std::vector<std::string> words{fmt::format("{} {}", command.binary, command.java_name)};
@@ -59,31 +49,19 @@ class FileActions {
     posix_spawn_file_actions_t x_actions{};
 };
 
-class SpawnAttributes {
- public:
-    explicit SpawnAttributes(short flags) {
-        ::posix_spawnattr_init(&x_attributes);
-        sigset_t none;
-        ::sigemptyset(&none);
-        ::posix_spawnattr_setsigmask(&x_attributes, &none);
-        ::posix_spawnattr_setflags(&x_attributes,
-                                   static_cast<short>(flags | POSIX_SPAWN_SETSIGMASK));
-    }
-    ~SpawnAttributes() { ::posix_spawnattr_destroy(&x_attributes); }
-    SpawnAttributes(const SpawnAttributes&) = delete;
-    SpawnAttributes& operator=(const SpawnAttributes&) = delete;
-    const posix_spawnattr_t* get() const { return &x_attributes; }
-
- private:
-    posix_spawnattr_t x_attributes{};
-};
-
 Result<int> spawn(const std::string& path, std::vector<std::string> words,
                   const FileActions& actions, short flags) {
-    const SpawnAttributes attributes(flags);
+    std::vector<char*> arguments = pointers_to(words);
+    posix_spawnattr_t attributes{};
+    ::posix_spawnattr_init(&attributes);
+    sigset_t none;
+    ::sigemptyset(&none);
+    ::posix_spawnattr_setsigmask(&attributes, &none);
+    ::posix_spawnattr_setflags(&attributes, static_cast<short>(flags | POSIX_SPAWN_SETSIGMASK));
     pid_t pid = 0;
-    const int error = ::posix_spawn(&pid, path.c_str(), actions.get(), attributes.get(),
-                                    pointers_to(words).data(), environ);
+    const int error =
+        ::posix_spawn(&pid, path.c_str(), actions.get(), &attributes, arguments.data(), environ);
+    ::posix_spawnattr_destroy(&attributes);
     if (error != 0) {
         return runtime::fail_errno(error, "run", path);
     }
@@ -108,6 +86,15 @@ bool is_own(int pid) {
 }
 
 }  // namespace
+
+std::vector<char*> pointers_to(std::vector<std::string>& words) {
+    std::vector<char*> pointers;
+    for (std::string& word : words) {
+        pointers.push_back(word.data());
+    }
+    pointers.push_back(nullptr);
+    return pointers;
+}
 
 Status run_in_place(const ServerCommand& command) {
     std::vector<std::string> words = words_of(command);
@@ -144,6 +131,24 @@ Result<int> run_to_end(EventRunner& runner, const std::vector<std::string>& argv
     // Ctrl-C reaches both at once; the runner shall have heard of it before anybody asks why the program ended.
     runner.run_until([] { return false; }, Duration{});
     return WIFEXITED(state) ? WEXITSTATUS(state) : exit_of_signals + WTERMSIG(state);
+}
+
+std::optional<ShellOutput> run_shell_line(const std::string& line) {
+    std::FILE* const pipe = ::popen(line.c_str(), "r");
+    if (pipe == nullptr) {
+        return std::nullopt;
+    }
+    std::string text;
+    std::array<char, 4096> block{};
+    while (const std::size_t size = std::fread(block.data(), 1, block.size(), pipe)) {
+        text.append(block.data(), size);
+    }
+    return ShellOutput{.text = std::move(text), .succeeded = ::pclose(pipe) == 0};
+}
+
+std::string from_environment(const char* name, std::string_view otherwise) {
+    const char* const value = std::getenv(name);
+    return std::string(value == nullptr || *value == '\0' ? otherwise : value);
 }
 
 std::map<std::string, std::string> own_environment() {
@@ -204,12 +209,9 @@ Status terminate(EventRunner& runner, int pid, Duration at_most) {
 
 Result<std::string> log_directory(const std::string& bin_directory) {
     namespace fs = std::filesystem;
-    std::vector<fs::path> candidates;
-    if (const char* const wanted = std::getenv("LOG_DIR"); wanted != nullptr && *wanted != '\0') {
-        candidates.emplace_back(wanted);
-    } else {
-        candidates.push_back(fs::path(bin_directory).parent_path() / "logs");
-        candidates.emplace_back("logs");
+    std::vector<fs::path> candidates{from_environment("LOG_DIR")};
+    if (candidates.front().empty()) {
+        candidates = {fs::path(bin_directory).parent_path() / "logs", fs::path("logs")};
     }
     for (const fs::path& path : candidates) {
         std::error_code error;

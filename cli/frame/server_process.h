@@ -35,6 +35,18 @@ Result<int> run_as_daemon(const ServerCommand& command, const std::string& outpu
 Result<int> run_to_end(EventRunner& runner, const std::vector<std::string>& argv,
                        const std::string& input_path, const std::string& output_path);
 
+struct ShellOutput {
+    std::string text;
+    bool succeeded = false;
+};
+// Runs a line of sh to its end. Returns nullopt, with errno set, if the shell cannot be started.
+std::optional<ShellOutput> run_shell_line(const std::string& line);
+
+// The argument list for exec, which points into the words.
+std::vector<char*> pointers_to(std::vector<std::string>& words);
+
+// The value of a variable, or `otherwise` if it is not set or is empty.
+std::string from_environment(const char* name, std::string_view otherwise = "");
 // The variables that this process was given.
 std::map<std::string, std::string> own_environment();
 

@@ -1,14 +1,16 @@
-#include "cli/kube/kubernetes.h"
-
+// `kubectl millrace` reaches the API server through kubectl, so every kubeconfig and login works.
+// `millrace import strimzi` leaves the work to the operator, which knows the resources and YAML.
 #include <fmt/format.h>
 #include <unistd.h>
 
 #include <array>
-#include <cstdio>
 #include <cstring>
 #include <nlohmann/json.hpp>
 
+#include "cli/frame/command.h"
 #include "cli/frame/event_runner.h"
+#include "cli/frame/server_process.h"
+#include "cli/kube/local_mode.h"
 #include "cli/kube/resource_report.h"
 #include "lib/base/json.h"
 #include "lib/rebalance/planner.h"
@@ -48,14 +50,6 @@ constexpr Usage kPluginUsage{
 constexpr std::string_view kAnnotationRestart = "millrace.dev/restart";
 constexpr Duration kProposalTime = 60s;
 constexpr Duration kProposalPause = 500ms;
-
-std::string quoted_for_shell(std::string_view word) {
-    std::string text = "'";
-    for (const char c : word) {
-        text += c == '\'' ? std::string("'\\''") : std::string(1, c);
-    }
-    return text + "'";
-}
 
 class Plugin {
  public:
@@ -153,20 +147,15 @@ class Plugin {
         for (const std::string& word : words) {
             line += " " + quoted_for_shell(word);
         }
-        std::FILE* output = ::popen(line.c_str(), "r");
-        if (output == nullptr) {
+        const auto output = run_shell_line(line);
+        if (!output) {
             return fail(Errc::io_error,
                         fmt::format("kubectl cannot be started: {}", std::strerror(errno)));
         }
-        std::string text;
-        std::array<char, 4096> block{};
-        while (const std::size_t size = std::fread(block.data(), 1, block.size(), output)) {
-            text.append(block.data(), size);
-        }
-        if (::pclose(output) != 0) {
+        if (!output->succeeded) {
             return fail(Errc::io_error, fmt::format("kubectl {} {} failed", words[0], words[1]));
         }
-        return text;
+        return output->text;
     }
 
     Result<json> kubectl(std::vector<std::string> words) const {
@@ -305,7 +294,7 @@ constexpr Usage kImportUsage{
 
 }  // namespace
 
-int kubectl_plugin(const Invocation& invocation) {
+Result<int> kubectl_plugin(const Invocation& invocation) {
     const auto options = read_options(kPluginUsage, invocation);
     if (!options) {
         return options.error();
@@ -316,8 +305,7 @@ int kubectl_plugin(const Invocation& invocation) {
         return usage_error(invocation, misuse);
     }
     Plugin plugin(*options);
-    const Result<int> code = (plugin.*verb->run)(words.size() > 1 ? words[1] : "");
-    return code ? *code : failure(invocation, code.error().message);
+    return (plugin.*verb->run)(words.size() > 1 ? words[1] : "");
 }
 
 int import_resources(const Invocation& invocation) {
@@ -330,13 +318,10 @@ int import_resources(const Invocation& invocation) {
         return usage_error(invocation, "say strimzi, then the files; - is standard input");
     }
     words.front() = invocation.bin_directory + "/millrace-operator";
-    std::vector<char*> pointers{words.front().data()};
     for (std::size_t i = 1; i < words.size(); ++i) {
         words[i].insert(0, "--import-strimzi=");
-        pointers.push_back(words[i].data());
     }
-    pointers.push_back(nullptr);
-    ::execv(pointers.front(), pointers.data());
+    ::execv(words.front().c_str(), pointers_to(words).data());
     return failure(invocation,
                    fmt::format("{} cannot be started: {}", words.front(), std::strerror(errno)));
 }

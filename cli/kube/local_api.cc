@@ -5,6 +5,7 @@
 #include <array>
 #include <nlohmann/json.hpp>
 
+#include "cli/kube/resource_report.h"
 #include "lib/base/json.h"
 #include "lib/base/text.h"
 
@@ -23,23 +24,13 @@ constexpr std::array<std::pair<std::string_view, std::string_view>, 5> kKindsByP
     {"kafkausers", "KafkaUser"},
 }};
 
-// The text at a JSON pointer; empty when there is none.
-std::string text_at(const json& object, const std::string& pointer) {
-    const json::json_pointer where(pointer);
-    if (!object.contains(where) || !object.at(where).is_string()) {
-        return "";
-    }
-    return object.at(where).get<std::string>();
-}
-
 // Of an ensemble, or of the listener of a cluster whose address is shown.
 std::string demands_of(const json& object) {
-    if (text_at(object, "/status/tls") == "Required") {
+    if (field_text(object, "/status/tls") == "Required") {
         return "TLS only, with a client certificate";
     }
-    for (const json& listener :
-         object.value(json::json_pointer("/spec/listeners"), json::array())) {
-        if (text_at(listener, "/name") != text_at(object, "/status/listeners/0/name")) {
+    for (const json& listener : field_at(object, "/spec/listeners")) {
+        if (field_text(listener, "/name") != field_text(object, "/status/listeners/0/name")) {
             continue;
         }
         const bool has_login = listener.contains("authentication");
@@ -53,22 +44,16 @@ std::string demands_of(const json& object) {
 
 ResourceState state_of(const json& object, std::string_view kind) {
     ResourceState state{.kind = std::string(kind),
-                        .name = text_at(object, "/metadata/name"),
-                        .ready = false,
-                        .message = "",
-                        .address = text_at(object, "/status/clientEndpoint"),
+                        .name = field_text(object, "/metadata/name"),
+                        .address = field_text(object, "/status/clientEndpoint"),
                         .demands = demands_of(object)};
     if (state.address.empty()) {
-        state.address = text_at(object, "/status/listeners/0/bootstrap");
+        state.address = field_text(object, "/status/listeners/0/bootstrap");
     }
-    const json::json_pointer conditions("/status/conditions");
-    if (!object.contains(conditions) || !object.at(conditions).is_array()) {
-        return state;
-    }
-    for (const json& condition : object.at(conditions)) {
-        if (text_at(condition, "/type") == "Ready") {
-            state.ready = text_at(condition, "/status") == "True";
-            state.message = text_at(condition, "/message");
+    for (const json& condition : field_at(object, "/status/conditions")) {
+        if (field_text(condition, "/type") == "Ready") {
+            state.ready = field_text(condition, "/status") == "True";
+            state.message = field_text(condition, "/message");
         }
     }
     return state;
@@ -85,39 +70,31 @@ LocalApi::LocalApi(EventRunner& runner, std::string url)
 Result<std::vector<ResourceState>> LocalApi::resources() {
     std::vector<ResourceState> found;
     for (const auto& [plural, kind] : kKindsByPlural) {
-        TRY(add_kind(plural, kind, found));
+        runtime::HttpRequest request;
+        request.path = fmt::format("{}{}", kCollection, plural);
+        const auto response = TRY(x_runner.await<Result<runtime::HttpResponse>>(
+            [&](auto then) { x_client->request(std::move(request), std::move(then)); }));
+        // The definitions are put in place by the operator, a moment after the server listens.
+        if (response.status == 404) {
+            continue;
+        }
+        const json list = json_or_null(response.body);
+        if (!response.ok() || !list.is_object() || !list.contains("items")) {
+            return fail(Errc::malformed, fmt::format("the API server answers {} with status {}",
+                                                     plural, response.status));
+        }
+        for (const json& object : list.at("items")) {
+            found.push_back(state_of(object, kind));
+        }
     }
     return found;
-}
-
-Status LocalApi::add_kind(std::string_view plural, std::string_view kind,
-                          std::vector<ResourceState>& into) {
-    runtime::HttpRequest request;
-    request.path = fmt::format("{}{}", kCollection, plural);
-    const auto response = TRY(x_runner.await<Result<runtime::HttpResponse>>(
-        [&](auto then) { x_client->request(std::move(request), std::move(then)); }));
-    // The definitions are put in place by the operator, a moment after the server listens.
-    if (response.status == 404) {
-        return {};
-    }
-    const json list = json_or_null(response.body);
-    if (!response.ok() || !list.is_object() || !list.contains("items")) {
-        return fail(Errc::malformed, fmt::format("the API server answers {} with status {}", plural,
-                                                 response.status));
-    }
-    for (const json& object : list.at("items")) {
-        into.push_back(state_of(object, kind));
-    }
-    return {};
 }
 
 std::vector<std::string> declared_resources(std::string_view yaml) {
     std::vector<std::string> found;
     std::string kind;
     bool in_metadata = false;
-    while (!yaml.empty()) {
-        const std::string_view line = yaml.substr(0, yaml.find('\n'));
-        yaml.remove_prefix(std::min(yaml.size(), line.size() + 1));
+    for (const std::string_view line : split_text(yaml, '\n')) {
         if (line.starts_with("---")) {
             kind.clear();
         }

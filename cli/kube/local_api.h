@@ -33,9 +33,6 @@ class LocalApi {
     Result<std::vector<ResourceState>> resources();
 
  private:
-    Status add_kind(std::string_view plural, std::string_view kind,
-                    std::vector<ResourceState>& into);
-
     EventRunner& x_runner;
     std::unique_ptr<runtime::HttpClient> x_client;
 };

@@ -6,7 +6,6 @@
 #include <algorithm>
 #include <array>
 #include <cctype>
-#include <cstdlib>
 #include <filesystem>
 #include <nlohmann/json.hpp>
 
@@ -74,21 +73,6 @@ void print_json(const std::string& directory, int pid, const std::string& url,
     fmt::print("{}\n", status.dump(2));
 }
 
-// The text as one word of a POSIX shell.
-std::string shell_word(const std::string& text) {
-    const auto is_plain = [](unsigned char c) {
-        return std::isalnum(c) != 0 || std::string_view("/._-+,:@").contains(static_cast<char>(c));
-    };
-    if (std::ranges::all_of(text, is_plain)) {
-        return text;
-    }
-    std::string word = "'";
-    for (const char c : text) {
-        word += c == '\'' ? std::string("'\\''") : std::string(1, c);
-    }
-    return word + "'";
-}
-
 // Why nothing answers in the directory.
 std::string why_down(const std::string& directory) {
     const std::vector<int> left = orphans(directory);
@@ -125,15 +109,26 @@ Result<std::string> chosen_directory(const Options& options, const std::string& 
 }
 
 Result<std::string> local_directory(const Options& options) {
-    const char* const home = std::getenv("MILLRACE_HOME");
-    return chosen_directory(options, home != nullptr && *home != '\0' ? home : "millrace-data");
+    return chosen_directory(options, from_environment("MILLRACE_HOME", "millrace-data"));
+}
+
+std::string quoted_for_shell(std::string_view word) {
+    std::string text = "'";
+    for (const char c : word) {
+        text += c == '\'' ? std::string("'\\''") : std::string(1, c);
+    }
+    return text + "'";
 }
 
 std::string shown_path(const std::string& path) {
     const std::string here = fs::current_path().string() + "/";
     // A relative path must not be empty or look like an option.
     const bool is_below = path.starts_with(here) && path != here && path[here.size()] != '-';
-    return shell_word(is_below ? path.substr(here.size()) : path);
+    const std::string shown = is_below ? path.substr(here.size()) : path;
+    const auto is_plain = [](unsigned char c) {
+        return std::isalnum(c) != 0 || std::string_view("/._-+,:@").contains(static_cast<char>(c));
+    };
+    return std::ranges::all_of(shown, is_plain) ? shown : quoted_for_shell(shown);
 }
 
 int operator_pid(const std::string& directory) {
@@ -153,8 +148,7 @@ std::string last_server_error(const std::string& directory) {
         if (at == std::string::npos) {
             continue;
         }
-        const std::size_t before = text->rfind('\n', at);
-        const std::size_t start = before == std::string::npos ? 0 : before + 1;
+        const std::size_t start = text->rfind('\n', at) + 1;  // 0 in the first line
         const auto line = json_or_null(text->substr(start, text->find('\n', at) - start));
         if (line.is_object() && line.contains("message") && line.at("message").is_string()) {
             return fmt::format("{}: {}", name, line.at("message").get<std::string>());
@@ -165,9 +159,7 @@ std::string last_server_error(const std::string& directory) {
 
 std::string api_server_url(const std::string& directory) {
     std::string url = read_text_file(directory + "/api-server.url").value_or("");
-    while (url.ends_with('\n')) {
-        url.pop_back();
-    }
+    url.erase(url.find_last_not_of('\n') + 1);
     return url;
 }
 
@@ -182,7 +174,7 @@ std::string example_file(const std::string& bin_directory, std::string_view name
     return "";
 }
 
-int local_status(const Invocation& invocation) {
+Result<int> local_status(const Invocation& invocation) {
     const auto options = read_options(kStatusUsage, invocation);
     if (!options) {
         return options.error();
@@ -211,22 +203,18 @@ int local_status(const Invocation& invocation) {
     }
     EventRunner runner;
     LocalApi api(runner, url);
-    const auto resources = api.resources();
-    if (!resources) {
-        return failure(invocation, resources.error().message);
-    }
+    const auto resources = TRY(api.resources());
     if (output == "json") {
-        print_json(directory, pid, url, *resources);
+        print_json(directory, pid, url, resources);
     } else {
         fmt::print("Directory {}, operator {}, API server {}\n\n", directory, pid, url);
-        print_resources(*resources);
+        print_resources(resources);
     }
-    const bool ready =
-        !resources->empty() && std::ranges::all_of(*resources, &ResourceState::ready);
+    const bool ready = !resources.empty() && std::ranges::all_of(resources, &ResourceState::ready);
     return ready ? exit_ok : exit_failed;
 }
 
-int local_down(const Invocation& invocation) {
+Result<int> local_down(const Invocation& invocation) {
     const auto options = read_options(kDownUsage, invocation);
     if (!options) {
         return options.error();
@@ -238,17 +226,13 @@ int local_down(const Invocation& invocation) {
     const std::string& directory = *chosen;
     const int pid = operator_pid(directory);
     const std::vector<int> to_end = pid == 0 ? orphans(directory) : std::vector{pid};
-    fmt::print("{}\n", to_end.empty() ? why_down(directory) : "Stopping");
-    std::fflush(stdout);
+    print_flushed("{}\n", to_end.empty() ? why_down(directory) : "Stopping");
     if (to_end.empty()) {
         return exit_ok;
     }
     EventRunner runner;
     for (const int process : to_end) {
-        const Status ended = terminate(runner, process, kStopTime);
-        if (!ended) {
-            return failure(invocation, ended.error().message);
-        }
+        TRY(terminate(runner, process, kStopTime));
     }
     fmt::print("Stopped. The data stays in {}.\n", directory);
     return exit_ok;

@@ -17,6 +17,8 @@ Result<std::string> chosen_directory(const Options& options, const std::string& 
 // The same with the default of kDirectoryOption.
 Result<std::string> local_directory(const Options& options);
 
+// The text as one word of a POSIX shell, in single quotes.
+std::string quoted_for_shell(std::string_view word);
 // A path as a user types it into a shell in the working directory: quoted where that is needed.
 std::string shown_path(const std::string& path);
 

@@ -141,9 +141,8 @@ class LocalCluster {
         if (!started) {
             return failure(x_invocation, started.error().message);
         }
-        fmt::print("All files of this run are in {}\nWaiting for the resources of {}\n",
-                   x_plan.directory, fmt::join(x_plan.files, ", "));
-        std::fflush(stdout);
+        print_flushed("All files of this run are in {}\nWaiting for the resources of {}\n",
+                      x_plan.directory, fmt::join(x_plan.files, ", "));
         const bool listens = x_runner.poll_until(
             [this] {
                 return ended() || interrupted() || !api_server_url(x_plan.directory).empty();
@@ -212,24 +211,17 @@ class LocalCluster {
     // The conditions of an earlier life of the directory stand until the operator has looked: an address counts when
     // something accepts connections there.
     bool all_serve(const std::vector<ResourceState>& resources) {
-        for (const ResourceState& resource : resources) {
+        return std::ranges::all_of(resources, [this](const ResourceState& resource) {
             const bool has_address =
                 resource.kind == "CoordinatorEnsemble" || resource.kind == "KafkaCluster";
-            if (resource.ready && has_address && !accepts_connections(resource.address)) {
-                return false;
-            }
-        }
-        return true;
+            return !resource.ready || !has_address || accepts_connections(resource.address);
+        });
     }
 
     bool accepts_connections(const std::string& addresses) {
         const auto endpoints = parse_bootstrap(addresses);
         return endpoints && std::ranges::all_of(*endpoints, [this](const auto& endpoint) {
-                   return x_runner
-                       .await<Result<std::unique_ptr<runtime::Stream>>>([&](auto then) {
-                           x_runner.network().connect(endpoint, kConnectTime, std::move(then));
-                       })
-                       .has_value();
+                   return x_runner.can_connect(endpoint, kConnectTime);
                });
     }
 
@@ -285,14 +277,12 @@ class LocalCluster {
                 url, x_coordinator.name);
         }
         fmt::print("  kubectl --server {} get millrace\n", url);
-        fmt::print("  {}/millrace status --dir {}\n\n", bin, shown_path(x_plan.directory));
-        std::fflush(stdout);
+        print_flushed("  {}/millrace status --dir {}\n\n", bin, shown_path(x_plan.directory));
     }
 
     int stay() {
-        fmt::print("It runs until Ctrl-C, or until you run: millrace down --dir {}\n",
-                   shown_path(x_plan.directory));
-        std::fflush(stdout);
+        print_flushed("It runs until Ctrl-C, or until you run: millrace down --dir {}\n",
+                      shown_path(x_plan.directory));
         x_runner.run_until([this] { return ended() || interrupted(); });
         // 0: somebody asked it to end, as `millrace down` does.
         return interrupted() || (x_end->signal == 0 && x_end->exit_code == 0)
@@ -320,8 +310,7 @@ class LocalCluster {
         if (!x_operator || ended()) {
             return;
         }
-        fmt::print("Stopping\n");
-        std::fflush(stdout);
+        print_flushed("Stopping\n");
         (void)x_processes->signal(*x_operator, SIGTERM);
         if (x_runner.run_until([this] { return ended(); }, kOperatorStopTime)) {
             fmt::print("Stopped in order. The data stays in {}\n", x_plan.directory);

@@ -28,12 +28,6 @@ constexpr std::array<Kind, 7> kKinds{{{"ClusterNode", "clusternode", "cnode"},
                                       {"KafkaUser", "kafkauser", "kus"}}};
 constexpr std::ptrdiff_t kEventsMax = 3;  // for each resource
 
-const json& field(const json& object, const char* pointer) {
-    static const json kNone;
-    const json::json_pointer where(pointer);
-    return object.contains(where) ? object.at(where) : kNone;
-}
-
 const Kind* kind_of(const json& resource) {
     return std::ranges::find(kKinds, field_text(resource, "/kind"), &Kind::name);
 }
@@ -80,7 +74,7 @@ bool depends_on(const json& resource, const json& other) {
 
 const json& readiness(const json& resource) {
     static const json kUnknown = {{"message", "the operator has not looked at it yet"}};
-    for (const json& condition : field(resource, "/status/conditions")) {
+    for (const json& condition : field_at(resource, "/status/conditions")) {
         if (field_text(condition, "/type") == "Ready") {
             return condition;
         }
@@ -110,7 +104,7 @@ std::vector<std::string> remarks_on(const json& resource) {
         lines.push_back("it is deleted, and waits for " +
                         field_text(resource, "/metadata/finalizers/0"));
     }
-    for (const json& condition : field(resource, "/status/conditions")) {
+    for (const json& condition : field_at(resource, "/status/conditions")) {
         const std::string type = field_text(condition, "/type");
         const bool is_good = type == "Available";
         if (type != "Ready" && (field_text(condition, "/status") == "True") != is_good) {
@@ -130,7 +124,7 @@ std::vector<std::string> remarks_on(const json& resource) {
 
 void add_warnings(const json& resource, const json& events, std::vector<std::string>& lines) {
     std::vector<std::string> found;
-    for (const json& event : field(events, "/items")) {
+    for (const json& event : field_at(events, "/items")) {
         const std::string kind = field_text(event, "/involvedObject/kind");
         const std::string name = field_text(event, "/involvedObject/name");
         // The pod and the claim of a node are named after it.
@@ -170,12 +164,12 @@ std::string summary_of(const json& list, const json& whole) {
     for (const std::string& remark : remarks_on(whole)) {
         text += fmt::format("  {}\n", remark);
     }
-    for (const json& listener : field(whole, "/status/listeners")) {
+    for (const json& listener : field_at(whole, "/status/listeners")) {
         text += fmt::format("  listener {}: {}\n", field_text(listener, "/name"),
                             field_text(listener, "/bootstrap"));
     }
     std::map<std::string, std::pair<int, int>> counts;  // ready and all, by kind
-    for (const json& part : field(list, "/items")) {
+    for (const json& part : field_at(list, "/items")) {
         if (!is_part_of(part, whole)) {
             continue;
         }
@@ -198,8 +192,14 @@ std::string summary_of(const json& list, const json& whole) {
 
 }  // namespace
 
+const json& field_at(const json& object, const char* pointer) {
+    static const json kNone;
+    const json::json_pointer where(pointer);
+    return object.contains(where) ? object.at(where) : kNone;
+}
+
 std::string field_text(const json& object, const char* pointer) {
-    const json& value = field(object, pointer);
+    const json& value = field_at(object, pointer);
     if (value.is_string()) {
         return value.get<std::string>();
     }
@@ -214,7 +214,7 @@ std::string title_of(const json& resource) {
 Result<Resources> find_resources(const json& list, std::string_view word) {
     const std::size_t slash = word.find('/');
     Resources found;
-    for (const json& item : field(list, "/items")) {
+    for (const json& item : field_at(list, "/items")) {
         if (word.empty() ||
             (name_of(item) == word.substr(slash + 1) &&
              (slash == std::string_view::npos || is_called(item, word.substr(0, slash))))) {
@@ -231,7 +231,7 @@ Result<Resources> find_resources(const json& list, std::string_view word) {
 }
 
 Resources with_dependencies(const json& list, const Resources& chosen) {
-    const json& items = field(list, "/items");
+    const json& items = field_at(list, "/items");
     Resources all = chosen;
     for (std::size_t i = 0; i < all.size() && all.size() < items.size(); ++i) {
         for (const json& other : items) {

@@ -11,6 +11,8 @@ namespace millrace::cli {
 
 using Resources = std::vector<const nlohmann::json*>;
 
+// The value at a JSON pointer; null when there is none.
+const nlohmann::json& field_at(const nlohmann::json& object, const char* pointer);
 // The text, number or boolean at a JSON pointer; empty when there is none.
 std::string field_text(const nlohmann::json& object, const char* pointer);
 // "kafkacluster/demo".

@@ -37,32 +37,21 @@ std::string tail_after(const std::string& path, std::uintmax_t position) {
 
 }  // namespace
 
-int start_daemon(const Invocation& invocation, const ServerCommand& command,
-                 std::string_view output_name) {
-    const auto logs = log_directory(invocation.bin_directory);
-    if (!logs) {
-        return failure(invocation, logs.error().message);
-    }
-    const std::string output = fmt::format("{}/{}", *logs, output_name);
+Result<int> start_daemon(const Invocation& invocation, const ServerCommand& command,
+                         std::string_view output_name) {
+    const auto logs = TRY(log_directory(invocation.bin_directory));
+    const std::string output = fmt::format("{}/{}", logs, output_name);
     const std::uintmax_t earlier_output = size_of(output);
-    auto readiness = runtime::ReadinessSocket::open();
-    if (!readiness) {
-        return failure(invocation, readiness.error().message);
-    }
-    ::setenv(runtime::kNotifySocketVariable, readiness->address().c_str(), 1);
-    const auto pid = run_as_daemon(command, output);
-    if (!pid) {
-        return failure(invocation, pid.error().message);
-    }
+    auto readiness = TRY(runtime::ReadinessSocket::open());
+    ::setenv(runtime::kNotifySocketVariable, readiness.address().c_str(), 1);
+    const auto pid = TRY(run_as_daemon(command, output));
     int state = 0;
     bool ended = false;
-    const auto has_ended = [&] {
-        ended = ended || ::waitpid(*pid, &state, WNOHANG) == *pid;
-        return ended;
+    const auto is_settled = [&] {
+        ended = ::waitpid(pid, &state, WNOHANG) == pid;
+        return ended || readiness.take_notification();
     };
-    EventRunner runner;
-    runner.poll_until([&] { return has_ended() || readiness->take_notification(); },
-                      kDaemonStartTime);
+    EventRunner().poll_until(is_settled, kDaemonStartTime);
     if (!ended || (WIFEXITED(state) && WEXITSTATUS(state) == 0)) {
         return exit_ok;
     }

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 #include <signal.h>
 
-#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <filesystem>
@@ -66,6 +65,8 @@ struct Plan {
 
     std::string broker_data() const { return directory + "/kafka-data"; }
     std::string coordinator_data() const { return directory + "/zookeeper-data"; }
+    std::string broker_file() const { return directory + "/server.properties"; }
+    std::string coordinator_file() const { return directory + "/zookeeper.properties"; }
 };
 
 // The address of the first "NAME://host:port".
@@ -103,61 +104,37 @@ Result<Plan> plan_for(const Options& options) {
     return plan;
 }
 
-// Where clients of this machine find a server.
-runtime::Endpoint seen_from_here(const runtime::Endpoint& at) {
-    const bool everywhere = at.host.empty() || at.host == "0.0.0.0" || at.host == "::";
-    return {.host = everywhere ? "localhost" : at.host, .port = at.port};
-}
-
-struct Setting {
-    std::string_view key;
-    std::string value;
-};
-
-Status write_settings(const std::string& path, std::span<const Setting> settings) {
+Status write_settings(const std::string& path, std::string_view lines) {
     std::ofstream file(path, std::ios::trunc);
-    file << "# Written by each start of `millrace dev`.\n";
-    for (const Setting& setting : settings) {
-        file << setting.key << '=' << setting.value << '\n';
-    }
+    file << "# Written by each start of `millrace dev`.\n" << lines;
     file.close();
     return file ? Status{} : runtime::fail_errno(errno, "write", path);
 }
 
-std::string coordinator_file(const Plan& plan) {
-    return plan.directory + "/zookeeper.properties";
+std::string coordinator_settings(const Plan& plan) {
+    return fmt::format(
+        "dataDir={}\n"
+        "clientPort={}\n"
+        "clientPortAddress={}\n"
+        "maxClientCnxns=0\n"
+        "4lw.commands.whitelist=*\n"
+        "admin.enableServer=false\n",
+        plan.coordinator_data(), plan.coordinator.port, plan.host);
 }
 
-std::string broker_file(const Plan& plan) {
-    return plan.directory + "/server.properties";
-}
-
-Status write_coordinator_file(const Plan& plan) {
-    const std::array settings{
-        Setting{"dataDir", plan.coordinator_data()},
-        Setting{"clientPort", std::to_string(plan.coordinator.port)},
-        Setting{"clientPortAddress", plan.host},
-        Setting{"maxClientCnxns", "0"},
-        Setting{"4lw.commands.whitelist", "*"},
-        Setting{"admin.enableServer", "false"},
-    };
-    return write_settings(coordinator_file(plan), settings);
-}
-
-Status write_broker_file(const Plan& plan) {
-    const std::array settings{
-        Setting{"broker.id", "0"},
-        Setting{"listeners", fmt::format("PLAINTEXT://{}", plan.broker.to_string())},
-        Setting{"advertised.listeners",
-                fmt::format("PLAINTEXT://{}", seen_from_here(plan.broker).to_string())},
-        Setting{"zookeeper.connect", seen_from_here(plan.coordinator).to_string()},
-        Setting{"log.dirs", plan.broker_data()},
-        Setting{"offsets.topic.replication.factor", "1"},
-        Setting{"transaction.state.log.replication.factor", "1"},
-        Setting{"transaction.state.log.min.isr", "1"},
-        Setting{"group.initial.rebalance.delay.ms", "0"},
-    };
-    return write_settings(broker_file(plan), settings);
+std::string broker_settings(const Plan& plan) {
+    return fmt::format(
+        "broker.id=0\n"
+        "listeners=PLAINTEXT://{}\n"
+        "advertised.listeners=PLAINTEXT://{}\n"
+        "zookeeper.connect={}\n"
+        "log.dirs={}\n"
+        "offsets.topic.replication.factor=1\n"
+        "transaction.state.log.replication.factor=1\n"
+        "transaction.state.log.min.isr=1\n"
+        "group.initial.rebalance.delay.ms=0\n",
+        plan.broker.to_string(), seen_from_here(plan.broker).to_string(),
+        seen_from_here(plan.coordinator).to_string(), plan.broker_data());
 }
 
 // One of the two servers.
@@ -186,10 +163,7 @@ class DevServers {
 
     int run() {
         const Instant began = x_runner.loop().now();
-        Status started = check_ports();
-        if (started) {
-            started = start_all();
-        }
+        const Status started = start_all();
         if (started) {
             print_ready(x_runner.loop().now() - began);
             x_runner.run_until([this] { return over(); });
@@ -238,8 +212,9 @@ class DevServers {
     }
 
     Status start_all() {
-        TRY(start(x_coordinator, {coordinator_file(x_plan)}));
-        std::vector<std::string> arguments{broker_file(x_plan)};
+        TRY(check_ports());
+        TRY(start(x_coordinator, {x_plan.coordinator_file()}));
+        std::vector<std::string> arguments{x_plan.broker_file()};
         for (const std::string& pair : x_plan.overrides) {
             arguments.insert(arguments.end(), {"--override", pair});
         }
@@ -259,9 +234,10 @@ class DevServers {
             options, [&server](const runtime::ProcessEnd& end) { server.end = end; }));
         const Instant began = x_runner.loop().now();
         bool is_told = false;
-        while (!accepts_connections(seen_from_here(server.at))) {
+        while (!x_runner.can_connect(seen_from_here(server.at), kConnectTime)) {
             if (over()) {
-                return interrupted_or(why_over());
+                return x_runner.interrupted() != 0 ? fail(Errc::shutting_down, "interrupted")
+                                                   : why_over();
             }
             const Duration taken = x_runner.loop().now() - began;
             if (taken > kSlowStart && !std::exchange(is_told, true)) {
@@ -279,21 +255,10 @@ class DevServers {
         return {};
     }
 
-    Status interrupted_or(Status why) const {
-        return x_runner.interrupted() != 0 ? fail(Errc::shutting_down, "interrupted") : why;
-    }
-
-    bool accepts_connections(const runtime::Endpoint& at) {
-        return x_runner
-            .await<Result<std::unique_ptr<runtime::Stream>>>(
-                [&](auto then) { x_runner.network().connect(at, kConnectTime, std::move(then)); })
-            .has_value();
-    }
-
     void print_ready(Duration taken) const {
         const std::string broker = seen_from_here(x_plan.broker).to_string();
         const std::string bin = shown_path(x_invocation.bin_directory);
-        fmt::print(
+        print_flushed(
             "Ready after {} ms. Data, settings and logs are in {}\n\n"
             "  Kafka      {}\n  ZooKeeper  {}\n\nTry in another terminal:\n"
             "  {}/kafka-console-producer.sh --bootstrap-server {} --topic test\n"
@@ -302,7 +267,6 @@ class DevServers {
             "Ctrl-C ends both servers.\n",
             to_millis(taken), x_plan.directory, broker,
             seen_from_here(x_plan.coordinator).to_string(), bin, broker, bin, broker);
-        std::fflush(stdout);
     }
 
     void stop(Server& server) {
@@ -344,13 +308,13 @@ Status prepare_directory(const Plan& plan, bool fresh) {
     // They hold the records, and the credentials of SCRAM users and delegation tokens.
     TRY(runtime::make_private_directory(plan.broker_data()));
     TRY(runtime::make_private_directory(plan.coordinator_data()));
-    TRY(write_coordinator_file(plan));
-    return write_broker_file(plan);
+    TRY(write_settings(plan.coordinator_file(), coordinator_settings(plan)));
+    return write_settings(plan.broker_file(), broker_settings(plan));
 }
 
 }  // namespace
 
-int dev(const Invocation& invocation) {
+Result<int> dev(const Invocation& invocation) {
     const auto options = read_options(kDevUsage, invocation);
     if (!options) {
         return options.error();
@@ -366,10 +330,7 @@ int dev(const Invocation& invocation) {
                         "'kill {}', or name another directory with --dir",
                         plan->directory, fmt::join(others, ", "), fmt::join(others, " ")));
     }
-    const Status prepared = prepare_directory(*plan, options->has("fresh"));
-    if (!prepared) {
-        return failure(invocation, prepared.error().message);
-    }
+    TRY(prepare_directory(*plan, options->has("fresh")));
     return DevServers(invocation, *plan).run();
 }
 

@@ -3,7 +3,6 @@
 #include <signal.h>
 
 #include <array>
-#include <cstdio>
 #include <filesystem>
 #include <vector>
 
@@ -52,8 +51,8 @@ constexpr Usage kStopUsage{
     .examples = "",
 };
 
-int start_server(const Invocation& invocation, const Options& options, ServerCommand command,
-                 std::string_view output_name) {
+Result<int> start_server(const Invocation& invocation, const Options& options,
+                         ServerCommand command, std::string_view output_name) {
     if (options.operands().size() != 1) {
         fmt::print("USAGE: {} [-daemon] {}\n", invocation.program,
                    output_name == "kafkaServer.out"
@@ -66,7 +65,7 @@ int start_server(const Invocation& invocation, const Options& options, ServerCom
     }
     command.arguments.insert(command.arguments.begin(), options.operands().front());
     if (!options.has("daemon")) {
-        return failure(invocation, run_in_place(command).error().message);
+        return fail(run_in_place(command).error());
     }
     return start_daemon(invocation, command, output_name);
 }
@@ -76,16 +75,15 @@ int stop_servers(const Invocation& invocation, std::string_view program, std::st
     if (!options) {
         return options.error();
     }
-    const std::vector<int> pids = own_processes(program);
-    if (pids.empty()) {
+    std::vector<int> left = own_processes(program);
+    if (left.empty()) {
         fmt::print("No {} server to stop\n", what);
         return exit_failed;
     }
-    for (const int pid : pids) {
+    for (const int pid : left) {
         ::kill(pid, SIGTERM);
     }
     // Until they have let go of ports and data: init scripts start the next one as soon as this returns.
-    std::vector<int> left = pids;
     EventRunner runner;
     const auto all_gone = [&left, program] {
         std::erase_if(left, [program](int pid) { return !runs_program(pid, program); });
@@ -102,7 +100,7 @@ int stop_servers(const Invocation& invocation, std::string_view program, std::st
 
 }  // namespace
 
-int kafka_server_start(const Invocation& invocation) {
+Result<int> kafka_server_start(const Invocation& invocation) {
     const auto options = read_options(kBrokerUsage, invocation);
     if (!options) {
         return options.error();
@@ -116,7 +114,7 @@ int kafka_server_start(const Invocation& invocation) {
     return start_server(invocation, *options, std::move(command), "kafkaServer.out");
 }
 
-int zookeeper_server_start(const Invocation& invocation) {
+Result<int> zookeeper_server_start(const Invocation& invocation) {
     const auto options = read_options(kCoordinatorUsage, invocation);
     if (!options) {
         return options.error();

@@ -4,7 +4,6 @@
 #include <unistd.h>
 
 #include <array>
-#include <cstdio>
 #include <filesystem>
 
 #include "cli/frame/command.h"
@@ -33,23 +32,15 @@ constexpr std::array<std::string_view, 7> kActions{
     "start", "start-foreground", "stop", "version", "restart", "status", "print-cmd"};
 
 // What the script works with.
-struct Settings {
+struct Settings : ZooSettings {
     std::string config;
     std::string pid_file;
-    runtime::Endpoint client;  // where this host's clients connect
-    bool is_secure = false;
 };
 
 Result<Settings> read_settings(const std::string& path) {
     const ZooSettings read = TRY(read_zoo_settings(*runtime::make_posix_file_system(), path));
-    Settings settings{.config = path,
-                      .pid_file = from_environment("ZOOPIDFILE"),
-                      .client = read.client,
-                      .is_secure = read.is_secure};
-    if (settings.pid_file.empty()) {
-        settings.pid_file = read.data_directory + "/zookeeper_server.pid";
-    }
-    return settings;
+    const std::string usual = read.data_directory + "/zookeeper_server.pid";
+    return Settings{read, path, from_environment("ZOOPIDFILE", usual)};
 }
 
 ServerCommand server_command(const Invocation& invocation, const Settings& settings) {
@@ -61,28 +52,20 @@ ServerCommand server_command(const Invocation& invocation, const Settings& setti
 std::string output_path(const Invocation& invocation) {
     std::string folder = from_environment("ZOO_LOG_DIR");
     if (folder.empty()) {
-        const auto logs = log_directory(invocation.bin_directory);
-        folder = logs.value_or(".");
+        folder = log_directory(invocation.bin_directory).value_or(".");
     }
     std::error_code ignored;
     std::filesystem::create_directories(folder, ignored);
     std::array<char, 256> host{};
     ::gethostname(host.data(), host.size() - 1);
-    const std::string user = from_environment("USER");
-    return fmt::format("{}/zookeeper-{}-server-{}.out", folder, user.empty() ? "root" : user,
+    return fmt::format("{}/zookeeper-{}-server-{}.out", folder, from_environment("USER", "root"),
                        host.data());
 }
 
 // Of a secure port it is asked only whether it takes connections: there may be no certificate for a client here.
 bool is_answered(EventRunner& runner, const Settings& settings) {
-    if (!settings.is_secure) {
-        return ask_four_letters(runner, settings.client, "srvr").has_value();
-    }
-    return runner
-        .await<Result<std::unique_ptr<runtime::Stream>>>([&](auto then) {
-            runner.network().connect(settings.client, kZkServerStartTime, std::move(then));
-        })
-        .has_value();
+    return settings.is_secure ? runner.can_connect(settings.client, kZkServerStartTime)
+                              : ask_four_letters(runner, settings.client, "srvr").has_value();
 }
 
 Result<std::string> ask_status(const Settings& settings) {
@@ -100,12 +83,10 @@ Result<std::string> ask_status(const Settings& settings) {
 // Until the new process answers, or has ended.
 bool comes_up(EventRunner& runner, int pid, const Settings& settings) {
     bool ended = false;
-    bool serves = false;
     runner.poll_until(
         [&] {
             ended = ::waitpid(pid, nullptr, WNOHANG) == pid;
-            serves = !ended && is_answered(runner, settings);
-            return ended || serves;
+            return ended || is_answered(runner, settings);
         },
         kZkServerStartTime);
     return !ended;
@@ -118,8 +99,7 @@ Status write_pid(const std::string& path, int pid) {
 }
 
 int start(const Invocation& invocation, const Settings& settings) {
-    fmt::print("Starting zookeeper ... ");
-    std::fflush(stdout);
+    print_flushed("Starting zookeeper ... ");
     const int present = read_pid(settings.pid_file);
     if (runs_program(present, kCoordinatorProgram) || runs_program(present, "java")) {
         fmt::print("already running as process {}.\n", present);
@@ -156,8 +136,7 @@ int start(const Invocation& invocation, const Settings& settings) {
 }
 
 int stop(const Invocation& invocation, const Settings& settings) {
-    fmt::print("Stopping zookeeper ... ");
-    std::fflush(stdout);
+    print_flushed("Stopping zookeeper ... ");
     const int pid = read_pid(settings.pid_file);
     if (pid == 0) {
         fmt::print("no zookeeper to stop (could not find file {})\n", settings.pid_file);
@@ -181,9 +160,8 @@ int stop(const Invocation& invocation, const Settings& settings) {
 }
 
 int status(const Settings& settings) {
-    fmt::print("Client port found: {}. Client address: {}. Client SSL: {}.\n", settings.client.port,
-               settings.client.host, settings.is_secure);
-    std::fflush(stdout);
+    print_flushed("Client port found: {}. Client address: {}. Client SSL: {}.\n",
+                  settings.client.port, settings.client.host, settings.is_secure);
     const auto answer = ask_status(settings);
     if (!answer && settings.is_secure) {
         fmt::print(
@@ -221,19 +199,16 @@ int run_action(const Invocation& invocation, const std::string& action, const Se
                    output_path(invocation));
         return exit_ok;
     }
-    if (action == "stop") {
-        return stop(invocation, settings);
-    }
-    if (action == "restart") {
+    if (action == "stop" || action == "restart") {
         const int stopped = stop(invocation, settings);
-        return stopped == exit_ok ? start(invocation, settings) : stopped;
+        return stopped == exit_ok && action == "restart" ? start(invocation, settings) : stopped;
     }
     return status(settings);
 }
 
 }  // namespace
 
-int zk_server(const Invocation& invocation) {
+Result<int> zk_server(const Invocation& invocation) {
     const auto options = read_options(kZkServerUsage, invocation);
     if (!options) {
         return options.error();
@@ -244,14 +219,11 @@ int zk_server(const Invocation& invocation) {
                    fmt::join(kActions, "|"));
         return exit_usage;
     }
-    if (const Status read = read_environment_files(invocation.bin_directory); !read) {
-        return failure(invocation, read.error().message);
-    }
+    TRY(read_environment_files(invocation.bin_directory));
     // Monitoring that reads the output of the Java script expects these lines.
-    const std::string no_jmx = from_environment("JMXDISABLE");
+    const bool has_jmx = from_environment("JMXDISABLE", "false") == "false";
     fmt::print(stderr, "{}\n",
-               no_jmx.empty() || no_jmx == "false" ? "ZooKeeper JMX enabled by default"
-                                                   : "JMX disabled by user request");
+               has_jmx ? "ZooKeeper JMX enabled by default" : "JMX disabled by user request");
     const auto& operands = options->operands();
     const std::string path =
         zoo_config_path(invocation.bin_directory, operands.size() > 1 ? operands[1] : "");
@@ -268,11 +240,8 @@ int zk_server(const Invocation& invocation) {
                                                path, sample.string()));
     }
     // A server that runs without a file has the port of the sample.
-    const auto settings = read_settings(is_missing ? sample.string() : path);
-    if (!settings) {
-        return failure(invocation, settings.error().message);
-    }
-    return run_action(invocation, action, *settings);
+    const auto settings = TRY(read_settings(is_missing ? sample.string() : path));
+    return run_action(invocation, action, settings);
 }
 
 }  // namespace millrace::cli

@@ -55,6 +55,12 @@ Result<std::string> path_at(const ZkArguments& arguments, std::size_t index, boo
     return path;
 }
 
+void print_stat_if_asked(const ZkArguments& arguments, const zk::Stat& stat) {
+    if (arguments.has("s")) {
+        fmt::print("{}", stat_block(stat));
+    }
+}
+
 Result<std::int32_t> number_of(const ZkArguments& arguments, std::string_view option) {
     const auto text = arguments.value(option);
     if (!text) {
@@ -69,18 +75,16 @@ Result<std::int32_t> number_of(const ZkArguments& arguments, std::string_view op
 
 zk::Answer<zk::NodeChildren> children_of(ZkSession& session, const std::string& path,
                                          zk::Watcher watcher) {
-    auto answer = session.ask<zk::NodeChildren>([&](zk::Client& client, auto then) {
-        client.get_children(path, std::move(watcher), std::move(then));
-    });
+    auto answer =
+        session.call<zk::NodeChildren>(&zk::Client::get_children, path, std::move(watcher));
     std::ranges::sort(answer.value.names);
     return answer;
 }
 
 Status visit_subtree(ZkSession& session, const std::string& path, bool watch,
                      const std::function<void(const std::string&)>& visit) {
-    const auto top = session.ask<zk::NodeData>([&](zk::Client& client, auto then) {
-        client.get_data(path, session.watcher(watch), std::move(then));
-    });
+    const auto top =
+        session.call<zk::NodeData>(&zk::Client::get_data, path, session.watcher(watch));
     TRY(status_of(top, path));
     visit(path);
     std::vector<std::string> waiting{path};

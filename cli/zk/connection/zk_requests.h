@@ -25,6 +25,9 @@ Status check_path(const std::string& path, bool sequential = false);
 Result<std::string> path_at(const ZkArguments& arguments, std::size_t index,
                             bool sequential = false);
 
+// Prints the stat of a node if the command has -s.
+void print_stat_if_asked(const ZkArguments& arguments, const zk::Stat& stat);
+
 // The value of an option that is a number, -1 without it.
 Result<std::int32_t> number_of(const ZkArguments& arguments, std::string_view option);
 

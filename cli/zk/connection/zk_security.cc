@@ -1,9 +1,7 @@
 #include "cli/zk/connection/zk_security.h"
 
-#include <fmt/format.h>
-
+#include "cli/frame/server_process.h"
 #include "cli/zk/connection/zoo_settings.h"
-#include "lib/base/properties.h"
 #include "lib/runtime/posix/posix_file_system.h"
 #include "lib/sasl/jvm_flags.h"
 #include "lib/zk/bitnami.h"
@@ -12,13 +10,7 @@ namespace millrace::cli {
 namespace {
 
 Result<std::vector<Property>> read_properties(const std::string& path) {
-    const Bytes bytes =
-        TRY(runtime::make_posix_file_system()->read_file(path, kPropertiesBytesMax));
-    auto entries = parse_properties(as_text(bytes));
-    if (!entries) {
-        return fail(entries.error().code, fmt::format("{}: {}", path, entries.error().message));
-    }
-    return entries;
+    return read_property_file(*runtime::make_posix_file_system(), path);
 }
 
 ZkSecurity of_flags(const std::string& flags) {

@@ -3,8 +3,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cstdio>
 
+#include "cli/frame/command.h"
 #include "cli/frame/connection_check.h"
 #include "cli/zk/connection/stat_block.h"
 #include "lib/base/java_values.h"
@@ -34,16 +34,9 @@ std::string_view state_name(zk::SessionEvent event, bool read_only) {
 
 }  // namespace
 
-ZkSession::~ZkSession() = default;
-
 Status ZkSession::connect(const ZkTarget& target) {
-    auto parsed = zk::ConnectString::parse(target.servers);
-    if (!parsed) {
-        return fail(std::move(parsed).error());
-    }
-    if (open()) {
-        close();
-    }
+    const auto parsed = TRY(zk::ConnectString::parse(target.servers));
+    close();
     x_security = TRY(target.security.load(x_runner));
     x_connect_timeout = target.connect_timeout;
     zk::ClientOptions options;
@@ -55,7 +48,7 @@ Status ZkSession::connect(const ZkTarget& target) {
     const auto flag = sasl::system_property(target.security.jvm_flags, "jute.maxbuffer");
     const std::int32_t asked = std::max(java::decode_int32(flag.value_or("")).value_or(0), 0);
     options.frame_bytes_max = std::max(options.frame_bytes_max, static_cast<std::size_t>(asked));
-    options.servers = *parsed;
+    options.servers = parsed;
     options.session_timeout = target.session_timeout;
     options.may_be_read_only = target.may_be_read_only;
     x_client =
@@ -63,13 +56,16 @@ Status ZkSession::connect(const ZkTarget& target) {
                                      [this](zk::SessionEvent event) { on_event(event); });
     x_client->start();
     const auto is_settled = [this] { return settled(); };
-    if (!x_runner.run_until(is_settled, kUsualTime) && !somebody_listens(parsed->servers)) {
+    if (!x_runner.run_until(is_settled, kUsualTime) &&
+        std::ranges::none_of(parsed.servers, [this](const runtime::Endpoint& server) {
+            return x_runner.can_connect(server, x_connect_timeout);
+        })) {
         return fail(Errc::connection_lost,
                     fmt::format("KeeperErrorCode = ConnectionLoss for {}: no server listens there",
                                 target.servers));
     }
     if (!x_runner.run_until(is_settled, kUsualTime) &&
-        std::ranges::all_of(parsed->servers, [this](const runtime::Endpoint& server) {
+        std::ranges::all_of(parsed.servers, [this](const runtime::Endpoint& server) {
             return is_kafka_broker(x_runner, server);
         })) {
         return fail(Errc::connection_lost,
@@ -93,16 +89,6 @@ Status ZkSession::connect(const ZkTarget& target) {
 
 bool ZkSession::wait_for_connection() {
     return x_runner.run_until([this] { return settled(); }, x_connect_timeout);
-}
-
-bool ZkSession::somebody_listens(const std::vector<runtime::Endpoint>& servers) {
-    return std::ranges::any_of(servers, [this](const runtime::Endpoint& server) {
-        return x_runner
-            .await<Result<std::unique_ptr<runtime::Stream>>>([&](auto then) {
-                x_runner.network().connect(server, x_connect_timeout, std::move(then));
-            })
-            .has_value();
-    });
 }
 
 void ZkSession::close() {
@@ -141,7 +127,7 @@ void ZkSession::on_watch(const zk::WatchEvent& event) {
     if (!x_print_watches || again) {
         return;
     }
-    print(text);
+    print_flushed("{}", text);
     if (x_events_of_turn.empty()) {
         x_runner.loop().at_turn_end([this] { x_events_of_turn.clear(); });
     }
@@ -150,13 +136,9 @@ void ZkSession::on_watch(const zk::WatchEvent& event) {
 
 void ZkSession::on_event(zk::SessionEvent event) {
     if (x_print_watches) {
-        print(watched_event(state_name(event, x_client->read_only()), "None", "null", -1));
+        print_flushed("{}",
+                      watched_event(state_name(event, x_client->read_only()), "None", "null", -1));
     }
-}
-
-void ZkSession::print(const std::string& text) const {
-    fmt::print("{}", text);
-    std::fflush(stdout);
 }
 
 }  // namespace millrace::cli

@@ -25,7 +25,6 @@ struct ZkTarget {
 class ZkSession {
  public:
     explicit ZkSession(EventRunner& runner) : x_runner(runner) {}
-    ~ZkSession();
     ZkSession(const ZkSession&) = delete;
     ZkSession& operator=(const ZkSession&) = delete;
 
@@ -51,6 +50,13 @@ class ZkSession {
         return x_runner.await<zk::Answer<T>>(
             [&](zk::Callback<T> then) { start(*x_client, std::move(then)); });
     }
+    // The same for one request of the client: call<zk::Stat>(&zk::Client::exists, path, watcher).
+    template <class T, class Request, class... Arguments>
+    zk::Answer<T> call(Request request, Arguments&&... arguments) {
+        return ask<T>([&](zk::Client& client, zk::Callback<T> then) {
+            (client.*request)(std::forward<Arguments>(arguments)..., std::move(then));
+        });
+    }
     // Prints the event of a watch, once for all watches that it concerns; empty when watches are not wanted.
     zk::Watcher watcher(bool wanted);
     // Without asking a server.
@@ -62,10 +68,8 @@ class ZkSession {
     bool wait_for_connection();
     bool settled() const { return x_client->connected() || is_over(); }
     bool is_over() const { return x_client->expired() || x_client->auth_failed(); }
-    bool somebody_listens(const std::vector<runtime::Endpoint>& servers);
     void on_event(zk::SessionEvent event);
     void on_watch(const zk::WatchEvent& event);
-    void print(const std::string& text) const;
 
     EventRunner& x_runner;
     Duration x_connect_timeout{};

@@ -2,16 +2,16 @@
 
 #include <fmt/format.h>
 
-#include <array>
-#include <cstdio>
 #include <cstdlib>
 #include <filesystem>
 #include <map>
 
+#include "cli/frame/input_file.h"
+#include "cli/frame/server_process.h"
 #include "coordinator/zab/server_line.h"
 #include "lib/base/java_values.h"
-#include "lib/base/properties.h"
 #include "lib/base/saved_text.h"
+#include "lib/base/text.h"
 
 namespace millrace::cli {
 namespace {
@@ -22,12 +22,7 @@ constexpr std::uint64_t kMyidBytesMax = 64;
 using Entries = std::map<std::string, std::string, std::less<>>;
 
 Status add_entries(runtime::FileSystem& files, const std::string& path, Entries& entries) {
-    const Bytes bytes = TRY(files.read_file(path, kPropertiesBytesMax));
-    const auto read = parse_properties(as_text(bytes));
-    if (!read) {
-        return fail(read.error().code, fmt::format("{}: {}", path, read.error().message));
-    }
-    for (const Property& entry : *read) {
+    for (const Property& entry : TRY(read_property_file(files, path))) {
         entries.insert_or_assign(entry.key, std::string(java::trim(entry.value)));
     }
     return {};
@@ -65,28 +60,24 @@ Result<runtime::Endpoint> client_of_port(const Entries& entries, const std::stri
 
 }  // namespace
 
-std::string from_environment(const char* name) {
-    const char* const value = std::getenv(name);
-    return value == nullptr ? "" : value;
+Result<std::vector<Property>> read_property_file(runtime::FileSystem& files,
+                                                 const std::string& path) {
+    const Bytes bytes = TRY(files.read_file(path, kPropertiesBytesMax));
+    auto entries = parse_properties(as_text(bytes));
+    if (!entries) {
+        return fail(entries.error().code, fmt::format("{}: {}", path, entries.error().message));
+    }
+    return entries;
 }
 
 void take_config_folder(std::vector<std::string>& words) {
-    constexpr std::string_view kOption = "--config";
-    if (words.empty() || !words.front().starts_with(kOption)) {
-        return;
-    }
-    std::size_t taken = 0;
-    std::string folder;
-    if (words.front() == kOption && words.size() > 1) {
-        folder = words[1];
-        taken = 2;
-    } else if (words.front().starts_with("--config=")) {
-        folder = words.front().substr(kOption.size() + 1);
-        taken = 1;
-    }
-    if (taken > 0) {
-        ::setenv("ZOOCFGDIR", folder.c_str(), 1);
-        words.erase(words.begin(), words.begin() + static_cast<std::ptrdiff_t>(taken));
+    constexpr std::string_view kWithValue = "--config=";
+    if (words.size() > 1 && words.front() == "--config") {
+        ::setenv("ZOOCFGDIR", words[1].c_str(), 1);
+        words.erase(words.begin(), words.begin() + 2);
+    } else if (!words.empty() && words.front().starts_with(kWithValue)) {
+        ::setenv("ZOOCFGDIR", words.front().substr(kWithValue.size()).c_str(), 1);
+        words.erase(words.begin());
     }
 }
 
@@ -102,28 +93,17 @@ Status read_environment_files(const std::string& bin_directory) {
         }
         // What it sets need not be exported, and what it prints is not ours.
         ::setenv("MILLRACE_SOURCED", path.c_str(), 1);
-        std::FILE* const shell = ::popen(
+        const auto shell = run_shell_line(
             "exec \"$(command -v bash || echo sh)\" -c "
-            "'set -a; . \"$MILLRACE_SOURCED\" >&2; unset MILLRACE_SOURCED; env -0'",
-            "r");
+            "'set -a; . \"$MILLRACE_SOURCED\" >&2; unset MILLRACE_SOURCED; env -0'");
         ::unsetenv("MILLRACE_SOURCED");
-        std::string text;
-        std::array<char, 4096> part{};
-        while (shell != nullptr) {
-            const std::size_t got = std::fread(part.data(), 1, part.size(), shell);
-            if (got == 0) {
-                break;
-            }
-            text.append(part.data(), got);
-        }
-        if (shell == nullptr || ::pclose(shell) != 0) {
+        if (!shell || !shell->succeeded) {
             return fail(Errc::io_error, fmt::format("{}: the shell cannot read it", path.string()));
         }
-        for (std::size_t at = 0; at < text.size();) {
-            const std::string entry = text.c_str() + at;
-            at += entry.size() + 1;
-            if (const std::size_t equals = entry.find('='); equals != std::string::npos) {
-                ::setenv(entry.substr(0, equals).c_str(), entry.c_str() + equals + 1, 1);
+        for (const std::string_view entry : split_text(shell->text, '\0')) {
+            if (entry.contains('=')) {
+                const auto [variable, value] = split_pair(entry);
+                ::setenv(variable.c_str(), value.c_str(), 1);
             }
         }
     }
@@ -133,10 +113,7 @@ Status read_environment_files(const std::string& bin_directory) {
 std::string zoo_config_path(const std::string& bin_directory, std::string name) {
     namespace fs = std::filesystem;
     if (name.empty()) {
-        name = from_environment("ZOOCFG");
-    }
-    if (name.empty()) {
-        name = "zoo.cfg";
+        name = from_environment("ZOOCFG", "zoo.cfg");
     }
     if (name.find('/') != std::string::npos) {
         return name;
@@ -181,13 +158,9 @@ Result<ZooSettings> read_zoo_settings(runtime::FileSystem& files, const std::str
     if (!client) {
         return fail(client.error().code, fmt::format("{}: {}", path, client.error().message));
     }
-    settings.client = *client;
+    settings.client = seen_from_here(*client);
     if (settings.client.port == 0) {
         settings.client.port = kDefaultPort;
-    }
-    if (settings.client.host.empty() || settings.client.host == "0.0.0.0" ||
-        settings.client.host == "::") {
-        settings.client.host = "localhost";
     }
     return settings;
 }

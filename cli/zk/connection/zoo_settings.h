@@ -5,14 +5,16 @@
 #include <string_view>
 #include <vector>
 
+#include "lib/base/properties.h"
 #include "lib/base/result.h"
 #include "lib/runtime/file_system.h"
 #include "lib/runtime/network.h"
 
 namespace millrace::cli {
 
-// The variable, or nothing.
-std::string from_environment(const char* name);
+// The entries of a properties file. Errors: those of the file and of its syntax, with the path.
+Result<std::vector<Property>> read_property_file(runtime::FileSystem& files,
+                                                 const std::string& path);
 
 // Takes `--config DIR` off the front of the words, as zkEnv.sh does for every script: DIR becomes $ZOOCFGDIR.
 void take_config_folder(std::vector<std::string>& words);

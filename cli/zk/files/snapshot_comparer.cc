@@ -8,6 +8,7 @@
 
 #include "cli/frame/command.h"
 #include "cli/frame/event_runner.h"
+#include "cli/frame/progress.h"
 #include "cli/zk/files/snapshot_tree.h"
 #include "lib/base/java_values.h"
 
@@ -50,13 +51,10 @@ using Layer = std::vector<Subtree>;
 class Layers {
  public:
     Status load(EventRunner& runner, const std::string& path) {
-        const auto seconds_since = [&runner](Instant began) {
-            return std::chrono::duration<double>(runner.loop().now() - began).count();
-        };
         const Instant began = runner.loop().now();
         TRY(x_snapshot.load(path));
         fmt::print("Deserialized snapshot in {} in {:f} seconds\n",
-                   path.substr(path.rfind('/') + 1), seconds_since(began));
+                   path.substr(path.rfind('/') + 1), seconds_of(runner.loop().now() - began));
         const Instant loaded = runner.loop().now();
         for (const SnapshotNode& walked : x_snapshot.walk("/")) {
             x_layers.resize(std::max(x_layers.size(), walked.level + 1));
@@ -68,7 +66,8 @@ class Layers {
         for (Layer& layer : x_layers) {
             std::ranges::sort(layer, {}, &Subtree::path);
         }
-        fmt::print("Processed data tree in {:f} seconds\n", seconds_since(loaded));
+        fmt::print("Processed data tree in {:f} seconds\n",
+                   seconds_of(runner.loop().now() - loaded));
         return {};
     }
 
@@ -108,30 +107,29 @@ class Layers {
 
 class Comparer {
  public:
-    Comparer(const Layers& left, const Layers& right, std::int32_t bytes, std::int32_t nodes)
-        : x_left(left), x_right(right), x_bytes(bytes), x_nodes(nodes) {}
-
-    void show_filtered(bool with_steps) {
-        x_filtered = true;
-        x_steps = with_steps;
-    }
+    Comparer(const Layers& left, const Layers& right, std::int32_t bytes, std::int32_t nodes,
+             const Options& options)
+        : x_left(left),
+          x_right(right),
+          x_bytes(bytes),
+          x_nodes(nodes),
+          x_filtered(options.has("debug") || options.has("interactive")),
+          x_steps(options.has("debug")) {}
 
     void run() const {
         print_thresholds();
         for (std::size_t i = 0; i < depth(); ++i) {
             compare_layer(i);
         }
-        fmt::print("All layers compared.\n");
     }
 
     // Errors: io_error at the end of the input.
     Status ask() const {
         for (std::size_t next = 0; next < depth();) {
-            fmt::print(
+            print_flushed(
                 "Current depth is {}\n- Press enter to move to print current depth layer;\n- Type a number to jump to and print all "
                 "nodes at a given depth;\n- Enter an ABSOLUTE path to print the immediate subtree of a node. Path must start with '/'.\n",
                 next);
-            std::fflush(stdout);
             const std::string line = TRY(read_line());
             print_thresholds();
             if (line.empty()) {
@@ -151,7 +149,6 @@ class Comparer {
             }
             fmt::print("\n");
         }
-        fmt::print("All layers compared.\n");
         return {};
     }
 
@@ -241,13 +238,13 @@ class Comparer {
     const Layers& x_right;
     std::int64_t x_bytes;
     std::int64_t x_nodes;
-    bool x_filtered = false;  // tell of nodes below the thresholds too
-    bool x_steps = false;     // and of each comparison
+    bool x_filtered;  // tell of nodes below the thresholds too
+    bool x_steps;     // and of each comparison
 };
 
 }  // namespace
 
-int snapshot_comparer(const Invocation& invocation) {
+Result<int> snapshot_comparer(const Invocation& invocation) {
     const auto options = read_options(kComparerUsage, invocation);
     if (!options) {
         return options.error();
@@ -266,23 +263,18 @@ int snapshot_comparer(const Invocation& invocation) {
     EventRunner runner;
     Layers left;
     Layers right;
-    for (const auto& [side, name] : {std::pair(&left, "left"), std::pair(&right, "right")}) {
-        if (const Status loaded = side->load(runner, options->text_or(name, "")); !loaded) {
-            return failure(invocation, loaded.error().message);
-        }
-    }
+    TRY(left.load(runner, options->text_or("left", "")));
+    TRY(right.load(runner, options->text_or("right", "")));
     left.print();
     right.print();
-    Comparer comparer(left, right, *bytes, *nodes);
-    if (options->has("debug") || options->has("interactive")) {
-        comparer.show_filtered(options->has("debug"));
-    }
-    if (!options->has("interactive")) {
+    const Comparer comparer(left, right, *bytes, *nodes, *options);
+    if (options->has("interactive")) {
+        TRY(comparer.ask());
+    } else {
         comparer.run();
-        return exit_ok;
     }
-    const Status asked = comparer.ask();
-    return asked ? exit_ok : failure(invocation, asked.error().message);
+    fmt::print("All layers compared.\n");
+    return exit_ok;
 }
 
 }  // namespace millrace::cli

@@ -3,7 +3,6 @@
 
 #include <algorithm>
 #include <array>
-#include <cstdio>
 
 #include "cli/frame/command.h"
 #include "cli/frame/event_runner.h"
@@ -137,7 +136,7 @@ int snapshot_toolkit(const Invocation& invocation) {
     return exit_ok;
 }
 
-int snapshot_summary(const Invocation& invocation) {
+Result<int> snapshot_summary(const Invocation& invocation) {
     const auto options = read_options(kSummaryUsage, invocation);
     if (!options) {
         return options.error();
@@ -148,9 +147,7 @@ int snapshot_summary(const Invocation& invocation) {
         return usage_error(invocation, "a snapshot, a node and a depth are wanted");
     }
     SnapshotTree snapshot;
-    if (const Status loaded = snapshot.load(words[0]); !loaded) {
-        return failure(invocation, loaded.error().message);
-    }
+    TRY(snapshot.load(words[0]));
     const std::vector<SnapshotNode> walk = snapshot.walk(words[1]);
     if (walk.empty()) {
         return failure(invocation, fmt::format("{} has no node {}", words[0], words[1]));

@@ -113,14 +113,13 @@ class LogRecords {
         const std::uint64_t size = TRY(x_file->size());
         const Bytes rest = TRY(take(size - begin));
         const std::size_t found = coordinator::storage::find_record(rest, 0);
-        return found == rest.size()
-                   ? Status()
-                   : fail(
-                         Errc::malformed,
-                         fmt::format(
-                             "The log is damaged at offset {}: its transactions go on at offset {}, and none from there "
-                             "on was read",
-                             x_begin, begin + found));
+        if (found == rest.size()) {
+            return {};
+        }
+        return fail(Errc::malformed,
+                    fmt::format("The log is damaged at offset {}: its transactions go on at "
+                                "offset {}, and none from there on was read",
+                                x_begin, begin + found));
     }
 
     // Nothing at the end: zeros, or a record without its end. Errors: malformed, io_error.
@@ -207,13 +206,10 @@ class NewLog {
     std::uint64_t x_size = 0;  // with the zeros ahead
 };
 
-enum class Answer { yes, no, abort };
-
-// Errors: io_error at the end of the input.
-Result<Answer> ask_for_fix() {
+// Returns Y, N or A. Errors: io_error at the end of the input.
+Result<int> ask_for_fix() {
     for (;;) {
-        fmt::print("Would you like to fix it (Yes/No/Abort) ? ");
-        std::fflush(stdout);
+        print_flushed("Would you like to fix it (Yes/No/Abort) ? ");
         int letter = std::getchar();
         while (letter != EOF && std::isspace(letter) != 0) {
             letter = std::getchar();
@@ -221,17 +217,12 @@ Result<Answer> ask_for_fix() {
         for (int rest = letter; rest != EOF && std::isspace(rest) == 0;) {
             rest = std::getchar();
         }
-        switch (std::toupper(letter)) {
-            case 'Y':
-                return Answer::yes;
-            case 'N':
-                return Answer::no;
-            case 'A':
-                return Answer::abort;
-            case EOF:
-                return fail(Errc::io_error, "no answer; use --yes to repair without asking");
-            default:
-                break;
+        if (letter == EOF) {
+            return fail(Errc::io_error, "no answer; use --yes to repair without asking");
+        }
+        letter = std::toupper(letter);
+        if (letter == 'Y' || letter == 'N' || letter == 'A') {
+            return letter;
         }
     }
 }
@@ -246,7 +237,8 @@ Status check_end(const Record& record) {
     return record.ended ? Status() : fail(Errc::malformed, "Last transaction was partial.");
 }
 
-Status dump(LogRecords& log) {
+Status run_dump(runtime::FileSystem& files, const std::string& path) {
+    LogRecords log = TRY(LogRecords::open(files, path));
     std::int64_t count = 0;
     for (; const std::optional<Record> record = TRY(log.next()); ++count) {
         if (record->checksum != record->right_checksum()) {
@@ -256,7 +248,7 @@ Status dump(LogRecords& log) {
         TRY(check_end(*record));
     }
     fmt::print("EOF reached after {} txns.\n", count);
-    return {};
+    return log.check_rest();
 }
 
 // The number of mended records; nothing when the user gave up.
@@ -268,11 +260,11 @@ Result<std::optional<int>> recover(LogRecords& log, NewLog& fixed, const Options
         if (checksum != record->right_checksum()) {
             const bool asks = !options.has("yes");
             TRY(print_record(*record, asks ? "CRC ERROR - " : "CRC FIXED - "));
-            const Answer answer = asks ? TRY(ask_for_fix()) : Answer::yes;
-            if (answer == Answer::abort) {
+            const int answer = asks ? TRY(ask_for_fix()) : 'Y';
+            if (answer == 'A') {
                 return std::nullopt;
             }
-            if (answer == Answer::yes) {
+            if (answer == 'Y') {
                 checksum = record->right_checksum();
                 ++mended;
             }
@@ -351,12 +343,6 @@ Status run_recover(runtime::FileSystem& files, const std::string& path, const Op
         return {};
     }
     fmt::print("Recovery file {} has been written with {} fixed CRC error(s)\n", target, *mended);
-    return log.check_rest();
-}
-
-Status run_dump(runtime::FileSystem& files, const std::string& path) {
-    LogRecords log = TRY(LogRecords::open(files, path));
-    TRY(dump(log));
     return log.check_rest();
 }
 

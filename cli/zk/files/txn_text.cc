@@ -138,23 +138,19 @@ constexpr std::array kForms{
     RecordForm{zk::OpCode::multi, read_text<zk::MultiTxn>},
 };
 
-Result<std::string> record_text(std::int32_t type, wire::Reader& in) {
-    const auto* const form = std::ranges::find(kForms, zk::OpCode{type}, &RecordForm::type);
-    return form == kForms.end()
-               ? fail(Errc::unsupported, fmt::format("Unsupported Txn with type={}", type))
-               : form->read(in);
-}
-
 }  // namespace
 
 Result<std::string> txn_line(BytesView payload) {
     wire::Reader in(payload);
     const zk::TxnHeader header = TRY(zk::TxnHeader::decode(in));
+    const auto* const form = std::ranges::find(kForms, zk::OpCode{header.type}, &RecordForm::type);
+    if (form == kForms.end()) {
+        return fail(Errc::unsupported, fmt::format("Unsupported Txn with type={}", header.type));
+    }
     std::string line = fmt::format(
         "{} session 0x{:x} cxid 0x{:x} zxid 0x{:x} {} {}", java_short_date(header.time),
         static_cast<std::uint64_t>(header.client_id), static_cast<std::uint32_t>(header.cxid),
-        static_cast<std::uint64_t>(header.zxid), type_name(header.type),
-        TRY(record_text(header.type, in)));
+        static_cast<std::uint64_t>(header.zxid), type_name(header.type), TRY(form->read(in)));
     if (!line.ends_with('\n')) {
         line += '\n';
     }

@@ -2,7 +2,6 @@
 #include <fmt/format.h>
 
 #include <array>
-#include <cstdio>
 #include <filesystem>
 
 #include "cli/frame/command.h"
@@ -13,6 +12,8 @@
 
 namespace millrace::cli {
 namespace {
+
+using coordinator::storage::PurgeOptions;
 
 constexpr std::int64_t kSnapshotsMin = 3;
 constexpr std::array kCleanupOptions{
@@ -29,9 +30,8 @@ constexpr Usage kCleanupUsage{
     .misuse = exit_failed,
 };
 
-Result<coordinator::storage::Folders> folders_of(runtime::FileSystem& files,
-                                                 const Invocation& invocation,
-                                                 const std::vector<std::string>& words) {
+Result<PurgeOptions> folders_of(runtime::FileSystem& files, const Invocation& invocation,
+                                const std::vector<std::string>& words) {
     std::string logs;
     std::string snapshots;
     if (!words.empty() && std::filesystem::is_directory(words.front())) {
@@ -49,8 +49,8 @@ Result<coordinator::storage::Folders> folders_of(runtime::FileSystem& files,
             return fail(Errc::not_found, fmt::format("Path '{}' does not exist. ", folder));
         }
     }
-    return coordinator::storage::Folders{.snapshots = runtime::join_path(snapshots, "version-2"),
-                                         .logs = runtime::join_path(logs, "version-2")};
+    return PurgeOptions{.snapshot_directory = runtime::join_path(snapshots, "version-2"),
+                        .log_directory = runtime::join_path(logs, "version-2")};
 }
 
 template <class File>
@@ -62,7 +62,7 @@ void tell(const std::vector<File>& removed) {
 
 }  // namespace
 
-int zk_cleanup(const Invocation& invocation) {
+Result<int> zk_cleanup(const Invocation& invocation) {
     const auto options = read_options(kCleanupUsage, invocation);
     if (!options) {
         return options.error();
@@ -74,19 +74,11 @@ int zk_cleanup(const Invocation& invocation) {
                                             : "count should be greater than or equal to 3");
     }
     const auto files = runtime::make_posix_file_system();
-    const auto folders = folders_of(*files, invocation, options->operands());
-    if (!folders) {
-        return failure(invocation, folders.error().message);
-    }
-    const auto purged =
-        coordinator::storage::purge(*files, {.snapshot_directory = folders->snapshots,
-                                             .log_directory = folders->logs,
-                                             .snapshots_kept = static_cast<std::size_t>(**count)});
-    if (!purged) {
-        return failure(invocation, purged.error().message);
-    }
-    tell(purged->logs);
-    tell(purged->snapshots);
+    PurgeOptions wanted = TRY(folders_of(*files, invocation, options->operands()));
+    wanted.snapshots_kept = static_cast<std::size_t>(**count);
+    const auto purged = TRY(coordinator::storage::purge(*files, wanted));
+    tell(purged.logs);
+    tell(purged.snapshots);
     return exit_ok;
 }
 

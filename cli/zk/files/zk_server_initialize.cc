@@ -2,7 +2,6 @@
 #include <fmt/format.h>
 
 #include <array>
-#include <cstdio>
 
 #include "cli/frame/command.h"
 #include "cli/zk/connection/zoo_settings.h"
@@ -65,7 +64,7 @@ Status initialize(runtime::FileSystem& files, const ZooSettings& settings,
 
 }  // namespace
 
-int zk_server_initialize(const Invocation& invocation) {
+Result<int> zk_server_initialize(const Invocation& invocation) {
     const auto options = read_options(kInitializeUsage, invocation);
     if (!options) {
         return options.error();
@@ -82,23 +81,20 @@ int zk_server_initialize(const Invocation& invocation) {
         fmt::print("Unable to find config file at {}\n", config);
         return exit_failed;
     }
-    const auto settings = read_zoo_settings(*files, config);
-    if (!settings) {
-        return failure(invocation, settings.error().message);
-    }
+    const auto settings = TRY(read_zoo_settings(*files, config));
     if (options->has("force")) {
         fmt::print("Force enabled, data/txnlog directories will be re-initialized\n");
     } else {
-        for (const auto& [kind, folder] : {std::pair("data", settings->data_directory),
-                                           std::pair("txnlog", settings->log_directory)}) {
+        for (const auto& [kind, folder] : {std::pair("data", settings.data_directory),
+                                           std::pair("txnlog", settings.log_directory)}) {
             if (!folder.empty() && files->exists(runtime::join_path(folder, "version-2"))) {
                 fmt::print(kExists, kind, folder);
                 return exit_failed;
             }
         }
     }
-    const Status done = initialize(*files, *settings, *myid);
-    return done ? exit_ok : failure(invocation, done.error().message);
+    TRY(initialize(*files, settings, *myid));
+    return exit_ok;
 }
 
 }  // namespace millrace::cli

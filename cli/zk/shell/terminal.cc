@@ -1,16 +1,15 @@
 #include "cli/zk/shell/terminal.h"
 
-#include <fmt/format.h>
-#include <poll.h>
 #include <signal.h>
 #include <sys/ioctl.h>
 #include <termios.h>
 #include <unistd.h>
 
-#include <cstdio>
 #include <cstdlib>
 #include <string_view>
 
+#include "cli/frame/command.h"
+#include "cli/frame/line_input.h"
 #include "lib/runtime/posix/posix_error.h"
 
 namespace millrace::cli {
@@ -47,11 +46,6 @@ std::size_t columns() {
     return told ? size.ws_col : kUsualColumns;
 }
 
-void show(const std::string& text) {
-    fmt::print("{}", text);
-    std::fflush(stdout);
-}
-
 }  // namespace
 
 Terminal::Terminal(EventRunner& runner) : x_runner(runner) {
@@ -73,11 +67,7 @@ bool Terminal::is_there() {
 }
 
 std::optional<char> Terminal::next_byte() {
-    const auto is_readable = [] {
-        pollfd wanted{.fd = STDIN_FILENO, .events = POLLIN, .revents = 0};
-        return ::poll(&wanted, 1, 0) > 0;
-    };
-    while (!is_readable()) {
+    while (!is_input_readable()) {
         x_readable = false;
         x_runner.run_until([this] { return x_readable; });
     }
@@ -92,11 +82,11 @@ std::optional<std::string> Terminal::read_line(LineEditor editor) {
     {
         const SingleKeys keys;
         while (state == LineEditor::State::typing) {
-            show(editor.take_output(columns()));
+            print_flushed("{}", editor.take_output(columns()));
             const std::optional<char> byte = next_byte();
             state = byte ? editor.take(*byte) : LineEditor::State::ended;
         }
-        show("\r\n");
+        print_flushed("\r\n");
     }
     if (state == LineEditor::State::interrupted) {
         ::raise(SIGINT);

@@ -15,7 +15,8 @@ struct ZkCommand {
     ZkOptions options = {};
     std::size_t operands_min = 0;
     // Prints the answer. Errors: the message for standard error.
-    Status (*run)(ZkSession& session, const ZkArguments& arguments);
+    // Null for the commands that the shell carries out itself.
+    Status (*run)(ZkSession& session, const ZkArguments& arguments) = nullptr;
     // What Java's shell says to more than one operand: "get path [watch]" is the old form of "get [-s] [-w] path". The second
     // operand counts as -w then, but not that of delete, where it was a version and is left out.
     std::string_view old_form = {};
@@ -23,11 +24,7 @@ struct ZkCommand {
     bool shows_options = false;  // its usage lists the options
 };
 
-// What is printed for a wrong call.
-std::string usage_of(const ZkCommand& command);
-
-// All of them; and those of nodes, of quotas, and of watches and the ensemble.
-std::span<const ZkCommand> zk_commands();
+// The commands for nodes, for quotas, and for watches and the ensemble.
 std::span<const ZkCommand> node_commands();
 std::span<const ZkCommand> quota_commands();
 std::span<const ZkCommand> server_commands();

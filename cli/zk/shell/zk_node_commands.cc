@@ -8,8 +8,8 @@
 #include "cli/zk/shell/zk_commands.h"
 #include "lib/base/base64.h"
 #include "lib/base/java_values.h"
+#include "lib/base/text.h"
 #include "lib/zk/acl.h"
-#include "lib/zk/path.h"
 
 namespace millrace::cli {
 namespace {
@@ -37,23 +37,12 @@ constexpr std::array kDeleteAllOptions{ZkOption{"b", true}};
 constexpr std::array kAclOptions{ZkOption{"s"}};
 constexpr std::array kSetAclOptions{ZkOption{"s"}, ZkOption{"v", true}, ZkOption{"R"}};
 
-// The next part of a list, as String.split finds it: nothing behind the last one that is not empty.
-std::vector<std::string_view> parts_of(std::string_view text) {
-    const std::size_t last = text.find_last_not_of(',');
-    std::vector<std::string_view> parts;
-    text = last == std::string_view::npos ? text.substr(0, 0) : text.substr(0, last + 1);
-    do {
-        const std::size_t comma = std::min(text.find(','), text.size());
-        parts.push_back(text.substr(0, comma));
-        text.remove_prefix(std::min(text.size(), comma + 1));
-    } while (!text.empty());
-    return parts;
-}
-
 // "scheme:id:letters,…": an entry of another form and an unknown letter are reported and left out.
 std::vector<zk::Acl> parse_access(std::string_view text) {
     std::vector<zk::Acl> acl;
-    for (const std::string_view part : parts_of(text)) {
+    // String.split leaves out the empty parts at the end.
+    text = text.substr(0, text.find_last_not_of(',') + 1);
+    for (const std::string_view part : split_text(text, ',')) {
         const std::size_t first = part.find(':');
         const std::size_t last = part.rfind(':');
         if (first == last) {
@@ -159,14 +148,11 @@ std::string shown_data(const ZkArguments& arguments, const zk::NodeData& node) {
 
 Status get(ZkSession& session, const ZkArguments& arguments) {
     const std::string path = TRY(path_at(arguments, 0));
-    const auto answer = session.ask<zk::NodeData>([&](zk::Client& client, auto then) {
-        client.get_data(path, session.watcher(arguments.has("w")), std::move(then));
-    });
+    const auto answer = session.call<zk::NodeData>(&zk::Client::get_data, path,
+                                                   session.watcher(arguments.has("w")));
     TRY(status_of(answer, path));
     fmt::print("{}\n", shown_data(arguments, answer.value));
-    if (arguments.has("s")) {
-        fmt::print("{}", stat_block(answer.value.stat));
-    }
+    print_stat_if_asked(arguments, answer.value.stat);
     return {};
 }
 
@@ -179,13 +165,9 @@ Status set(ZkSession& session, const ZkArguments& arguments) {
     const Bytes data = to_bytes(*decoded);
     const std::int32_t version = TRY(number_of(arguments, "v"));
     const std::string path = TRY(path_at(arguments, 0));
-    const auto answer = session.ask<zk::Stat>([&](zk::Client& client, auto then) {
-        client.set_data(path, data, version, std::move(then));
-    });
+    const auto answer = session.call<zk::Stat>(&zk::Client::set_data, path, data, version);
     TRY(status_of(answer, path));
-    if (arguments.has("s")) {
-        fmt::print("{}", stat_block(answer.value));
-    }
+    print_stat_if_asked(arguments, answer.value);
     return {};
 }
 
@@ -206,17 +188,14 @@ Status list(ZkSession& session, const ZkArguments& arguments) {
     const auto answer = children_of(session, path, session.watcher(watch));
     TRY(status_of(answer, path));
     fmt::print("{}\n", bracketed(answer.value.names));
-    if (arguments.has("s")) {
-        fmt::print("{}", stat_block(answer.value.stat));
-    }
+    print_stat_if_asked(arguments, answer.value.stat);
     return {};
 }
 
 Status stat(ZkSession& session, const ZkArguments& arguments) {
     const std::string path = TRY(path_at(arguments, 0));
-    const auto answer = session.ask<zk::Stat>([&](zk::Client& client, auto then) {
-        client.exists(path, session.watcher(arguments.has("w")), std::move(then));
-    });
+    const auto answer =
+        session.call<zk::Stat>(&zk::Client::exists, path, session.watcher(arguments.has("w")));
     TRY(status_of(answer, path));
     fmt::print("{}", stat_block(answer.value));
     return {};
@@ -225,19 +204,15 @@ Status stat(ZkSession& session, const ZkArguments& arguments) {
 Status remove(ZkSession& session, const ZkArguments& arguments) {
     const std::int32_t version = TRY(number_of(arguments, "v"));
     const std::string path = TRY(path_at(arguments, 0));
-    const auto answer = session.ask<zk::Nothing>(
-        [&](zk::Client& client, auto then) { client.remove(path, version, std::move(then)); });
+    const auto answer = session.call<zk::Nothing>(&zk::Client::remove, path, version);
     return status_of(answer, path);
 }
 
 Status remove_all(ZkSession& session, const ZkArguments& arguments) {
-    std::int32_t batch = kDeletesOfOneMulti;
-    if (const auto text = arguments.value("b")) {
-        const auto number = java::parse_int32(*text);
-        if (!number) {
-            return fail(Errc::invalid_argument, "-b argument must be an int value");
-        }
-        batch = *number;
+    const auto text = arguments.value("b");
+    const auto batch = text ? java::parse_int32(*text) : kDeletesOfOneMulti;
+    if (!batch) {
+        return fail(Errc::invalid_argument, "-b argument must be an int value");
     }
     const std::string path = TRY(path_at(arguments, 0));
     std::vector<std::string> nodes;
@@ -246,12 +221,11 @@ Status remove_all(ZkSession& session, const ZkArguments& arguments) {
     // Children stand behind their parents.
     while (!nodes.empty()) {
         std::vector<zk::MultiOp> deletes;
-        while (!nodes.empty() && (deletes.empty() || std::ssize(deletes) < batch)) {
+        while (!nodes.empty() && (deletes.empty() || std::ssize(deletes) < *batch)) {
             deletes.emplace_back(zk::DeleteOp{std::move(nodes.back()), zk::kAnyVersion});
             nodes.pop_back();
         }
-        const auto answer = session.ask<zk::MultiResults>(
-            [&](zk::Client& client, auto then) { client.multi(deletes, std::move(then)); });
+        const auto answer = session.call<zk::MultiResults>(&zk::Client::multi, deletes);
         if (!answer.ok()) {
             // Ends well in Java's shell too.
             fmt::print(stderr, "Failed to delete some node(s) in the subtree!\n");
@@ -263,13 +237,10 @@ Status remove_all(ZkSession& session, const ZkArguments& arguments) {
 
 Status get_acl(ZkSession& session, const ZkArguments& arguments) {
     const std::string path = TRY(path_at(arguments, 0));
-    const auto answer = session.ask<zk::NodeAcl>(
-        [&](zk::Client& client, auto then) { client.get_acl(path, std::move(then)); });
+    const auto answer = session.call<zk::NodeAcl>(&zk::Client::get_acl, path);
     TRY(status_of(answer, path));
     fmt::print("{}", acl_lines(answer.value.acl));
-    if (arguments.has("s")) {
-        fmt::print("{}", stat_block(answer.value.stat));
-    }
+    print_stat_if_asked(arguments, answer.value.stat);
     return {};
 }
 
@@ -281,9 +252,7 @@ Status set_acl(ZkSession& session, const ZkArguments& arguments) {
         if (acl.empty()) {
             return zk::Answer<zk::Stat>{zk::ErrorCode::invalid_acl, {}, 0};
         }
-        return session.ask<zk::Stat>([&](zk::Client& client, auto then) {
-            client.set_acl(node, acl, version, std::move(then));
-        });
+        return session.call<zk::Stat>(&zk::Client::set_acl, node, acl, version);
     };
     if (arguments.has("R")) {
         return visit_subtree(session, path, false, [&](const std::string& node) {
@@ -295,16 +264,13 @@ Status set_acl(ZkSession& session, const ZkArguments& arguments) {
     }
     const auto answer = set_one(path);
     TRY(status_of(answer, acl.empty() ? "" : path));
-    if (arguments.has("s")) {
-        fmt::print("{}", stat_block(answer.value));
-    }
+    print_stat_if_asked(arguments, answer.value);
     return {};
 }
 
 Status get_ephemerals(ZkSession& session, const ZkArguments& arguments) {
     const std::string path = arguments.operands().empty() ? "/" : TRY(path_at(arguments, 0));
-    const auto answer = session.ask<std::vector<std::string>>(
-        [&](zk::Client& client, auto then) { client.get_ephemerals(path, std::move(then)); });
+    const auto answer = session.call<std::vector<std::string>>(&zk::Client::get_ephemerals, path);
     TRY(status_of(answer, path));
     fmt::print("{}\n", bracketed(answer.value));
     return {};
@@ -312,9 +278,7 @@ Status get_ephemerals(ZkSession& session, const ZkArguments& arguments) {
 
 Status count_children(ZkSession& session, const ZkArguments& arguments) {
     const std::string path = TRY(path_at(arguments, 0));
-    const auto answer = session.ask<std::int32_t>([&](zk::Client& client, auto then) {
-        client.get_all_children_number(path, std::move(then));
-    });
+    const auto answer = session.call<std::int32_t>(&zk::Client::get_all_children_number, path);
     TRY(status_of(answer, path));
     fmt::print("{}\n", answer.value);
     return {};

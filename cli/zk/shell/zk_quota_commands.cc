@@ -86,8 +86,7 @@ std::string quota_path(std::string_view path, std::string_view node = "") {
 
 Result<zk::Answer<zk::NodeData>> data_of(ZkSession& session, const std::string& path) {
     TRY(check_path(path));
-    return session.ask<zk::NodeData>(
-        [&](zk::Client& client, auto then) { client.get_data(path, {}, std::move(then)); });
+    return session.call<zk::NodeData>(&zk::Client::get_data, path, zk::Watcher());
 }
 
 Result<QuotaNumbers> numbers_of(ZkSession& session, const std::string& path) {
@@ -98,8 +97,7 @@ Result<QuotaNumbers> numbers_of(ZkSession& session, const std::string& path) {
 
 Result<bool> exists(ZkSession& session, const std::string& path) {
     TRY(check_path(path));
-    const auto answer = session.ask<zk::Stat>(
-        [&](zk::Client& client, auto then) { client.exists(path, {}, std::move(then)); });
+    const auto answer = session.call<zk::Stat>(&zk::Client::exists, path, zk::Watcher());
     if (answer.error == zk::ErrorCode::no_node) {
         return false;
     }
@@ -120,9 +118,8 @@ Status create_node(ZkSession& session, const std::string& path, const QuotaNumbe
 }
 
 Status write_numbers(ZkSession& session, const std::string& path, const QuotaNumbers& numbers) {
-    const auto answer = session.ask<zk::Stat>([&](zk::Client& client, auto then) {
-        client.set_data(path, to_bytes(numbers.text()), zk::kAnyVersion, std::move(then));
-    });
+    const auto answer = session.call<zk::Stat>(&zk::Client::set_data, path,
+                                               to_bytes(numbers.text()), zk::kAnyVersion);
     return status_of(answer, path);
 }
 
@@ -145,10 +142,6 @@ Status list_quota(ZkSession& session, const ZkArguments& arguments) {
 
 // Quotas do not nest. Errors: invalid_argument, with the node that has one.
 Status check_other_quotas(ZkSession& session, const std::string& path) {
-    const auto limited = [&session](const std::string& node) {
-        const auto names = children_of(session, quota_path(node)).value.names;
-        return std::ranges::find(names, kLimits) != names.end();
-    };
     std::string below;
     if (TRY(exists(session, quota_path(path)))) {
         TRY(visit_subtree(session, quota_path(path), false, [&](const std::string& node) {
@@ -165,7 +158,7 @@ Status check_other_quotas(ZkSession& session, const std::string& path) {
     }
     for (std::string_view above = zk::parent_of(path); above.size() > 1;
          above = zk::parent_of(above)) {
-        if (limited(std::string(above))) {
+        if (std::ranges::count(children_of(session, quota_path(above)).value.names, kLimits) > 0) {
             return fail(Errc::invalid_argument,
                         fmt::format("{} has a parent {} which has a quota", path, above));
         }
@@ -204,11 +197,9 @@ Status write_quota(ZkSession& session, const std::string& path, std::string_view
         warn_of_excess(limits, TRY(numbers_of(session, stats_path)));
         return write_numbers(session, limits_path, limits);
     }
-    for (std::size_t end = path.find('/', 1);; end = path.find('/', end + 1)) {
+    for (std::size_t end = 0; end != std::string::npos;) {
+        end = path.find('/', end + 1);
         TRY(create_node(session, quota_path(path.substr(0, end)), nullptr));
-        if (end == std::string::npos) {
-            break;
-        }
     }
     for (const Limit& limit : kFields) {
         limits.set(limit.field, limit.field == field ? number : -1);
@@ -249,10 +240,8 @@ Status set_quota(ZkSession& session, const ZkArguments& arguments) {
 // Deletes the nodes of a quota, and those above that have no other child.
 Status delete_nodes(ZkSession& session, const std::string& path) {
     const auto remove = [&session](const std::string& node) {
-        const auto answer = session.ask<zk::Nothing>([&](zk::Client& client, auto then) {
-            client.remove(node, zk::kAnyVersion, std::move(then));
-        });
-        return status_of(answer, node);
+        return status_of(session.call<zk::Nothing>(&zk::Client::remove, node, zk::kAnyVersion),
+                         node);
     };
     const auto children = children_of(session, path);
     TRY(status_of(children, path));

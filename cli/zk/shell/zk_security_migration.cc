@@ -1,9 +1,10 @@
-#include "cli/zk/shell/zk_security_migration.h"
-
+// zookeeper-security-migration.sh: gives the znodes of a Kafka cluster the ACLs of
+// zookeeper.set.acl, or opens them again.
 #include <fmt/format.h>
 
 #include <array>
 
+#include "cli/frame/command.h"
 #include "cli/zk/connection/zk_requests.h"
 #include "lib/zk/kafka_acl.h"
 #include "lib/zk/path.h"
@@ -48,9 +49,7 @@ class Migration {
     Result<std::vector<std::string_view>> missing_roots() {
         std::vector<std::string_view> missing;
         for (const std::string_view root : zk::kKafkaRoots) {
-            const auto stat = x_session.ask<zk::Stat>([root](zk::Client& client, auto then) {
-                client.exists(root, {}, std::move(then));
-            });
+            const auto stat = x_session.call<zk::Stat>(&zk::Client::exists, root, zk::Watcher());
             if (stat.error == zk::ErrorCode::no_node) {
                 missing.push_back(root);
             } else {
@@ -159,7 +158,7 @@ Status migrate(const Options& options, bool is_secure) {
 
 }  // namespace
 
-int zookeeper_security_migration(const Invocation& invocation) {
+Result<int> zookeeper_security_migration(const Invocation& invocation) {
     const auto options = read_options(kMigrationUsage, invocation);
     if (!options) {
         return options.error();
@@ -168,8 +167,8 @@ int zookeeper_security_migration(const Invocation& invocation) {
     if (acl != "secure" && acl != "unsecure") {
         return misuse_error(invocation, "--zookeeper.acl must be secure or unsecure");
     }
-    const Status done = migrate(*options, acl == "secure");
-    return done ? exit_ok : failure(invocation, done.error().message);
+    TRY(migrate(*options, acl == "secure"));
+    return exit_ok;
 }
 
 }  // namespace millrace::cli

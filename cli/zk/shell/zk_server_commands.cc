@@ -1,7 +1,6 @@
 // Commands of the ZooKeeper shell about watches, the session and the ensemble.
 #include <fmt/format.h>
 
-#include <algorithm>
 #include <array>
 #include <charconv>
 
@@ -35,12 +34,11 @@ Status add_watch(ZkSession& session, const ZkArguments& arguments) {
         return fail(Errc::invalid_argument, fmt::format("addWatch {}", kAddWatchArguments));
     }
     const std::string path = TRY(path_at(arguments, 0));
-    const auto answer = session.ask<zk::Nothing>([&](zk::Client& client, auto then) {
-        client.add_watch(path,
-                         mode == "PERSISTENT" ? zk::AddWatchMode::persistent
-                                              : zk::AddWatchMode::persistent_recursive,
-                         session.watcher(true), std::move(then));
-    });
+    const auto answer =
+        session.call<zk::Nothing>(&zk::Client::add_watch, path,
+                                  mode == "PERSISTENT" ? zk::AddWatchMode::persistent
+                                                       : zk::AddWatchMode::persistent_recursive,
+                                  session.watcher(true));
     return status_of(answer, path);
 }
 
@@ -66,16 +64,13 @@ Status remove_watches(ZkSession& session, const ZkArguments& arguments) {
         session.forget_watches(path, type);
         return {};
     }
-    const auto answer = session.ask<zk::Nothing>(
-        [&](zk::Client& client, auto then) { client.remove_watches(path, type, std::move(then)); });
-    return status_of(answer, path);
+    return status_of(session.call<zk::Nothing>(&zk::Client::remove_watches, path, type), path);
 }
 
 // "100000000 host:2181,host2:2181": the version and where clients connect, of the lines of a configuration.
 Result<std::string> client_addresses(std::string_view text) {
     std::string version;
-    std::string addresses;
-    bool first = true;
+    std::vector<std::string> addresses;
     for (const Property& entry : TRY(parse_properties(text))) {
         if (entry.key == "version") {
             version = entry.value;
@@ -83,27 +78,23 @@ Result<std::string> client_addresses(std::string_view text) {
         if (!entry.key.starts_with("server.")) {
             continue;
         }
-        addresses += first ? "" : ",";
-        first = false;
+        std::string& address = addresses.emplace_back();
         const std::size_t semicolon = entry.value.rfind(';');
         if (semicolon != std::string::npos) {
             const std::string client = entry.value.substr(semicolon + 1);
-            addresses += client.find(':') == std::string::npos ? "0.0.0.0:" + client : client;
+            address = client.find(':') == std::string::npos ? "0.0.0.0:" + client : client;
         }
     }
-    return fmt::format("{} {}", version, addresses);
+    return fmt::format("{} {}", version, fmt::join(addresses, ","));
 }
 
 Status show_config(ZkSession& session, const ZkArguments& arguments) {
-    const auto answer = session.ask<zk::NodeData>([&](zk::Client& client, auto then) {
-        client.get_config(session.watcher(arguments.has("w")), std::move(then));
-    });
+    const auto answer =
+        session.call<zk::NodeData>(&zk::Client::get_config, session.watcher(arguments.has("w")));
     TRY(status_of(answer, "/zookeeper/config"));
     const std::string text(answer.value.has_data ? as_text(answer.value.data) : "null");
     fmt::print("{}\n", arguments.has("c") ? TRY(client_addresses(text)) : text);
-    if (arguments.has("s")) {
-        fmt::print("{}", stat_block(answer.value.stat));
-    }
+    print_stat_if_asked(arguments, answer.value.stat);
     return {};
 }
 
@@ -161,20 +152,16 @@ Result<zk::ReconfigRequest> reconfiguration(const ZkArguments& arguments) {
 
 Status reconfigure(ZkSession& session, const ZkArguments& arguments) {
     const zk::ReconfigRequest request = TRY(reconfiguration(arguments));
-    const auto answer = session.ask<zk::NodeData>(
-        [&](zk::Client& client, auto then) { client.reconfigure(request, std::move(then)); });
+    const auto answer = session.call<zk::NodeData>(&zk::Client::reconfigure, request);
     TRY(status_of(answer, ""));
     fmt::print("Committed new configuration:\n{}\n", as_text(answer.value.data));
-    if (arguments.has("s")) {
-        fmt::print("{}", stat_block(answer.value.stat));
-    }
+    print_stat_if_asked(arguments, answer.value.stat);
     return {};
 }
 
 Status sync(ZkSession& session, const ZkArguments& arguments) {
     const std::string path = TRY(path_at(arguments, 0));
-    const auto answer = session.ask<zk::Nothing>(
-        [&](zk::Client& client, auto then) { client.sync(path, std::move(then)); });
+    const auto answer = session.call<zk::Nothing>(&zk::Client::sync, path);
     if (answer.ok()) {
         fmt::print("Sync is OK\n");
     } else {
@@ -185,15 +172,13 @@ Status sync(ZkSession& session, const ZkArguments& arguments) {
 
 Status add_auth(ZkSession& session, const ZkArguments& arguments) {
     const std::vector<std::string>& words = arguments.operands();
-    const auto answer = session.ask<zk::Nothing>([&](zk::Client& client, auto then) {
-        client.add_auth(words[0], as_bytes(words.size() > 1 ? words[1] : ""), std::move(then));
-    });
+    const auto answer = session.call<zk::Nothing>(&zk::Client::add_auth, words[0],
+                                                  as_bytes(words.size() > 1 ? words[1] : ""));
     return status_of(answer, words[0]);
 }
 
 Status who_am_i(ZkSession& session, const ZkArguments&) {
-    const auto answer = session.ask<std::vector<zk::ClientInfo>>(
-        [](zk::Client& client, auto then) { client.who_am_i(std::move(then)); });
+    const auto answer = session.call<std::vector<zk::ClientInfo>>(&zk::Client::who_am_i);
     TRY(status_of(answer, ""));
     fmt::print("Auth scheme: User\n");
     for (const zk::ClientInfo& info : answer.value) {

@@ -49,25 +49,55 @@ constexpr Usage kZkCliUsage{
 };
 
 // Commands of the shell itself, beside those that ask a server.
-struct ShellRow {
-    std::string_view name;
-    std::string_view arguments;
-    bool needs_session = false;
+constexpr std::array kShellCommands{
+    ZkCommand{"close", ""},   ZkCommand{"connect", "host:port"},
+    ZkCommand{"history", ""}, ZkCommand{"printwatches", "on|off"},
+    ZkCommand{"quit", ""},    ZkCommand{"redo", "cmdno"},
+    ZkCommand{"version", ""},
 };
-constexpr std::array kShellRows{
-    ShellRow{"close", "", true},   ShellRow{"connect", "host:port"},
-    ShellRow{"history", ""},       ShellRow{"printwatches", "on|off"},
-    ShellRow{"quit", ""},          ShellRow{"redo", "cmdno"},
-    ShellRow{"version", "", true},
-};
+
+std::span<const ZkCommand> zk_commands() {
+    static const std::vector<ZkCommand> all = [] {
+        std::vector<ZkCommand> commands(kShellCommands.begin(), kShellCommands.end());
+        for (const auto part : {node_commands(), quota_commands(), server_commands()}) {
+            commands.insert(commands.end(), part.begin(), part.end());
+        }
+        return commands;
+    }();
+    return all;
+}
+
+// What is printed for a wrong call.
+std::string usage_of(const ZkCommand& command) {
+    std::string out = fmt::format("{} {}", command.name, command.arguments);
+    if (!command.shows_options) {
+        return out;
+    }
+    std::size_t widest = 0;
+    const auto left = [](const ZkOption& option) {
+        return fmt::format(" -{}{}", option.name, option.takes_value ? " <arg>" : "");
+    };
+    for (const ZkOption& option : command.options.rows) {
+        widest = std::max(widest, left(option).size());
+    }
+    for (const ZkOption& option : command.options.rows) {
+        out += fmt::format("\n{:<{}}   {}", left(option), widest, option.doc);
+    }
+    return out + '\n';
+}
+
+// Prints the error, if there is one, and returns the exit code.
+int report(const Status& done) {
+    if (!done) {
+        fmt::print(stderr, "{}\n", done.error().message);
+    }
+    return done ? exit_ok : exit_failed;
+}
 
 void print_help() {
     std::vector<std::string> rows;
     for (const ZkCommand& command : zk_commands()) {
         rows.push_back(fmt::format("\t{} {}", command.name, command.arguments));
-    }
-    for (const ShellRow& row : kShellRows) {
-        rows.push_back(fmt::format("\t{} {}", row.name, row.arguments));
     }
     std::ranges::sort(rows);
     fmt::print(stderr,
@@ -80,12 +110,10 @@ class Shell {
     explicit Shell(ZkTarget target) : x_target(std::move(target)), x_session(x_runner) {}
 
     int run_one(const std::vector<std::string>& words) {
-        fmt::print("Connecting to {}\n", x_target.servers);
-        std::fflush(stdout);
+        print_flushed("Connecting to {}\n", x_target.servers);
         // What the shell answers itself needs no server.
-        const bool asks = std::ranges::find(zk_commands(), words.front(), &ZkCommand::name) !=
-                          zk_commands().end();
-        if (asks && !connect()) {
+        const auto found = std::ranges::find(zk_commands(), words.front(), &ZkCommand::name);
+        if (found != zk_commands().end() && found->run != nullptr && connect() != exit_ok) {
             return exit_failed;
         }
         const int code = execute(words);
@@ -96,10 +124,9 @@ class Shell {
     int run_lines() {
         // The third line of Java's shell says whether it can edit lines.
         const bool edits = Terminal::is_there();
-        fmt::print("Connecting to {}\nWelcome to ZooKeeper!\nJLine support is {}\n",
-                   x_target.servers, edits ? "enabled" : "disabled");
-        std::fflush(stdout);
-        (void)connect();
+        print_flushed("Connecting to {}\nWelcome to ZooKeeper!\nJLine support is {}\n",
+                      x_target.servers, edits ? "enabled" : "disabled");
+        connect();
         if (edits) {
             Terminal terminal(x_runner);
             run_each([&] {
@@ -142,8 +169,7 @@ class Shell {
             [](const Status&) {});
         run_each([&]() -> std::optional<std::string> {
             if (::isatty(STDIN_FILENO) == 1) {
-                fmt::print("{}", prompt());
-                std::fflush(stdout);
+                print_flushed("{}", prompt());
             }
             x_runner.run_until([&] { return !lines.empty() || input.ended(); });
             if (lines.empty()) {
@@ -164,9 +190,6 @@ class Shell {
             for (const ZkCommand& command : zk_commands()) {
                 found.emplace_back(command.name);
             }
-            for (const ShellRow& row : kShellRows) {
-                found.emplace_back(row.name);
-            }
         } else if (x_session.open() && x_session.state().starts_with("CONNECTED")) {
             const std::string parent(word.substr(0, std::max<std::size_t>(1, word.rfind('/'))));
             for (const std::string& name : children_of(x_session, parent).value.names) {
@@ -178,13 +201,9 @@ class Shell {
         return found;
     }
 
-    bool connect() {
+    int connect() {
         x_closed = false;
-        const Status connected = x_session.connect(x_target);
-        if (!connected) {
-            fmt::print(stderr, "{}\n", connected.error().message);
-        }
-        return connected.has_value();
+        return report(x_session.connect(x_target));
     }
 
     std::string prompt() const {
@@ -199,11 +218,10 @@ class Shell {
         const std::string& name = words.front();
         const auto commands = zk_commands();
         const auto found = std::ranges::find(commands, name, &ZkCommand::name);
-        const auto own = std::ranges::find(kShellRows, name, &ShellRow::name);
         int code = exit_ok;
-        if (found == commands.end() && own == kShellRows.end()) {
+        if (found == commands.end()) {
             code = unknown(name);
-        } else if (own != kShellRows.end() && !own->needs_session) {
+        } else if (found->run == nullptr && name != "close" && name != "version") {
             code = run_own(words);
             // Java's shell says so behind these commands too.
             if (!alive() && code == exit_ok && !x_quit) {
@@ -212,18 +230,12 @@ class Shell {
         } else if (!alive()) {
             fmt::print("Not connected\n");
         } else {
-            code = found != commands.end() ? ask(*found, words) : run_own(words);
+            code = found->run == nullptr
+                       ? run_own(words)
+                       : report(try_command(*found, {words.begin() + 1, words.end()}));
         }
         std::fflush(stdout);
         return code;
-    }
-
-    int ask(const ZkCommand& command, const std::vector<std::string>& words) {
-        const Status done = try_command(command, {words.begin() + 1, words.end()});
-        if (!done) {
-            fmt::print(stderr, "{}\n", done.error().message);
-        }
-        return done ? exit_ok : exit_failed;
     }
 
     Status try_command(const ZkCommand& command, std::vector<std::string> words) {
@@ -262,7 +274,7 @@ class Shell {
                 close();
             }
             x_target.servers = words.size() > 1 ? half_width(words[1]) : x_target.servers;
-            return connect() ? exit_ok : exit_failed;
+            return connect();
         }
         if (name == "version" && words.size() > 1) {
             fmt::print(stderr, "version \n");
@@ -352,7 +364,7 @@ std::size_t command_start(const std::vector<std::string>& words) {
     return words.size();
 }
 
-int run_shell(const Invocation& invocation, ZkSecurity security) {
+Result<int> run_shell(const Invocation& invocation, ZkSecurity security) {
     const std::size_t start = command_start(invocation.words);
     Invocation own = invocation;
     own.words.resize(std::min(start, own.words.size()));
@@ -364,13 +376,11 @@ int run_shell(const Invocation& invocation, ZkSecurity security) {
     if (!timeout) {
         return usage_error(invocation, timeout.error().message);
     }
-    for (const auto& [name, add] :
-         {std::pair("client-configuration", &ZkSecurity::add_zookeeper_file),
-          {"zk-tls-config-file", &ZkSecurity::add_kafka_file}}) {
-        const auto file = options->text(name);
-        if (const Status added = file ? (security.*add)(*file) : Status(); !added) {
-            return failure(invocation, added.error().message);
-        }
+    if (const auto file = options->text("client-configuration")) {
+        TRY(security.add_zookeeper_file(*file));
+    }
+    if (const auto file = options->text("zk-tls-config-file")) {
+        TRY(security.add_kafka_file(*file));
     }
     // JVMFLAGS is also the server's, whose JAAS file the user of a shell often may not read.
     if (const auto jaas =
@@ -391,14 +401,12 @@ int run_shell(const Invocation& invocation, ZkSecurity security) {
 
 }  // namespace
 
-int zk_shell(const Invocation& invocation) {
-    if (const Status read = read_environment_files(invocation.bin_directory); !read) {
-        return failure(invocation, read.error().message);
-    }
+Result<int> zk_shell(const Invocation& invocation) {
+    TRY(read_environment_files(invocation.bin_directory));
     return run_shell(invocation, ZkSecurity::of_zookeeper_script());
 }
 
-int zookeeper_shell(const Invocation& invocation) {
+Result<int> zookeeper_shell(const Invocation& invocation) {
     if (invocation.words.empty()) {
         fmt::print("USAGE: {} zookeeper_host:port[/path] [-zk-tls-config-file file] [args...]\n",
                    invocation.program);
