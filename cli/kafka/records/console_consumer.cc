@@ -126,20 +126,6 @@ Result<std::int64_t> start_offset(const Options& options) {
     return offset;
 }
 
-// The group that every place names which names one. Errors: invalid_argument when they differ.
-Result<std::string> group_id(const Options& options, const Config& properties) {
-    const std::string given = options.text_or("group", "");
-    const std::string set = properties.has("group.id") ? properties.text("group.id") : "";
-    if (!given.empty() && !set.empty() && given != set) {
-        return fail(Errc::invalid_argument,
-                    fmt::format("The group ids provided in different places (directly using "
-                                "'--group', via '--consumer-property', or via '--consumer.config') "
-                                "do not match. Detected group ids: '{}', '{}'",
-                                given, set));
-    }
-    return given.empty() ? set : given;
-}
-
 Result<ConsumerPlan> plan_console_consumer(const Options& options) {
     PropertySources sources{.file = options.text_or("consumer.config", ""),
                             .pairs = options.all("consumer-property"),
@@ -169,8 +155,16 @@ Result<ConsumerPlan> plan_console_consumer(const Options& options) {
         plan.partition = static_cast<std::int32_t>(*partition);
         plan.start = TRY(start_offset(options));
         plan.group.reset();
-    } else {
-        plan.group = group_options(properties, TRY(group_id(options, properties)));
+    } else if (const std::string group = options.text_or("group", ""); !group.empty()) {
+        if (plan.group && plan.group->group != group) {
+            return fail(
+                Errc::invalid_argument,
+                fmt::format("The group ids provided in different places (directly using "
+                            "'--group', via '--consumer-property', or via "
+                            "'--consumer.config') do not match. Detected group ids: '{}', '{}'",
+                            group, plan.group->group));
+        }
+        plan.group = group_options(properties, group);
     }
     if (const auto most = TRY(options.number("max-messages", -1, INT64_MAX)); most >= 0) {
         plan.max_messages = most;
