@@ -1,330 +1,193 @@
+#include <array>
+
 #include "lib/base/text.h"
 #include "operator/local/apiserver/resource_registry.h"
 
 namespace millrace::kube_operator::local {
 namespace {
 
-struct Row {
+constexpr unsigned kNamespaced = 1;
+constexpr unsigned kHasStatus = 2;
+constexpr unsigned kAbsent = 4;  // Handling::absent
+constexpr unsigned kReview = 8;  // Handling::review
+
+// Every built-in kind is served in version v1. Lists of names are separated by spaces.
+struct KindRow {
     const char* group;
-    const char* version;
     const char* plural;
     const char* kind;
-    bool namespaced;
-    bool has_status;
-    std::vector<std::string> short_names;
-    std::vector<std::string> categories;
+    unsigned traits = 0;
+    const char* short_names = "";
+    const char* categories = "";
+};
+
+constexpr const char* kRbac = "rbac.authorization.k8s.io";
+constexpr const char* kAuthorization = "authorization.k8s.io";
+
+constexpr auto kKindRows = std::to_array<KindRow>({
+    {"", "configmaps", "ConfigMap", kNamespaced, "cm"},
+    {"", "events", "Event", kNamespaced, "ev"},
+    {"", "namespaces", "Namespace", kHasStatus, "ns"},
+    {"", "nodes", "Node", kHasStatus, "no"},
+    {"", "persistentvolumeclaims", "PersistentVolumeClaim", kNamespaced | kHasStatus, "pvc"},
+    {"", "pods", "Pod", kNamespaced | kHasStatus, "po", "all"},
+    {"", "secrets", "Secret", kNamespaced},
+    {"", "serviceaccounts", "ServiceAccount", kNamespaced, "sa"},
+    {"", "services", "Service", kNamespaced | kHasStatus, "svc", "all"},
+    {"apiextensions.k8s.io", "customresourcedefinitions", "CustomResourceDefinition", kHasStatus,
+     "crd crds", "api-extensions"},
+    {"coordination.k8s.io", "leases", "Lease", kNamespaced},
+    {"policy", "poddisruptionbudgets", "PodDisruptionBudget", kNamespaced | kHasStatus, "pdb"},
+    {"networking.k8s.io", "networkpolicies", "NetworkPolicy", kNamespaced, "netpol"},
+    {kRbac, "roles", "Role", kNamespaced},
+    {kRbac, "rolebindings", "RoleBinding", kNamespaced},
+    {kRbac, "clusterroles", "ClusterRole"},
+    {kRbac, "clusterrolebindings", "ClusterRoleBinding"},
+
+    // Clients list these kinds in passing (apply --prune, describe, cluster-info dump).
+    {"", "endpoints", "Endpoints", kAbsent | kNamespaced, "ep"},
+    {"", "limitranges", "LimitRange", kAbsent | kNamespaced, "limits"},
+    {"", "persistentvolumes", "PersistentVolume", kAbsent, "pv"},
+    {"", "replicationcontrollers", "ReplicationController", kAbsent | kNamespaced, "rc", "all"},
+    {"", "resourcequotas", "ResourceQuota", kAbsent | kNamespaced, "quota"},
+    {"apps", "daemonsets", "DaemonSet", kAbsent | kNamespaced, "ds", "all"},
+    {"apps", "deployments", "Deployment", kAbsent | kNamespaced, "deploy", "all"},
+    {"apps", "replicasets", "ReplicaSet", kAbsent | kNamespaced, "rs", "all"},
+    {"apps", "statefulsets", "StatefulSet", kAbsent | kNamespaced, "sts", "all"},
+    {"batch", "cronjobs", "CronJob", kAbsent | kNamespaced, "cj", "all"},
+    {"batch", "jobs", "Job", kAbsent | kNamespaced, "", "all"},
+    {"networking.k8s.io", "ingresses", "Ingress", kAbsent | kNamespaced, "ing"},
+    {"storage.k8s.io", "storageclasses", "StorageClass", kAbsent, "sc"},
+
+    {"authentication.k8s.io", "selfsubjectreviews", "SelfSubjectReview", kReview},
+    {kAuthorization, "localsubjectaccessreviews", "LocalSubjectAccessReview",
+     kReview | kNamespaced},
+    {kAuthorization, "selfsubjectaccessreviews", "SelfSubjectAccessReview", kReview},
+    {kAuthorization, "selfsubjectrulesreviews", "SelfSubjectRulesReview", kReview},
+    {kAuthorization, "subjectaccessreviews", "SubjectAccessReview", kReview},
+});
+
+// The columns that follow the name. A kind that is not listed shows only its age.
+struct ColumnRow {
+    std::string_view kind;
+    const char* name;
+    const char* path;
+    int priority = 0;
+};
+
+constexpr auto kColumnRows = std::to_array<ColumnRow>({
+    {"ConfigMap", "Data", "@data"},
+    {"ConfigMap", "Age", "@age"},
+    {"Event", "Last Seen", "@last-seen"},
+    {"Event", "Type", ".type"},
+    {"Event", "Reason", ".reason"},
+    {"Event", "Object", "@event-object"},
+    {"Event", "Source", "@event-source", 1},
+    {"Event", "Message", ".message"},
+    {"Event", "First Seen", "@first-seen", 1},
+    {"Event", "Count", "@event-count", 1},
+    {"Event", "Name", ".metadata.name", 1},
+    {"Namespace", "Status", ".status.phase"},
+    {"Namespace", "Age", "@age"},
+    {"Node", "Status", "@node-status"},
+    {"Node", "Roles", "@node-roles"},
+    {"Node", "Age", "@age"},
+    {"Node", "Version", ".status.nodeInfo.kubeletVersion"},
+    {"PersistentVolumeClaim", "Status", ".status.phase"},
+    {"PersistentVolumeClaim", "Volume", ".spec.volumeName"},
+    {"PersistentVolumeClaim", "Capacity", ".status.capacity.storage"},
+    {"PersistentVolumeClaim", "Access Modes", "@access-modes"},
+    {"PersistentVolumeClaim", "StorageClass", ".spec.storageClassName"},
+    {"PersistentVolumeClaim", "Age", "@age"},
+    {"Pod", "Ready", "@pod-ready"},
+    {"Pod", "Status", "@pod-status"},
+    {"Pod", "Restarts", "@pod-restarts"},
+    {"Pod", "Age", "@age"},
+    {"Pod", "IP", ".status.podIP", 1},
+    {"Pod", "Node", ".spec.nodeName", 1},
+    {"Secret", "Type", ".type"},
+    {"Secret", "Data", "@data"},
+    {"Secret", "Age", "@age"},
+    {"ServiceAccount", "Secrets", "@secrets"},
+    {"ServiceAccount", "Age", "@age"},
+    {"Service", "Type", "@service-type"},
+    {"Service", "Cluster-IP", "@cluster-ip"},
+    {"Service", "External-IP", "@external-ip"},
+    {"Service", "Port(s)", "@service-ports"},
+    {"Service", "Age", "@age"},
+    {"Service", "Selector", "@service-selector", 1},
+    {"CustomResourceDefinition", "Created At", ".metadata.creationTimestamp"},
+    {"Lease", "Holder", ".spec.holderIdentity"},
+    {"Lease", "Age", "@age"},
+    {"PodDisruptionBudget", "Min Available", "@pdb-min"},
+    {"PodDisruptionBudget", "Max Unavailable", "@pdb-max"},
+    {"PodDisruptionBudget", "Allowed Disruptions", "@pdb-allowed"},
+    {"PodDisruptionBudget", "Age", "@age"},
+    {"Role", "Created At", ".metadata.creationTimestamp"},
+    {"ClusterRole", "Created At", ".metadata.creationTimestamp"},
+});
+
+// The fields that a selector may name, as in pkg/apis/core/v1/conversion.go of Kubernetes.
+constexpr auto kSelectable = std::to_array<std::pair<std::string_view, std::string_view>>({
+    {"Pod",
+     "spec.nodeName spec.restartPolicy spec.schedulerName spec.serviceAccountName "
+     "spec.hostNetwork status.phase status.podIP status.podIPs status.nominatedNodeName"},
+    {"Event",
+     "involvedObject.kind involvedObject.namespace involvedObject.name involvedObject.uid "
+     "involvedObject.apiVersion involvedObject.resourceVersion involvedObject.fieldPath "
+     "reason reportingComponent source.component type"},
+    {"Namespace", "status.phase"},
+    {"Node", "spec.unschedulable"},
+    {"Service", "spec.clusterIP spec.type"},
+    {"Secret", "type"},
+});
+
+std::vector<std::string> words_of(std::string_view text) {
+    const std::vector<std::string_view> words = split_text(text, ' ');
+    return {words.begin(), text.empty() ? words.begin() : words.end()};
+}
+
+std::vector<PrinterColumn> columns_of(std::string_view kind) {
     std::vector<PrinterColumn> columns;
-};
-
-PrinterColumn age() {
-    return {"Age", "string", "@age", 0};
-}
-PrinterColumn text(const char* name, const char* path, int priority = 0) {
-    return {name, "string", path, priority};
-}
-
-std::vector<Row> core_rows() {
-    return {
-        {"",
-         "v1",
-         "configmaps",
-         "ConfigMap",
-         true,
-         false,
-         {"cm"},
-         {},
-         {text("Data", "@data"), age()}},
-        {"",
-         "v1",
-         "events",
-         "Event",
-         true,
-         false,
-         {"ev"},
-         {},
-         {text("Last Seen", "@last-seen"), text("Type", ".type"), text("Reason", ".reason"),
-          text("Object", "@event-object"), text("Source", "@event-source", 1),
-          text("Message", ".message"), text("First Seen", "@first-seen", 1),
-          text("Count", "@event-count", 1), text("Name", ".metadata.name", 1)}},
-        {"",
-         "v1",
-         "namespaces",
-         "Namespace",
-         false,
-         true,
-         {"ns"},
-         {},
-         {text("Status", ".status.phase"), age()}},
-        {"",
-         "v1",
-         "nodes",
-         "Node",
-         false,
-         true,
-         {"no"},
-         {},
-         {text("Status", "@node-status"), text("Roles", "@node-roles"), age(),
-          text("Version", ".status.nodeInfo.kubeletVersion")}},
-        {"",
-         "v1",
-         "persistentvolumeclaims",
-         "PersistentVolumeClaim",
-         true,
-         true,
-         {"pvc"},
-         {},
-         {text("Status", ".status.phase"), text("Volume", ".spec.volumeName"),
-          text("Capacity", ".status.capacity.storage"), text("Access Modes", "@access-modes"),
-          text("StorageClass", ".spec.storageClassName"), age()}},
-    };
-}
-
-std::vector<Row> pod_rows() {
-    return {
-        {"",
-         "v1",
-         "pods",
-         "Pod",
-         true,
-         true,
-         {"po"},
-         {"all"},
-         {text("Ready", "@pod-ready"), text("Status", "@pod-status"),
-          text("Restarts", "@pod-restarts"), age(), text("IP", ".status.podIP", 1),
-          text("Node", ".spec.nodeName", 1)}},
-        {"",
-         "v1",
-         "secrets",
-         "Secret",
-         true,
-         false,
-         {},
-         {},
-         {text("Type", ".type"), text("Data", "@data"), age()}},
-        {"",
-         "v1",
-         "serviceaccounts",
-         "ServiceAccount",
-         true,
-         false,
-         {"sa"},
-         {},
-         {text("Secrets", "@secrets"), age()}},
-        {"",
-         "v1",
-         "services",
-         "Service",
-         true,
-         true,
-         {"svc"},
-         {"all"},
-         {text("Type", "@service-type"), text("Cluster-IP", "@cluster-ip"),
-          text("External-IP", "@external-ip"), text("Port(s)", "@service-ports"), age(),
-          text("Selector", "@service-selector", 1)}},
-    };
-}
-
-std::vector<Row> group_rows() {
-    const char* extensions = "apiextensions.k8s.io";
-    const char* access = "rbac.authorization.k8s.io";
-    return {
-        {extensions,
-         "v1",
-         "customresourcedefinitions",
-         "CustomResourceDefinition",
-         false,
-         true,
-         {"crd", "crds"},
-         {"api-extensions"},
-         {text("Created At", ".metadata.creationTimestamp")}},
-        {"coordination.k8s.io",
-         "v1",
-         "leases",
-         "Lease",
-         true,
-         false,
-         {},
-         {},
-         {text("Holder", ".spec.holderIdentity"), age()}},
-        {"policy",
-         "v1",
-         "poddisruptionbudgets",
-         "PodDisruptionBudget",
-         true,
-         true,
-         {"pdb"},
-         {},
-         {text("Min Available", "@pdb-min"), text("Max Unavailable", "@pdb-max"),
-          text("Allowed Disruptions", "@pdb-allowed"), age()}},
-        {"networking.k8s.io",
-         "v1",
-         "networkpolicies",
-         "NetworkPolicy",
-         true,
-         false,
-         {"netpol"},
-         {},
-         {age()}},
-        {access,
-         "v1",
-         "roles",
-         "Role",
-         true,
-         false,
-         {},
-         {},
-         {text("Created At", ".metadata.creationTimestamp")}},
-        {access, "v1", "rolebindings", "RoleBinding", true, false, {}, {}, {age()}},
-        {access,
-         "v1",
-         "clusterroles",
-         "ClusterRole",
-         false,
-         false,
-         {},
-         {},
-         {text("Created At", ".metadata.creationTimestamp")}},
-        {access, "v1", "clusterrolebindings", "ClusterRoleBinding", false, false, {}, {}, {age()}},
-    };
-}
-
-// Kinds that clients ask for in passing (apply --prune, describe, cluster-info dump). They can be listed and are always empty.
-struct AbsentRow {
-    const char* group;
-    const char* plural;
-    const char* kind;
-    bool namespaced;
-    std::vector<std::string> short_names;
-    bool in_all;
-};
-
-std::vector<AbsentRow> absent_rows() {
-    return {
-        {"", "endpoints", "Endpoints", true, {"ep"}, false},
-        {"", "limitranges", "LimitRange", true, {"limits"}, false},
-        {"", "persistentvolumes", "PersistentVolume", false, {"pv"}, false},
-        {"", "replicationcontrollers", "ReplicationController", true, {"rc"}, true},
-        {"", "resourcequotas", "ResourceQuota", true, {"quota"}, false},
-        {"apps", "daemonsets", "DaemonSet", true, {"ds"}, true},
-        {"apps", "deployments", "Deployment", true, {"deploy"}, true},
-        {"apps", "replicasets", "ReplicaSet", true, {"rs"}, true},
-        {"apps", "statefulsets", "StatefulSet", true, {"sts"}, true},
-        {"batch", "cronjobs", "CronJob", true, {"cj"}, true},
-        {"batch", "jobs", "Job", true, {}, true},
-        {"networking.k8s.io", "ingresses", "Ingress", true, {"ing"}, false},
-        {"storage.k8s.io", "storageclasses", "StorageClass", false, {"sc"}, false},
-    };
-}
-
-// As in pkg/apis/core/v1/conversion.go of Kubernetes.
-std::vector<std::string> selectable_fields(std::string_view plural) {
-    if (plural == "pods") {
-        return {"spec.nodeName",
-                "spec.restartPolicy",
-                "spec.schedulerName",
-                "spec.serviceAccountName",
-                "spec.hostNetwork",
-                "status.phase",
-                "status.podIP",
-                "status.podIPs",
-                "status.nominatedNodeName"};
+    // The columns of an Event begin with its age, and its name comes last.
+    if (kind != "Event") {
+        columns.push_back({"Name", "string", ".metadata.name", 0, {}, "name"});
     }
-    if (plural == "events") {
-        return {"involvedObject.kind",
-                "involvedObject.namespace",
-                "involvedObject.name",
-                "involvedObject.uid",
-                "involvedObject.apiVersion",
-                "involvedObject.resourceVersion",
-                "involvedObject.fieldPath",
-                "reason",
-                "reportingComponent",
-                "source.component",
-                "type"};
+    for (const ColumnRow& row : kColumnRows) {
+        if (row.kind == kind) {
+            columns.push_back({row.name, "string", row.path, row.priority});
+        }
     }
-    if (plural == "namespaces") {
-        return {"status.phase"};
+    if (columns.size() == 1) {
+        columns.push_back({"Age", "string", "@age"});
     }
-    if (plural == "nodes") {
-        return {"spec.unschedulable"};
-    }
-    if (plural == "services") {
-        return {"spec.clusterIP", "spec.type"};
-    }
-    return plural == "secrets" ? std::vector<std::string>{"type"} : std::vector<std::string>{};
-}
-
-ResourceInfo from_row(Row row) {
-    ResourceInfo info;
-    info.group = row.group;
-    info.version = row.version;
-    info.plural = row.plural;
-    info.kind = row.kind;
-    info.singular = lower_case(info.kind);
-    info.list_kind = info.kind + "List";
-    info.namespaced = row.namespaced;
-    info.has_status = row.has_status;
-    info.short_names = std::move(row.short_names);
-    info.categories = std::move(row.categories);
-    info.columns = std::move(row.columns);
-    info.selectable = selectable_fields(info.plural);
-    info.columns.insert(info.columns.begin(),
-                        PrinterColumn{"Name", "string", ".metadata.name", 0, {}, "name"});
-    return info;
-}
-
-ResourceInfo from_absent(AbsentRow row) {
-    std::vector<std::string> categories;
-    if (row.in_all) {
-        categories.emplace_back("all");
-    }
-    ResourceInfo info = from_row({row.group,
-                                  "v1",
-                                  row.plural,
-                                  row.kind,
-                                  row.namespaced,
-                                  false,
-                                  std::move(row.short_names),
-                                  std::move(categories),
-                                  {age()}});
-    info.handling = Handling::absent;
-    return info;
-}
-
-std::vector<ResourceInfo> reviews() {
-    std::vector<ResourceInfo> out;
-    const char* authorization = "authorization.k8s.io";
-    const std::vector<AbsentRow> rows = {
-        {"authentication.k8s.io", "selfsubjectreviews", "SelfSubjectReview", false, {}, false},
-        {authorization, "localsubjectaccessreviews", "LocalSubjectAccessReview", true, {}, false},
-        {authorization, "selfsubjectaccessreviews", "SelfSubjectAccessReview", false, {}, false},
-        {authorization, "selfsubjectrulesreviews", "SelfSubjectRulesReview", false, {}, false},
-        {authorization, "subjectaccessreviews", "SubjectAccessReview", false, {}, false},
-    };
-    for (const AbsentRow& row : rows) {
-        out.push_back(from_absent(row));
-        out.back().handling = Handling::review;
-    }
-    return out;
+    return columns;
 }
 
 }  // namespace
 
 std::vector<ResourceInfo> built_in_resources() {
     std::vector<ResourceInfo> all;
-    for (std::vector<Row> rows : {core_rows(), pod_rows(), group_rows()}) {
-        for (Row& row : rows) {
-            all.push_back(from_row(std::move(row)));
-        }
-    }
-    for (AbsentRow& row : absent_rows()) {
-        all.push_back(from_absent(std::move(row)));
-    }
-    std::ranges::move(reviews(), std::back_inserter(all));
-    // Event's columns begin with its age, as users know them.
-    for (ResourceInfo& info : all) {
-        if (info.plural == "events") {
-            info.columns.erase(info.columns.begin());
+    for (const KindRow& row : kKindRows) {
+        ResourceInfo& info = all.emplace_back();
+        info.group = row.group;
+        info.version = "v1";
+        info.plural = row.plural;
+        info.kind = row.kind;
+        info.singular = lower_case(info.kind);
+        info.list_kind = info.kind + "List";
+        info.namespaced = (row.traits & kNamespaced) != 0;
+        info.has_status = (row.traits & kHasStatus) != 0;
+        info.handling = (row.traits & kAbsent) != 0   ? Handling::absent
+                        : (row.traits & kReview) != 0 ? Handling::review
+                                                      : Handling::stored;
+        info.short_names = words_of(row.short_names);
+        info.categories = words_of(row.categories);
+        info.columns = columns_of(info.kind);
+        for (const auto& [kind, fields] : kSelectable) {
+            if (kind == info.kind) {
+                info.selectable = words_of(fields);
+            }
         }
     }
     return all;
