@@ -13,7 +13,8 @@ struct ApiCore::Call {
     AnswerForm form = AnswerForm::json;
     std::vector<std::string> warnings;
 
-    std::string query(const std::string& name) const;
+    ObjectKey key() const { return {resource->store_name(), path.name_space, path.name}; }
+    std::string query(const std::string& name) const { return value_or_empty(request.query, name); }
     bool flag(const std::string& name) const;
     // The write this request asks for; name is the one on the path.
     ApiResult<WriteRequest> write();

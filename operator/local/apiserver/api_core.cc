@@ -2,9 +2,9 @@
 
 #include <nlohmann/json.hpp>
 
+#include "lib/base/text.h"
 #include "operator/kube/json_text.h"
 #include "operator/kube/yaml.h"
-#include "operator/local/apiserver/access_review.h"
 #include "operator/local/apiserver/api_call.h"
 #include "operator/local/apiserver/discovery.h"
 #include "operator/local/apiserver/openapi.h"
@@ -21,11 +21,21 @@ constexpr const char* kOpenApiProtobuf =
     "application/com.github.proto-openapi.spec.v2@v1.0+protobuf";
 constexpr const char* kDefinitions = "customresourcedefinitions.apiextensions.k8s.io";
 
-ApiOutcome plain_text(std::string text) {
-    ApiAnswer answer;
-    answer.body = std::move(text);
-    answer.content_type = "text/plain; charset=utf-8";
-    return answer;
+// The status of an access review. The server has one user, who may do everything.
+nlohmann::json review_status(const std::string& kind) {
+    const Json all = Json::array({"*"});
+    if (kind == "SelfSubjectReview") {
+        return {{"userInfo",
+                 {{"username", "millrace-local"},
+                  {"groups", {"system:masters", "system:authenticated"}}}}};
+    }
+    if (kind == "SelfSubjectRulesReview") {
+        return {{"resourceRules",
+                 Json::array({{{"verbs", all}, {"apiGroups", all}, {"resources", all}}})},
+                {"nonResourceRules", Json::array({{{"verbs", all}, {"nonResourceURLs", all}}})},
+                {"incomplete", false}};
+    }
+    return {{"allowed", true}, {"reason", "the embedded API server has one user"}};
 }
 
 bool offers(const ResourceInfo& resource, const std::string& subresource) {
@@ -33,30 +43,29 @@ bool offers(const ResourceInfo& resource, const std::string& subresource) {
            (subresource == "scale" && resource.scale);
 }
 
-std::string header(const runtime::HttpRequest& request, const std::string& name) {
-    auto found = request.headers.find(name);
-    return found == request.headers.end() ? std::string() : found->second;
+// The manager of a write: fieldManager, else the user agent up to its first slash.
+std::string manager_of(const runtime::HttpRequest& request) {
+    const std::string given = value_or_empty(request.query, "fieldManager");
+    const std::string agent = value_or_empty(request.headers, "user-agent");
+    const std::string name = given.empty() ? agent.substr(0, agent.find('/')) : given;
+    return name.empty() ? "unknown" : name.substr(0, 128);
 }
 
 // Whether a page in somebody's browser may have sent it: pages name their origin, and one whose own name leads to this machine names that.
 bool may_come_from_page(const runtime::HttpRequest& request) {
-    const std::string host = header(request, "host");
+    const std::string host = value_or_empty(request.headers, "host");
     const std::string name =
         host.substr(0, host.find(':', host.starts_with('[') ? host.find(']') : 0));
     const bool is_address =
         name.starts_with("127.") && name.find_first_not_of("0123456789.") == std::string::npos;
     const bool is_here = name.empty() || name == "localhost" || name == "[::1]" || is_address;
-    return !is_here || !header(request, "origin").empty();
+    return !is_here || !value_or_empty(request.headers, "origin").empty();
 }
 
 }  // namespace
 
 ApiAnswer json_answer(const nlohmann::json& value, int status) {
-    ApiAnswer answer;
-    answer.status = status;
-    answer.body = kube::to_text(value);
-    answer.body += '\n';
-    return answer;
+    return {.status = status, .body = kube::to_text(value) + '\n'};
 }
 
 JsonPtr as_version(const JsonPtr& object, const ResourceInfo& resource) {
@@ -68,17 +77,9 @@ JsonPtr as_version(const JsonPtr& object, const ResourceInfo& resource) {
     return std::make_shared<const Json>(std::move(copy));
 }
 
-std::string ApiCore::Call::query(const std::string& name) const {
-    auto found = request.query.find(name);
-    return found == request.query.end() ? std::string() : found->second;
-}
-
 bool ApiCore::Call::flag(const std::string& name) const {
     // As Kubernetes reads them: whatever is given and does not say no (Convert_Slice_string_To_bool). Python's client says "True".
-    std::string value = query(name);
-    std::ranges::transform(value, value.begin(), [](char c) {
-        return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c;
-    });
+    const std::string value = lower_case(query(name));
     return request.query.contains(name) && value != "false" && value != "0";
 }
 
@@ -88,7 +89,7 @@ ApiResult<WriteRequest> ApiCore::Call::write() {
     out.name_space = path.name_space;
     out.name = path.name;
     out.subresource = path.subresource;
-    out.manager = manager_of(request.query, header(request, "user-agent"));
+    out.manager = manager_of(request);
     const std::string validation = query("fieldValidation");
     out.unknown_fields = validation == "Strict"   ? UnknownFields::strict
                          : validation == "Ignore" ? UnknownFields::ignore
@@ -104,7 +105,7 @@ ApiResult<WriteRequest> ApiCore::Call::write() {
 }
 
 ApiResult<nlohmann::json> ApiCore::Call::body() const {
-    if (is_protobuf(header(request, "content-type"))) {
+    if (is_protobuf(value_or_empty(request.headers, "content-type"))) {
         Result<Json> object = parse_protobuf(request.body);
         if (!object) {
             const std::string& why = object.error().message;
@@ -113,7 +114,7 @@ ApiResult<nlohmann::json> ApiCore::Call::body() const {
         }
         return std::move(*object);
     }
-    const BodyForm form_of_body = body_form(header(request, "content-type"));
+    const BodyForm form_of_body = body_form(value_or_empty(request.headers, "content-type"));
     if (form_of_body == BodyForm::other) {
         return refuse(unsupported_media_type(
             "the body of the request was in an unknown format - accepted media types include: application/json, "
@@ -158,12 +159,17 @@ void ApiCore::start(WallTime now) {
     x_garbage.suspect_all();
 }
 
+WriteRequest ApiCore::own_write(const ObjectKey& key, WallTime now, const char* subresource) const {
+    return {.resource = x_registry.find("", "v1", key.resource),
+            .name_space = key.name_space,
+            .name = key.name,
+            .subresource = subresource,
+            .manager = "millrace-local",
+            .now = now};
+}
+
 void ApiCore::ensure(const char* plural, nlohmann::json object, WallTime now) {
-    WriteRequest request;
-    request.resource = x_registry.find("", "v1", plural);
-    request.name_space = text_at(object, {"metadata", "namespace"});
-    request.manager = "millrace-local";
-    request.now = now;
+    const WriteRequest request = own_write(key_of(plural, object), now);
     // Refused when it is there already, which is as good.
     [[maybe_unused]] const ApiResult<JsonPtr> made = x_writer.create(request, std::move(object));
 }
@@ -173,8 +179,8 @@ void ApiCore::make_first_objects(WallTime now) {
         ensure("namespaces", {{"metadata", {{"name", name}}}}, now);
         ensure("serviceaccounts", {{"metadata", {{"name", "default"}, {"namespace", name}}}}, now);
     }
-    const JsonPtr node = x_store.find({"nodes", "", x_options.node_name});
-    if (node) {
+    const ObjectKey node{"nodes", "", x_options.node_name};
+    if (x_store.find(node)) {
         return;
     }
     ensure("nodes",
@@ -185,12 +191,6 @@ void ApiCore::make_first_objects(WallTime now) {
                 {"topology.kubernetes.io/zone", "local"}}}}},
             {"spec", Json::object()}},
            now);
-    WriteRequest request;
-    request.resource = x_registry.find("", "v1", "nodes");
-    request.name = x_options.node_name;
-    request.subresource = "status";
-    request.manager = "millrace-local";
-    request.now = now;
     const Json status = {
         {"status",
          {{"conditions", Json::array({{{"type", "Ready"},
@@ -201,7 +201,7 @@ void ApiCore::make_first_objects(WallTime now) {
           {"nodeInfo", {{"kubeletVersion", "v1.30.0-millrace"}}},
           {"addresses", Json::array({{{"type", "InternalIP"}, {"address", "127.0.0.1"}}})}}}};
     [[maybe_unused]] const ApiResult<JsonPtr> made =
-        x_writer.patch(request, PatchKind::merge, status);
+        x_writer.patch(own_write(node, now, "status"), PatchKind::merge, status);
 }
 
 ApiOutcome ApiCore::handle(const runtime::HttpRequest& request, WallTime now) {
@@ -236,10 +236,10 @@ ApiResult<ApiOutcome> ApiCore::dispatch(const runtime::HttpRequest& request, Wal
     if (!resource || (!resource->namespaced && !path->name_space.empty())) {
         return refuse(path_not_found());
     }
-    Call call{request, *path, resource, now, choose_form(header(request, "accept")), {}};
+    Call call{request, *path, resource, now, choose_form(value_or_empty(request.headers, "accept")),
+              {}};
     if (call.form == AnswerForm::none || call.form == AnswerForm::discovery) {
-        return refuse(
-            not_acceptable("only the following media types are accepted: application/json"));
+        return refuse(not_acceptable());
     }
     ApiResult<ApiOutcome> outcome = on_resource(call);
     if (outcome && std::holds_alternative<ApiAnswer>(*outcome)) {
@@ -323,15 +323,14 @@ ApiResult<ApiOutcome> ApiCore::discover(const runtime::HttpRequest& request) con
         return json_answer(server_version());
     }
     if (parts[0] == "livez" || parts[0] == "readyz" || parts[0] == "healthz") {
-        return plain_text("ok");
+        return ApiAnswer{.body = "ok", .content_type = "text/plain; charset=utf-8"};
     }
     if (parts[0] == "openapi") {
         return describe(request);
     }
-    const AnswerForm form = choose_form(header(request, "accept"));
+    const AnswerForm form = choose_form(value_or_empty(request.headers, "accept"));
     if (form == AnswerForm::none) {
-        return refuse(
-            not_acceptable("only the following media types are accepted: application/json"));
+        return refuse(not_acceptable());
     }
     return discover_kinds(parts, form);
 }
@@ -364,19 +363,15 @@ ApiResult<ApiOutcome> ApiCore::discover_kinds(const std::vector<std::string>& pa
 
 ApiResult<ApiOutcome> ApiCore::describe(const runtime::HttpRequest& request) const {
     const std::vector<std::string> parts = split_segments(request.path);
-    const std::string accept = header(request, "accept");
+    const std::string accept = value_or_empty(request.headers, "accept");
     if (parts.size() == 2 && parts[1] == "v2" && accept.starts_with(kOpenApiProtobuf)) {
-        ApiAnswer answer;
-        answer.body = openapi_v2_protobuf();
         // As real servers answer: the "@" that clients ask with is no part of a media type.
-        answer.content_type = "application/com.github.proto-openapi.spec.v2.v1.0+protobuf";
-        return answer;
+        return ApiAnswer{
+            .body = openapi_v2_protobuf(),
+            .content_type = "application/com.github.proto-openapi.spec.v2.v1.0+protobuf"};
     }
     if (parts.size() < 2 || choose_form(accept) == AnswerForm::none) {
-        return refuse(
-            parts.size() < 2
-                ? path_not_found()
-                : not_acceptable("only the following media types are accepted: application/json"));
+        return refuse(parts.size() < 2 ? path_not_found() : not_acceptable());
     }
     if (parts[1] == "v2" && parts.size() == 2) {
         return json_answer(openapi_v2(x_registry));

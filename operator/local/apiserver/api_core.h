@@ -26,8 +26,7 @@ struct ApiAnswer {
 struct WatchStart {
     ResourcePtr resource;
     std::string name_space;
-    LabelSelector labels;
-    FieldSelector fields;
+    Selection selection;
     std::string resource_version;  // empty or "0": begin with what exists
     AnswerForm form = AnswerForm::json;
     bool bookmarks = false;
@@ -66,6 +65,9 @@ class ApiCore {
     // After the store was filled from a disk: definitions are served again, the node and the first namespaces made.
     void start(WallTime now);
 
+    // A write that the server or its kubelet makes to an object of the core group.
+    WriteRequest own_write(const ObjectKey& key, WallTime now, const char* subresource = "") const;
+
     Store& store() { return x_store; }
     ResourceRegistry& registry() { return x_registry; }
     ObjectWriter& writer() { return x_writer; }
@@ -73,12 +75,6 @@ class ApiCore {
 
  private:
     struct Call;  // one request with what it was resolved to
-    struct Selection {
-        LabelSelector labels;
-        FieldSelector fields;
-
-        bool takes(const nlohmann::json& object) const;
-    };
 
     ApiResult<ApiOutcome> dispatch(const runtime::HttpRequest& request, WallTime now);
     ApiResult<ApiOutcome> discover(const runtime::HttpRequest& request) const;

@@ -14,7 +14,7 @@ namespace {
 constexpr std::size_t kShownValueMax = 200;
 
 std::string shown(const nlohmann::json& value) {
-    std::string text = value.is_null() ? "null" : kube::to_text(value);
+    std::string text = kube::to_text(value);
     if (text.size() > kShownValueMax) {
         text.resize(unicode::prefix(text, kShownValueMax).size());
         text += "...";
@@ -22,10 +22,12 @@ std::string shown(const nlohmann::json& value) {
     return text;
 }
 
-ApiError about(const ErrorSubject& subject, int code, std::string reason, std::string message) {
-    return {
-        code, std::move(reason), std::move(message), subject.group, subject.plural, subject.name,
-        {}};
+ApiError failure(int code, const char* reason, std::string message) {
+    return {.code = code, .reason = reason, .message = std::move(message)};
+}
+
+ApiError about(const ErrorSubject& subject, int code, const char* reason, std::string message) {
+    return {code, reason, std::move(message), subject.group, subject.plural, subject.name, {}};
 }
 
 }  // namespace
@@ -73,51 +75,40 @@ ApiError forbidden(const ErrorSubject& subject, const std::string& why) {
 }
 
 ApiError bad_request(std::string message) {
-    return {400, "BadRequest", std::move(message), {}, {}, {}, {}};
+    return failure(400, "BadRequest", std::move(message));
 }
 ApiError path_not_found() {
-    return {404, "NotFound", "the server could not find the requested resource", {}, {}, {}, {}};
+    return failure(404, "NotFound", "the server could not find the requested resource");
 }
 ApiError method_not_allowed() {
-    return {405,
-            "MethodNotAllowed",
-            "the server does not allow this method on the requested resource",
-            {},
-            {},
-            {},
-            {}};
+    return failure(405, "MethodNotAllowed",
+                   "the server does not allow this method on the requested resource");
 }
 ApiError not_offered(const std::string& what, const std::string& why) {
-    return {405,
-            "MethodNotAllowed",
-            fmt::format("{} is not offered by the embedded API server: {}", what, why),
-            {},
-            {},
-            {},
-            {}};
+    return failure(405, "MethodNotAllowed",
+                   fmt::format("{} is not offered by the embedded API server: {}", what, why));
 }
-ApiError not_acceptable(std::string message) {
-    return {406, "NotAcceptable", std::move(message), {}, {}, {}, {}};
+ApiError not_acceptable() {
+    return failure(406, "NotAcceptable",
+                   "only the following media types are accepted: application/json");
 }
 ApiError unsupported_media_type(std::string message) {
-    return {415, "UnsupportedMediaType", std::move(message), {}, {}, {}, {}};
+    return failure(415, "UnsupportedMediaType", std::move(message));
 }
 ApiError gone(std::string message) {
-    return {410, "Expired", std::move(message), {}, {}, {}, {}};
+    return failure(410, "Expired", std::move(message));
 }
 ApiError too_large(std::string message) {
-    return {413, "RequestEntityTooLarge", std::move(message), {}, {}, {}, {}};
+    return failure(413, "RequestEntityTooLarge", std::move(message));
 }
 ApiError from_the_future(std::uint64_t asked, std::uint64_t present) {
-    ApiError error{
-        504, "Timeout", fmt::format("Too large resource version: {}, current: {}", asked, present),
-        {},  {},        {},
-        {}};
+    ApiError error = failure(
+        504, "Timeout", fmt::format("Too large resource version: {}, current: {}", asked, present));
     error.causes.push_back({"ResourceVersionTooLarge", "Too large resource version", ""});
     return error;
 }
 ApiError too_many_requests(std::string message) {
-    return {429, "TooManyRequests", std::move(message), {}, {}, {}, {}};
+    return failure(429, "TooManyRequests", std::move(message));
 }
 
 Cause required_value(std::string field, const std::string& detail) {

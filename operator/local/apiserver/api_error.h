@@ -56,7 +56,7 @@ ApiError path_not_found();
 ApiError method_not_allowed();
 // For what a real server has and this one cannot have. what is the resource or subresource: "pods/exec".
 ApiError not_offered(const std::string& what, const std::string& why);
-ApiError not_acceptable(std::string message);
+ApiError not_acceptable();
 ApiError unsupported_media_type(std::string message);
 ApiError gone(std::string message);
 ApiError too_large(std::string message);

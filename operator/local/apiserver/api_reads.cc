@@ -20,18 +20,10 @@ TableObjects rows_of(const std::string& include) {
                                  : TableObjects::metadata;
 }
 
-std::optional<std::int64_t> signed_number(const std::string& text) {
-    std::int64_t value = 0;
-    const auto read = std::from_chars(text.data(), text.data() + text.size(), value);
-    return !text.empty() && read.ec == std::errc() && read.ptr == text.data() + text.size()
-               ? std::optional(value)
-               : std::nullopt;
-}
-
 ApiResult<std::optional<WallTime>> log_since(const std::string& seconds, const std::string& time,
                                              WallTime now) {
     constexpr std::int64_t kMillisPerSecond = 1000;
-    const std::optional<std::int64_t> age = signed_number(seconds);
+    const std::optional<std::int64_t> age = decimal_number<std::int64_t>(seconds);
     const std::optional<WallTime> moment = time.empty() ? std::nullopt : api::parse_time(time);
     const bool wrong =
         (!seconds.empty() && (!age || *age < 1)) || (!time.empty() && !moment) || (age && moment);
@@ -45,8 +37,7 @@ ApiResult<std::optional<WallTime>> log_since(const std::string& seconds, const s
 }  // namespace
 
 ApiResult<ApiOutcome> ApiCore::get(const Call& call) const {
-    const JsonPtr object =
-        x_store.find({call.resource->store_name(), call.path.name_space, call.path.name});
+    const JsonPtr object = x_store.find(call.key());
     if (!object) {
         return refuse(not_found(call.resource->subject(call.path.name)));
     }
@@ -63,11 +54,7 @@ ApiResult<ApiOutcome> ApiCore::get(const Call& call) const {
     return json_answer(call.form == AnswerForm::partial ? partial_object(*shown) : *shown);
 }
 
-bool ApiCore::Selection::takes(const nlohmann::json& object) const {
-    return labels.matches(value_at(object, {"metadata", "labels"})) && fields.matches(object);
-}
-
-ApiResult<ApiCore::Selection> ApiCore::selection(const Call& call) const {
+ApiResult<Selection> ApiCore::selection(const Call& call) const {
     std::string wanted = call.query("fieldSelector");
     if (!call.path.name.empty()) {
         wanted += (wanted.empty() ? "metadata.name=" : ",metadata.name=") + call.path.name;
@@ -117,18 +104,13 @@ ApiResult<ApiOutcome> ApiCore::list(const Call& call) const {
         table["metadata"] = metadata;
         return json_answer(table);
     }
+    const bool partial = call.form == AnswerForm::partial;
     Json items = Json::array();
     for (const JsonPtr& object : objects) {
-        items.push_back(call.form == AnswerForm::partial ? partial_object(*object) : *object);
+        items.push_back(partial ? partial_object(*object) : *object);
     }
-    if (call.form == AnswerForm::partial) {
-        return json_answer({{"kind", "PartialObjectMetadataList"},
-                            {"apiVersion", "meta.k8s.io/v1"},
-                            {"metadata", metadata},
-                            {"items", std::move(items)}});
-    }
-    return json_answer({{"kind", call.resource->list_kind},
-                        {"apiVersion", call.resource->api_version()},
+    return json_answer({{"kind", partial ? "PartialObjectMetadataList" : call.resource->list_kind},
+                        {"apiVersion", partial ? "meta.k8s.io/v1" : call.resource->api_version()},
                         {"metadata", metadata},
                         {"items", std::move(items)}});
 }
@@ -136,14 +118,12 @@ ApiResult<ApiOutcome> ApiCore::list(const Call& call) const {
 ApiResult<ApiOutcome> ApiCore::watch(const Call& call) const {
     constexpr std::int64_t kTimeoutDefault = 1800;
     constexpr std::int64_t kTimeoutMax = 3600;
-    Selection wanted = API_TRY(selection(call));
     WatchStart start;
     start.resource = call.resource;
     start.name_space = call.path.name_space;
-    start.labels = std::move(wanted.labels);
-    start.fields = std::move(wanted.fields);
+    start.selection = API_TRY(selection(call));
     start.resource_version = call.query("resourceVersion");
-    if (!start.resource_version.empty() && !signed_number(start.resource_version)) {
+    if (!start.resource_version.empty() && !decimal_number<std::int64_t>(start.resource_version)) {
         return refuse(bad_request("invalid resource version " + start.resource_version));
     }
     start.form = call.form;
@@ -154,12 +134,13 @@ ApiResult<ApiOutcome> ApiCore::watch(const Call& call) const {
         start.initial_events_end = start.bookmarks;
     }
     start.timeout_seconds = std::clamp<std::int64_t>(
-        signed_number(call.query("timeoutSeconds")).value_or(kTimeoutDefault), 1, kTimeoutMax);
+        decimal_number<std::int64_t>(call.query("timeoutSeconds")).value_or(kTimeoutDefault), 1,
+        kTimeoutMax);
     return start;
 }
 
 ApiResult<ApiOutcome> ApiCore::log(const Call& call) const {
-    const JsonPtr pod = x_store.find({"pods", call.path.name_space, call.path.name});
+    const JsonPtr pod = x_store.find(call.key());
     if (!pod) {
         return refuse(not_found(call.resource->subject(call.path.name)));
     }
@@ -188,8 +169,8 @@ ApiResult<ApiOutcome> ApiCore::log(const Call& call) const {
     start.follow = call.flag("follow");
     start.timestamps = call.flag("timestamps");
     start.since = API_TRY(log_since(call.query("sinceSeconds"), call.query("sinceTime"), call.now));
-    start.tail_lines = signed_number(call.query("tailLines"));
-    start.limit_bytes = signed_number(call.query("limitBytes")).value_or(0);
+    start.tail_lines = decimal_number<std::int64_t>(call.query("tailLines"));
+    start.limit_bytes = decimal_number<std::int64_t>(call.query("limitBytes")).value_or(0);
     return start;
 }
 

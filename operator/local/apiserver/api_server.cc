@@ -118,12 +118,11 @@ class EmbeddedServer final : public ApiServer {
 
     // A client of this server can read all Secrets and run programs as the server's user.
     void refuse_user(const Error& why, Responder responder) {
-        ApiError error;
-        error.code = 403;
-        error.reason = "Forbidden";
-        error.message =
-            fmt::format("the embedded API server serves only the user who started it, and root: {}",
-                        why.message);
+        const ApiError error{
+            .code = 403,
+            .reason = "Forbidden",
+            .message = "the embedded API server serves only the user who started it, and root: " +
+                       why.message};
         log_limited(LogLevel::warning, "api", x_runtime.loop.now(), "{}", error.message);
         send_when_durable(json_answer(status_object(error), error.code), std::move(responder));
     }

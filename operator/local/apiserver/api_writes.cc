@@ -53,7 +53,7 @@ ApiResult<DeleteRequest> ApiCore::read_delete_options(const Call& call) {
     const std::string policy = text_at(options, {"propagationPolicy"});
     if (policy == "Foreground") {
         out.propagation = Propagation::foreground;
-    } else if (policy == "Orphan" || value_at(options, {"orphanDependents"}) == Json(true)) {
+    } else if (policy == "Orphan" || kube::flag_at(options, {"orphanDependents"})) {
         out.propagation = Propagation::orphan;
     } else if (!policy.empty() && policy != "Background") {
         return refuse(bad_request("propagationPolicy must be Background, Foreground or Orphan"));
@@ -91,12 +91,10 @@ ApiResult<ApiOutcome> ApiCore::replace(Call& call) {
 }
 
 ApiResult<ApiOutcome> ApiCore::patch(Call& call) {
-    auto type = call.request.headers.find("content-type");
-    const BodyForm form = body_form(type == call.request.headers.end() ? "" : type->second);
+    const BodyForm form = body_form(value_or_empty(call.request.headers, "content-type"));
     const Json body = API_TRY(call.body());
     WriteRequest request = API_TRY(call.write());
-    const bool existed = x_store.find({call.resource->store_name(), call.path.name_space,
-                                       call.path.name}) != nullptr;
+    const bool existed = x_store.find(call.key()) != nullptr;
     switch (form) {
         case BodyForm::apply_patch: {
             if (call.query("fieldManager").empty()) {
@@ -128,8 +126,7 @@ ApiResult<ApiOutcome> ApiCore::remove(Call& call) {
     const DeleteRequest options = API_TRY(read_delete_options(call));
     request.dry_run = request.dry_run || options.dry_run;
     const JsonPtr last = API_TRY(x_writer.remove(request, options));
-    const bool still_there = x_store.find({call.resource->store_name(), call.path.name_space,
-                                           call.path.name}) != nullptr;
+    const bool still_there = x_store.find(call.key()) != nullptr;
     if (still_there && !(request.dry_run && !is_being_deleted(*last))) {
         return written(call, last, 200);
     }

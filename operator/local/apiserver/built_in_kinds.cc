@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include "lib/base/base64.h"
+#include "lib/base/text.h"
 #include "operator/api/quantity.h"
 #include "operator/kube/json_text.h"
 
@@ -107,12 +108,9 @@ void default_secret(Json& secret) {
 
 void default_definition(Json& definition, bool creating, WallTime now) {
     Json& names = definition["spec"]["names"];
-    std::string kind = text_at(names, {"kind"});
+    const std::string kind = text_at(names, {"kind"});
     fill(names, "listKind", kind + "List");
-    std::ranges::transform(kind, kind.begin(), [](char c) {
-        return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c;
-    });
-    fill(names, "singular", kind);
+    fill(names, "singular", lower_case(kind));
     fill(definition["spec"], "conversion", {{"strategy", "None"}});
     if (creating) {
         definition["metadata"]["finalizers"] = {"customresourcecleanup.apiextensions.k8s.io"};
@@ -129,7 +127,7 @@ void default_definition(Json& definition, bool creating, WallTime now) {
     }
     Json stored = Json::array();
     for (const Json& version : value_at(definition, {"spec", "versions"})) {
-        if (value_at(version, {"storage"}) == Json(true)) {
+        if (kube::flag_at(version, {"storage"})) {
             stored.push_back(value_at(version, {"name"}));
         }
     }
@@ -258,7 +256,7 @@ void check_built_in(const ResourceInfo& resource, const nlohmann::json& object,
     } else if (kind == "CustomResourceDefinition") {
         std::ranges::move(check_definition(object), std::back_inserter(causes));
     }
-    const bool immutable = live != nullptr && value_at(*live, {"immutable"}) == Json(true);
+    const bool immutable = live != nullptr && kube::flag_at(*live, {"immutable"});
     if (immutable && value_at(*live, {"data"}) != value_at(object, {"data"})) {
         causes.push_back(forbidden_field("data", "field is immutable when `immutable` is set"));
     }

@@ -12,6 +12,20 @@ using kube::JsonPtr;
 using kube::text_at;
 using kube::value_at;
 
+namespace {
+
+Result<CelNodePtr> compile_expression(const std::string& source, const CelScope& scope) {
+    Result<CelNodePtr> parsed = parse_cel(source);
+    const Status checked = parsed ? check_cel(**parsed, scope) : fail(parsed.error());
+    if (!checked) {
+        return fail(Errc::invalid_argument,
+                    fmt::format("rule '{}': {}", source, checked.error().message));
+    }
+    return parsed;
+}
+
+}  // namespace
+
 // A value, what it was before, and where it stands.
 struct CelRules::Place {
     JsonPtr value;
@@ -31,31 +45,14 @@ Result<CelRules::Rule> CelRules::compile_rule(const nlohmann::json& declared,
     rule.message = text_at(declared, {"message"});
     rule.reason = text_at(declared, {"reason"});
     rule.field_path = text_at(declared, {"fieldPath"});
-    auto in_rule = [](const std::string& source, const Error& error) {
-        return fail(Errc::invalid_argument, fmt::format("rule '{}': {}", source, error.message));
-    };
     if (kube::flag_at(declared, {"optionalOldSelf"})) {
         return fail(Errc::invalid_argument,
                     fmt::format("rule '{}': optionalOldSelf is not offered", rule.source));
     }
-    Result<CelNodePtr> condition = parse_cel(rule.source);
-    if (!condition) {
-        return in_rule(rule.source, condition.error());
-    }
-    if (Status checked = check_cel(**condition, scope); !checked) {
-        return in_rule(rule.source, checked.error());
-    }
-    rule.condition = std::move(*condition);
+    rule.condition = TRY(compile_expression(rule.source, scope));
     rule.transition = mentions(*rule.condition, "oldSelf");
     if (const std::string text = text_at(declared, {"messageExpression"}); !text.empty()) {
-        Result<CelNodePtr> expression = parse_cel(text);
-        if (!expression) {
-            return in_rule(text, expression.error());
-        }
-        if (Status checked = check_cel(**expression, scope); !checked) {
-            return in_rule(text, checked.error());
-        }
-        rule.message_expression = std::move(*expression);
+        rule.message_expression = TRY(compile_expression(text, scope));
     }
     return rule;
 }
@@ -63,12 +60,10 @@ Result<CelRules::Rule> CelRules::compile_rule(const nlohmann::json& declared,
 Result<std::unique_ptr<CelRules::Level>> CelRules::compile_level(const nlohmann::json& schema,
                                                                  bool root) {
     auto level = std::make_unique<Level>();
-    bool any = false;
     if (const nlohmann::json& rules = value_at(schema, {"x-kubernetes-validations"});
         rules.is_array()) {
         for (const nlohmann::json& declared : rules) {
             level->rules.push_back(TRY(compile_rule(declared, CelScope{&schema, root})));
-            any = true;
         }
     }
     if (const nlohmann::json& properties = value_at(schema, {"properties"});
@@ -76,19 +71,18 @@ Result<std::unique_ptr<CelRules::Level>> CelRules::compile_level(const nlohmann:
         for (const auto& [key, child] : properties.items()) {
             if (std::unique_ptr<Level> below = TRY(compile_level(child, false))) {
                 level->properties[key] = std::move(below);
-                any = true;
             }
         }
     }
     if (const nlohmann::json& items = value_at(schema, {"items"}); items.is_object()) {
         level->items = TRY(compile_level(items, false));
-        any = any || level->items;
     }
     if (const nlohmann::json& others = value_at(schema, {"additionalProperties"});
         others.is_object()) {
         level->others = TRY(compile_level(others, false));
-        any = any || level->others;
     }
+    const bool any =
+        !level->rules.empty() || !level->properties.empty() || level->items || level->others;
     return any ? std::move(level) : nullptr;
 }
 

@@ -93,7 +93,7 @@ Causes check_definition(const nlohmann::json& definition) {
     int stored = 0;
     for (std::size_t i = 0; i < versions.size(); ++i) {
         check_version(versions[i], fmt::format("spec.versions[{}]", i), causes);
-        stored += value_at(versions[i], {"storage"}) == nlohmann::json(true) ? 1 : 0;
+        stored += kube::flag_at(versions[i], {"storage"}) ? 1 : 0;
     }
     if (stored != 1) {
         causes.push_back(invalid_value("spec.versions", stored,

@@ -19,11 +19,6 @@ Json verbs_of(const ResourceInfo& resource) {
     return {"create", "delete", "deletecollection", "get", "list", "patch", "update", "watch"};
 }
 
-const Json& subresource_verbs() {
-    static const Json list = {"get", "patch", "update"};
-    return list;
-}
-
 struct Subresource {
     std::string name;
     std::string group;
@@ -33,13 +28,13 @@ struct Subresource {
 };
 
 std::vector<Subresource> subresources_of(const ResourceInfo& resource) {
+    const Json verbs = {"get", "patch", "update"};
     std::vector<Subresource> out;
     if (resource.has_status) {
-        out.push_back(
-            {"status", resource.group, resource.version, resource.kind, subresource_verbs()});
+        out.push_back({"status", resource.group, resource.version, resource.kind, verbs});
     }
     if (resource.scale) {
-        out.push_back({"scale", "autoscaling", "v1", "Scale", subresource_verbs()});
+        out.push_back({"scale", "autoscaling", "v1", "Scale", verbs});
     }
     if (resource.store_name() == "pods") {
         out.push_back({"eviction", "policy", "v1", "Eviction", Json{"create"}});
@@ -70,16 +65,20 @@ Json group_entry(const std::string& group, const std::vector<std::string>& versi
         {"name", group}, {"versions", std::move(list)}, {"preferredVersion", std::move(preferred)}};
 }
 
-Json list_entry(const ResourceInfo& resource) {
-    Json entry = {{"name", resource.plural},           {"singularName", resource.singular},
-                  {"namespaced", resource.namespaced}, {"kind", resource.kind},
-                  {"verbs", verbs_of(resource)},       {"storageVersionHash", ""}};
+void add_aliases(const ResourceInfo& resource, Json& entry) {
     if (!resource.short_names.empty()) {
         entry["shortNames"] = resource.short_names;
     }
     if (!resource.categories.empty()) {
         entry["categories"] = resource.categories;
     }
+}
+
+Json list_entry(const ResourceInfo& resource) {
+    Json entry = {{"name", resource.plural},           {"singularName", resource.singular},
+                  {"namespaced", resource.namespaced}, {"kind", resource.kind},
+                  {"verbs", verbs_of(resource)},       {"storageVersionHash", ""}};
+    add_aliases(resource, entry);
     return entry;
 }
 
@@ -91,21 +90,12 @@ Json aggregated_entry(const ResourceInfo& resource) {
         {"scope", resource.namespaced ? "Namespaced" : "Cluster"},
         {"singularResource", resource.singular},
         {"verbs", verbs_of(resource)}};
-    if (!resource.short_names.empty()) {
-        entry["shortNames"] = resource.short_names;
-    }
-    if (!resource.categories.empty()) {
-        entry["categories"] = resource.categories;
-    }
-    Json below = Json::array();
+    add_aliases(resource, entry);
     for (const Subresource& sub : subresources_of(resource)) {
-        below.push_back(
+        entry["subresources"].push_back(
             {{"subresource", sub.name},
              {"responseKind", {{"group", sub.group}, {"version", sub.version}, {"kind", sub.kind}}},
              {"verbs", sub.verbs}});
-    }
-    if (!below.empty()) {
-        entry["subresources"] = std::move(below);
     }
     return entry;
 }

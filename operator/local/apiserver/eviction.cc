@@ -68,13 +68,12 @@ bool forbids(const Json& budget, const std::vector<JsonPtr>& pods, const Json& l
     }
     std::int64_t total = 0;
     std::int64_t left = 0;
+    const std::string leaving_uid = text_at(leaving, {"metadata", "uid"});
     for (const JsonPtr& pod : pods) {
-        const bool counts = is_selected(*pod);
-        total += counts ? 1 : 0;
-        left += counts && is_healthy(*pod) &&
-                        text_at(*pod, {"metadata", "uid"}) != text_at(leaving, {"metadata", "uid"})
-                    ? 1
-                    : 0;
+        if (is_selected(*pod)) {
+            ++total;
+            left += is_healthy(*pod) && text_at(*pod, {"metadata", "uid"}) != leaving_uid ? 1 : 0;
+        }
     }
     const Json& at_least = value_at(budget, {"spec", "minAvailable"});
     const Json& at_most = value_at(budget, {"spec", "maxUnavailable"});
@@ -91,7 +90,7 @@ ApiResult<ApiOutcome> ApiCore::evict(Call& call) {
     const DeleteRequest options = API_TRY(read_delete_options(call));
     request.dry_run = request.dry_run || options.dry_run;
     const std::string& space = call.path.name_space;
-    const JsonPtr pod = x_store.find({call.resource->store_name(), space, call.path.name});
+    const JsonPtr pod = x_store.find(call.key());
     // A pod that never ran, or has ended, is missed by nobody.
     if (pod && text_at(*pod, {"status", "phase"}) == "Running") {
         const std::vector<JsonPtr> pods = x_store.list(call.resource->store_name(), space);

@@ -37,6 +37,13 @@ std::map<std::string, const Json*> items_of(const ListShape& shape, const Json& 
     return out;
 }
 
+// An item of a set or of a keyed list, with the fields below it.
+FieldSet item_fields(const Json& item, const ShapeContext& at, const ListShape& shape) {
+    FieldSet out = shape.kind == ListShape::Kind::map ? FieldSet::of(item, at.item()) : FieldSet();
+    out.member = true;
+    return out;
+}
+
 FieldSet changed_list(const Json& before, const Json& after, const ShapeContext& at,
                       const ListShape& shape) {
     FieldSet out;
@@ -46,9 +53,7 @@ FieldSet changed_list(const Json& before, const Json& after, const ShapeContext&
         auto found = old_items.find(element);
         FieldSet below;
         if (found == old_items.end()) {
-            below =
-                shape.kind == ListShape::Kind::map ? FieldSet::of(*item, at.item()) : FieldSet();
-            below.member = true;
+            below = item_fields(*item, at, shape);
         } else if (shape.kind == ListShape::Kind::map) {
             below = FieldSet::changed(*found->second, *item, at.item());
         }
@@ -58,17 +63,9 @@ FieldSet changed_list(const Json& before, const Json& after, const ShapeContext&
     }
     for (const auto& [element, item] : old_items) {
         if (!new_items.contains(element)) {
-            out.children[element] =
-                shape.kind == ListShape::Kind::map ? FieldSet::of(*item, at.item()) : FieldSet();
-            out.children[element].member = true;
+            out.children[element] = item_fields(*item, at, shape);
         }
     }
-    return out;
-}
-
-FieldSet leaf() {
-    FieldSet out;
-    out.member = true;
     return out;
 }
 
@@ -80,11 +77,10 @@ std::string item_element(const ListShape& shape, const nlohmann::json& item) {
 }
 
 FieldSet FieldSet::from_json(const nlohmann::json& fields) {
-    FieldSet out;
     if (!fields.is_object() || fields.empty()) {
-        out.member = true;
-        return out;
+        return {.member = true};
     }
+    FieldSet out;
     for (const auto& [key, below] : fields.items()) {
         if (key == ".") {
             out.member = true;
@@ -118,15 +114,12 @@ FieldSet FieldSet::of(const nlohmann::json& value, const ShapeContext& at) {
         const ListShape shape = list_shape(at, value);
         if (shape.kind != ListShape::Kind::atomic) {
             for (const Json& item : value) {
-                FieldSet below =
-                    shape.kind == ListShape::Kind::map ? of(item, at.item()) : FieldSet();
-                below.member = true;
-                out.children[item_element(shape, item)] = std::move(below);
+                out.children[item_element(shape, item)] = item_fields(item, at, shape);
             }
             return out;
         }
     }
-    return leaf();
+    return {.member = true};
 }
 
 FieldSet FieldSet::changed(const nlohmann::json& before, const nlohmann::json& after,
@@ -175,12 +168,8 @@ void FieldSet::remove(const FieldSet& other) {
         if (below.member) {
             found->second.member = false;
         }
-        if (below.member && below.children.empty()) {
-            children.erase(found);
-            continue;
-        }
         found->second.remove(below);
-        if (found->second.empty()) {
+        if ((below.member && below.children.empty()) || found->second.empty()) {
             children.erase(found);
         }
     }
@@ -210,12 +199,6 @@ void FieldSet::each(const std::function<void(const std::string&)>& visit,
     for (const auto& [key, below] : children) {
         below.each(visit, prefix + shown_element(key));
     }
-}
-
-bool FieldSet::has_member_below() const {
-    return std::ranges::any_of(children, [](const auto& entry) {
-        return entry.second.member || entry.second.has_member_below();
-    });
 }
 
 nlohmann::json managed_part(const nlohmann::json& object) {

@@ -33,7 +33,6 @@ struct FieldSet {
     // Members only, in order, as paths for people: ".spec.ports[name=\"a\"].port".
     void each(const std::function<void(const std::string&)>& visit,
               const std::string& prefix = "") const;
-    bool has_member_below() const;
 };
 
 // The part of a managed object that field sets cover: without apiVersion, kind and the server's own metadata.

@@ -94,17 +94,20 @@ void GarbageCollector::examine(const ObjectKey& key, WallTime now) {
         if (waits && dependents.empty()) {
             x_writer.drop_finalizer(key, "foregroundDeletion");
         } else if (waits) {
-            for (const ObjectKey& dependent : dependents) {
-                const JsonPtr below = x_store.find(dependent);
-                if (below && !is_being_deleted(*below)) {
-                    remove(dependent, now);
-                }
-            }
+            remove_all(dependents, now);
         }
         if (key.resource == "namespaces") {
-            empty_namespace(key, now);
+            remove_all(x_store.keys_in_namespace(key.name), now);
+            if (x_store.keys_in_namespace(key.name).empty()) {
+                x_writer.drop_finalizer(key, "kubernetes");
+            }
         } else if (key.resource == "customresourcedefinitions.apiextensions.k8s.io") {
-            empty_definition(key, *object, now);
+            const std::string store_name = text_at(*object, {"spec", "names", "plural"}) + "." +
+                                           text_at(*object, {"spec", "group"});
+            remove_all(x_store.keys(store_name, ""), now);
+            if (x_store.keys(store_name, "").empty()) {
+                x_writer.drop_finalizer(key, "customresourcecleanup.apiextensions.k8s.io");
+            }
         }
         return;
     }
@@ -118,31 +121,12 @@ void GarbageCollector::examine(const ObjectKey& key, WallTime now) {
     }
 }
 
-void GarbageCollector::empty_namespace(const ObjectKey& key, WallTime now) {
-    const std::vector<ObjectKey> inside = x_store.keys_in_namespace(key.name);
-    for (const ObjectKey& one : inside) {
-        const JsonPtr object = x_store.find(one);
+void GarbageCollector::remove_all(const std::vector<ObjectKey>& keys, WallTime now) {
+    for (const ObjectKey& key : keys) {
+        const JsonPtr object = x_store.find(key);
         if (object && !is_being_deleted(*object)) {
-            remove(one, now);
+            remove(key, now);
         }
-    }
-    if (x_store.keys_in_namespace(key.name).empty()) {
-        x_writer.drop_finalizer(key, "kubernetes");
-    }
-}
-
-void GarbageCollector::empty_definition(const ObjectKey& key, const nlohmann::json& definition,
-                                        WallTime now) {
-    const std::string store_name = text_at(definition, {"spec", "names", "plural"}) + "." +
-                                   text_at(definition, {"spec", "group"});
-    for (const ObjectKey& one : x_store.keys(store_name, "")) {
-        const JsonPtr object = x_store.find(one);
-        if (object && !is_being_deleted(*object)) {
-            remove(one, now);
-        }
-    }
-    if (x_store.keys(store_name, "").empty()) {
-        x_writer.drop_finalizer(key, "customresourcecleanup.apiextensions.k8s.io");
     }
 }
 

@@ -24,8 +24,8 @@ class GarbageCollector {
  private:
     void note(const Change& change);
     void examine(const ObjectKey& key, WallTime now);
-    void empty_namespace(const ObjectKey& key, WallTime now);
-    void empty_definition(const ObjectKey& key, const nlohmann::json& definition, WallTime now);
+    // Deletes those of the objects that are not being deleted yet.
+    void remove_all(const std::vector<ObjectKey>& keys, WallTime now);
     void remove(const ObjectKey& key, WallTime now);
 
     Store& x_store;

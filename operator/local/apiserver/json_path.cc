@@ -25,10 +25,8 @@ std::string_view unquoted(std::string_view text) {
 }
 
 std::optional<Step> bracket_step(std::string_view inside) {
-    Step step;
     if (inside == "*") {
-        step.kind = Step::Kind::all;
-        return step;
+        return Step{.kind = Step::Kind::all};
     }
     if (inside.starts_with("?(") && inside.ends_with(')')) {
         inside = inside.substr(2, inside.size() - 3);
@@ -37,16 +35,13 @@ std::optional<Step> bracket_step(std::string_view inside) {
         if (equals == std::string_view::npos || !left.starts_with("@.")) {
             return std::nullopt;
         }
-        step.kind = Step::Kind::filter;
-        step.field = left.substr(2);
-        step.value = unquoted(trim_text(inside.substr(equals + 2), " "));
-        return step;
+        const std::string_view right = unquoted(trim_text(inside.substr(equals + 2), " "));
+        return Step{Step::Kind::filter, std::string(left.substr(2)), std::string(right)};
     }
     if (inside.starts_with('\'') || inside.starts_with('"')) {
-        step.field = unquoted(inside);
-        return step;
+        return Step{.field = std::string(unquoted(inside))};
     }
-    step.kind = Step::Kind::index;
+    Step step{.kind = Step::Kind::index};
     const auto read = std::from_chars(inside.data(), inside.data() + inside.size(), step.index);
     return read.ec == std::errc() ? std::optional(step) : std::nullopt;
 }
@@ -81,10 +76,8 @@ std::optional<std::vector<Step>> parse(std::string_view path) {
             path.remove_prefix(escaped ? 2 : 1);
         }
         if (!name.empty()) {
-            Step step;
-            step.kind = name == "*" ? Step::Kind::all : Step::Kind::field;
-            step.field = std::move(name);
-            steps.push_back(std::move(step));
+            steps.push_back(
+                {.kind = name == "*" ? Step::Kind::all : Step::Kind::field, .field = name});
         }
     }
     return steps;

@@ -11,31 +11,21 @@ using kube::text_at;
 using kube::value_at;
 
 // Lists of built-in kinds with their keys, as the API reference gives them ("patch merge key").
-struct KnownList {
-    std::string_view field;
-    std::vector<std::string> keys;
-    std::vector<std::string> defaults;
-};
-
-const std::vector<KnownList>& known_lists() {
-    static const std::vector<KnownList> lists = {
-        {"containers", {"name"}, {""}},
-        {"initContainers", {"name"}, {""}},
-        {"ephemeralContainers", {"name"}, {""}},
-        {"env", {"name"}, {""}},
-        {"volumes", {"name"}, {""}},
-        {"volumeMounts", {"mountPath"}, {""}},
-        {"volumeDevices", {"devicePath"}, {""}},
-        {"conditions", {"type"}, {""}},
-        {"ownerReferences", {"uid"}, {""}},
-        {"imagePullSecrets", {"name"}, {""}},
-        {"secrets", {"name"}, {""}},
-        {"hostAliases", {"ip"}, {""}},
-        {"podIPs", {"ip"}, {""}},
-        {"topologySpreadConstraints", {"topologyKey", "whenUnsatisfiable"}, {"", ""}},
-    };
-    return lists;
-}
+constexpr auto kMergeKeys = std::to_array<std::pair<std::string_view, const char*>>({
+    {"containers", "name"},
+    {"initContainers", "name"},
+    {"ephemeralContainers", "name"},
+    {"env", "name"},
+    {"volumes", "name"},
+    {"volumeMounts", "mountPath"},
+    {"volumeDevices", "devicePath"},
+    {"conditions", "type"},
+    {"ownerReferences", "uid"},
+    {"imagePullSecrets", "name"},
+    {"secrets", "name"},
+    {"hostAliases", "ip"},
+    {"podIPs", "ip"},
+});
 
 ListShape ports_shape(const nlohmann::json& list) {
     const bool container = std::ranges::any_of(list, [](const nlohmann::json& port) {
@@ -111,9 +101,12 @@ ListShape list_shape(const ShapeContext& at, const nlohmann::json& list) {
     if (at.field == "ports") {
         return ports_shape(list);
     }
-    for (const KnownList& known : known_lists()) {
-        if (known.field == at.field) {
-            return {ListShape::Kind::map, known.keys, known.defaults};
+    if (at.field == "topologySpreadConstraints") {
+        return {ListShape::Kind::map, {"topologyKey", "whenUnsatisfiable"}, {"", ""}};
+    }
+    for (const auto& [field, key] : kMergeKeys) {
+        if (field == at.field) {
+            return {ListShape::Kind::map, {key}, {""}};
         }
     }
     return {};

@@ -69,13 +69,8 @@ Entry& entry_of(std::vector<Entry>& entries, const FieldWriter& writer, const ch
             return entry;
         }
     }
-    entries.push_back({writer.manager,
-                       operation,
-                       writer.api_version,
-                       writer.subresource,
-                       to_iso8601(writer.now),
-                       {}});
-    return entries.back();
+    return entries.emplace_back(writer.manager, operation, writer.api_version, writer.subresource,
+                                to_iso8601(writer.now), FieldSet());
 }
 
 // Joins the two oldest entries of Update until few enough are left.
@@ -136,17 +131,21 @@ Json merge_applied(const Json& live, const Json& applied, const ShapeContext& at
     return out;
 }
 
+const FieldSet& fields_below(const FieldSet& set, const std::string& element) {
+    static const FieldSet nothing;
+    const auto found = set.children.find(element);
+    return found == set.children.end() ? nothing : found->second;
+}
+
 // Takes away the fields of a set. Objects and lists that become empty by it go too.
 void remove_fields(Json& value, const FieldSet& gone, const FieldSet& kept, const ShapeContext& at);
 
 void remove_items(Json& list, const FieldSet& gone, const FieldSet& kept, const ShapeContext& at) {
     const ListShape shape = list_shape(at, list);
-    static const FieldSet nothing;
     for (auto it = list.begin(); it != list.end();) {
         const std::string element = item_element(shape, *it);
         auto found = gone.children.find(element);
-        auto keep = kept.children.find(element);
-        const FieldSet& kept_below = keep == kept.children.end() ? nothing : keep->second;
+        const FieldSet& kept_below = fields_below(kept, element);
         if (found == gone.children.end()) {
             ++it;
         } else if (found->second.member && kept_below.empty()) {
@@ -160,7 +159,6 @@ void remove_items(Json& list, const FieldSet& gone, const FieldSet& kept, const 
 
 void remove_fields(Json& value, const FieldSet& gone, const FieldSet& kept,
                    const ShapeContext& at) {
-    static const FieldSet nothing;
     if (value.is_array()) {
         remove_items(value, gone, kept, at);
         return;
@@ -174,8 +172,7 @@ void remove_fields(Json& value, const FieldSet& gone, const FieldSet& kept,
             continue;
         }
         const std::string key = element.substr(2);
-        auto keep = kept.children.find(element);
-        const FieldSet& kept_below = keep == kept.children.end() ? nothing : keep->second;
+        const FieldSet& kept_below = fields_below(kept, element);
         if (below.member && kept_below.empty()) {
             value.erase(key);
             continue;
@@ -188,9 +185,7 @@ void remove_fields(Json& value, const FieldSet& gone, const FieldSet& kept,
 }
 
 ApiError conflict_error(const std::vector<std::pair<std::string, const Entry*>>& conflicts) {
-    ApiError error;
-    error.code = 409;
-    error.reason = "Conflict";
+    ApiError error{.code = 409, .reason = "Conflict"};
     std::map<std::string, std::vector<std::string>> by_owner;
     for (const auto& [path, owner] : conflicts) {
         const std::string who =
@@ -255,7 +250,7 @@ ApiResult<nlohmann::json> apply_configuration(const nlohmann::json& live,
                                               const ShapeContext& shape) {
     const Json live_part = live.is_null() ? Json::object() : managed_part(live);
     const Json applied_part = managed_part(applied);
-    std::vector<Entry> entries = live.is_null() ? std::vector<Entry>() : read_entries(live);
+    std::vector<Entry> entries = read_entries(live);
     const FieldSet wanted = FieldSet::of(applied_part, shape);
     const Json result_part = merge_applied(live_part, applied_part, shape);
     const FieldSet differing =

@@ -74,12 +74,7 @@ ObjectFiles::ObjectFiles(runtime::Runtime& runtime, std::string directory,
     : x_runtime(runtime),
       x_directory(std::move(directory)),
       x_lock(std::move(lock)),
-      x_lane(runtime.disk.new_lane()),
-      x_alive(std::make_shared<bool>(true)) {}
-
-ObjectFiles::~ObjectFiles() {
-    *x_alive = false;
-}
+      x_lane(runtime.disk.new_lane()) {}
 
 Result<std::unique_ptr<ObjectFiles>> ObjectFiles::open(runtime::Runtime& runtime,
                                                        const std::string& directory) {
@@ -198,11 +193,7 @@ void ObjectFiles::take(const Change& change) {
     if (!x_writing) {
         x_writing = true;
         // The other changes of this turn join the batch.
-        x_runtime.loop.at_turn_end([this, alive = x_alive] {
-            if (*alive) {
-                write_next();
-            }
-        });
+        x_runtime.loop.at_turn_end(x_life.guard([this] { write_next(); }));
     }
 }
 
@@ -227,11 +218,7 @@ void ObjectFiles::write_next() {
         [batch, &files = x_runtime.files, directory = x_directory] {
             batch->result = batch->write(files, directory);
         },
-        [this, batch, alive = x_alive] {
-            if (*alive) {
-                finish(*batch);
-            }
-        });
+        x_life.guard([this, batch] { finish(*batch); }));
 }
 
 void ObjectFiles::finish(const Batch& batch) {
@@ -257,13 +244,8 @@ void ObjectFiles::when_durable(std::uint64_t revision,
 }
 
 void ObjectFiles::answer_waiters() {
-    std::deque<Waiter> waiting = std::exchange(x_waiters, {});
-    for (Waiter& waiter : waiting) {
-        if (waiter.revision <= x_durable || !x_failure) {
-            waiter.then(x_failure);
-        } else {
-            x_waiters.push_back(std::move(waiter));
-        }
+    for (Waiter& waiter : std::exchange(x_waiters, {})) {
+        when_durable(waiter.revision, std::move(waiter.then));
     }
 }
 

@@ -9,6 +9,7 @@
 #include <memory>
 #include <string>
 
+#include "lib/runtime/life.h"
 #include "lib/runtime/runtime.h"
 #include "operator/local/apiserver/store.h"
 
@@ -19,7 +20,6 @@ class ObjectFiles {
     // Takes the directory's lock. Errors: busy when another process has it, io_error.
     static Result<std::unique_ptr<ObjectFiles>> open(runtime::Runtime& runtime,
                                                      const std::string& directory);
-    ~ObjectFiles();
 
     // Reads everything back into an empty store and continues its numbering. Lines that hold no object are left out, and the log as it
     // was is kept as "log.bad". Afterwards every change of the store is written.
@@ -61,7 +61,7 @@ class ObjectFiles {
         0;  // revisions up to here may be used without writing the reservation again
     bool x_writing = false;
     Status x_failure;
-    std::shared_ptr<bool> x_alive;
+    runtime::Life x_life;
 };
 
 }  // namespace millrace::kube_operator::local

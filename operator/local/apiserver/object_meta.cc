@@ -45,6 +45,13 @@ bool is_path_segment(std::string_view text) {
            text.find_first_of("/%") == std::string_view::npos;
 }
 
+bool is_label_value(std::string_view text) {
+    return text.empty() || (text.size() <= kLabelMax && alphanumeric(text.front()) &&
+                            alphanumeric(text.back()) && std::ranges::all_of(text, [](char c) {
+                                return alphanumeric(c) || c == '-' || c == '_' || c == '.';
+                            }));
+}
+
 bool is_qualified(std::string_view text) {
     const std::size_t slash = text.find('/');
     if (slash != std::string_view::npos) {
@@ -53,17 +60,7 @@ bool is_qualified(std::string_view text) {
         }
         text.remove_prefix(slash + 1);
     }
-    return !text.empty() && text.size() <= kLabelMax && alphanumeric(text.front()) &&
-           alphanumeric(text.back()) && std::ranges::all_of(text, [](char c) {
-               return alphanumeric(c) || c == '-' || c == '_' || c == '.';
-           });
-}
-
-bool is_label_value(std::string_view text) {
-    return text.empty() || (text.size() <= kLabelMax && alphanumeric(text.front()) &&
-                            alphanumeric(text.back()) && std::ranges::all_of(text, [](char c) {
-                                return alphanumeric(c) || c == '-' || c == '_' || c == '.';
-                            }));
+    return !text.empty() && is_label_value(text);
 }
 
 void check_labels(const Json& labels, Causes& causes) {

@@ -64,24 +64,18 @@ ApiResult<JsonPtr> ObjectWriter::mark_deleted(const WriteRequest& request, const
 ApiResult<JsonPtr> ObjectWriter::remove(const WriteRequest& request, const DeleteRequest& options) {
     const JsonPtr live = API_TRY(live_object(request));
     const std::string uid = text_at(*live, {"metadata", "uid"});
-    if (!options.uid.empty() && options.uid != uid) {
-        return refuse(conflict(
-            request.resource->subject(request.name),
-            fmt::format("Precondition failed: UID in precondition: {}, UID in object meta: {}",
-                        options.uid, uid)));
-    }
+    API_TRY(check_uid(request, *live, options.uid));
     const std::string version = text_at(*live, {"metadata", "resourceVersion"});
     if (!options.resource_version.empty() && options.resource_version != version) {
         return refuse(
-            conflict(request.resource->subject(request.name),
+            conflict(request.subject(),
                      fmt::format("Precondition failed: ResourceVersion in precondition: {}, "
                                  "ResourceVersion in object meta: {}",
                                  options.resource_version, version)));
     }
     if (request.resource->store_name() == "namespaces" &&
         (request.name == "default" || request.name.starts_with("kube-"))) {
-        return refuse(forbidden(request.resource->subject(request.name),
-                                "this namespace may not be deleted"));
+        return refuse(forbidden(request.subject(), "this namespace may not be deleted"));
     }
     Json next = *live;
     if (options.propagation == Propagation::foreground && !x_store.dependents(uid).empty()) {
@@ -97,7 +91,7 @@ ApiResult<JsonPtr> ObjectWriter::remove(const WriteRequest& request, const Delet
     if (request.dry_run) {
         return live;
     }
-    return x_store.erase({request.resource->store_name(), request.name_space, request.name});
+    return x_store.erase(request.key());
 }
 
 void ObjectWriter::release_dependents(const std::string& owner_uid) {

@@ -20,9 +20,6 @@ using Json = nlohmann::json;
 using kube::text_at;
 using kube::value_at;
 
-constexpr const char* kModified =
-    "the object has been modified; please apply your changes to the latest version and try again";
-
 ShapeContext shape_of(const ResourceInfo& resource) {
     return resource.custom ? ShapeContext{resource.schema.get(), "", false}
                            : ShapeContext{nullptr, "", true};
@@ -74,21 +71,37 @@ const Json& or_null(const JsonPtr& object) {
     return object ? *object : kNull;
 }
 
-void drop_nulls(Json& managed) {
-    if (managed.is_null() || (managed.is_array() && managed.empty())) {
-        managed = nullptr;
+// Rejects a write that names a resource version other than that of the live object.
+ApiStatus check_unmodified(const WriteRequest& request, const Json& live, const Json& sent) {
+    const std::string seen = text_at(sent, {"metadata", "resourceVersion"});
+    if (!seen.empty() && seen != text_at(live, {"metadata", "resourceVersion"})) {
+        return refuse(conflict(
+            request.subject(),
+            "the object has been modified; please apply your changes to the latest version and try again"));
     }
+    return {};
 }
 
 }  // namespace
 
 ApiResult<JsonPtr> ObjectWriter::live_object(const WriteRequest& request) const {
-    const JsonPtr live =
-        x_store.find({request.resource->store_name(), request.name_space, request.name});
+    const JsonPtr live = x_store.find(request.key());
     if (!live) {
-        return refuse(not_found(request.resource->subject(request.name)));
+        return refuse(not_found(request.subject()));
     }
     return live;
+}
+
+ApiStatus ObjectWriter::check_uid(const WriteRequest& request, const nlohmann::json& live,
+                                  const std::string& uid) {
+    const std::string own = text_at(live, {"metadata", "uid"});
+    if (!uid.empty() && uid != own) {
+        return refuse(conflict(
+            request.subject(),
+            fmt::format("Precondition failed: UID in precondition: {}, UID in object meta: {}", uid,
+                        own)));
+    }
+    return {};
 }
 
 ApiStatus ObjectWriter::check_namespace(const WriteRequest& request) const {
@@ -101,7 +114,7 @@ ApiStatus ObjectWriter::check_namespace(const WriteRequest& request) const {
     }
     if (is_being_deleted(*space)) {
         return refuse(forbidden(
-            request.resource->subject(request.name),
+            request.subject(),
             fmt::format(
                 "unable to create new content in namespace {} because it is being terminated",
                 request.name_space)));
@@ -190,20 +203,14 @@ ApiResult<JsonPtr> ObjectWriter::write(const WriteRequest& request, const JsonPt
     const bool waits_for_pod =
         request.resource->kind == "Pod" &&
         kube::number_at(next, {"metadata", "deletionGracePeriodSeconds"}) > 0;
-    if (live && is_being_deleted(next) && !has_finalizers(next) && !waits_for_pod) {
-        Result<JsonPtr> last = x_store.put(key, std::move(next));
-        if (!last) {
-            return refuse(too_large(last.error().message));
-        }
-        return x_store.erase(key);
-    }
+    const bool is_last = live && is_being_deleted(next) && !has_finalizers(next) && !waits_for_pod;
     Result<JsonPtr> stored = x_store.put(key, std::move(next));
     if (!stored) {
         return refuse(stored.error().code == Errc::too_large
                           ? too_large(stored.error().message)
                           : too_many_requests(stored.error().message));
     }
-    return *stored;
+    return is_last ? x_store.erase(key) : *stored;
 }
 
 ApiResult<JsonPtr> ObjectWriter::commit(const WriteRequest& request, const JsonPtr& live,
@@ -239,8 +246,8 @@ ApiResult<JsonPtr> ObjectWriter::commit(const WriteRequest& request, const JsonP
                       {request.manager, resource.api_version(), request.subresource, request.now},
                       shape_of(resource));
     }
-    drop_nulls(next["metadata"]["managedFields"]);
-    if (next["metadata"]["managedFields"].is_null()) {
+    if (const Json& managed = next["metadata"]["managedFields"];
+        managed.is_null() || managed == Json::array()) {
         next["metadata"].erase("managedFields");
     }
     const auto checked = std::make_shared<Json>(std::move(next));
@@ -273,8 +280,8 @@ ApiResult<JsonPtr> ObjectWriter::create(const WriteRequest& request, nlohmann::j
     } else {
         metadata.erase("namespace");
     }
-    if (x_store.find({request.resource->store_name(), request.name_space, named.name})) {
-        return refuse(already_exists(request.resource->subject(named.name)));
+    if (x_store.find(named.key())) {
+        return refuse(already_exists(named.subject()));
     }
     if (!text_at(object, {"metadata", "resourceVersion"}).empty()) {
         return refuse(bad_request("resourceVersion should not be set on objects to be created"));
@@ -285,30 +292,18 @@ ApiResult<JsonPtr> ObjectWriter::create(const WriteRequest& request, nlohmann::j
 ApiResult<JsonPtr> ObjectWriter::replace(const WriteRequest& request, nlohmann::json object) {
     const JsonPtr live = API_TRY(live_object(request));
     if (request.subresource == "scale") {
-        const std::string seen = text_at(object, {"metadata", "resourceVersion"});
-        if (!seen.empty() && seen != text_at(*live, {"metadata", "resourceVersion"})) {
-            return refuse(conflict(request.resource->subject(request.name), kModified));
-        }
+        API_TRY(check_unmodified(request, *live, object));
         Json scaled = API_TRY(with_scale(*request.resource, *live, object));
         return commit(request, live, std::move(scaled), false);
     }
     API_TRY(check_identity(request, object));
-    const std::string seen = text_at(object, {"metadata", "resourceVersion"});
-    if (request.resource->custom && seen.empty()) {
+    if (request.resource->custom && text_at(object, {"metadata", "resourceVersion"}).empty()) {
         return refuse(invalid(
-            request.resource->subject(request.name),
+            request.subject(),
             {invalid_value("metadata.resourceVersion", 0, "must be specified for an update")}));
     }
-    const std::string uid = text_at(object, {"metadata", "uid"});
-    if (!uid.empty() && uid != text_at(*live, {"metadata", "uid"})) {
-        return refuse(conflict(
-            request.resource->subject(request.name),
-            fmt::format("Precondition failed: UID in precondition: {}, UID in object meta: {}", uid,
-                        text_at(*live, {"metadata", "uid"}))));
-    }
-    if (!seen.empty() && seen != text_at(*live, {"metadata", "resourceVersion"})) {
-        return refuse(conflict(request.resource->subject(request.name), kModified));
-    }
+    API_TRY(check_uid(request, *live, text_at(object, {"metadata", "uid"})));
+    API_TRY(check_unmodified(request, *live, object));
     object["metadata"]["name"] = request.name;
     if (request.resource->namespaced) {
         object["metadata"]["namespace"] = request.name_space;
@@ -355,23 +350,16 @@ ApiResult<JsonPtr> ObjectWriter::apply(const WriteRequest& request, const nlohma
     if (!value_at(applied, {"metadata", "managedFields"}).is_null()) {
         return refuse(bad_request("metadata.managedFields must be nil"));
     }
-    const JsonPtr live =
-        x_store.find({request.resource->store_name(), request.name_space, request.name});
+    const JsonPtr live = x_store.find(request.key());
     if (!live && !request.subresource.empty()) {
-        return refuse(not_found(request.resource->subject(request.name)));
+        return refuse(not_found(request.subject()));
     }
     Json part = applied;
     part["metadata"]["name"] = request.name;
     if (request.resource->namespaced) {
         part["metadata"]["namespace"] = request.name_space;
     }
-    const std::string seen = text_at(applied, {"metadata", "resourceVersion"});
-    if (live && !seen.empty() && seen != text_at(*live, {"metadata", "resourceVersion"})) {
-        return refuse(conflict(request.resource->subject(request.name), kModified));
-    }
-    if (!live) {
-        API_TRY(check_namespace(request));
-    }
+    API_TRY(live ? check_unmodified(request, *live, applied) : check_namespace(request));
     if (request.subresource == "status") {
         part = {{"metadata", {{"name", request.name}}}, {"status", value_at(applied, {"status"})}};
     } else if (request.resource->has_status) {

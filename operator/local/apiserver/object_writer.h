@@ -28,6 +28,9 @@ struct WriteRequest {
     bool dry_run = false;
     WallTime now{};
     std::vector<std::string>* warnings = nullptr;  // takes what a client should show; may be null
+
+    ObjectKey key() const { return {resource->store_name(), name_space, name}; }
+    ErrorSubject subject() const { return resource->subject(name); }
 };
 
 struct DeleteRequest {
@@ -64,10 +67,11 @@ class ObjectWriter {
         std::function<std::string(const nlohmann::json& next, const nlohmann::json* live)>;
     void set_admission(Admission admission) { x_admission = std::move(admission); }
 
-    Random& random() { return x_random; }
-
  private:
     ApiResult<JsonPtr> live_object(const WriteRequest& request) const;
+    // An empty uid matches every object.
+    static ApiStatus check_uid(const WriteRequest& request, const nlohmann::json& live,
+                               const std::string& uid);
     ApiStatus check_namespace(const WriteRequest& request) const;
     ApiStatus check_identity(const WriteRequest& request, const nlohmann::json& object) const;
     ApiStatus prune(const WriteRequest& request, nlohmann::json& object) const;

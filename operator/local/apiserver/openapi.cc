@@ -2,6 +2,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "lib/base/json.h"
 #include "operator/kube/json_text.h"
 
 namespace millrace::kube_operator::local {
@@ -38,42 +39,29 @@ Json text_field(const char* description) {
     return {{"type", "string"}, {"description", description}};
 }
 
-Json metadata_schema() {
-    const Json texts = {{"type", "object"}, {"additionalProperties", {{"type", "string"}}}};
-    Json labels = texts;
-    labels["description"] = "Keys and values that selectors look at.";
-    Json annotations = texts;
-    annotations["description"] = "Keys and values that nothing selects by.";
-    Json finalizers = {{"type", "array"},
-                       {"items", {{"type", "string"}}},
-                       {"description", "Must be empty before the object is removed."}};
-    Json owners = {
-        {"type", "array"},
-        {"items", {{"type", "object"}}},
-        {"description", "Objects this one depends on; it is removed with the last of them."}};
-    return {{"type", "object"},
-            {"description", "Metadata that every object has."},
-            {"properties",
-             {{"name", text_field("Unique within a namespace and kind.")},
-              {"generateName", text_field("A prefix; the server adds a random suffix.")},
-              {"namespace", text_field("The space names are unique in.")},
-              {"uid", text_field("Unique in time and space; set by the server.")},
-              {"resourceVersion", text_field("Changes with each write; set by the server.")},
-              {"generation",
-               {{"type", "integer"}, {"description", "Grows with each change of the spec."}}},
-              {"creationTimestamp",
-               {{"type", "string"},
-                {"format", "date-time"},
-                {"description", "When it was created; set by the server."}}},
-              {"deletionTimestamp",
-               {{"type", "string"},
-                {"format", "date-time"},
-                {"description", "Since when it is being removed; set by the server."}}},
-              {"labels", std::move(labels)},
-              {"annotations", std::move(annotations)},
-              {"finalizers", std::move(finalizers)},
-              {"ownerReferences", std::move(owners)}}}};
-}
+constexpr std::string_view kMetadataSchema = R"({
+  "type": "object",
+  "description": "Metadata that every object has.",
+  "properties": {
+    "name": {"type": "string", "description": "Unique within a namespace and kind."},
+    "generateName": {"type": "string", "description": "A prefix; the server adds a random suffix."},
+    "namespace": {"type": "string", "description": "The space names are unique in."},
+    "uid": {"type": "string", "description": "Unique in time and space; set by the server."},
+    "resourceVersion": {"type": "string",
+      "description": "Changes with each write; set by the server."},
+    "generation": {"type": "integer", "description": "Grows with each change of the spec."},
+    "creationTimestamp": {"type": "string", "format": "date-time",
+      "description": "When it was created; set by the server."},
+    "deletionTimestamp": {"type": "string", "format": "date-time",
+      "description": "Since when it is being removed; set by the server."},
+    "labels": {"type": "object", "additionalProperties": {"type": "string"},
+      "description": "Keys and values that selectors look at."},
+    "annotations": {"type": "object", "additionalProperties": {"type": "string"},
+      "description": "Keys and values that nothing selects by."},
+    "finalizers": {"type": "array", "items": {"type": "string"},
+      "description": "Must be empty before the object is removed."},
+    "ownerReferences": {"type": "array", "items": {"type": "object"},
+      "description": "Objects this one depends on; it is removed with the last of them."}}})";
 
 Json kind_schema(const ResourceInfo& resource, const std::string& reference_prefix) {
     Json schema = resource.schema ? *resource.schema : Json{{"type", "object"}};
@@ -161,7 +149,7 @@ nlohmann::json openapi_index(const ResourceRegistry& registry) {
 std::optional<nlohmann::json> openapi_v3(const ResourceRegistry& registry, const std::string& group,
                                          const std::string& version) {
     Json paths = Json::object();
-    Json schemas = {{kMetadataName, metadata_schema()}};
+    Json schemas = {{kMetadataName, json_or_null(kMetadataSchema)}};
     for (const ResourcePtr& resource : registry.all()) {
         if (resource->group == group && resource->version == version) {
             paths.update(paths_of(*resource));
@@ -188,7 +176,7 @@ std::string openapi_v2_protobuf() {
 }
 
 nlohmann::json openapi_v2(const ResourceRegistry& registry) {
-    Json definitions = {{kMetadataName, metadata_schema()}};
+    Json definitions = {{kMetadataName, json_or_null(kMetadataSchema)}};
     for (const ResourcePtr& resource : registry.all()) {
         Json schema = kind_schema(*resource, "#/definitions/");
         schema["properties"]["metadata"] = {

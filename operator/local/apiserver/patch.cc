@@ -167,13 +167,10 @@ Json merge_strategic(const Json& live, const Json& patch, const ShapeContext& at
             }
         } else if (key.starts_with('$')) {
             continue;
-        } else if (child.is_null()) {
-            out.erase(key);
-        } else if (child.is_object() && text_at(child, {"$patch"}) == "delete") {
+        } else if (child.is_null() || text_at(child, {"$patch"}) == "delete") {
             out.erase(key);
         } else {
-            out[key] = out.contains(key) ? merge_strategic(out[key], child, at.child(key))
-                                         : merge_strategic(Json(), child, at.child(key));
+            out[key] = merge_strategic(value_at(out, {key}), child, at.child(key));
         }
     }
     for (const auto& [key, child] : patch.items()) {

@@ -12,7 +12,7 @@ using Json = nlohmann::json;
 
 constexpr std::string_view kMagic{"k8s\0", 4};
 
-enum class Shape { text, base64, integer, boolean, message, text_map, base64_map, texts, messages };
+enum class Shape { text, integer, boolean, message, text_map, base64_map, texts, messages };
 
 struct Message;
 
@@ -171,9 +171,6 @@ Status read_stretch(const Field& field, std::string_view bytes, Json& out) {
         case Shape::text:
             out[field.name] = bytes;
             return {};
-        case Shape::base64:
-            out[field.name] = to_base64(bytes);
-            return {};
         case Shape::texts:
             out[field.name].push_back(bytes);
             return {};
@@ -194,18 +191,13 @@ Status read_stretch(const Field& field, std::string_view bytes, Json& out) {
     return fail(Errc::malformed, fmt::format("the protobuf field {} is no number", field.name));
 }
 
-// Absent texts travel as empty ones; they are left out, as in JSON.
-bool says_nothing(const Field& field, std::string_view bytes) {
-    return bytes.empty() && (field.shape == Shape::text || field.shape == Shape::base64);
-}
-
 Result<Json> read_message(std::string_view bytes, const Message& message) {
     Json out = Json::object();
     Cursor cursor(bytes);
     while (!cursor.at_end()) {
         const std::uint64_t tag = TRY(cursor.varint());
         const auto field = std::ranges::find(message.fields, tag >> 3, &Field::number);
-        if (field == message.fields.end()) {
+        if (field == message.fields.end() || ((tag & 7) != 0 && (tag & 7) != 2)) {
             TRY(cursor.skip(tag & 7));
         } else if ((tag & 7) == 0) {
             const std::uint64_t value = TRY(cursor.varint());
@@ -216,13 +208,12 @@ Result<Json> read_message(std::string_view bytes, const Message& message) {
             out[field->name] = field->shape == Shape::boolean
                                    ? Json(value != 0)
                                    : Json(static_cast<std::int64_t>(value));
-        } else if ((tag & 7) == 2) {
+        } else {
             const std::string_view stretch = TRY(cursor.stretch());
-            if (!says_nothing(*field, stretch)) {
+            // An absent text is sent as an empty one. It is left out, as in JSON.
+            if (!stretch.empty() || field->shape != Shape::text) {
                 TRY(read_stretch(*field, stretch, out));
             }
-        } else {
-            TRY(cursor.skip(tag & 7));
         }
     }
     return out;

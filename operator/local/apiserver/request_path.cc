@@ -114,14 +114,10 @@ BodyForm body_form(std::string_view content_type) {
     return type == "application/apply-patch+yaml" ? BodyForm::apply_patch : BodyForm::other;
 }
 
-std::string manager_of(const std::map<std::string, std::string>& query,
-                       const std::string& user_agent) {
-    auto found = query.find("fieldManager");
-    if (found != query.end() && !found->second.empty()) {
-        return found->second.substr(0, 128);
-    }
-    const std::string name = user_agent.substr(0, std::min<std::size_t>(user_agent.find('/'), 128));
-    return name.empty() ? "unknown" : name;
+std::string value_or_empty(const std::map<std::string, std::string>& values,
+                           const std::string& name) {
+    const auto found = values.find(name);
+    return found == values.end() ? std::string() : found->second;
 }
 
 }  // namespace millrace::kube_operator::local

@@ -1,10 +1,12 @@
 // URLs and headers of requests, taken apart. Pure.
 #pragma once
 
+#include <charconv>
 #include <map>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace millrace::kube_operator::local {
 
@@ -23,6 +25,19 @@ std::optional<ResourcePath> parse_resource_path(std::string_view path);
 
 std::vector<std::string> split_segments(std::string_view path);
 
+// The value of a header or of a query parameter, or an empty string if it is absent.
+std::string value_or_empty(const std::map<std::string, std::string>& values,
+                           const std::string& name);
+
+// Returns nullopt unless the whole text is a decimal number that fits the type.
+template <class Number>
+std::optional<Number> decimal_number(std::string_view text) {
+    Number value = 0;
+    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
+    return error == std::errc() && end == text.data() + text.size() ? std::optional(value)
+                                                                    : std::nullopt;
+}
+
 // The form in which a client wants its answer.
 enum class AnswerForm { json, table, partial, discovery, none };
 // The first form of an Accept header that is offered; none when nothing is.
@@ -31,9 +46,5 @@ AnswerForm choose_form(std::string_view accept);
 // What a body is, by its Content-Type.
 enum class BodyForm { json, yaml, merge_patch, json_patch, strategic_patch, apply_patch, other };
 BodyForm body_form(std::string_view content_type);
-
-// The manager of a write: fieldManager, else the user agent up to its first slash.
-std::string manager_of(const std::map<std::string, std::string>& query,
-                       const std::string& user_agent);
 
 }  // namespace millrace::kube_operator::local

@@ -67,15 +67,6 @@ ResourcePtr ResourceRegistry::find(std::string_view group, std::string_view vers
     return found == x_resources.end() ? nullptr : found->second;
 }
 
-ResourcePtr ResourceRegistry::find_kind(std::string_view group, std::string_view kind) const {
-    for (const auto& [key, resource] : x_resources) {
-        if (resource->group == group && resource->kind == kind) {
-            return resource;
-        }
-    }
-    return nullptr;
-}
-
 ResourcePtr ResourceRegistry::find_stored(std::string_view store_name) const {
     auto found = x_stored.find(store_name);
     return found == x_stored.end() ? nullptr : found->second;

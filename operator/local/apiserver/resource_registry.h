@@ -75,8 +75,6 @@ class ResourceRegistry {
     // Null when it is not served.
     ResourcePtr find(std::string_view group, std::string_view version,
                      std::string_view plural) const;
-    // Any served version of the kind; built-in kinds first.
-    ResourcePtr find_kind(std::string_view group, std::string_view kind) const;
     // The version objects are stored in, by store name.
     ResourcePtr find_stored(std::string_view store_name) const;
 

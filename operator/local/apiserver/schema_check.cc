@@ -11,46 +11,45 @@ namespace {
 
 using kube::value_at;
 
-const std::set<std::string_view>& known_keywords() {
-    static const std::set<std::string_view> words = {"type",
-                                                     "properties",
-                                                     "required",
-                                                     "items",
-                                                     "additionalProperties",
-                                                     "description",
-                                                     "title",
-                                                     "default",
-                                                     "enum",
-                                                     "format",
-                                                     "pattern",
-                                                     "minimum",
-                                                     "maximum",
-                                                     "exclusiveMinimum",
-                                                     "exclusiveMaximum",
-                                                     "multipleOf",
-                                                     "minLength",
-                                                     "maxLength",
-                                                     "minItems",
-                                                     "maxItems",
-                                                     "minProperties",
-                                                     "maxProperties",
-                                                     "uniqueItems",
-                                                     "nullable",
-                                                     "example",
-                                                     "externalDocs",
-                                                     "anyOf",
-                                                     "allOf",
-                                                     "oneOf",
-                                                     "not",
-                                                     "x-kubernetes-int-or-string",
-                                                     "x-kubernetes-preserve-unknown-fields",
-                                                     "x-kubernetes-embedded-resource",
-                                                     "x-kubernetes-list-type",
-                                                     "x-kubernetes-list-map-keys",
-                                                     "x-kubernetes-map-type",
-                                                     "x-kubernetes-validations"};
-    return words;
-}
+constexpr auto kKnownKeywords = std::to_array<std::string_view>({
+    "type",
+    "properties",
+    "required",
+    "items",
+    "additionalProperties",
+    "description",
+    "title",
+    "default",
+    "enum",
+    "format",
+    "pattern",
+    "minimum",
+    "maximum",
+    "exclusiveMinimum",
+    "exclusiveMaximum",
+    "multipleOf",
+    "minLength",
+    "maxLength",
+    "minItems",
+    "maxItems",
+    "minProperties",
+    "maxProperties",
+    "uniqueItems",
+    "nullable",
+    "example",
+    "externalDocs",
+    "anyOf",
+    "allOf",
+    "oneOf",
+    "not",
+    "x-kubernetes-int-or-string",
+    "x-kubernetes-preserve-unknown-fields",
+    "x-kubernetes-embedded-resource",
+    "x-kubernetes-list-type",
+    "x-kubernetes-list-map-keys",
+    "x-kubernetes-map-type",
+    "x-kubernetes-validations",
+});
 
 void check_list_type(const nlohmann::json& schema, const std::string& path, Causes& causes) {
     const std::string list_type = kube::text_at(schema, {"x-kubernetes-list-type"});
@@ -70,7 +69,7 @@ void check_list_type(const nlohmann::json& schema, const std::string& path, Caus
 
 void check_keywords(const nlohmann::json& schema, const std::string& path, Causes& causes) {
     for (const auto& [key, value] : schema.items()) {
-        if (!known_keywords().contains(key)) {
+        if (std::ranges::find(kKnownKeywords, key) == kKnownKeywords.end()) {
             causes.push_back(forbidden_field(path + "." + key, "must not be used in this schema"));
         }
     }

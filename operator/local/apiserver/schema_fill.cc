@@ -26,13 +26,11 @@ void prune_object(const nlohmann::json& schema, nlohmann::json& value, const std
             (path.empty() || embedded) &&
             (it.key() == "apiVersion" || it.key() == "kind" || it.key() == "metadata");
         const nlohmann::json& declared = value_at(properties, {it.key()});
-        if (head) {
-            ++it;
-        } else if (declared.is_object() || others.is_object()) {
+        if (!head && (declared.is_object() || others.is_object())) {
             prune(declared.is_object() ? declared : others, *it, child_path(path, it.key()),
                   removed);
             ++it;
-        } else if (keep) {
+        } else if (head || keep) {
             ++it;
         } else {
             if (removed.size() < kReportedMax) {

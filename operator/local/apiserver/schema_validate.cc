@@ -5,6 +5,7 @@
 
 #include "operator/kube/json_text.h"
 #include "operator/local/apiserver/schema_check.h"
+#include "operator/local/cel/cel_value.h"
 
 namespace millrace::kube_operator::local {
 namespace {
@@ -13,29 +14,11 @@ using kube::text_at;
 using kube::value_at;
 
 bool has_type(const nlohmann::json& value, std::string_view type) {
-    if (type == "object") {
-        return value.is_object();
-    }
-    if (type == "array") {
-        return value.is_array();
-    }
-    if (type == "string") {
-        return value.is_string();
-    }
-    if (type == "boolean") {
-        return value.is_boolean();
-    }
     if (type == "integer") {
         return value.is_number_integer() ||
                (value.is_number_float() && std::trunc(value.get<double>()) == value.get<double>());
     }
-    return type == "number" && value.is_number();
-}
-
-// Code points, as the API counts lengths.
-std::size_t length_of(std::string_view text) {
-    return static_cast<std::size_t>(std::ranges::count_if(
-        text, [](char c) { return (static_cast<unsigned char>(c) & 0xC0) != 0x80; }));
+    return !value.is_null() && type == value.type_name();
 }
 
 class Validation {
@@ -66,21 +49,32 @@ class Validation {
     }
 
  private:
+    void report(const std::string& path, const nlohmann::json& value, const std::string& rule) {
+        x_causes.push_back(invalid_value(path, value, path + " in body " + rule));
+    }
+
+    // maxItems and minItems, or maxProperties and minProperties.
+    void count(const nlohmann::json& max, const nlohmann::json& min, std::size_t size,
+               const char* unit, const std::string& path) {
+        if (max.is_number() && size > max.get<std::size_t>()) {
+            x_causes.push_back(too_many(path, size, max.get<std::size_t>()));
+        }
+        if (min.is_number() && size < min.get<std::size_t>()) {
+            report(path, size,
+                   fmt::format("should have at least {} {}", min.get<std::size_t>(), unit));
+        }
+    }
+
     bool type_fits(const nlohmann::json& schema, const nlohmann::json& value,
                    const std::string& path) {
-        if (kube::flag_at(schema, {"x-kubernetes-int-or-string"})) {
-            if (!value.is_string() && !value.is_number_integer()) {
-                x_causes.push_back(wrong_type(path, value, "integer,string"));
-                return false;
-            }
-            return true;
-        }
-        const std::string type = text_at(schema, {"type"});
-        if (!type.empty() && !has_type(value, type)) {
+        const bool either = kube::flag_at(schema, {"x-kubernetes-int-or-string"});
+        const std::string type = either ? "integer,string" : text_at(schema, {"type"});
+        const bool good = either ? value.is_string() || value.is_number_integer()
+                                 : type.empty() || has_type(value, type);
+        if (!good) {
             x_causes.push_back(wrong_type(path, value, type));
-            return false;
         }
-        return true;
+        return good;
     }
 
     void enumeration(const nlohmann::json& schema, const nlohmann::json& value,
@@ -98,24 +92,20 @@ class Validation {
 
     void text(const nlohmann::json& schema, const nlohmann::json& value, const std::string& path) {
         const auto& content = value.get_ref<const std::string&>();
-        const std::size_t length = length_of(content);
+        const std::size_t length = code_points(content);
         if (const nlohmann::json& max = value_at(schema, {"maxLength"});
             max.is_number() && length > max.get<std::size_t>()) {
             x_causes.push_back(too_long(path, max.get<std::size_t>()));
         }
         if (const nlohmann::json& min = value_at(schema, {"minLength"});
             min.is_number() && length < min.get<std::size_t>()) {
-            x_causes.push_back(
-                invalid_value(path, value,
-                              fmt::format("{} in body should be at least {} chars long", path,
-                                          min.get<std::size_t>())));
+            report(path, value,
+                   fmt::format("should be at least {} chars long", min.get<std::size_t>()));
         }
         if (const nlohmann::json& pattern = value_at(schema, {"pattern"}); pattern.is_string()) {
             const RE2 compiled(pattern.get<std::string>(), RE2::Quiet);
             if (compiled.ok() && !RE2::PartialMatch(content, compiled)) {
-                x_causes.push_back(invalid_value(
-                    path, value,
-                    fmt::format("{} in body should match '{}'", path, pattern.get<std::string>())));
+                report(path, value, fmt::format("should match '{}'", pattern.get<std::string>()));
             }
         }
     }
@@ -128,41 +118,29 @@ class Validation {
         if (min.is_number()) {
             const bool exclusive = kube::flag_at(schema, {"exclusiveMinimum"});
             if (number < min.get<double>() || (exclusive && number == min.get<double>())) {
-                x_causes.push_back(invalid_value(
-                    path, value,
-                    fmt::format("{} in body should be greater than {}{}", path,
-                                exclusive ? "" : "or equal to ", kube::to_text(min))));
+                report(path, value,
+                       fmt::format("should be greater than {}{}", exclusive ? "" : "or equal to ",
+                                   kube::to_text(min)));
             }
         }
         if (max.is_number()) {
             const bool exclusive = kube::flag_at(schema, {"exclusiveMaximum"});
             if (number > max.get<double>() || (exclusive && number == max.get<double>())) {
-                x_causes.push_back(invalid_value(
-                    path, value,
-                    fmt::format("{} in body should be less than {}{}", path,
-                                exclusive ? "" : "or equal to ", kube::to_text(max))));
+                report(path, value,
+                       fmt::format("should be less than {}{}", exclusive ? "" : "or equal to ",
+                                   kube::to_text(max)));
             }
         }
         if (const nlohmann::json& step = value_at(schema, {"multipleOf"});
             step.is_number() && step.get<double>() > 0 &&
             std::fmod(number, step.get<double>()) != 0) {
-            x_causes.push_back(invalid_value(
-                path, value,
-                fmt::format("{} in body should be a multiple of {}", path, kube::to_text(step))));
+            report(path, value, fmt::format("should be a multiple of {}", kube::to_text(step)));
         }
     }
 
     void list(const nlohmann::json& schema, const nlohmann::json& value, const std::string& path) {
-        if (const nlohmann::json& max = value_at(schema, {"maxItems"});
-            max.is_number() && value.size() > max.get<std::size_t>()) {
-            x_causes.push_back(too_many(path, value.size(), max.get<std::size_t>()));
-        }
-        if (const nlohmann::json& min = value_at(schema, {"minItems"});
-            min.is_number() && value.size() < min.get<std::size_t>()) {
-            x_causes.push_back(invalid_value(path, value.size(),
-                                             fmt::format("{} in body should have at least {} items",
-                                                         path, min.get<std::size_t>())));
-        }
+        count(value_at(schema, {"maxItems"}), value_at(schema, {"minItems"}), value.size(), "items",
+              path);
         const nlohmann::json& items = value_at(schema, {"items"});
         for (std::size_t i = 0; i < value.size(); ++i) {
             this->value(items, value[i], fmt::format("{}[{}]", path, i));
@@ -202,17 +180,8 @@ class Validation {
                 }
             }
         }
-        if (const nlohmann::json& max = value_at(schema, {"maxProperties"});
-            max.is_number() && value.size() > max.get<std::size_t>()) {
-            x_causes.push_back(too_many(path, value.size(), max.get<std::size_t>()));
-        }
-        if (const nlohmann::json& min = value_at(schema, {"minProperties"});
-            min.is_number() && value.size() < min.get<std::size_t>()) {
-            x_causes.push_back(
-                invalid_value(path, value.size(),
-                              fmt::format("{} in body should have at least {} properties", path,
-                                          min.get<std::size_t>())));
-        }
+        count(value_at(schema, {"maxProperties"}), value_at(schema, {"minProperties"}),
+              value.size(), "properties", path);
         const nlohmann::json& properties = value_at(schema, {"properties"});
         const nlohmann::json& others = value_at(schema, {"additionalProperties"});
         for (const auto& [key, child] : value.items()) {
@@ -236,13 +205,11 @@ class Validation {
         // With int-or-string the only branches are the two types, checked above.
         const nlohmann::json& any = value_at(schema, {"anyOf"});
         if (any.is_array() && !any.empty() && matching(any) == 0) {
-            x_causes.push_back(invalid_value(
-                path, value, path + " in body must validate at least one schema (anyOf)"));
+            report(path, value, "must validate at least one schema (anyOf)");
         }
         const nlohmann::json& one = value_at(schema, {"oneOf"});
         if (one.is_array() && !one.empty() && matching(one) != 1) {
-            x_causes.push_back(invalid_value(
-                path, value, path + " in body must validate one and only one schema (oneOf)"));
+            report(path, value, "must validate one and only one schema (oneOf)");
         }
         if (const nlohmann::json& all = value_at(schema, {"allOf"}); all.is_array()) {
             for (const nlohmann::json& each : all) {
@@ -251,8 +218,7 @@ class Validation {
         }
         if (const nlohmann::json& none = value_at(schema, {"not"});
             none.is_object() && fits(none, value, path)) {
-            x_causes.push_back(
-                invalid_value(path, value, path + " in body must not validate the schema (not)"));
+            report(path, value, "must not validate the schema (not)");
         }
     }
 

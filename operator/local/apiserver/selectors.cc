@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include "lib/base/text.h"
+#include "operator/kube/json_text.h"
 
 namespace millrace::kube_operator::local {
 namespace {
@@ -34,11 +35,6 @@ std::string scalar_text(const nlohmann::json& value) {
         return value.get<std::string>();
     }
     return value.is_null() ? std::string() : value.dump();
-}
-
-std::vector<std::string> split_path(std::string_view text) {
-    const std::vector<std::string_view> parts = split_text(text, '.');
-    return {parts.begin(), parts.end()};
 }
 
 }  // namespace
@@ -128,7 +124,8 @@ Result<FieldSelector> FieldSelector::parse(std::string_view text) {
         term.equal = part[equals - 1] != '!';
         const bool doubled = equals + 1 < part.size() && part[equals + 1] == '=';
         term.field = trim_text(part.substr(0, term.equal ? equals : equals - 1));
-        term.path = split_path(term.field);
+        const std::vector<std::string_view> path = split_text(term.field, '.');
+        term.path.assign(path.begin(), path.end());
         term.value = trim_text(part.substr(equals + (doubled ? 2 : 1)));
         selector.x_terms.push_back(std::move(term));
     }
@@ -149,12 +146,15 @@ Status FieldSelector::names_only(const std::vector<std::string>& selectable) con
 bool FieldSelector::matches(const nlohmann::json& object) const {
     return std::ranges::all_of(x_terms, [&object](const Term& term) {
         const nlohmann::json* at = &object;
-        static const nlohmann::json null;
         for (const std::string& key : term.path) {
-            at = at->is_object() && at->contains(key) ? &(*at)[key] : &null;
+            at = &kube::value_at(*at, {key});
         }
         return (scalar_text(*at) == term.value) == term.equal;
     });
+}
+
+bool Selection::takes(const nlohmann::json& object) const {
+    return labels.matches(kube::value_at(object, {"metadata", "labels"})) && fields.matches(object);
 }
 
 }  // namespace millrace::kube_operator::local

@@ -18,7 +18,6 @@ class LabelSelector {
 
     // labels is metadata.labels, or null.
     bool matches(const nlohmann::json& labels) const;
-    bool empty() const { return x_terms.empty(); }
 
  private:
     enum class Operator { in, not_in, exists, absent };
@@ -40,7 +39,6 @@ class FieldSelector {
     // Every kind offers metadata.name and metadata.namespace, and what is given. Errors: invalid_argument, with the field.
     Status names_only(const std::vector<std::string>& selectable) const;
     bool matches(const nlohmann::json& object) const;
-    bool empty() const { return x_terms.empty(); }
 
  private:
     struct Term {
@@ -50,6 +48,13 @@ class FieldSelector {
         bool equal = true;
     };
     std::vector<Term> x_terms;
+};
+
+struct Selection {
+    LabelSelector labels;
+    FieldSelector fields;
+
+    bool takes(const nlohmann::json& object) const;
 };
 
 }  // namespace millrace::kube_operator::local

@@ -3,6 +3,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "lib/base/text.h"
 #include "operator/kube/json_text.h"
 #include "operator/local/apiserver/table.h"
 #include "operator/local/apiserver/wall_clock.h"
@@ -29,7 +30,7 @@ std::string plain(const Json& value) {
 Json pod_ready(const Json& pod, WallTime) {
     std::size_t ready = 0;
     for (const Json& status : value_at(pod, {"status", "containerStatuses"})) {
-        ready += value_at(status, {"ready"}) == Json(true) ? 1 : 0;
+        ready += kube::flag_at(status, {"ready"}) ? 1 : 0;
     }
     return fmt::format("{}/{}", ready, value_at(pod, {"spec", "containers"}).size());
 }
@@ -133,9 +134,8 @@ Json node_status(const Json& node, WallTime) {
         if (text_at(condition, {"type"}) == "Ready") {
             const std::string ready =
                 text_at(condition, {"status"}) == "True" ? "Ready" : "NotReady";
-            return value_at(node, {"spec", "unschedulable"}) == Json(true)
-                       ? ready + ",SchedulingDisabled"
-                       : ready;
+            return kube::flag_at(node, {"spec", "unschedulable"}) ? ready + ",SchedulingDisabled"
+                                                                  : ready;
         }
     }
     return "Unknown";
@@ -173,11 +173,8 @@ Json last_seen(const Json& event, WallTime now) {
 }
 
 Json event_object(const Json& event, WallTime) {
-    std::string kind = text_at(event, {"involvedObject", "kind"});
-    for (char& c : kind) {
-        c = c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c;
-    }
-    return kind + "/" + text_at(event, {"involvedObject", "name"});
+    return lower_case(text_at(event, {"involvedObject", "kind"})) + "/" +
+           text_at(event, {"involvedObject", "name"});
 }
 
 using Cell = Json (*)(const Json&, WallTime);

@@ -11,8 +11,8 @@ namespace {
 using Json = nlohmann::json;
 using kube::value_at;
 
-std::string event_line(const char* type, const std::string& object) {
-    return fmt::format("{{\"type\":\"{}\",\"object\":{}}}\n", type, object);
+std::string event_line(const char* type, const Json& object) {
+    return fmt::format("{{\"type\":\"{}\",\"object\":{}}}\n", type, kube::to_text(object));
 }
 
 }  // namespace
@@ -22,32 +22,20 @@ WatchHub::WatchHub(Store& store, std::size_t watches_max)
     store.observe([this](const Change& change) { tell(change); });
 }
 
-bool WatchHub::matches(const WatchStart& start, const nlohmann::json& object) const {
-    return start.labels.matches(value_at(object, {"metadata", "labels"})) &&
-           start.fields.matches(object);
-}
-
 bool WatchHub::send(Open& watch, const char* type, const JsonPtr& object) {
     const JsonPtr shown = as_version(object, *watch.start.resource);
-    Json body;
-    switch (watch.start.form) {
-        case AnswerForm::table:
-            body = make_table(*watch.start.resource, {shown},
-                              watch.start.full_rows ? TableObjects::full : TableObjects::metadata,
-                              x_now, !watch.definitions_sent);
-            body["metadata"]["resourceVersion"] =
-                value_at(*object, {"metadata", "resourceVersion"});
-            watch.definitions_sent = true;
-            break;
-        case AnswerForm::partial:
-            body = partial_object(*shown);
-            break;
-        case AnswerForm::json:
-        case AnswerForm::discovery:
-        case AnswerForm::none:
-            return watch.sink(event_line(type, kube::to_text(*shown)));
+    if (watch.start.form == AnswerForm::partial) {
+        return watch.sink(event_line(type, partial_object(*shown)));
     }
-    return watch.sink(event_line(type, kube::to_text(body)));
+    if (watch.start.form != AnswerForm::table) {
+        return watch.sink(event_line(type, *shown));
+    }
+    Json table = make_table(*watch.start.resource, {shown},
+                            watch.start.full_rows ? TableObjects::full : TableObjects::metadata,
+                            x_now, !watch.definitions_sent);
+    table["metadata"]["resourceVersion"] = value_at(*object, {"metadata", "resourceVersion"});
+    watch.definitions_sent = true;
+    return watch.sink(event_line(type, table));
 }
 
 bool WatchHub::send_change(Open& watch, const Change& change) {
@@ -57,8 +45,8 @@ bool WatchHub::send_change(Open& watch, const Change& change) {
     if (!concerned) {
         return true;
     }
-    const bool now = change.kind != Change::Kind::deleted && matches(start, *change.object);
-    const bool before = change.before && matches(start, *change.before);
+    const bool now = change.kind != Change::Kind::deleted && start.selection.takes(*change.object);
+    const bool before = change.before && start.selection.takes(*change.before);
     if (now) {
         return send(watch, before ? "MODIFIED" : "ADDED", change.object);
     }
@@ -74,13 +62,13 @@ bool WatchHub::send_bookmark(Open& watch, bool initial_end) {
     Json object = {{"kind", watch.start.resource->kind},
                    {"apiVersion", watch.start.resource->api_version()},
                    {"metadata", std::move(metadata)}};
-    return watch.sink(event_line("BOOKMARK", kube::to_text(object)));
+    return watch.sink(event_line("BOOKMARK", object));
 }
 
 bool WatchHub::send_existing(Open& watch) {
     for (const JsonPtr& object :
          x_store.list(watch.start.resource->store_name(), watch.start.name_space)) {
-        if (matches(watch.start, *object) && !send(watch, "ADDED", object)) {
+        if (watch.start.selection.takes(*object) && !send(watch, "ADDED", object)) {
             return false;
         }
     }
@@ -100,8 +88,7 @@ Result<WatchId> WatchHub::open(const WatchStart& start, Sink sink, WallTime now)
         const std::uint64_t after = std::strtoull(start.resource_version.c_str(), nullptr, 10);
         const Result<std::vector<Change>> changes = x_store.changes_after(after);
         if (!changes) {
-            watch.sink(
-                event_line("ERROR", kube::to_text(status_object(gone(changes.error().message)))));
+            watch.sink(event_line("ERROR", status_object(gone(changes.error().message))));
             return fail(Errc::not_found, changes.error().message);
         }
         for (const Change& change : *changes) {

@@ -39,7 +39,6 @@ class WatchHub {
     };
 
     void tell(const Change& change);
-    bool matches(const WatchStart& start, const nlohmann::json& object) const;
     bool send(Open& watch, const char* type, const JsonPtr& object);
     bool send_change(Open& watch, const Change& change);
     bool send_bookmark(Open& watch, bool initial_end);

@@ -42,7 +42,8 @@ class Checker {
                 return macro(node);
             case CelKind::call:
             case CelKind::method:
-                return call(node);
+                TRY(check_function(node));
+                break;
             case CelKind::conditional: {
                 TRY(check(*node.children[0]));
                 const Schema then = TRY(check(*node.children[1]));
@@ -55,7 +56,6 @@ class Checker {
             case CelKind::boolean:
             case CelKind::integer:
             case CelKind::real:
-                return nullptr;
             case CelKind::unary:
             case CelKind::binary:
             case CelKind::list:
@@ -145,7 +145,7 @@ class Checker {
         return same_items ? range : nullptr;
     }
 
-    Result<Schema> call(const CelNode& node) {
+    static Status check_function(const CelNode& node) {
         const bool method = node.kind == CelKind::method;
         if (!known_function(node.text, method, node.children.size() - (method ? 1 : 0))) {
             return refuse(
@@ -153,10 +153,7 @@ class Checker {
                             "support this function, or not with these arguments",
                             node.text));
         }
-        for (const CelNodePtr& child : node.children) {
-            TRY(check(*child));
-        }
-        return nullptr;
+        return {};
     }
 
     CelScope x_scope;

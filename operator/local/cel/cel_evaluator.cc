@@ -130,14 +130,6 @@ CelValue too_many_steps() {
     return cel_failure("the rule needs more steps than allowed");
 }
 
-const Json* find_field(const Json& object, const std::string& name) {
-    if (!object.is_object()) {
-        return nullptr;
-    }
-    auto found = object.find(unescape_field(name));
-    return found == object.end() ? nullptr : &*found;
-}
-
 // The items of a list or the keys of a map.
 std::optional<std::vector<CelValue>> range_of(const CelValue& value) {
     const Json* json = json_of(value);
@@ -145,14 +137,8 @@ std::optional<std::vector<CelValue>> range_of(const CelValue& value) {
         return std::nullopt;
     }
     std::vector<CelValue> out;
-    if (json->is_array()) {
-        for (const Json& one : *json) {
-            out.push_back(part_of(value, one));
-        }
-        return out;
-    }
     for (const auto& [key, child] : json->items()) {
-        out.push_back(cel_json(Json(key)));
+        out.push_back(json->is_array() ? part_of(value, child) : cel_json(Json(key)));
     }
     return out;
 }
@@ -248,13 +234,25 @@ bool CelEvaluator::afford(const CelValue& value) {
     return x_steps_left > 0;
 }
 
+std::optional<CelValue> CelEvaluator::append(nlohmann::json& out, const CelValue& item) {
+    if (json_of(item) == nullptr) {
+        return failed(item) ? item : no_overload();
+    }
+    if (!afford(item)) {
+        return too_many_steps();
+    }
+    out.push_back(*json_of(item));
+    return std::nullopt;
+}
+
 CelValue CelEvaluator::field(const CelNode& node) {
     CelValue operand = evaluate(*node.children[0]);
     if (failed(operand)) {
         return operand;
     }
     const Json* object = json_of(operand);
-    const Json* found = object == nullptr ? nullptr : find_field(*object, node.text);
+    const std::string key = unescape_field(node.text);
+    const Json* found = object != nullptr && object->contains(key) ? &(*object)[key] : nullptr;
     if (node.kind == CelKind::present) {
         return cel_json(Json(found != nullptr && !found->is_null()));
     }
@@ -357,14 +355,9 @@ CelValue CelEvaluator::conditional(const CelNode& node) {
 CelValue CelEvaluator::list(const CelNode& node) {
     Json out = Json::array();
     for (const CelNodePtr& child : node.children) {
-        CelValue item = evaluate(*child);
-        if (json_of(item) == nullptr) {
-            return failed(item) ? item : no_overload();
+        if (const auto failure = append(out, evaluate(*child))) {
+            return *failure;
         }
-        if (!afford(item)) {
-            return too_many_steps();
-        }
-        out.push_back(*json_of(item));
     }
     return cel_json(std::move(out));
 }
@@ -462,13 +455,9 @@ CelValue CelEvaluator::transform(const CelNode& node, const std::vector<CelValue
             }
         }
         CelValue result = node.text == "filter" ? item : evaluate(*node.children.back());
-        if (json_of(result) == nullptr) {
-            return failed(result) ? result : no_overload();
+        if (const auto failure = append(out, result)) {
+            return *failure;
         }
-        if (!afford(result)) {
-            return too_many_steps();
-        }
-        out.push_back(*json_of(result));
     }
     return cel_json(std::move(out));
 }

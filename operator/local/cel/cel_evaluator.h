@@ -15,13 +15,14 @@ class CelEvaluator {
 
     // Variables by name: self, oldSelf.
     void bind(const std::string& name, CelValue value) { x_variables[name] = std::move(value); }
-    void unbind(const std::string& name) { x_variables.erase(name); }
 
     CelValue evaluate(const CelNode& node);
 
  private:
     // Takes steps for what is about to be copied or compared; false when too few are left.
     bool afford(const CelValue& value);
+    // Adds an item to a list that is being built. Returns the failure if it cannot be added.
+    std::optional<CelValue> append(nlohmann::json& out, const CelValue& item);
     CelValue field(const CelNode& node);
     CelValue index(const CelNode& node);
     CelValue unary(const CelNode& node);

@@ -19,11 +19,6 @@ const std::string* text_of(const CelValue& value) {
     return json != nullptr && json->is_string() ? &json->get_ref<const std::string&>() : nullptr;
 }
 
-std::size_t code_points(const std::string& text) {
-    return static_cast<std::size_t>(std::ranges::count_if(
-        text, [](char c) { return (static_cast<unsigned char>(c) & 0xC0) != 0x80; }));
-}
-
 CelValue size_of(const Arguments& arguments) {
     const Json* value = json_of(arguments[0]);
     if (value == nullptr || (!value->is_string() && !value->is_structured())) {
@@ -99,6 +94,11 @@ const Entry* find_entry(std::string_view name, bool method, std::size_t argument
 }
 
 }  // namespace
+
+std::size_t code_points(const std::string& text) {
+    return static_cast<std::size_t>(std::ranges::count_if(
+        text, [](char c) { return (static_cast<unsigned char>(c) & 0xC0) != 0x80; }));
+}
 
 bool known_function(std::string_view name, bool method, std::size_t arguments) {
     return find_entry(name, method, arguments) != nullptr;

@@ -22,9 +22,7 @@ class Lexer {
         for (skip_blanks(); x_at < x_text.size(); skip_blanks()) {
             tokens.push_back(TRY(next()));
         }
-        CelToken end;
-        end.position = x_at;
-        tokens.push_back(std::move(end));
+        tokens.push_back({.kind = CelToken::Kind::end, .position = x_at});
         return tokens;
     }
 

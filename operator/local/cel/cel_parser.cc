@@ -239,29 +239,23 @@ class Parser {
             TRY(expect(")"));
             return inner;
         }
-        if (symbol == "[") {
-            CelNodePtr list = node(CelKind::list);
-            while (!take_symbol("]")) {
-                list->children.push_back(TRY(expression()));
-                if (!at_symbol("]")) {
-                    TRY(expect(","));
-                }
-            }
-            return list;
+        if (symbol != "[" && symbol != "{") {
+            return refuse(fmt::format("unexpected '{}'", symbol));
         }
-        if (symbol == "{") {
-            CelNodePtr map = node(CelKind::map);
-            while (!take_symbol("}")) {
-                map->children.push_back(TRY(expression()));
+        const bool is_map = symbol == "{";
+        const std::string_view closing = is_map ? "}" : "]";
+        CelNodePtr out = node(is_map ? CelKind::map : CelKind::list);
+        while (!take_symbol(closing)) {
+            out->children.push_back(TRY(expression()));
+            if (is_map) {
                 TRY(expect(":"));
-                map->children.push_back(TRY(expression()));
-                if (!at_symbol("}")) {
-                    TRY(expect(","));
-                }
+                out->children.push_back(TRY(expression()));
             }
-            return map;
+            if (!at_symbol(closing)) {
+                TRY(expect(","));
+            }
         }
-        return refuse(fmt::format("unexpected '{}'", symbol));
+        return out;
     }
 
     std::vector<CelToken> x_tokens;
@@ -290,18 +284,11 @@ std::string unescape_field(std::string_view name) {
         {{"__underscores__", "__"}, {"__dot__", "."}, {"__dash__", "-"}, {"__slash__", "/"}}};
     std::string out;
     for (std::size_t at = 0; at < name.size();) {
-        bool found = false;
-        for (const auto& [escape, plain] : kEscapes) {
-            if (name.substr(at).starts_with(escape)) {
-                out += plain;
-                at += escape.size();
-                found = true;
-                break;
-            }
-        }
-        if (!found) {
-            out += name[at++];
-        }
+        const auto* const found = std::ranges::find_if(kEscapes, [&](const auto& escape) {
+            return name.substr(at).starts_with(escape.first);
+        });
+        out += found == kEscapes.end() ? name.substr(at, 1) : found->second;
+        at += found == kEscapes.end() ? 1 : found->first.size();
     }
     // Keywords of CEL are written between double underscores: __namespace__.
     if (out.size() > 4 && out.starts_with("__") && out.ends_with("__")) {

@@ -36,6 +36,9 @@ inline bool failed(const CelValue& value) {
 // The JSON behind a value, or null when it is another kind of value.
 const nlohmann::json* json_of(const CelValue& value);
 
+// The length of a text as the API counts it.
+std::size_t code_points(const std::string& text);
+
 // Calls a function that known_function accepts. receiver is the first argument of methods.
 CelValue call_cel_function(const std::string& name, const std::vector<CelValue>& arguments);
 

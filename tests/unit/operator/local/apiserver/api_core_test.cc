@@ -310,7 +310,7 @@ TEST_CASE("Watches tell what enters, changes and leaves their selection") {
     WatchStart start;
     start.resource = server.core.registry().find("", "v1", "configmaps");
     start.name_space = "default";
-    start.labels = *LabelSelector::parse("x=y");
+    start.selection.labels = *LabelSelector::parse("x=y");
     REQUIRE(hub.open(
         start,
         [&seen](const std::string& line) {
