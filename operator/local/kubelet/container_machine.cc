@@ -48,11 +48,7 @@ std::optional<Instant> ContainerMachine::next_start() const {
 }
 
 void ContainerMachine::on_started(Instant now, WallTime wall) {
-    x_restarts = restarts_of_next();
-    x_ran = true;
-    x_phase = Phase::running;
-    x_running_since = now;
-    x_started_at = wall;
+    on_adopted(restarts_of_next(), now, wall);
     x_shown = x_last;
     x_ready = false;
     x_started = false;

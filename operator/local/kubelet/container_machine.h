@@ -51,7 +51,6 @@ class ContainerMachine {
     int restarts() const { return x_restarts; }
     // What restarts() will be once it has been started again.
     int restarts_of_next() const { return x_restarts + (x_ran ? 1 : 0); }
-    Instant running_since() const { return x_running_since; }
     const std::optional<ContainerEnd>& last_end() const { return x_last; }
 
     // One entry of status.containerStatuses.

@@ -9,6 +9,12 @@ struct PodRun::Container {
     Container(std::string name, RestartPolicy policy, JsonPtr declared)
         : machine(std::move(name), policy), spec(std::move(declared)) {}
 
+    std::optional<ProbeMachine>& probe(ProbeKind kind) {
+        return kind == ProbeKind::startup     ? startup
+               : kind == ProbeKind::readiness ? readiness
+                                              : liveness;
+    }
+
     ContainerMachine machine;
     JsonPtr spec;  // the entry of spec.containers
     std::optional<runtime::ProcessId> process;

@@ -52,6 +52,13 @@ std::string log_path(const PodContext& context, const ObjectKey& pod, const std:
                        container, previous ? ".previous" : "");
 }
 
+void remove_directory(runtime::FileSystem& files, const std::string& directory) {
+    if (const Status removed = files.exists(directory) ? files.remove_tree(directory) : Status();
+        !removed) {
+        log_warning("pods", "{} could not be removed: {}", directory, removed.error().to_string());
+    }
+}
+
 PodRun::PodRun(PodContext& context, ObjectKey key, JsonPtr pod, std::function<void()> on_over)
     : x_context(context),
       x_key(std::move(key)),
@@ -65,10 +72,8 @@ PodRun::PodRun(PodContext& context, ObjectKey key, JsonPtr pod, std::function<vo
 
 PodRun::~PodRun() {
     x_context.runtime.loop.cancel(x_timer);
-    for (auto* list : {&x_init, &x_containers}) {
-        for (const std::unique_ptr<Container>& container : *list) {
-            x_context.runtime.loop.cancel(container->kill_timer);
-        }
+    for (const std::unique_ptr<Container>& container : x_all) {
+        x_context.runtime.loop.cancel(container->kill_timer);
     }
 }
 
@@ -77,21 +82,22 @@ void PodRun::add_containers() {
     const RestartPolicy init =
         policy == RestartPolicy::never ? RestartPolicy::never : RestartPolicy::on_failure;
     for (const Json& spec : value_at(*x_pod, {"spec", "initContainers"})) {
-        x_init.push_back(std::make_unique<Container>(text_at(spec, {"name"}), init,
-                                                     std::make_shared<const Json>(spec)));
+        x_all.push_back(std::make_unique<Container>(text_at(spec, {"name"}), init,
+                                                    std::make_shared<const Json>(spec)));
     }
+    const std::size_t init_count = x_all.size();
     for (const Json& spec : value_at(*x_pod, {"spec", "containers"})) {
-        x_containers.push_back(std::make_unique<Container>(text_at(spec, {"name"}), policy,
-                                                           std::make_shared<const Json>(spec)));
+        x_all.push_back(std::make_unique<Container>(text_at(spec, {"name"}), policy,
+                                                    std::make_shared<const Json>(spec)));
     }
+    x_init = std::span(x_all).first(init_count);
+    x_containers = std::span(x_all).subspan(init_count);
 }
 
 PodRun::Container* PodRun::find(const std::string& name) {
-    for (auto* list : {&x_init, &x_containers}) {
-        for (const std::unique_ptr<Container>& container : *list) {
-            if (container->machine.name() == name) {
-                return container.get();
-            }
+    for (const std::unique_ptr<Container>& container : x_all) {
+        if (container->machine.name() == name) {
+            return container.get();
         }
     }
     return nullptr;
@@ -104,9 +110,8 @@ bool PodRun::running(const std::string& container) const {
     });
 }
 
-bool PodRun::any_running() const {
-    auto runs = [](const auto& one) { return one->process.has_value(); };
-    return std::ranges::any_of(x_init, runs) || std::ranges::any_of(x_containers, runs);
+bool PodRun::has_begun() const {
+    return std::ranges::any_of(x_containers, [](const auto& one) { return one->run > 0; });
 }
 
 PodView PodRun::view() const {
@@ -123,12 +128,8 @@ void PodRun::start() {
         adopt(*container);
     }
     if (text_at(*x_pod, {"spec", "nodeName"}).empty()) {
-        WriteRequest request;
-        request.resource = x_context.core.registry().find("", "v1", "pods");
-        request.name_space = x_key.name_space;
-        request.name = x_key.name;
-        request.manager = "millrace-local";
-        request.now = x_context.runtime.loop.wall_now();
+        const WriteRequest request =
+            x_context.core.own_write(x_key, x_context.runtime.loop.wall_now());
         const Json binding = {{"spec", {{"nodeName", x_context.node_name}}}};
         if (!x_context.core.writer().patch(request, PatchKind::merge, binding)) {
             log_debug("pods", "{} went away before it was started", x_key.to_string());
@@ -143,14 +144,7 @@ void PodRun::adopt(Container& container) {
     const auto survivor = x_context.survivors.extract({x_uid, name});
     if (!survivor.empty()) {
         const auto& [process, mark] = survivor.mapped();
-        const std::uint64_t run = ++container.run;
-        auto on_end_of_process = [self = weak_from_this(), name,
-                                  run](const runtime::ProcessEnd& end) {
-            if (auto pod = self.lock()) {
-                pod->on_end(name, run, end);
-            }
-        };
-        if (x_context.processes.adopt(process, on_end_of_process)) {
+        if (x_context.processes.adopt(process, begin_run(container))) {
             container.process = process;
             container.machine.on_adopted(mark.restarts, loop.now(), mark.started);
             // Its files may have changed meanwhile, and commands of probes want its environment.
@@ -167,10 +161,8 @@ void PodRun::adopt(Container& container) {
     const std::optional<EarlierRun> earlier = earlier_run(value_at(*x_pod, {"status"}), name);
     if (earlier) {
         ++container.run;
-        runtime::ProcessEnd unknown;
-        unknown.known = false;
         container.machine.on_adopted(earlier->restarts, loop.now(), earlier->started);
-        container.machine.on_ended(end_of(unknown, loop.wall_now()), loop.now());
+        container.machine.on_ended(end_of({.known = false}, loop.wall_now()), loop.now());
     }
 }
 
@@ -207,11 +199,9 @@ void PodRun::shut_down(std::function<void()> then) {
 }
 
 void PodRun::stop_all(Duration grace) {
-    for (auto* list : {&x_init, &x_containers}) {
-        for (const std::unique_ptr<Container>& container : *list) {
-            container->machine.stop();
-            stop(*container, grace);
-        }
+    for (const std::unique_ptr<Container>& container : x_all) {
+        container->machine.stop();
+        stop(*container, grace);
     }
 }
 
@@ -228,13 +218,24 @@ void PodRun::stop(Container& container, Duration grace) {
         [[maybe_unused]] const Status sent = x_context.processes.signal(process, SIGKILL);
         return;
     }
-    container.kill_timer =
-        x_context.runtime.loop.run_after(grace, [self = weak_from_this(), process] {
-            if (auto pod = self.lock()) {
-                [[maybe_unused]] const Status sent =
-                    pod->x_context.processes.signal(process, SIGKILL);
-            }
-        });
+    container.kill_timer = kill_after(grace, process);
+}
+
+runtime::TimerId PodRun::kill_after(Duration delay, runtime::ProcessId process) {
+    return x_context.runtime.loop.run_after(delay, [self = weak_from_this(), process] {
+        if (auto pod = self.lock()) {
+            [[maybe_unused]] const Status sent = pod->x_context.processes.signal(process, SIGKILL);
+        }
+    });
+}
+
+std::function<void(const runtime::ProcessEnd&)> PodRun::begin_run(Container& container) {
+    return [self = weak_from_this(), name = container.machine.name(),
+            run = ++container.run](const runtime::ProcessEnd& end) {
+        if (auto pod = self.lock()) {
+            pod->on_end(name, run, end);
+        }
+    };
 }
 
 void PodRun::on_end(const std::string& name, std::uint64_t run, const runtime::ProcessEnd& end) {
@@ -265,13 +266,6 @@ void PodRun::on_end(const std::string& name, std::uint64_t run, const runtime::P
     advance();
 }
 
-bool PodRun::initialized() const {
-    return std::ranges::all_of(x_init, [](const auto& one) {
-        return one->machine.phase() == ContainerMachine::Phase::ended && one->machine.last_end() &&
-               one->machine.last_end()->exit_code == 0;
-    });
-}
-
 PodRun::Container* PodRun::next_init() {
     for (const std::unique_ptr<Container>& one : x_init) {
         const bool finished = one->machine.phase() == ContainerMachine::Phase::ended &&
@@ -286,9 +280,7 @@ PodRun::Container* PodRun::next_init() {
 void PodRun::start_due() {
     const Instant now = x_context.runtime.loop.now();
     // A pod whose containers run already, since an earlier start of this program, has been initialized.
-    const bool begun =
-        std::ranges::any_of(x_containers, [](const auto& one) { return one->run > 0; });
-    Container* init = begun ? nullptr : next_init();
+    Container* init = has_begun() ? nullptr : next_init();
     if (init != nullptr) {
         if (init->machine.wants_start(now)) {
             launch(*init);
@@ -327,9 +319,7 @@ void PodRun::publish() {
     for (const std::unique_ptr<Container>& one : x_containers) {
         state.containers.push_back(&one->machine);
     }
-    state.initialized = initialized() || std::ranges::any_of(x_containers, [](const auto& one) {
-                            return one->run > 0;
-                        });
+    state.initialized = next_init() == nullptr || has_begun();
     state.address = x_address;
     const Json& before = value_at(*x_pod, {"status"});
     const std::string started = text_at(before, {"startTime"});
@@ -343,13 +333,8 @@ void PodRun::publish() {
         return;
     }
     x_published = std::move(text);
-    WriteRequest request;
-    request.resource = x_context.core.registry().find("", "v1", "pods");
-    request.name_space = x_key.name_space;
-    request.name = x_key.name;
-    request.subresource = "status";
-    request.manager = "millrace-local";
-    request.now = x_context.runtime.loop.wall_now();
+    const WriteRequest request =
+        x_context.core.own_write(x_key, x_context.runtime.loop.wall_now(), "status");
     const ApiResult<JsonPtr> stored = x_context.core.writer().patch(
         request, PatchKind::merge, Json{{"status", std::move(status)}});
     if (stored && text_at(**stored, {"metadata", "uid"}) == x_uid) {
@@ -361,13 +346,8 @@ void PodRun::tell(const char* type, const char* reason, const std::string& messa
     const WallTime now = x_context.runtime.loop.wall_now();
     const std::string name =
         fmt::format("{}.{:016x}", x_key.name, std::hash<std::string>()(x_uid + reason + message));
-    WriteRequest request;
-    request.resource = x_context.core.registry().find("", "v1", "events");
-    request.name_space = x_key.name_space;
-    request.name = name;
-    request.manager = "millrace-local";
-    request.now = now;
-    if (const JsonPtr before = x_context.core.store().find({"events", x_key.name_space, name})) {
+    const WriteRequest request = x_context.core.own_write({"events", x_key.name_space, name}, now);
+    if (const JsonPtr before = x_context.core.store().find(request.key())) {
         const Json again = {{"count", kube::number_at(*before, {"count"}) + 1},
                             {"lastTimestamp", to_iso8601(now)}};
         [[maybe_unused]] const ApiResult<JsonPtr> counted =
@@ -400,15 +380,13 @@ void PodRun::plan_next() {
             next = when;
         }
     };
-    for (auto* list : {&x_init, &x_containers}) {
-        for (const std::unique_ptr<Container>& container : *list) {
-            if (!x_stopping) {
-                consider(container->machine.next_start());
-            }
-            for (const std::optional<ProbeMachine>* one :
-                 {&container->startup, &container->readiness, &container->liveness}) {
-                consider(*one ? (*one)->next() : std::nullopt);
-            }
+    for (const std::unique_ptr<Container>& container : x_all) {
+        if (!x_stopping) {
+            consider(container->machine.next_start());
+        }
+        for (const std::optional<ProbeMachine>* one :
+             {&container->startup, &container->readiness, &container->liveness}) {
+            consider(*one ? (*one)->next() : std::nullopt);
         }
     }
     x_context.runtime.loop.cancel(x_timer);
@@ -421,7 +399,8 @@ void PodRun::plan_next() {
 }
 
 void PodRun::end_if_over() {
-    if (x_over || !x_stopping || any_running()) {
+    const auto runs = [](const auto& one) { return one->process.has_value(); };
+    if (x_over || !x_stopping || std::ranges::any_of(x_all, runs)) {
         return;
     }
     x_over = true;
@@ -431,26 +410,13 @@ void PodRun::end_if_over() {
         return;
     }
     if (!x_abandoned) {
-        WriteRequest request;
-        request.resource = x_context.core.registry().find("", "v1", "pods");
-        request.name_space = x_key.name_space;
-        request.name = x_key.name;
-        request.manager = "millrace-local";
-        request.now = x_context.runtime.loop.wall_now();
-        DeleteRequest options;
-        options.uid = x_uid;
-        options.grace_seconds = 0;
-        if (!x_context.core.writer().remove(request, options)) {
+        const WriteRequest request =
+            x_context.core.own_write(x_key, x_context.runtime.loop.wall_now());
+        if (!x_context.core.writer().remove(request, {.uid = x_uid, .grace_seconds = 0})) {
             log_debug("pods", "{} was removed by somebody else", x_key.to_string());
         }
     }
-    const std::string directory = pod_directory(x_context, x_key);
-    if (x_context.runtime.files.exists(directory)) {
-        if (const Status removed = x_context.runtime.files.remove_tree(directory); !removed) {
-            log_warning("pods", "{} could not be removed: {}", directory,
-                        removed.error().to_string());
-        }
-    }
+    remove_directory(x_context.runtime.files, pod_directory(x_context, x_key));
     x_context.runtime.loop.post(x_on_over);
 }
 

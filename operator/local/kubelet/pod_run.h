@@ -3,6 +3,7 @@
 
 #include <functional>
 #include <memory>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -36,6 +37,8 @@ struct PodContext {
 std::string pod_directory(const PodContext& context, const ObjectKey& pod);
 std::string log_path(const PodContext& context, const ObjectKey& pod, const std::string& container,
                      bool previous);
+// Removes a directory if it exists. A failure is logged.
+void remove_directory(runtime::FileSystem& files, const std::string& directory);
 
 class PodRun : public std::enable_shared_from_this<PodRun> {
  public:
@@ -66,27 +69,27 @@ class PodRun : public std::enable_shared_from_this<PodRun> {
     void advance();
     void start_due();
     Container* next_init();
-    bool initialized() const;
     void launch(Container& container);
     Status prepare(Container& container, ContainerCommand& command);
     std::string program_of(const std::string& word) const;
     void begin_probes(Container& container);
+    // Counts a new run of the container, and returns the callback for the end of its process.
+    std::function<void(const runtime::ProcessEnd&)> begin_run(Container& container);
+    runtime::TimerId kill_after(Duration delay, runtime::ProcessId process);
     void on_end(const std::string& name, std::uint64_t run, const runtime::ProcessEnd& end);
     void stop(Container& container, Duration grace);
     void stop_all(Duration grace);
     void run_probes(Container& container);
     void ask(Container& container, ProbeKind kind);
-    void ask_http(const ProbeSpec& spec, std::function<void(bool)> answer);
     void ask_https(const ProbeSpec& spec, std::function<void(bool)> answer);
-    void ask_tcp(const ProbeSpec& spec, std::function<void(bool)> answer);
     void ask_exec(Container& container, const ProbeSpec& spec, std::function<void(bool)> answer);
     void take_answer(const std::string& name, std::uint64_t run, ProbeKind kind, bool good);
-    std::optional<ProbeMachine>& probe(Container& container, ProbeKind kind);
     void publish();
     // An Event about this pod. The same reason and message again only count.
     void tell(const char* type, const char* reason, const std::string& message);
     void plan_next();
-    bool any_running() const;
+    // True once one of the main containers has been started, also by an earlier run.
+    bool has_begun() const;
     void end_if_over();
     PodView view() const;
     Container* find(const std::string& name);
@@ -99,8 +102,9 @@ class PodRun : public std::enable_shared_from_this<PodRun> {
     std::function<void()> x_on_shut_down;
     std::string x_address;
     WallTime x_started{};
-    std::vector<std::unique_ptr<Container>> x_init;
-    std::vector<std::unique_ptr<Container>> x_containers;
+    std::vector<std::unique_ptr<Container>> x_all;  // x_init, then x_containers
+    std::span<const std::unique_ptr<Container>> x_init;
+    std::span<const std::unique_ptr<Container>> x_containers;
     std::map<std::string, std::string> x_directories;
     std::map<std::string, std::unique_ptr<runtime::HttpClient>>
         x_clients;  // of probes, by base URL

@@ -1,5 +1,4 @@
 // Starting the processes of a pod and probing them.
-#include <csignal>
 #include <nlohmann/json.hpp>
 
 #include "lib/base/log.h"
@@ -34,10 +33,8 @@ Status PodRun::prepare(Container& container, ContainerCommand& command) {
     const VolumePlaces places{pod_directory(x_context, x_key), x_context.directory + "/volumes"};
     x_directories = TRY(volume_directories(*x_pod, places, x_context.core.store()));
     PodView of_files = view();
-    for (auto* list : {&x_init, &x_containers}) {
-        for (const std::unique_ptr<Container>& one : *list) {
-            of_files.mounts.merge(container_mounts(*one->spec, x_directories));
-        }
+    for (const std::unique_ptr<Container>& one : x_all) {
+        of_files.mounts.merge(container_mounts(*one->spec, x_directories));
     }
     const PodSources sources = sources_of(x_context.core.store(), x_key.name_space);
     TRY(fill_volumes(x_context.runtime.files, *x_pod, x_directories, of_files, sources));
@@ -83,13 +80,8 @@ void PodRun::launch(Container& container) {
         x_context.directory, x_uid, name, container.machine.restarts_of_next(), started});
     options.directory = pod_directory(x_context, x_key);
     options.output_path = log;
-    const std::uint64_t run = ++container.run;
-    const Result<runtime::ProcessId> process = x_context.processes.spawn(
-        options, [self = weak_from_this(), name, run](const runtime::ProcessEnd& end) {
-            if (auto pod = self.lock()) {
-                pod->on_end(name, run, end);
-            }
-        });
+    const Result<runtime::ProcessId> process =
+        x_context.processes.spawn(options, begin_run(container));
     if (!process) {
         log_warning("pods", "{}/{} could not be started: {}", x_key.to_string(), name,
                     process.error().to_string());
@@ -136,18 +128,6 @@ void PodRun::begin_probes(Container& container) {
     container.machine.set_ready(!container.startup && !container.readiness);
 }
 
-std::optional<ProbeMachine>& PodRun::probe(Container& container, ProbeKind kind) {
-    switch (kind) {
-        case ProbeKind::startup:
-            return container.startup;
-        case ProbeKind::readiness:
-            return container.readiness;
-        case ProbeKind::liveness:
-            break;
-    }
-    return container.liveness;
-}
-
 void PodRun::run_probes(Container& container) {
     if (!container.process || container.stopping) {
         return;
@@ -156,7 +136,7 @@ void PodRun::run_probes(Container& container) {
     const bool starting = container.startup && !container.machine.started();
     for (ProbeKind kind : {ProbeKind::startup, ProbeKind::readiness, ProbeKind::liveness}) {
         const bool its_time = (kind == ProbeKind::startup) == starting;
-        std::optional<ProbeMachine>& one = probe(container, kind);
+        std::optional<ProbeMachine>& one = container.probe(kind);
         if (its_time && one && one->take_turn(now)) {
             ask(container, kind);
         }
@@ -164,33 +144,26 @@ void PodRun::run_probes(Container& container) {
 }
 
 void PodRun::ask(Container& container, ProbeKind kind) {
-    const ProbeSpec& spec = probe(container, kind)->spec();
+    const ProbeSpec& spec = container.probe(kind)->spec();
     auto answer = [self = weak_from_this(), name = container.machine.name(), run = container.run,
                    kind](bool good) {
         if (auto pod = self.lock()) {
             pod->take_answer(name, run, kind, good);
         }
     };
-    switch (spec.kind) {
-        case ProbeSpec::Kind::http:
-            ask_http(spec, answer);
-            return;
-        case ProbeSpec::Kind::tcp:
-            ask_tcp(spec, answer);
-            return;
-        case ProbeSpec::Kind::exec:
-            ask_exec(container, spec, answer);
-            return;
-    }
-}
-
-void PodRun::ask_http(const ProbeSpec& spec, std::function<void(bool)> answer) {
-    if (spec.tls) {
-        ask_https(spec, std::move(answer));
-        return;
-    }
     const runtime::Endpoint at{spec.host.empty() ? x_address : spec.host, spec.port};
-    ask_over_http(x_context.runtime, at, spec.path, spec.timeout, std::move(answer));
+    if (spec.kind == ProbeSpec::Kind::exec) {
+        ask_exec(container, spec, answer);
+    } else if (spec.kind == ProbeSpec::Kind::tcp) {
+        x_context.runtime.network.connect(
+            at, spec.timeout, [answer](const Result<std::unique_ptr<runtime::Stream>>& stream) {
+                answer(stream.has_value());
+            });
+    } else if (spec.tls) {
+        ask_https(spec, answer);
+    } else {
+        ask_over_http(x_context.runtime, at, spec.path, spec.timeout, answer);
+    }
 }
 
 void PodRun::ask_https(const ProbeSpec& spec, std::function<void(bool)> answer) {
@@ -222,14 +195,6 @@ void PodRun::ask_https(const ProbeSpec& spec, std::function<void(bool)> answer) 
                     });
 }
 
-void PodRun::ask_tcp(const ProbeSpec& spec, std::function<void(bool)> answer) {
-    x_context.runtime.network.connect(
-        runtime::Endpoint{spec.host.empty() ? x_address : spec.host, spec.port}, spec.timeout,
-        [answer = std::move(answer)](const Result<std::unique_ptr<runtime::Stream>>& stream) {
-            answer(stream.has_value());
-        });
-}
-
 void PodRun::ask_exec(Container& container, const ProbeSpec& spec,
                       std::function<void(bool)> answer) {
     runtime::ProcessOptions options;
@@ -257,11 +222,7 @@ void PodRun::ask_exec(Container& container, const ProbeSpec& spec,
         answer(false);
         return;
     }
-    *timer = loop.run_after(spec.timeout, [self = weak_from_this(), id = *process] {
-        if (auto pod = self.lock()) {
-            [[maybe_unused]] const Status sent = pod->x_context.processes.signal(id, SIGKILL);
-        }
-    });
+    *timer = kill_after(spec.timeout, *process);
 }
 
 void PodRun::take_answer(const std::string& name, std::uint64_t run, ProbeKind kind, bool good) {
@@ -269,7 +230,7 @@ void PodRun::take_answer(const std::string& name, std::uint64_t run, ProbeKind k
     if (container == nullptr || container->run != run || !container->process) {
         return;
     }
-    std::optional<ProbeMachine>& one = probe(*container, kind);
+    std::optional<ProbeMachine>& one = container->probe(kind);
     if (!one) {
         return;
     }

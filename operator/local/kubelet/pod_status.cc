@@ -21,6 +21,14 @@ std::string image_of(const Json& containers, const std::string& name) {
     return {};
 }
 
+Json statuses_of(const std::vector<const ContainerMachine*>& machines, const Json& containers) {
+    Json statuses = Json::array();
+    for (const ContainerMachine* one : machines) {
+        statuses.push_back(one->status(image_of(containers, one->name())));
+    }
+    return statuses;
+}
+
 std::string phase_of(const PodState& state) {
     using Phase = ContainerMachine::Phase;
     auto failed = [](const ContainerMachine* one) {
@@ -73,19 +81,10 @@ nlohmann::json pod_status(const nlohmann::json& pod, const PodState& state,
                 {"podIPs", Json::array({{{"ip", state.address}}})},
                 {"startTime", to_iso8601(state.started)},
                 {"qosClass", "BestEffort"}};
-    Json statuses = Json::array();
-    for (const ContainerMachine* one : state.containers) {
-        statuses.push_back(
-            one->status(image_of(value_at(pod, {"spec", "containers"}), one->name())));
-    }
-    out["containerStatuses"] = std::move(statuses);
+    out["containerStatuses"] = statuses_of(state.containers, value_at(pod, {"spec", "containers"}));
     if (!state.init_containers.empty()) {
-        Json first = Json::array();
-        for (const ContainerMachine* one : state.init_containers) {
-            first.push_back(
-                one->status(image_of(value_at(pod, {"spec", "initContainers"}), one->name())));
-        }
-        out["initContainerStatuses"] = std::move(first);
+        out["initContainerStatuses"] =
+            statuses_of(state.init_containers, value_at(pod, {"spec", "initContainers"}));
     }
     out["conditions"] = Json::array(
         {condition("PodScheduled", true, "", before, now),

@@ -75,25 +75,6 @@ std::string with_pod_names(const std::string& text, const PodView& view) {
     return out;
 }
 
-struct Reference {
-    std::string plural;
-    std::string name;
-    std::string key;
-    bool optional = false;
-};
-
-std::optional<Reference> key_reference(const Json& source) {
-    for (const auto& [field, plural] :
-         {std::pair("configMapKeyRef", "configmaps"), {"secretKeyRef", "secrets"}}) {
-        const Json& reference = value_at(source, {field});
-        if (reference.is_object()) {
-            return Reference{plural, text_at(reference, {"name"}), text_at(reference, {"key"}),
-                             value_at(reference, {"optional"}) == Json(true)};
-        }
-    }
-    return std::nullopt;
-}
-
 // What is missing, or nothing.
 std::string add_variable(const Json& pod, const Json& declared, const PodSources& sources,
                          std::map<std::string, std::string>& environment) {
@@ -110,19 +91,20 @@ std::string add_variable(const Json& pod, const Json& declared, const PodSources
         return value ? std::string()
                      : fmt::format("field {} is not offered to the environment", field);
     }
-    const std::optional<Reference> reference = key_reference(source);
-    if (!reference) {
+    const bool secret = !value_at(source, {"configMapKeyRef"}).is_object();
+    const Json& reference = value_at(source, {secret ? "secretKeyRef" : "configMapKeyRef"});
+    if (!reference.is_object()) {
         return {};
     }
-    const std::optional<std::string> value =
-        sources.key(reference->plural, reference->name, reference->key);
-    if (value) {
+    const char* plural = secret ? "secrets" : "configmaps";
+    const std::string holder = text_at(reference, {"name"});
+    const std::string key = text_at(reference, {"key"});
+    if (const std::optional<std::string> value = sources.key(plural, holder, key)) {
         environment[name] = *value;
-        return {};
+    } else if (!kube::flag_at(reference, {"optional"})) {
+        return fmt::format("{} \"{}\" has no key \"{}\"", plural, holder, key);
     }
-    return reference->optional ? std::string()
-                               : fmt::format("{} \"{}\" has no key \"{}\"", reference->plural,
-                                             reference->name, reference->key);
+    return {};
 }
 
 std::string add_whole_maps(const Json& container, const PodSources& sources,
@@ -132,7 +114,7 @@ std::string add_whole_maps(const Json& container, const PodSources& sources,
         const Json& reference = value_at(source, {secret ? "secretRef" : "configMapRef"});
         const char* plural = secret ? "secrets" : "configmaps";
         const auto values = sources.map(plural, text_at(reference, {"name"}));
-        if (!values && value_at(reference, {"optional"}) != Json(true)) {
+        if (!values && !kube::flag_at(reference, {"optional"})) {
             return fmt::format("{} \"{}\" not found", plural, text_at(reference, {"name"}));
         }
         for (const auto& [key, value] : values.value_or(std::map<std::string, std::string>())) {

@@ -43,7 +43,6 @@ struct Source {
 };
 
 std::optional<Source> source_of(const Json& volume) {
-    static const Json none;
     if (const Json& map = value_at(volume, {"configMap"}); map.is_object()) {
         return Source{"configmaps", text_at(map, {"name"}), kube::flag_at(map, {"optional"}),
                       &value_at(map, {"items"})};
@@ -153,9 +152,7 @@ PodSources sources_of(const Store& store, const std::string& name_space) {
     out.key = [map = out.map](const std::string& plural, const std::string& name,
                               const std::string& key) -> std::optional<std::string> {
         const auto values = map(plural, name);
-        auto found =
-            values ? values->find(key) : std::map<std::string, std::string>::const_iterator();
-        return values && found != values->end() ? std::optional(found->second) : std::nullopt;
+        return values && values->contains(key) ? std::optional(values->at(key)) : std::nullopt;
     };
     return out;
 }

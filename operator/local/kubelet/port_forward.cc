@@ -4,6 +4,7 @@
 
 #include "lib/base/log.h"
 #include "operator/kube/json_text.h"
+#include "operator/local/apiserver/request_path.h"
 
 namespace millrace::kube_operator::local {
 namespace {
@@ -13,13 +14,6 @@ using kube::text_at;
 using kube::value_at;
 
 constexpr Duration kConnectTime = 2s;
-
-std::optional<std::uint16_t> port_in(std::string_view text) {
-    std::uint16_t port = 0;
-    const auto read = std::from_chars(text.data(), text.data() + text.size(), port);
-    const bool whole = read.ec == std::errc() && read.ptr == text.data() + text.size();
-    return whole && port != 0 ? std::optional(port) : std::nullopt;
-}
 
 bool is_ready(const Json& pod) {
     const Json& conditions = value_at(pod, {"status", "conditions"});
@@ -54,9 +48,12 @@ std::string address_for(const Store& store, std::uint16_t port) {
 
 std::optional<ForwardedPort> ForwardedPort::parse(std::string_view text) {
     const std::size_t colon = text.find(':');
-    const auto local = port_in(text.substr(0, colon));
-    const auto pod = colon == std::string_view::npos ? local : port_in(text.substr(colon + 1));
-    return local && pod ? std::optional(ForwardedPort{*local, *pod}) : std::nullopt;
+    const auto local = decimal_number<std::uint16_t>(text.substr(0, colon));
+    const auto pod = colon == std::string_view::npos
+                         ? local
+                         : decimal_number<std::uint16_t>(text.substr(colon + 1));
+    const ForwardedPort port{local.value_or(0), pod.value_or(0)};
+    return port.local != 0 && port.pod != 0 ? std::optional(port) : std::nullopt;
 }
 
 // Two streams; what arrives on one is written to the other. The end of one closes the other once its rest is sent.

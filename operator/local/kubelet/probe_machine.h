@@ -49,7 +49,6 @@ class ProbeMachine {
     // Whether the last answer counted.
     bool counted() const { return x_counted; }
 
-    Verdict verdict() const { return x_verdict; }
     const ProbeSpec& spec() const { return x_spec; }
 
  private:

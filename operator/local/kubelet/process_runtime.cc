@@ -253,12 +253,7 @@ class PodProcesses final : public ProcessRuntime {
                 ++it;
                 continue;
             }
-            if (x_context.runtime.files.exists(*it)) {
-                if (const Status removed = x_context.runtime.files.remove_tree(*it); !removed) {
-                    log_warning("pods", "{} could not be removed: {}", *it,
-                                removed.error().to_string());
-                }
-            }
+            remove_directory(x_context.runtime.files, *it);
             it = x_doomed.erase(it);
         }
     }
