@@ -20,21 +20,20 @@ void describe(FieldVisitor& v, BrokerPoolSpec& spec) {
                    {.doc = "The IDs of brokers to drain. They keep running, but their partitions "
                            "move to other brokers and they receive no new ones.",
                     .items_max = 100});
-    if (v.begin_object("nodeIdRange",
-                       {.doc = "The range from which the brokers of this pool get their broker.id.",
-                        .rules = {{"self.end >= self.start", "end must not be below start"}}})) {
-        v.integer("start", spec.first_id,
-                  {.doc = "The lowest ID of the range, inclusive. Defaults to 0.",
-                   .default_value = 0,
-                   .min = 0,
-                   .max = 1000000});
-        v.integer("end", spec.last_id,
-                  {.doc = "The highest ID of the range, inclusive. Defaults to 999.",
-                   .default_value = 999,
-                   .min = 0,
-                   .max = 1000000});
-        v.end_object();
-    }
+    v.begin_object("nodeIdRange",
+                   {.doc = "The range from which the brokers of this pool get their broker.id.",
+                    .rules = {{"self.end >= self.start", "end must not be below start"}}});
+    v.integer("start", spec.first_id,
+              {.doc = "The lowest ID of the range, inclusive. Defaults to 0.",
+               .default_value = 0,
+               .min = 0,
+               .max = 1000000});
+    v.integer("end", spec.last_id,
+              {.doc = "The highest ID of the range, inclusive. Defaults to 999.",
+               .default_value = 999,
+               .min = 0,
+               .max = 1000000});
+    v.end_object();
     v.text_map("config", spec.config,
                {.doc = "Broker settings for this pool, named as in server.properties. They "
                        "override spec.config of the KafkaCluster. Settings that the operator "

@@ -2,14 +2,12 @@
 
 namespace millrace::kube_operator::api {
 
-bool begin_certificates(FieldVisitor& v, CertificateTerms& terms) {
+void begin_certificates(FieldVisitor& v, CertificateTerms& terms) {
     const ObjectField certificates{
         .doc = "Settings for the CAs and for the certificates that the operator issues.",
         .rules = {{"self.renewBeforeDays < self.validityDays",
                    "renewBeforeDays must be less than validityDays"}}};
-    if (!v.begin_object("certificates", certificates)) {
-        return false;
-    }
+    v.begin_object("certificates", certificates);
     v.integer("validityDays", terms.validity_days,
               {.doc = "The number of days for which node and user certificates are valid. "
                       "Defaults to 365.",
@@ -29,14 +27,11 @@ bool begin_certificates(FieldVisitor& v, CertificateTerms& terms) {
                       "the nodes, however long they take. Defaults to 86400 (one day).",
                .default_value = 86'400,
                .min = 0});
-    return true;
 }
 
 void describe_authority(FieldVisitor& v, std::string_view name, AuthoritySpec& authority,
                         std::string_view doc) {
-    if (!v.begin_object(name, {.doc = doc})) {
-        return;
-    }
+    v.begin_object(name, {.doc = doc});
     v.boolean("generate", authority.generates,
               "Whether the operator generates the CA. If false and secretName is unset, "
               "the operator waits until you create the CA's Secrets. Defaults to true.",

@@ -24,7 +24,7 @@ struct AuthoritySpec {
 };
 
 // Opens the object "certificates", as FieldVisitor::begin_object does. Its CAs follow.
-bool begin_certificates(FieldVisitor& visitor, CertificateTerms& terms);
+void begin_certificates(FieldVisitor& visitor, CertificateTerms& terms);
 void describe_authority(FieldVisitor& visitor, std::string_view name, AuthoritySpec& authority,
                         std::string_view doc);
 

@@ -37,14 +37,12 @@ void describe(FieldVisitor& v, CoordinatorEnsembleSpec& spec) {
                    "the ensemble, and stops accepting plaintext once no client uses it.",
             .default_value = "Auto",
             .allowed = {"Auto", "Required", "Optional", "Disabled"}});
-    if (begin_certificates(v, spec.terms)) {
-        describe_authority(
-            v, "ca", spec.ca,
-            "The CA that issues the certificates of the members and their clients. It "
-            "is stored in the Secrets <name>-coordinator-ca (ca.key) and "
-            "<name>-coordinator-ca-cert (ca.crt).");
-        v.end_object();
-    }
+    begin_certificates(v, spec.terms);
+    describe_authority(v, "ca", spec.ca,
+                       "The CA that issues the certificates of the members and their clients. It "
+                       "is stored in the Secrets <name>-coordinator-ca (ca.key) and "
+                       "<name>-coordinator-ca-cert (ca.crt).");
+    v.end_object();
     describe_paused(v, spec.paused);
 }
 

@@ -67,7 +67,12 @@ class FieldVisitor {
     virtual void text(std::string_view name, std::string& value, const TextField& field) = 0;
     virtual void integer(std::string_view name, std::optional<std::int64_t>& value,
                          const IntegerField& field) = 0;
-    virtual void integer(std::string_view name, std::int64_t& value, const IntegerField& field) = 0;
+    // An absent integer is read as its default, or as 0.
+    void integer(std::string_view name, std::int64_t& value, const IntegerField& field) {
+        std::optional<std::int64_t> present = value;
+        integer(name, present, field);
+        value = present.value_or(0);
+    }
     virtual void boolean(std::string_view name, bool& value, std::string_view doc,
                          bool default_value) = 0;
     virtual void text_map(std::string_view name, std::map<std::string, std::string>& value,
@@ -81,8 +86,9 @@ class FieldVisitor {
     virtual void passthrough(std::string_view name, std::string& json, std::string_view type,
                              std::string_view doc) = 0;
 
-    // Returns false when the object is absent and its fields are to be left alone.
-    virtual bool begin_object(std::string_view name, const ObjectField& field) = 0;
+    // The fields that follow belong to this object, until end_object.
+    virtual void begin_object(std::string_view name, const ObjectField& field) = 0;
+    // Closes the innermost object, list item or list.
     virtual void end_object() = 0;
 
     template <class T, class Describe>
@@ -95,7 +101,7 @@ class FieldVisitor {
             describe(*this, items[i]);
             end_object();
         }
-        end_list();
+        end_object();
     }
 
  protected:
@@ -103,7 +109,6 @@ class FieldVisitor {
     virtual std::size_t begin_list(std::string_view name, const ListField& field,
                                    std::size_t size) = 0;
     virtual void begin_item(std::size_t index) = 0;
-    virtual void end_list() = 0;
 };
 
 }  // namespace millrace::kube_operator::api

@@ -4,36 +4,32 @@ namespace millrace::kube_operator::api {
 namespace {
 
 void describe_access(FieldVisitor& v, CoordinatorAccess& access) {
-    if (v.begin_object(
-            "tls",
-            {.doc = "TLS settings for connections to the external ensemble. If unset, brokers "
-                    "connect in plaintext."})) {
-        describe_trusted(v, access.trusted_secret, access.trusted_entry,
-                         {.doc = "The CA certificates with which brokers verify the servers of the "
-                                 "ensemble.",
-                          .required = true});
-        describe_certificate(
-            v, access.certificate,
-            "The client certificate that brokers present to the ensemble. If unset, "
-            "they present none.");
-        v.end_object();
-    }
-    if (v.begin_object(
-            "authentication",
-            {.doc = "SASL authentication of the brokers to the ensemble. If unset, brokers do "
-                    "not use SASL."})) {
-        v.text("type", access.authentication,
-               {.doc = "The SASL mechanism. The only value is digest-md5, which uses a username "
-                       "and a password.",
-                .allowed = {"digest-md5"},
-                .required = true});
-        v.text("secretName", access.login_secret,
-               {.doc = "The name of a Secret in the same namespace with the keys username and "
-                       "password.",
-                .pattern = kSecretName,
-                .required = true});
-        v.end_object();
-    }
+    v.begin_object(
+        "tls", {.doc = "TLS settings for connections to the external ensemble. If unset, brokers "
+                       "connect in plaintext."});
+    describe_trusted(v, access.trusted_secret, access.trusted_entry,
+                     {.doc = "The CA certificates with which brokers verify the servers of the "
+                             "ensemble.",
+                      .required = true});
+    describe_certificate(v, access.certificate,
+                         "The client certificate that brokers present to the ensemble. If unset, "
+                         "they present none.");
+    v.end_object();
+    v.begin_object(
+        "authentication",
+        {.doc = "SASL authentication of the brokers to the ensemble. If unset, brokers do "
+                "not use SASL."});
+    v.text("type", access.authentication,
+           {.doc = "The SASL mechanism. The only value is digest-md5, which uses a username "
+                   "and a password.",
+            .allowed = {"digest-md5"},
+            .required = true});
+    v.text("secretName", access.login_secret,
+           {.doc = "The name of a Secret in the same namespace with the keys username and "
+                   "password.",
+            .pattern = kSecretName,
+            .required = true});
+    v.end_object();
 }
 
 void describe_sources(FieldVisitor& v, KafkaClusterSpec& spec) {
@@ -41,19 +37,17 @@ void describe_sources(FieldVisitor& v, KafkaClusterSpec& spec) {
                        "The CoordinatorEnsemble that stores the cluster's metadata. Set either "
                        "ensembleRef or coordinator. Cannot be changed.",
                        false);
-    if (v.begin_object(
-            "coordinator",
-            {.doc = "An external ZooKeeper or Millrace ensemble that this operator does not "
-                    "manage. Set either ensembleRef or coordinator."})) {
-        v.text("connect", spec.connect,
-               {.doc = "The connection string of the ensemble, as host:port[,host:port]. Put a "
-                       "path in spec.chroot, not here.",
-                .pattern = "^[^/, ]+(,[^/, ]+)*$",
-                .length_max = 1024,
-                .required = true});
-        describe_access(v, spec.access);
-        v.end_object();
-    }
+    v.begin_object("coordinator",
+                   {.doc = "An external ZooKeeper or Millrace ensemble that this operator does not "
+                           "manage. Set either ensembleRef or coordinator."});
+    v.text("connect", spec.connect,
+           {.doc = "The connection string of the ensemble, as host:port[,host:port]. Put a "
+                   "path in spec.chroot, not here.",
+            .pattern = "^[^/, ]+(,[^/, ]+)*$",
+            .length_max = 1024,
+            .required = true});
+    describe_access(v, spec.access);
+    v.end_object();
     v.text("chroot", spec.chroot,
            {.doc = "The znode path under which the cluster stores its metadata. Defaults to "
                    "/<namespace>-<name>. Cannot be changed.",
@@ -71,47 +65,45 @@ void describe(FieldVisitor& v, KafkaClusterSpec& spec) {
                        "the operator manages, such as listeners and log.dirs, are rejected."});
     describe(v, spec.listeners);
     describe(v, spec.security);
-    if (v.begin_object("topics",
-                       {.doc = "Default policies for the KafkaTopic resources of this cluster."})) {
-        v.text("deletionPolicy", spec.topic_deletion_policy,
-               {.doc = "What happens to a topic when its KafkaTopic is deleted. Delete (the "
-                       "default) deletes the topic and its data. Retain keeps the topic.",
-                .default_value = "Delete",
-                .allowed = {"Delete", "Retain"}});
-        v.text("driftPolicy", spec.topic_drift_policy,
-               {.doc = "What happens when a topic is changed outside its KafkaTopic. Revert (the "
-                       "default) restores the declared settings. Report only lists the "
-                       "differences in the status of the KafkaTopic.",
-                .default_value = "Revert",
-                .allowed = {"Revert", "Report"}});
-        v.end_object();
-    }
+    v.begin_object("topics",
+                   {.doc = "Default policies for the KafkaTopic resources of this cluster."});
+    v.text("deletionPolicy", spec.topic_deletion_policy,
+           {.doc = "What happens to a topic when its KafkaTopic is deleted. Delete (the "
+                   "default) deletes the topic and its data. Retain keeps the topic.",
+            .default_value = "Delete",
+            .allowed = {"Delete", "Retain"}});
+    v.text("driftPolicy", spec.topic_drift_policy,
+           {.doc = "What happens when a topic is changed outside its KafkaTopic. Revert (the "
+                   "default) restores the declared settings. Report only lists the "
+                   "differences in the status of the KafkaTopic.",
+            .default_value = "Revert",
+            .allowed = {"Revert", "Report"}});
+    v.end_object();
     describe(v, spec.rollout);
     describe(v, spec.lost_nodes);
-    if (v.begin_object("balancing",
-                       {.doc = "Settings for the partition reassignments that the operator starts "
-                               "automatically."})) {
-        v.boolean("onScaleUp", spec.rebalance_on_scale_up,
-                  "Whether existing partitions are rebalanced onto newly added brokers. "
-                  "Defaults to true.",
-                  true);
-        v.integer("onNodeLossSeconds", spec.balancing.node_loss_s,
-                  {.doc = "The number of seconds after which the partitions of a lost broker are "
-                          "moved to other brokers. If unset, they are never moved automatically.",
-                   .min = 0});
-        v.integer("onImbalanceSeconds", spec.balancing.interval_s,
-                  {.doc = "The interval in seconds at which the operator checks the cluster and "
-                          "rebalances it if needed. If unset, there is no periodic rebalancing.",
-                   .min = 1});
-        v.integer("onImbalanceMaxBytes", spec.balancing.bytes_max,
-                  {.doc = "The maximum number of bytes that one periodic rebalance may copy. If "
-                          "unset, there is no limit.",
-                   .min = 0,
-                   .max = std::int64_t{1} << 50});
-        describe_excluded_topics(v, spec.balancing.excluded_topics);
-        describe(v, spec.move_limits);
-        v.end_object();
-    }
+    v.begin_object("balancing",
+                   {.doc = "Settings for the partition reassignments that the operator starts "
+                           "automatically."});
+    v.boolean("onScaleUp", spec.rebalance_on_scale_up,
+              "Whether existing partitions are rebalanced onto newly added brokers. "
+              "Defaults to true.",
+              true);
+    v.integer("onNodeLossSeconds", spec.balancing.node_loss_s,
+              {.doc = "The number of seconds after which the partitions of a lost broker are "
+                      "moved to other brokers. If unset, they are never moved automatically.",
+               .min = 0});
+    v.integer("onImbalanceSeconds", spec.balancing.interval_s,
+              {.doc = "The interval in seconds at which the operator checks the cluster and "
+                      "rebalances it if needed. If unset, there is no periodic rebalancing.",
+               .min = 1});
+    v.integer("onImbalanceMaxBytes", spec.balancing.bytes_max,
+              {.doc = "The maximum number of bytes that one periodic rebalance may copy. If "
+                      "unset, there is no limit.",
+               .min = 0,
+               .max = std::int64_t{1} << 50});
+    describe_excluded_topics(v, spec.balancing.excluded_topics);
+    describe(v, spec.move_limits);
+    v.end_object();
     describe_paused(v, spec.paused);
 }
 

@@ -6,26 +6,21 @@ namespace millrace::kube_operator::api {
 namespace {
 
 void describe_password(FieldVisitor& v, KafkaUserSpec& spec) {
-    if (!v.begin_object(
-            "password",
-            {.doc = "The password for scram-sha-512 authentication. If unset, the operator "
-                    "generates a random password."})) {
-        return;
-    }
-    if (v.begin_object("valueFrom", {.doc = "The source of the password.", .required = true})) {
-        if (v.begin_object("secretKeyRef",
-                           {.doc = "Selects the key of a Secret that contains the password.",
-                            .required = true})) {
-            v.text("name", spec.password_secret,
-                   {.doc = "The name of a Secret in the same namespace.",
-                    .pattern = "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$",
-                    .required = true});
-            v.text("key", spec.password_key,
-                   {.doc = "The key in the Secret that contains the password.", .required = true});
-            v.end_object();
-        }
-        v.end_object();
-    }
+    v.begin_object("password",
+                   {.doc = "The password for scram-sha-512 authentication. If unset, the operator "
+                           "generates a random password."});
+    v.begin_object("valueFrom", {.doc = "The source of the password.", .required = true});
+    v.begin_object(
+        "secretKeyRef",
+        {.doc = "Selects the key of a Secret that contains the password.", .required = true});
+    v.text("name", spec.password_secret,
+           {.doc = "The name of a Secret in the same namespace.",
+            .pattern = "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$",
+            .required = true});
+    v.text("key", spec.password_key,
+           {.doc = "The key in the Secret that contains the password.", .required = true});
+    v.end_object();
+    v.end_object();
     v.end_object();
 }
 
@@ -36,9 +31,7 @@ void describe_user_authentication(FieldVisitor& v, KafkaUserSpec& spec) {
             "credentials.",
         .rules = {{"!has(self.password) || self.type == 'scram-sha-512'",
                    "a password needs type scram-sha-512"}}};
-    if (!v.begin_object("authentication", field)) {
-        return;
-    }
+    v.begin_object("authentication", field);
     v.text("type", spec.authentication,
            {.doc = "The authentication type. tls uses a client certificate that the operator "
                    "issues. tls-external uses a client certificate that is issued outside "
@@ -55,22 +48,21 @@ void describe_rule(FieldVisitor& v, AclRule& rule) {
                                .rules = {{"self.type == 'cluster' || (has(self.name) && "
                                           "self.name != '')",
                                           "a resource needs a name unless it is the cluster"}}};
-    if (v.begin_object("resource", resource)) {
-        v.text("type", rule.resource_type,
-               {.doc = "The resource type: topic, group, cluster or transactionalId.",
-                .length_max = 16,
-                .allowed = {"topic", "group", "cluster", "transactionalId"},
-                .required = true});
-        v.text("name", rule.resource_name,
-               {.doc = "The name or name prefix of the resource. With patternType literal, * "
-                       "matches all resources of the type. Required unless type is cluster."});
-        v.text("patternType", rule.pattern_type,
-               {.doc = "How name is matched. literal (the default) matches the exact name. "
-                       "prefix matches every name that starts with it.",
-                .default_value = "literal",
-                .allowed = {"literal", "prefix"}});
-        v.end_object();
-    }
+    v.begin_object("resource", resource);
+    v.text("type", rule.resource_type,
+           {.doc = "The resource type: topic, group, cluster or transactionalId.",
+            .length_max = 16,
+            .allowed = {"topic", "group", "cluster", "transactionalId"},
+            .required = true});
+    v.text("name", rule.resource_name,
+           {.doc = "The name or name prefix of the resource. With patternType literal, * "
+                   "matches all resources of the type. Required unless type is cluster."});
+    v.text("patternType", rule.pattern_type,
+           {.doc = "How name is matched. literal (the default) matches the exact name. "
+                   "prefix matches every name that starts with it.",
+            .default_value = "literal",
+            .allowed = {"literal", "prefix"}});
+    v.end_object();
     v.text_list(
         "operations", rule.operations,
         {.doc = "The operations that the rule allows or denies: Read, Write, Create, "
@@ -91,12 +83,9 @@ void describe_rule(FieldVisitor& v, AclRule& rule) {
 }
 
 void describe_quotas(FieldVisitor& v, KafkaUserSpec& spec) {
-    if (!v.begin_object(
-            "quotas",
-            {.doc = "Quotas of the user. Each broker applies them separately to all of the "
-                    "user's clients together."})) {
-        return;
-    }
+    v.begin_object("quotas",
+                   {.doc = "Quotas of the user. Each broker applies them separately to all of the "
+                           "user's clients together."});
     v.integer("producerByteRate", spec.producer_byte_rate,
               {.doc = "The maximum number of bytes per second that the user can produce to each "
                       "broker.",
@@ -122,17 +111,16 @@ void describe(FieldVisitor& v, KafkaUserSpec& spec) {
     describe_reference(v, "clusterRef", spec.cluster,
                        "The KafkaCluster that the user belongs to. Cannot be changed.", true);
     describe_user_authentication(v, spec);
-    if (v.begin_object("authorization", {.doc = "Authorization rules of the user."})) {
-        v.text("type", spec.authorization,
-               {.doc = "The authorization type. The only value is simple (the default), which "
-                       "uses Kafka ACLs.",
-                .default_value = "simple",
-                .allowed = {"simple"}});
-        v.objects("acls", spec.acls,
-                  {.doc = "The complete list of the user's ACL rules.", .items_max = 1024},
-                  describe_rule);
-        v.end_object();
-    }
+    v.begin_object("authorization", {.doc = "Authorization rules of the user."});
+    v.text("type", spec.authorization,
+           {.doc = "The authorization type. The only value is simple (the default), which "
+                   "uses Kafka ACLs.",
+            .default_value = "simple",
+            .allowed = {"simple"}});
+    v.objects("acls", spec.acls,
+              {.doc = "The complete list of the user's ACL rules.", .items_max = 1024},
+              describe_rule);
+    v.end_object();
     describe_quotas(v, spec);
 }
 

@@ -2,7 +2,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "lib/base/json.h"
+#include "lib/base/text.h"
 #include "operator/api/broker_pool.h"
 #include "operator/api/cluster_node.h"
 #include "operator/api/coordinator_ensemble.h"
@@ -61,7 +61,6 @@ Kind ensemble_kind() {
     return {
         .kind = "CoordinatorEnsemble",
         .plural = "coordinatorensembles",
-        .singular = "coordinatorensemble",
         .short_name = "cens",
         .doc = "An ensemble of coordinators, which are ZooKeeper-compatible servers.",
         .columns = {{"Ready", "string", kReady},
@@ -72,7 +71,6 @@ Kind ensemble_kind() {
                     {"Version", "string", ".status.version"},
                     {"Rollout", "string", ".status.rollout.summary"},
                     kAge},
-        .scale = std::nullopt,
         .rules = {kServiceName},
         .spec_rules = {kConfigHasKeys,
                        {"!has(self.members) || self.members % 2 == 1",
@@ -91,7 +89,6 @@ Kind cluster_kind() {
     return {
         .kind = "KafkaCluster",
         .plural = "kafkaclusters",
-        .singular = "kafkacluster",
         .short_name = "kcl",
         .doc =
             "A Kafka cluster. Its brokers are defined by one or more BrokerPool "
@@ -104,7 +101,6 @@ Kind cluster_kind() {
                     {"URP", "integer", ".status.underReplicated"},
                     {"Rollout", "string", ".status.rollout.summary"},
                     kAge},
-        .scale = std::nullopt,
         .rules = {kServiceName},
         .spec_rules = {kConfigHasKeys,
                        {"has(self.ensembleRef) != has(self.coordinator)",
@@ -126,7 +122,6 @@ Kind pool_kind() {
     return {
         .kind = "BrokerPool",
         .plural = "brokerpools",
-        .singular = "brokerpool",
         .short_name = "bpl",
         .doc =
             "A group of brokers of one KafkaCluster that share their settings, "
@@ -154,7 +149,6 @@ Kind pool_kind() {
 Kind node_kind() {
     return {.kind = "ClusterNode",
             .plural = "clusternodes",
-            .singular = "clusternode",
             .short_name = "cnode",
             .doc =
                 "The identity and state of one broker or coordinator. The operator "
@@ -167,8 +161,6 @@ Kind node_kind() {
                         {"Version", "string", ".status.version"},
                         {"Restarts", "string", ".status.lastRestartReason"},
                         kAge},
-            .scale = std::nullopt,
-            .rules = {},
             .spec_rules = {{"self.nodeId == oldSelf.nodeId && self.role == oldSelf.role && "
                             "self.clusterRef.name == oldSelf.clusterRef.name",
                             "the identity of a node cannot change: nodeId, role and clusterRef are "
@@ -181,7 +173,6 @@ Kind topic_kind() {
     return {
         .kind = "KafkaTopic",
         .plural = "kafkatopics",
-        .singular = "kafkatopic",
         .short_name = "ktp",
         .doc = "A topic in a KafkaCluster.",
         .columns = {{"Cluster", "string", ".spec.clusterRef.name"},
@@ -190,7 +181,6 @@ Kind topic_kind() {
                     {"Ready", "string", kReady},
                     {"Drift", "string", ".status.driftSummary"},
                     kAge},
-        .scale = std::nullopt,
         .rules = {{"has(self.spec.topicName) || size(self.metadata.name) <= 249",
                    "metadata.name must be at most 249 characters when it names the topic"}},
         .spec_rules = {{"self.clusterRef.name == oldSelf.clusterRef.name",
@@ -210,7 +200,6 @@ Kind topic_kind() {
 Kind user_kind() {
     return {.kind = "KafkaUser",
             .plural = "kafkausers",
-            .singular = "kafkauser",
             .short_name = "kus",
             .doc = "A user of a KafkaCluster, with its credentials, ACLs and quotas.",
             .columns = {{"Cluster", "string", ".spec.clusterRef.name"},
@@ -219,7 +208,6 @@ Kind user_kind() {
                         {"Status", "string", kReadyMessage},
                         {"Expires", "string", ".status.expires", 1},
                         kAge},
-            .scale = std::nullopt,
             .rules = {{"size(self.metadata.name) <= 64 || !has(self.spec.authentication) || "
                        "self.spec.authentication.type != 'tls'",
                        "metadata.name must be at most 64 characters: it is the common name of "
@@ -234,7 +222,6 @@ Kind rebalance_kind() {
     return {
         .kind = "Rebalance",
         .plural = "rebalances",
-        .singular = "rebalance",
         .short_name = "rbl",
         .doc =
             "A request to move partitions or leadership within a KafkaCluster. The "
@@ -244,8 +231,6 @@ Kind rebalance_kind() {
                     {"Phase", "string", ".status.phase"},
                     {"Status", "string", kReadyMessage},
                     kAge},
-        .scale = std::nullopt,
-        .rules = {},
         .spec_rules =
             {{"(self.mode in ['AddBrokers', 'RemoveBrokers']) == (has(self.brokers) && size(self.brokers) > 0)",
               "brokers is needed for the modes AddBrokers and RemoveBrokers, and only for them"},
@@ -276,12 +261,6 @@ json columns_json(const Kind& kind) {
     return columns;
 }
 
-json schema_of(void (*describe)(FieldVisitor&), std::string_view doc, std::span<const Rule> rules) {
-    SchemaWriter writer;
-    describe(writer);
-    return json_or_null(writer.schema(doc, rules));
-}
-
 json version_json(const Kind& kind) {
     json subresources = {{"status", json::object()}};
     if (kind.scale) {
@@ -297,17 +276,14 @@ json version_json(const Kind& kind) {
          {{"apiVersion", {{"type", "string"}}},
           {"kind", {{"type", "string"}}},
           {"metadata", {{"type", "object"}}},
-          {"spec",
-           schema_of(kind.describe_spec, "The desired state of the resource.", kind.spec_rules)},
+          {"spec", object_schema(kind.describe_spec, "The desired state of the resource.",
+                                 kind.spec_rules)},
           {"status",
-           schema_of(kind.describe_status,
-                     "The most recently observed state of the resource. The operator writes "
-                     "it.",
-                     {})}}}};
-    for (const Rule& rule : kind.rules) {
-        schema["x-kubernetes-validations"].push_back(
-            {{"rule", rule.cel}, {"message", rule.message}});
-    }
+           object_schema(kind.describe_status,
+                         "The most recently observed state of the resource. The operator writes "
+                         "it.",
+                         {})}}}};
+    add_rules(schema, kind.rules);
     return {{"name", kVersion},
             {"served", true},
             {"storage", true},
@@ -337,7 +313,7 @@ std::string crd_json(const Kind& kind) {
                    {{"kind", kind.kind},
                     {"listKind", std::string(kind.kind) + "List"},
                     {"plural", kind.plural},
-                    {"singular", kind.singular},
+                    {"singular", lower_case(kind.kind)},
                     {"shortNames", {kind.short_name}},
                     {"categories", {kCategory}}}},
                   {"versions", {version_json(kind)}}}}}

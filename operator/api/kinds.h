@@ -32,7 +32,6 @@ struct ScalePaths {
 struct Kind {
     std::string_view kind;
     std::string_view plural;
-    std::string_view singular;
     std::string_view short_name;
     std::string_view doc;
     std::vector<PrinterColumn> columns;

@@ -20,21 +20,19 @@ void describe_broker(FieldVisitor& v, BrokerAddress& broker) {
 }
 
 void describe_addresses(FieldVisitor& v, ListenerSpec& listener) {
-    if (v.begin_object(
-            "advertised",
-            {.doc = "Templates for the address that each broker advertises to clients. If "
-                    "unset, the address is derived from the listener type."})) {
-        v.text("hostTemplate", listener.host_template,
-               {.doc = "A template for the advertised host name, such as "
-                       "kafka-{nodeId}.example.org. It can contain {nodeId} and {nodePodName}.",
-                .pattern = R"(^([A-Za-z0-9._:-]|\{nodeId\}|\{nodePodName\})+$)"});
-        v.text("portTemplate", listener.port_template,
-               {.doc = "A template for the advertised port: a fixed port such as 443, or a base "
-                       "port plus the broker ID, such as 9100 + {nodeId}.",
-                .pattern = kPortTemplate,
-                .length_max = 20});
-        v.end_object();
-    }
+    v.begin_object("advertised",
+                   {.doc = "Templates for the address that each broker advertises to clients. If "
+                           "unset, the address is derived from the listener type."});
+    v.text("hostTemplate", listener.host_template,
+           {.doc = "A template for the advertised host name, such as "
+                   "kafka-{nodeId}.example.org. It can contain {nodeId} and {nodePodName}.",
+            .pattern = R"(^([A-Za-z0-9._:-]|\{nodeId\}|\{nodePodName\})+$)"});
+    v.text("portTemplate", listener.port_template,
+           {.doc = "A template for the advertised port: a fixed port such as 443, or a base "
+                   "port plus the broker ID, such as 9100 + {nodeId}.",
+            .pattern = kPortTemplate,
+            .length_max = 20});
+    v.end_object();
     v.objects("brokers", listener.brokers,
               {.doc = "Overrides for individual brokers. They take precedence over the "
                       "templates.",
@@ -44,11 +42,9 @@ void describe_addresses(FieldVisitor& v, ListenerSpec& listener) {
 }
 
 void describe_services(FieldVisitor& v, ListenerServices& services) {
-    if (!v.begin_object("services",
-                        {.doc = "Settings for the Services of the listener. Not allowed for type "
-                                "internal."})) {
-        return;
-    }
+    v.begin_object("services",
+                   {.doc = "Settings for the Services of the listener. Not allowed for type "
+                           "internal."});
     v.text_map("annotations", services.annotations,
                {.doc = "Annotations for each per-broker Service. Values can contain {nodeId} and "
                        "{nodePodName}."});
@@ -119,17 +115,16 @@ void describe_authentication(FieldVisitor& v, ListenerSpec& listener) {
              "|| has(self.audiences) || has(self.userNameClaim) || has(self.trustedCertificate))",
              "validIssuerUri, jwksEndpointUri, audiences, userNameClaim and "
              "trustedCertificate need type oauth"}}};
-    if (v.begin_object("authentication", field)) {
-        v.text("type", listener.authentication,
-               {.doc = "The authentication type. tls requires a client certificate that is "
-                       "signed by the clients CA. scram-sha-512 uses SASL SCRAM-SHA-512 with a "
-                       "password. oauth uses SASL OAUTHBEARER with a signed token.",
-                .length_max = 16,
-                .allowed = {"tls", "scram-sha-512", "oauth"},
-                .required = true});
-        describe_oauth(v, listener.oauth);
-        v.end_object();
-    }
+    v.begin_object("authentication", field);
+    v.text("type", listener.authentication,
+           {.doc = "The authentication type. tls requires a client certificate that is "
+                   "signed by the clients CA. scram-sha-512 uses SASL SCRAM-SHA-512 with a "
+                   "password. oauth uses SASL OAUTHBEARER with a signed token.",
+            .length_max = 16,
+            .allowed = {"tls", "scram-sha-512", "oauth"},
+            .required = true});
+    describe_oauth(v, listener.oauth);
+    v.end_object();
 }
 
 void describe_tls(FieldVisitor& v, ListenerSpec& listener) {
@@ -175,33 +170,31 @@ void describe_listener(FieldVisitor& v, ListenerSpec& listener) {
 }  // namespace
 
 void describe_certificate(FieldVisitor& v, ListenerCertificate& certificate, std::string_view doc) {
-    if (v.begin_object("certificate", {.doc = doc})) {
-        v.text("secretName", certificate.secret,
-               {.doc = "The name of a Secret in the same namespace.",
-                .pattern = kSecretName,
-                .required = true});
-        v.text("certificate", certificate.certificate_key,
-               {.doc = "The key in the Secret that contains the certificate chain in PEM format. "
-                       "Defaults to tls.crt."});
-        v.text("key", certificate.private_key_key,
-               {.doc = "The key in the Secret that contains the private key in PEM format. "
-                       "Defaults to tls.key."});
-        v.end_object();
-    }
+    v.begin_object("certificate", {.doc = doc});
+    v.text("secretName", certificate.secret,
+           {.doc = "The name of a Secret in the same namespace.",
+            .pattern = kSecretName,
+            .required = true});
+    v.text("certificate", certificate.certificate_key,
+           {.doc = "The key in the Secret that contains the certificate chain in PEM format. "
+                   "Defaults to tls.crt."});
+    v.text("key", certificate.private_key_key,
+           {.doc = "The key in the Secret that contains the private key in PEM format. "
+                   "Defaults to tls.key."});
+    v.end_object();
 }
 
 void describe_trusted(FieldVisitor& v, std::string& secret, std::string& entry,
                       const ObjectField& field) {
-    if (v.begin_object("trustedCertificate", field)) {
-        v.text("secretName", secret,
-               {.doc = "The name of a Secret in the same namespace.",
-                .pattern = kSecretName,
-                .required = true});
-        v.text("certificate", entry,
-               {.doc = "The key in the Secret that contains the CA certificates in PEM format. "
-                       "Defaults to ca.crt."});
-        v.end_object();
-    }
+    v.begin_object("trustedCertificate", field);
+    v.text("secretName", secret,
+           {.doc = "The name of a Secret in the same namespace.",
+            .pattern = kSecretName,
+            .required = true});
+    v.text("certificate", entry,
+           {.doc = "The key in the Secret that contains the CA certificates in PEM format. "
+                   "Defaults to ca.crt."});
+    v.end_object();
 }
 
 void describe(FieldVisitor& v, std::vector<ListenerSpec>& listeners) {
@@ -245,24 +238,19 @@ void describe(FieldVisitor& v, std::vector<ListenerStatus>& listeners) {
 }
 
 void describe(FieldVisitor& v, ClusterSecurity& security) {
-    if (v.begin_object(
-            "authorization",
-            {.doc = "Authorization settings. If unset, all clients have full access."})) {
-        v.text("type", security.authorization,
-               {.doc = "The authorization type. The only value is simple, which uses Kafka ACLs "
-                       "and denies every operation that no ACL allows.",
-                .allowed = {"simple"},
-                .required = true});
-        v.text_list(
-            "superUsers", security.super_users,
-            {.doc = "Users that have full access regardless of ACLs. Use the user name, such "
-                    "as alice, or the subject of a client certificate, such as CN=bob."},
-            {.pattern = "^[^;]+$"});
-        v.end_object();
-    }
-    if (!begin_certificates(v, security.terms)) {
-        return;
-    }
+    v.begin_object("authorization",
+                   {.doc = "Authorization settings. If unset, all clients have full access."});
+    v.text("type", security.authorization,
+           {.doc = "The authorization type. The only value is simple, which uses Kafka ACLs "
+                   "and denies every operation that no ACL allows.",
+            .allowed = {"simple"},
+            .required = true});
+    v.text_list("superUsers", security.super_users,
+                {.doc = "Users that have full access regardless of ACLs. Use the user name, such "
+                        "as alice, or the subject of a client certificate, such as CN=bob."},
+                {.pattern = "^[^;]+$"});
+    v.end_object();
+    begin_certificates(v, security.terms);
     describe_authority(v, "clusterCa", security.cluster_ca,
                        "The CA that issues broker certificates. It is stored in the Secrets "
                        "<cluster>-cluster-ca (ca.key) and <cluster>-cluster-ca-cert (ca.crt).");

@@ -1,55 +1,12 @@
 #include "operator/api/metadata.h"
 
 #include <algorithm>
-#include <nlohmann/json.hpp>
-
-#include "lib/base/json.h"
+#include <array>
+#include <charconv>
+#include <chrono>
 
 namespace millrace::kube_operator::api {
 namespace {
-
-using nlohmann::json;
-
-std::string text_at(const json& object, std::string_view name) {
-    const auto found = object.find(name);
-    return found != object.end() && found->is_string() ? found->get<std::string>() : "";
-}
-
-std::map<std::string, std::string> texts_at(const json& object, std::string_view name) {
-    std::map<std::string, std::string> texts;
-    const auto found = object.find(name);
-    if (found != object.end() && found->is_object()) {
-        for (const auto& [key, value] : found->items()) {
-            texts[key] = value.is_string() ? value.get<std::string>() : value.dump();
-        }
-    }
-    return texts;
-}
-
-std::string object_at(const json& object, std::string_view name) {
-    const auto found = object.find(name);
-    return found != object.end() && found->is_object() ? found->dump() : "{}";
-}
-
-Metadata parse_metadata(const json& from) {
-    Metadata metadata;
-    metadata.name = text_at(from, "name");
-    metadata.namespace_name = text_at(from, "namespace");
-    metadata.uid = text_at(from, "uid");
-    metadata.resource_version = text_at(from, "resourceVersion");
-    metadata.deletion_timestamp = text_at(from, "deletionTimestamp");
-    metadata.labels = texts_at(from, "labels");
-    metadata.annotations = texts_at(from, "annotations");
-    if (const auto at = from.find("generation"); at != from.end() && at->is_number_integer()) {
-        metadata.generation = at->get<std::int64_t>();
-    }
-    if (const auto at = from.find("finalizers"); at != from.end() && at->is_array()) {
-        for (const json& item : *at) {
-            metadata.finalizers.push_back(item.is_string() ? item.get<std::string>() : "");
-        }
-    }
-    return metadata;
-}
 
 std::optional<int> number_at(std::string_view text, std::size_t from, std::size_t count) {
     int value = 0;
@@ -126,17 +83,6 @@ void set_condition(std::vector<Condition>& conditions, Condition condition) {
 const Condition* find_condition(const std::vector<Condition>& conditions, std::string_view type) {
     const auto found = std::ranges::find(conditions, type, &Condition::type);
     return found == conditions.end() ? nullptr : &*found;
-}
-
-Result<RawObject> parse_object(std::string_view text) {
-    const json object = json_or_null(text);
-    if (!object.is_object() || !object.contains("metadata") || !object["metadata"].is_object()) {
-        return fail(Errc::malformed, "not an object with metadata");
-    }
-    return RawObject{.kind = text_at(object, "kind"),
-                     .metadata = parse_metadata(object["metadata"]),
-                     .spec = object_at(object, "spec"),
-                     .status = object_at(object, "status")};
 }
 
 }  // namespace millrace::kube_operator::api

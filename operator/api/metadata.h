@@ -48,15 +48,4 @@ void describe(FieldVisitor& visitor, std::vector<Condition>& conditions);
 void set_condition(std::vector<Condition>& conditions, Condition condition);
 const Condition* find_condition(const std::vector<Condition>& conditions, std::string_view type);
 
-// One resource as the operator reads it: metadata, and spec and status as JSON text ("{}" when absent).
-struct RawObject {
-    std::string kind;
-    Metadata metadata;
-    std::string spec;
-    std::string status;
-};
-
-// Errors: malformed.
-Result<RawObject> parse_object(std::string_view json);
-
 }  // namespace millrace::kube_operator::api

@@ -30,11 +30,6 @@ class FieldReader : public FieldVisitor {
             value = found->get<std::int64_t>();
         }
     }
-    void integer(std::string_view name, std::int64_t& value, const IntegerField& field) override {
-        std::optional<std::int64_t> read;
-        integer(name, read, field);
-        value = read.value_or(0);
-    }
     void boolean(std::string_view name, bool& value, std::string_view,
                  bool default_value) override {
         const json* found = find(name, "true or false", &json::is_boolean);
@@ -80,11 +75,10 @@ class FieldReader : public FieldVisitor {
                                               : find(name, "a text", &json::is_string);
         text = found == nullptr ? "" : found->dump();
     }
-    bool begin_object(std::string_view name, const ObjectField&) override {
+    void begin_object(std::string_view name, const ObjectField&) override {
         static const json kEmpty = json::object();
         const json* found = find(name, "an object", &json::is_object);
         x_open.push_back(found == nullptr ? &kEmpty : found);
-        return true;
     }
     void end_object() override { x_open.pop_back(); }
 
@@ -96,7 +90,6 @@ class FieldReader : public FieldVisitor {
         return x_open.back()->size();
     }
     void begin_item(std::size_t index) override { x_open.push_back(&(*x_open.back())[index]); }
-    void end_list() override { x_open.pop_back(); }
 
  private:
     using TypeCheck = bool (json::*)() const noexcept;
@@ -138,9 +131,6 @@ class FieldWriter : public FieldVisitor {
             slot(name) = *value;
         }
     }
-    void integer(std::string_view name, std::int64_t& value, const IntegerField&) override {
-        slot(name) = value;
-    }
     void boolean(std::string_view name, bool& value, std::string_view,
                  bool default_value) override {
         if (value != default_value) {
@@ -171,20 +161,16 @@ class FieldWriter : public FieldVisitor {
             slot(name) = json_or_null(text);
         }
     }
-    bool begin_object(std::string_view name, const ObjectField&) override {
+    void begin_object(std::string_view name, const ObjectField&) override {
         json& object = slot(name);
         object = json::object();
         x_open.push_back(&object);
         x_names.emplace_back(name);
-        return true;
     }
     void end_object() override {
         const bool is_empty = x_open.back()->empty();
         x_open.pop_back();
-        if (x_names.empty()) {
-            return;
-        }
-        // An item of a list has an empty name and stays, an empty object goes.
+        // An item of a list has an empty name and stays, an empty object or list goes.
         if (is_empty && !x_names.back().empty()) {
             x_open.back()->erase(x_names.back());
         }
@@ -193,7 +179,7 @@ class FieldWriter : public FieldVisitor {
 
  protected:
     std::size_t begin_list(std::string_view name, const ListField&, std::size_t size) override {
-        x_list = std::string(name);
+        x_names.emplace_back(name);
         json& list = slot(name);
         list = json::array();
         x_open.push_back(&list);
@@ -204,13 +190,6 @@ class FieldWriter : public FieldVisitor {
         x_open.push_back(&x_open.back()->back());
         x_names.emplace_back();
     }
-    void end_list() override {
-        const bool is_empty = x_open.back()->empty();
-        x_open.pop_back();
-        if (is_empty) {
-            x_open.back()->erase(x_list);
-        }
-    }
 
  private:
     json& slot(std::string_view name) { return (*x_open.back())[std::string(name)]; }
@@ -218,7 +197,6 @@ class FieldWriter : public FieldVisitor {
     json x_root = json::object();
     std::vector<json*> x_open;
     std::vector<std::string> x_names;
-    std::string x_list;
 };
 
 }  // namespace

@@ -1,46 +1,32 @@
 #include "operator/api/quantity.h"
 
+#include <algorithm>
+#include <array>
+
 namespace millrace::kube_operator::api {
 namespace {
 
 constexpr std::int64_t kNano = 1'000'000'000;
 
-struct Suffix {
-    std::string_view text;
-    Int128 factor;  // of nanos
-};
-
-Int128 power(Int128 base, int exponent) {
+Int128 power(Int128 base, std::int64_t exponent) {
     Int128 out = 1;
-    for (int i = 0; i < exponent; ++i) {
+    for (std::int64_t i = 0; i < exponent; ++i) {
         out *= base;
     }
     return out;
 }
 
+// Returns the factor in billionths.
 std::optional<Int128> factor_of(std::string_view suffix) {
-    static const std::array<Suffix, 16> kSuffixes = {{
-        {"", kNano},
-        {"n", 1},
-        {"u", 1000},
-        {"m", 1'000'000},
-        {"k", power(10, 12)},
-        {"M", power(10, 15)},
-        {"G", power(10, 18)},
-        {"T", power(10, 21)},
-        {"P", power(10, 24)},
-        {"E", power(10, 27)},
-        {"Ki", kNano * power(2, 10)},
-        {"Mi", kNano * power(2, 20)},
-        {"Gi", kNano * power(2, 30)},
-        {"Ti", kNano * power(2, 40)},
-        {"Pi", kNano * power(2, 50)},
-        {"Ei", kNano * power(2, 60)},
-    }};
-    for (const Suffix& one : kSuffixes) {
-        if (one.text == suffix) {
-            return one.factor;
-        }
+    // Each decimal suffix is 1000 times the one before it, and each binary one 1024 times.
+    constexpr std::array<std::string_view, 10> kDecimal{"n", "u", "m", "",  "k",
+                                                        "M", "G", "T", "P", "E"};
+    constexpr std::array<std::string_view, 7> kBinary{"", "Ki", "Mi", "Gi", "Ti", "Pi", "Ei"};
+    if (const auto found = std::ranges::find(kDecimal, suffix); found != kDecimal.end()) {
+        return power(1000, found - kDecimal.begin());
+    }
+    if (const auto found = std::ranges::find(kBinary, suffix); found != kBinary.end()) {
+        return kNano * power(1024, found - kBinary.begin());
     }
     if (suffix.size() < 2 || (suffix[0] != 'e' && suffix[0] != 'E')) {
         return std::nullopt;
@@ -97,40 +83,6 @@ std::optional<Quantity> Quantity::parse(std::string_view text) {
     out.x_nanos = (digits * *factor + scale - 1) / scale;
     out.x_nanos = negative ? -out.x_nanos : out.x_nanos;
     return out;
-}
-
-Quantity Quantity::from_integer(std::int64_t value) {
-    Quantity out;
-    out.x_nanos = Int128{value} * kNano;
-    return out;
-}
-
-std::optional<Quantity> Quantity::operator+(Quantity other) const {
-    Quantity out;
-    const bool overflow = __builtin_add_overflow(x_nanos, other.x_nanos, &out.x_nanos);
-    return overflow ? std::nullopt : std::optional(out);
-}
-std::optional<Quantity> Quantity::operator-(Quantity other) const {
-    Quantity out;
-    const bool overflow = __builtin_sub_overflow(x_nanos, other.x_nanos, &out.x_nanos);
-    return overflow ? std::nullopt : std::optional(out);
-}
-
-bool Quantity::is_integer() const {
-    return x_nanos % kNano == 0;
-}
-
-std::optional<std::int64_t> Quantity::as_integer() const {
-    const Int128 whole = x_nanos / kNano;
-    if (whole > std::numeric_limits<std::int64_t>::max() ||
-        whole < std::numeric_limits<std::int64_t>::min()) {
-        return std::nullopt;
-    }
-    return static_cast<std::int64_t>(whole);
-}
-
-double Quantity::as_double() const {
-    return static_cast<double>(x_nanos) / double{kNano};
 }
 
 }  // namespace millrace::kube_operator::api

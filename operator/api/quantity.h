@@ -15,17 +15,8 @@ class Quantity {
     Quantity() = default;
     // Nothing when the text is no quantity or is beyond 10^28.
     static std::optional<Quantity> parse(std::string_view text);
-    static Quantity from_integer(std::int64_t value);
 
     auto operator<=>(const Quantity&) const = default;
-    // Nothing when the result is beyond what fits.
-    std::optional<Quantity> operator+(Quantity other) const;
-    std::optional<Quantity> operator-(Quantity other) const;
-
-    bool is_integer() const;
-    // Rounded towards zero; nothing when it does not fit.
-    std::optional<std::int64_t> as_integer() const;
-    double as_double() const;
     int sign() const { return x_nanos > 0 ? 1 : x_nanos < 0 ? -1 : 0; }
 
  private:

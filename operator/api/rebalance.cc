@@ -4,10 +4,7 @@ namespace millrace::kube_operator::api {
 namespace {
 
 void describe_proposal(FieldVisitor& v, Proposal& proposal) {
-    if (!v.begin_object("proposal",
-                        {.doc = "The reassignment plan that the operator has computed."})) {
-        return;
-    }
+    v.begin_object("proposal", {.doc = "The reassignment plan that the operator has computed."});
     v.integer("revision", proposal.revision,
               {.doc = "The revision of the proposal. To approve the proposal, set "
                       "spec.approvedRevision to this value."});
@@ -100,26 +97,23 @@ void describe(FieldVisitor& v, RebalanceStatus& status) {
                    "Stopped or Completed.",
             .length_max = 32});
     describe_proposal(v, status.proposal);
-    if (v.begin_object("progress", {.doc = "The progress of the proposal's execution."})) {
-        v.text("moves", status.progress.moves,
-               {.doc = "The number of completed moves and the total number of moves.",
-                .length_max = 32});
-        v.integer("bytesLeft", status.progress.bytes_left,
-                  {.doc = "The number of bytes that remain to be copied."});
-        v.integer(
-            "secondsLeft", status.progress.seconds_left,
-            {.doc = "The estimated number of seconds until completion, at the average rate so "
-                    "far."});
-        v.text(
-            "measuredSince", status.progress.measured_since,
-            {.doc = "The time from which the average copy rate is measured.", .date_time = true});
-        v.integer("measuredFrom", status.progress.measured_from,
-                  {.doc = "The value of bytesLeft at the time measuredSince."});
-        v.integer("throttleBytesPerSecond", status.progress.throttle,
-                  {.doc = "The replication throttle that is currently set on the brokers, in bytes "
-                          "per second. 0 means no throttle."});
-        v.end_object();
-    }
+    v.begin_object("progress", {.doc = "The progress of the proposal's execution."});
+    v.text(
+        "moves", status.progress.moves,
+        {.doc = "The number of completed moves and the total number of moves.", .length_max = 32});
+    v.integer("bytesLeft", status.progress.bytes_left,
+              {.doc = "The number of bytes that remain to be copied."});
+    v.integer("secondsLeft", status.progress.seconds_left,
+              {.doc = "The estimated number of seconds until completion, at the average rate so "
+                      "far."});
+    v.text("measuredSince", status.progress.measured_since,
+           {.doc = "The time from which the average copy rate is measured.", .date_time = true});
+    v.integer("measuredFrom", status.progress.measured_from,
+              {.doc = "The value of bytesLeft at the time measuredSince."});
+    v.integer("throttleBytesPerSecond", status.progress.throttle,
+              {.doc = "The replication throttle that is currently set on the brokers, in bytes "
+                      "per second. 0 means no throttle."});
+    v.end_object();
     describe(v, status.conditions);
 }
 

@@ -34,9 +34,7 @@ void describe(FieldVisitor& v, Storage& storage) {
                    "(!has(self.storageClass) || self.storageClass == oldSelf.storageClass)",
                    "storage.storageClass cannot change: existing claims keep their storage "
                    "class"}}};
-    if (!v.begin_object("storage", field)) {
-        return;
-    }
+    v.begin_object("storage", field);
     v.text("type", storage.type,
            {.doc = "The storage type. PersistentClaim (the default) stores the data in a "
                    "PersistentVolumeClaim, which outlives the pod. With Ephemeral, the data "
@@ -108,9 +106,7 @@ void describe(FieldVisitor& v, PodTemplate& pod) {
              "k.startsWith('millrace.dev/')))",
              "podTemplate must not set labels or annotations under millrace.dev/, "
              "which the operator manages"}}};
-    if (!v.begin_object("podTemplate", object)) {
-        return;
-    }
+    v.begin_object("podTemplate", object);
     v.text_map("labels", pod.labels, {.doc = "Additional labels for the pods."});
     v.text_map("annotations", pod.annotations, {.doc = "Additional annotations for the pods."});
     for (const PodField& field : kPodFields) {
@@ -120,10 +116,7 @@ void describe(FieldVisitor& v, PodTemplate& pod) {
 }
 
 void describe(FieldVisitor& v, Rollout& rollout) {
-    if (!v.begin_object("rollout",
-                        {.doc = "Settings for the rolling restarts that apply a change."})) {
-        return;
-    }
+    v.begin_object("rollout", {.doc = "Settings for the rolling restarts that apply a change."});
     v.text("strategy", rollout.strategy,
            {.doc = "The rollout strategy. Auto (the default) restarts the nodes one at a "
                    "time. Supervised does the same, but restarts the controller or the "
@@ -146,11 +139,8 @@ void describe(FieldVisitor& v, Rollout& rollout) {
 }
 
 void describe(FieldVisitor& v, LostNodes& lost) {
-    if (!v.begin_object(
-            "lostNodes",
-            {.doc = "How the operator reacts when the Kubernetes node of a pod is lost."})) {
-        return;
-    }
+    v.begin_object("lostNodes",
+                   {.doc = "How the operator reacts when the Kubernetes node of a pod is lost."});
     v.text("policy", lost.policy,
            {.doc = "Replace (the default) starts the pod on another Kubernetes node. If its "
                    "volumes cannot move and other replicas have all its data, it gets new "
@@ -166,10 +156,7 @@ void describe(FieldVisitor& v, LostNodes& lost) {
 }
 
 void describe(FieldVisitor& v, RolloutStatus& rollout) {
-    if (!v.begin_object("rollout",
-                        {.doc = "The progress of the current or the most recent rollout."})) {
-        return;
-    }
+    v.begin_object("rollout", {.doc = "The progress of the current or the most recent rollout."});
     v.text("phase", rollout.phase,
            {.doc = "The phase of the rollout: Idle, Rolling, Waiting, Deferred or Stalled. "
                    "Deferred means that it waits for a manual restart or a maintenance "
@@ -237,9 +224,7 @@ void describe_paused(FieldVisitor& v, bool& paused) {
 
 void describe_reference(FieldVisitor& v, std::string_view field, std::string& name,
                         std::string_view doc, bool required) {
-    if (!v.begin_object(field, {.doc = doc, .required = required})) {
-        return;
-    }
+    v.begin_object(field, {.doc = doc, .required = required});
     v.text("name", name,
            {.doc = "The name of the resource, which must be in the same namespace.",
             .pattern = "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$",

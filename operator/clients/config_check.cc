@@ -38,8 +38,6 @@ ConfigCheck::ConfigCheck(runtime::Runtime runtime, runtime::ProcessRunner& runne
       x_options(std::move(options)),
       x_alive(std::make_shared<int>(0)) {}
 
-ConfigCheck::~ConfigCheck() = default;
-
 void ConfigCheck::check(resources::Role role, const std::string& text, Done done) {
     const std::string key = fmt::format("{}\n{}", program_of(role), text);
     const auto known = x_answers.find(key);

@@ -27,7 +27,7 @@ class ConfigCheck {
     // The runtime and the runner outlive the check.
     ConfigCheck(runtime::Runtime runtime, runtime::ProcessRunner& runner,
                 ConfigCheckOptions options);
-    ~ConfigCheck();
+    ConfigCheck(const ConfigCheck&) = delete;
 
     // done may run before check returns: a text that was checked before is known.
     void check(resources::Role role, const std::string& text, Done done);

@@ -57,15 +57,16 @@ struct Request : std::enable_shared_from_this<Request> {
     std::unique_ptr<runtime::Network> secure;  // null: plain text
     zk::Client client;
     runtime::TimerId timer = runtime::TimerId::none;
-    EnsembleLink::Done done;
+    std::move_only_function<void(Status)> done;
 };
 
 }  // namespace
 
-void EnsembleLink::change_members(const reconcile::MembersChange& change, const std::string& login,
-                                  const LinkCredentials& credentials, Done done) {
+void change_members(const runtime::Runtime& runtime, const reconcile::MembersChange& change,
+                    const std::string& login, const LinkCredentials& credentials,
+                    std::move_only_function<void(Status)> done) {
     // Members are called by their addresses. Their CA lets nobody else be a server.
-    auto secure = secure_network(x_runtime, credentials, false);
+    auto secure = secure_network(runtime, credentials, false);
     if (!secure) {
         done(fail(secure.error()));
         return;
@@ -74,8 +75,7 @@ void EnsembleLink::change_members(const reconcile::MembersChange& change, const 
     for (const std::string& host : change.hosts) {
         options.servers.servers.push_back({host, resources::kClientPort});
     }
-    const auto request =
-        std::make_shared<Request>(x_runtime, std::move(*secure), std::move(options));
+    const auto request = std::make_shared<Request>(runtime, std::move(*secure), std::move(options));
     request->done = std::move(done);
     request->start(change, login);
 }

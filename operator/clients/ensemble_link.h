@@ -9,19 +9,10 @@
 
 namespace millrace::kube_operator::server {
 
-class EnsembleLink {
- public:
-    using Done = std::move_only_function<void(Status)>;
-
-    explicit EnsembleLink(runtime::Runtime runtime) : x_runtime(runtime) {}
-
-    // login: "user:password". Errors: conflict (the ensemble refuses; the message names ZooKeeper's code), timed_out, and those of
-    // secure_network. Without an error it was done, or the connection broke: whoever asks looks again.
-    void change_members(const reconcile::MembersChange& change, const std::string& login,
-                        const LinkCredentials& credentials, Done done);
-
- private:
-    runtime::Runtime x_runtime;
-};
+// login: "user:password". Errors: conflict (the ensemble refuses; the message names ZooKeeper's code), timed_out, and those of
+// secure_network. Without an error it was done, or the connection broke: whoever asks looks again.
+void change_members(const runtime::Runtime& runtime, const reconcile::MembersChange& change,
+                    const std::string& login, const LinkCredentials& credentials,
+                    std::move_only_function<void(Status)> done);
 
 }  // namespace millrace::kube_operator::server

@@ -4,6 +4,7 @@
 #include <span>
 
 #include "lib/base/log.h"
+#include "lib/base/text.h"
 #include "lib/kafka/configs.h"
 #include "lib/kafka/metadata.h"
 #include "lib/kafka/topics.h"
@@ -123,8 +124,9 @@ TopicLink::Observation with_config(const kafka::DescribeConfigsResponse& respons
     return observed;
 }
 
-kafka::IncrementalAlterConfigsRequest alteration(std::int8_t type, const std::string& name,
-                                                 const reconcile::SettingsChange& change) {
+void alter(kafka::ClusterClient& client, const kafka::Target& target, std::int8_t type,
+           const std::string& name, const reconcile::SettingsChange& change,
+           TopicLink::Callback<void> then) {
     kafka::IncrementalAlterConfigsRequest request;
     kafka::IncrementalAlterConfigsRequestResource& resource = request.resources.emplace_back();
     resource.resource_type = type;
@@ -135,11 +137,6 @@ kafka::IncrementalAlterConfigsRequest alteration(std::int8_t type, const std::st
             .config_operation = value ? kOperationSet : kOperationDelete,
             .value = value};
     }
-    return request;
-}
-
-void alter(kafka::ClusterClient& client, const kafka::Target& target,
-           kafka::IncrementalAlterConfigsRequest request, TopicLink::Callback<void> then) {
     client.call<kafka::IncrementalAlterConfigsRequest>(
         target, std::move(request), [then = std::move(then)](const auto& response) mutable {
             response ? then(topic_verdict(response->responses))
@@ -161,15 +158,10 @@ kafka::ClusterClientOptions client_options() {
 
 std::string reason_of(ErrorCode code) {
     std::string reason;
-    bool at_start = true;
-    for (const char c : name_of(code)) {
-        const bool is_upper = c >= 'A' && c <= 'Z';
-        if (c == '_') {
-            at_start = true;
-            continue;
+    for (const std::string_view word : split_text(name_of(code), '_')) {
+        if (!word.empty()) {
+            reason += word.front() + lower_case(word.substr(1));
         }
-        reason.push_back(is_upper && !at_start ? static_cast<char>(c + 32) : c);
-        at_start = false;
     }
     return reason;
 }
@@ -311,7 +303,7 @@ void TopicLink::add_partitions(const reconcile::AddPartitions& change, Callback<
 }
 
 void TopicLink::alter_config(const reconcile::AlterTopicConfig& change, Callback<void> then) {
-    alter(x_client, kafka::TheController{}, alteration(kTopicResource, change.name, change.changes),
+    alter(x_client, kafka::TheController{}, kTopicResource, change.name, change.changes,
           std::move(then));
 }
 
@@ -320,8 +312,7 @@ void TopicLink::alter_broker_config(std::optional<std::int64_t> broker,
     alter(x_client,
           broker ? kafka::Target(kafka::BrokerId(static_cast<std::int32_t>(*broker)))
                  : kafka::Target(kafka::TheController{}),
-          alteration(kBrokerResource, broker ? std::to_string(*broker) : "", change),
-          std::move(then));
+          kBrokerResource, broker ? std::to_string(*broker) : "", change, std::move(then));
 }
 
 void TopicLink::remove(const reconcile::DeleteTopic& topic, Callback<void> then) {

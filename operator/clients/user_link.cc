@@ -137,11 +137,6 @@ void change_acls(Calls& calls, const std::string& principal,
     }
 }
 
-Bytes bytes_of(const std::string& text) {
-    const BytesView view = as_bytes(text);
-    return {view.begin(), view.end()};
-}
-
 }  // namespace
 
 void observe_user(kafka::ClusterClient& client, const std::string& username,
@@ -222,9 +217,9 @@ void change_user(kafka::ClusterClient& client, const std::string& username,
             {.name = username,
              .mechanism = scram().number,
              .iterations = sasl::kScramIterationsMin,
-             .salt = bytes_of(salt),
+             .salt = to_bytes(salt),
              .salted_password =
-                 bytes_of(sasl::pbkdf2(scram().hash, password, salt, sasl::kScramIterationsMin))});
+                 to_bytes(sasl::pbkdf2(scram().hash, password, salt, sasl::kScramIterationsMin))});
         calls->add(std::move(request),
                    [](const auto& answer) { return judge_all(answer.results); });
     }

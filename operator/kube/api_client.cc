@@ -23,19 +23,17 @@ constexpr const char* kJson = "application/json";
 Errc code_of(int status, const std::string& reason) {
     switch (status) {
         case 404:
+        case 410:
             return Errc::not_found;
         case 409:
             return reason == "AlreadyExists" ? Errc::already_exists : Errc::conflict;
-        case 410:
-            return Errc::not_found;
         case 413:
             return Errc::too_large;
         case 504:
             return Errc::timed_out;
         default:
-            break;
+            return status == 429 || status >= 500 ? Errc::busy : Errc::invalid_argument;
     }
-    return status == 429 || status >= 500 ? Errc::busy : Errc::invalid_argument;
 }
 
 Error response_error(const HttpResponse& response) {
@@ -164,15 +162,13 @@ class ApiClient final : public Client {
     }
 
     void get(const ResourceType& type, const ObjectName& name, Reply reply) override {
-        send("GET", object_path(type, name, Subresource::none), {}, {}, std::move(reply));
+        start({.method = "GET", .path = object_path(type, name, Subresource::none)},
+              std::move(reply));
     }
 
     void list(const ResourceType& type, const ListScope& scope, Reply reply) override {
-        HttpRequest request;
-        request.path = collection_path(type, scope.name_space);
-        request.query = scope_query(scope);
+        HttpRequest request = collection_request(type, scope);
         request.query["limit"] = std::to_string(kPageItems);
-        identify(request);
         read_page(std::make_unique<Listing>(std::move(request), std::move(reply)));
     }
 
@@ -211,17 +207,15 @@ class ApiClient final : public Client {
 
     void remove(const ResourceType& type, const ObjectName& name, const DeleteOptions& options,
                 Reply reply) override {
-        Json body = {{"kind", "DeleteOptions"},
-                     {"apiVersion", "v1"},
-                     {"propagationPolicy", options.foreground ? "Foreground" : "Background"}};
+        Json body = {
+            {"kind", "DeleteOptions"}, {"apiVersion", "v1"}, {"propagationPolicy", "Background"}};
         if (!options.uid.empty()) {
             body["preconditions"] = {{"uid", options.uid}};
         }
         if (options.grace_period_seconds) {
             body["gracePeriodSeconds"] = *options.grace_period_seconds;
         }
-        send("DELETE", object_path(type, name, Subresource::none), kJson, to_text(body),
-             std::move(reply));
+        send("DELETE", object_path(type, name, Subresource::none), body, std::move(reply));
     }
 
     void evict(const ObjectName& pod, const std::string& uid, Reply reply) override {
@@ -230,38 +224,36 @@ class ApiClient final : public Client {
                            {"kind", "Eviction"},
                            {"metadata", {{"name", pod.name}, {"namespace", pod.name_space}}},
                            {"deleteOptions", {{"preconditions", {{"uid", uid}}}}}};
-        send("POST", object_path(kPods, pod, Subresource::none) + "/eviction", kJson, to_text(body),
+        send("POST", object_path(kPods, pod, Subresource::none) + "/eviction", body,
              std::move(reply));
     }
 
     std::unique_ptr<Watch> watch(const ResourceType& type, const ListScope& scope,
                                  const std::string& resource_version,
                                  WatchHandler handler) override {
-        HttpRequest request;
-        request.path = collection_path(type, scope.name_space);
-        request.query = scope_query(scope);
+        HttpRequest request = collection_request(type, scope);
         request.query["watch"] = "true";
         request.query["allowWatchBookmarks"] = "true";
         request.query["resourceVersion"] = resource_version;
         const auto seconds =
             std::chrono::duration_cast<std::chrono::seconds>(x_options.watch_timeout).count();
         request.query["timeoutSeconds"] = std::to_string(seconds);
-        identify(request);
         auto out = std::make_unique<HttpWatch>(std::move(handler));
         out->open(*x_http, std::move(request));
         return out;
     }
 
  private:
-    static std::map<std::string, std::string> scope_query(const ListScope& scope) {
-        std::map<std::string, std::string> query;
+    HttpRequest collection_request(const ResourceType& type, const ListScope& scope) const {
+        HttpRequest request{.path = collection_path(type, scope.name_space)};
         if (!scope.label_selector.empty()) {
-            query["labelSelector"] = scope.label_selector;
+            request.query["labelSelector"] = scope.label_selector;
         }
         if (!scope.field_selector.empty()) {
-            query["fieldSelector"] = scope.field_selector;
+            request.query["fieldSelector"] = scope.field_selector;
         }
-        return query;
+        identify(request);
+        return request;
     }
 
     void identify(HttpRequest& request) const {
@@ -271,24 +263,15 @@ class ApiClient final : public Client {
 
     HttpRequest with_body(const char* method, std::string path, const char* type,
                           const JsonPtr& body) const {
-        HttpRequest request;
-        request.method = method;
-        request.path = std::move(path);
+        HttpRequest request{.method = method, .path = std::move(path), .body = to_text(*body)};
         request.headers["content-type"] = type;
         request.query["fieldManager"] = x_options.field_manager;
-        request.body = to_text(*body);
         return request;
     }
 
-    void send(const char* method, std::string path, const std::string& type, std::string body,
-              Reply reply) {
-        HttpRequest request;
-        request.method = method;
-        request.path = std::move(path);
-        if (!type.empty()) {
-            request.headers["content-type"] = type;
-        }
-        request.body = std::move(body);
+    void send(const char* method, std::string path, const Json& body, Reply reply) {
+        HttpRequest request{.method = method, .path = std::move(path), .body = to_text(body)};
+        request.headers["content-type"] = kJson;
         start(std::move(request), std::move(reply));
     }
 
@@ -333,21 +316,10 @@ std::string collection_path(const ResourceType& type, const std::string& name_sp
 }
 
 std::string object_path(const ResourceType& type, const ObjectName& name, Subresource subresource) {
-    std::string path = fmt::format("{}/{}", collection_path(type, name.name_space), name.name);
-    switch (subresource) {
-        case Subresource::none:
-            break;
-        case Subresource::status:
-            path += "/status";
-            break;
-        case Subresource::scale:
-            path += "/scale";
-            break;
-        case Subresource::resize:
-            path += "/resize";
-            break;
-    }
-    return path;
+    // In the order of Subresource.
+    constexpr std::array<std::string_view, 4> kSuffixes{"", "/status", "/scale", "/resize"};
+    return fmt::format("{}/{}{}", collection_path(type, name.name_space), name.name,
+                       kSuffixes.at(static_cast<std::size_t>(subresource)));
 }
 
 Result<ApiServerAddress> address_in_cluster(const std::map<std::string, std::string>& environment,

@@ -63,7 +63,6 @@ struct ApplyOptions {
 struct DeleteOptions {
     std::string uid;  // only this incarnation; otherwise conflict
     std::optional<std::int64_t> grace_period_seconds;
-    bool foreground = false;  // default is background propagation
 };
 
 enum class WatchEventKind { added, modified, deleted, bookmark };

@@ -154,16 +154,10 @@ void Informer::open_watch() {
 void Informer::take_event(WatchEventKind kind, const JsonPtr& object) {
     x_resource_version = text_at(*object, {"metadata", "resourceVersion"});
     x_pause = x_limits.retry_first;
-    switch (kind) {
-        case WatchEventKind::bookmark:
-            return;
-        case WatchEventKind::deleted:
-            erase(name_of(*object));
-            return;
-        case WatchEventKind::added:
-        case WatchEventKind::modified:
-            store(name_of(*object), object);
-            return;
+    if (kind == WatchEventKind::deleted) {
+        erase(name_of(*object));
+    } else if (kind != WatchEventKind::bookmark) {
+        store(name_of(*object), object);
     }
 }
 

@@ -42,7 +42,6 @@ class Informer {
     // Ordered by namespace and name.
     std::vector<JsonPtr> all() const;
     std::size_t size() const { return x_objects.size(); }
-    const ResourceType& type() const { return x_type; }
 
     // How often the list was read; above 1 after a 410 or a malformed stream.
     std::uint64_t lists() const { return x_lists; }

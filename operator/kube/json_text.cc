@@ -5,14 +5,6 @@
 #include "lib/base/json.h"
 
 namespace millrace::kube_operator::kube {
-namespace {
-
-const nlohmann::json& null_value() {
-    static const nlohmann::json null;
-    return null;
-}
-
-}  // namespace
 
 Result<nlohmann::json> parse_json(std::string_view text) {
     Result<nlohmann::json> value = read_json(text);
@@ -28,14 +20,12 @@ std::string to_text(const nlohmann::json& value) {
 
 const nlohmann::json& value_at(const nlohmann::json& object,
                                std::initializer_list<std::string_view> path) {
+    static const nlohmann::json kNull;
     const nlohmann::json* at = &object;
     for (std::string_view key : path) {
-        if (!at->is_object()) {
-            return null_value();
-        }
-        auto found = at->find(key);
+        const auto found = at->find(key);  // end() for a value that is not an object
         if (found == at->end()) {
-            return null_value();
+            return kNull;
         }
         at = &*found;
     }

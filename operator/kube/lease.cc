@@ -6,11 +6,9 @@ LeaseElector::LeaseElector(std::string identity, LeaseTimes times)
     : x_identity(std::move(identity)), x_times(times) {}
 
 LeaseAction LeaseElector::on_timer(Instant now) {
-    LeaseAction action;
     // Each round begins with a read: what was seen last may be long gone.
     x_write_started = now;
-    action.kind = LeaseAction::Kind::read;
-    return action;
+    return {.kind = LeaseAction::Kind::read};
 }
 
 LeaseRecord LeaseElector::own_record(const LeaseRecord& before, WallTime wall) const {
@@ -27,11 +25,8 @@ LeaseRecord LeaseElector::own_record(const LeaseRecord& before, WallTime wall) c
 
 LeaseAction LeaseElector::on_read(const std::optional<ObservedLease>& seen, Instant now,
                                   WallTime wall) {
-    LeaseAction action;
     if (!seen) {
-        action.kind = LeaseAction::Kind::create;
-        action.record = own_record(LeaseRecord{}, wall);
-        return action;
+        return {.kind = LeaseAction::Kind::create, .record = own_record(LeaseRecord{}, wall)};
     }
     if (!x_record_changed || seen->record != x_record) {
         x_record = seen->record;
@@ -45,12 +40,9 @@ LeaseAction LeaseElector::on_read(const std::optional<ObservedLease>& seen, Inst
     const Duration valid = std::chrono::seconds(x_record.duration_seconds);
     const bool expired = x_record.holder.empty() || now - *x_record_changed >= valid;
     if (!ours && !expired) {
-        return action;
+        return {};
     }
-    action.kind = LeaseAction::Kind::update;
-    action.record = own_record(x_record, wall);
-    action.resource_version = x_resource_version;
-    return action;
+    return {LeaseAction::Kind::update, own_record(x_record, wall), x_resource_version};
 }
 
 void LeaseElector::on_written(const Result<std::string>& resource_version,
@@ -74,13 +66,10 @@ std::optional<LeaseAction> LeaseElector::release(WallTime wall) {
         return std::nullopt;
     }
     x_renewed.reset();
-    LeaseAction action;
-    action.kind = LeaseAction::Kind::update;
-    action.record = x_record;
+    LeaseAction action{LeaseAction::Kind::update, x_record, x_resource_version};
     action.record.holder.clear();
     action.record.duration_seconds = 1;
     action.record.renewed = wall;
-    action.resource_version = x_resource_version;
     return action;
 }
 

@@ -90,7 +90,6 @@ class LeaderElection {
     void stop(runtime::Task then);
     bool leading() const;
     std::uint64_t fencing_token() const;
-    const std::string& holder() const;
 
  private:
     struct State;

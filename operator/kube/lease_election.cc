@@ -49,8 +49,7 @@ ObservedLease read_lease(const Json& object) {
     ObservedLease out;
     const Json& spec = value_at(object, {"spec"});
     out.record.holder = text_at(spec, {"holderIdentity"});
-    const Json& seconds = value_at(spec, {"leaseDurationSeconds"});
-    out.record.duration_seconds = seconds.is_number_integer() ? seconds.get<std::int64_t>() : 0;
+    out.record.duration_seconds = number_at(spec, {"leaseDurationSeconds"});
     const Json& transitions = value_at(spec, {"leaseTransitions"});
     out.record.transitions =
         transitions.is_number_unsigned() ? transitions.get<std::uint64_t>() : 0;
@@ -90,22 +89,16 @@ struct LeaderElection::State : std::enable_shared_from_this<LeaderElection::Stat
 
     void act(const LeaseAction& action) {
         busy = action.kind != LeaseAction::Kind::none;
-        auto self = weak_from_this();
-        switch (action.kind) {
-            case LeaseAction::Kind::none:
-                report();
-                return;
-            case LeaseAction::Kind::read:
-                client.get(lease_type(), lease, [self](Result<JsonPtr> answer) {
-                    if (auto state = self.lock()) {
-                        state->take_read(answer);
-                    }
-                });
-                return;
-            case LeaseAction::Kind::create:
-            case LeaseAction::Kind::update:
-                write(action);
-                return;
+        if (!busy) {
+            report();
+        } else if (action.kind == LeaseAction::Kind::read) {
+            client.get(lease_type(), lease, [self = weak_from_this()](Result<JsonPtr> answer) {
+                if (auto state = self.lock()) {
+                    state->take_read(answer);
+                }
+            });
+        } else {
+            write(action);
         }
     }
 
@@ -239,8 +232,4 @@ bool LeaderElection::leading() const {
 std::uint64_t LeaderElection::fencing_token() const {
     return x_state->elector.fencing_token();
 }
-const std::string& LeaderElection::holder() const {
-    return x_state->elector.holder();
-}
-
 }  // namespace millrace::kube_operator::kube

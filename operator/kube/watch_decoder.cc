@@ -1,5 +1,7 @@
 #include "operator/kube/watch_decoder.h"
 
+#include <algorithm>
+#include <array>
 #include <nlohmann/json.hpp>
 
 #include "operator/kube/json_text.h"
@@ -10,9 +12,8 @@ namespace {
 constexpr int kGone = 410;
 
 Error watch_error(const nlohmann::json& status) {
-    const nlohmann::json& code = value_at(status, {"code"});
     const std::string message = text_at(status, {"message"});
-    const bool gone = (code.is_number_integer() && code == kGone) ||
+    const bool gone = number_at(status, {"code"}) == kGone ||
                       text_at(status, {"reason"}) == "Expired" ||
                       text_at(status, {"reason"}) == "Gone";
     return {gone ? Errc::not_found : Errc::busy,
@@ -31,16 +32,10 @@ Result<WatchEvent> WatchDecoder::take_line(std::string_view line) {
     if (type == "ERROR") {
         return fail(watch_error(object));
     }
-    WatchEvent out;
-    if (type == "ADDED") {
-        out.kind = WatchEventKind::added;
-    } else if (type == "MODIFIED") {
-        out.kind = WatchEventKind::modified;
-    } else if (type == "DELETED") {
-        out.kind = WatchEventKind::deleted;
-    } else if (type == "BOOKMARK") {
-        out.kind = WatchEventKind::bookmark;
-    } else {
+    // In the order of WatchEventKind.
+    constexpr std::array<std::string_view, 4> kTypes{"ADDED", "MODIFIED", "DELETED", "BOOKMARK"};
+    const auto found = std::ranges::find(kTypes, type);
+    if (found == kTypes.end()) {
         return fail(Errc::malformed, fmt::format("unknown type of watch event '{}'", type));
     }
     std::string version = text_at(object, {"metadata", "resourceVersion"});
@@ -48,8 +43,8 @@ Result<WatchEvent> WatchDecoder::take_line(std::string_view line) {
         return fail(Errc::malformed, "a watch event without a resource version");
     }
     x_resource_version = std::move(version);
-    out.object = std::make_shared<const nlohmann::json>(std::move(object));
-    return out;
+    return WatchEvent{static_cast<WatchEventKind>(found - kTypes.begin()),
+                      std::make_shared<const nlohmann::json>(std::move(object))};
 }
 
 }  // namespace millrace::kube_operator::kube

@@ -16,9 +16,8 @@ using resources::Role;
 std::vector<PodView> running_pods(const Caches& caches, const kube::ObjectName& cluster,
                                   Role role) {
     std::vector<PodView> pods = caches.pods(cluster, role);
-    for (const kube::JsonPtr& user : caches.all("KafkaCluster", cluster.name_space)) {
-        if (role == Role::coordinator &&
-            kube::text_at(*user, {"spec", "ensembleRef", "name"}) == cluster.name) {
+    for (const kube::JsonPtr& user : caches.referring("KafkaCluster", cluster)) {
+        if (role == Role::coordinator) {
             std::ranges::copy_if(caches.pods(kube::name_of(*user), Role::broker),
                                  std::back_inserter(pods), &PodView::has_coordinator_secret);
         }

@@ -1,11 +1,11 @@
 #include "operator/pki/own_key.h"
 
-#include <openssl/rand.h>
-
 #include <nlohmann/json.hpp>
 
+#include "lib/base/bytes.h"
 #include "lib/base/check.h"
 #include "lib/base/log.h"
+#include "lib/sasl/crypto.h"
 #include "lib/zk/acl.h"
 #include "operator/kube/json_text.h"
 #include "operator/state/resource_types.h"
@@ -18,17 +18,6 @@ using nlohmann::json;
 
 constexpr Duration kRetry = 1s;
 constexpr std::string_view kField = "key";
-
-// 256 bits as hexadecimal digits. The API takes them for base64, which they are too; nobody needs the bytes behind them.
-std::string random_key() {
-    std::array<unsigned char, 32> bytes{};
-    CHECK(RAND_bytes(bytes.data(), static_cast<int>(bytes.size())) == 1);
-    std::string text;
-    for (const unsigned char byte : bytes) {
-        text += fmt::format("{:02x}", byte);
-    }
-    return text;
-}
 
 }  // namespace
 
@@ -63,11 +52,13 @@ void OwnKey::take(const json& secret) {
 }
 
 void OwnKey::make() {
+    // 256 bits as hexadecimal digits, which are also valid base64. The key is never decoded.
+    const std::string key = to_hex(as_bytes(sasl::random_bytes(32)));
     const json secret = {
         {"apiVersion", "v1"},
         {"kind", "Secret"},
         {"metadata", {{"name", x_secret.name}, {"namespace", x_secret.name_space}}},
-        {"data", {{kField, random_key()}}}};
+        {"data", {{kField, key}}}};
     x_client.apply(type_of("Secret"), std::make_shared<const json>(secret), {},
                    [this](const Result<JsonPtr>& stored) {
                        stored ? take(**stored) : later(stored.error().message);

@@ -25,16 +25,12 @@ std::map<std::string, std::string> broker_settings(const ClusterInput& input,
                                                    const std::string& connect) {
     // Kafka's defaults ask for three brokers.
     const std::int64_t replicas = internal_topic_replicas(input);
-    std::map<std::string, std::string> entries{
-        {"offsets.topic.replication.factor", std::to_string(replicas)},
-        {"transaction.state.log.replication.factor", std::to_string(replicas)},
-        {"transaction.state.log.min.isr", replicas < kInternalReplicasMax ? "1" : "2"}};
-    for (const auto& [key, value] : input.cluster.spec.config) {
-        entries[key] = value;
-    }
-    for (const auto& [key, value] : pool.spec.config) {
-        entries[key] = value;
-    }
+    // insert keeps existing keys: the pool overrides the cluster, which overrides the defaults.
+    std::map<std::string, std::string> entries = pool.spec.config;
+    entries.insert(input.cluster.spec.config.begin(), input.cluster.spec.config.end());
+    entries.emplace("offsets.topic.replication.factor", std::to_string(replicas));
+    entries.emplace("transaction.state.log.replication.factor", std::to_string(replicas));
+    entries.emplace("transaction.state.log.min.isr", replicas < kInternalReplicasMax ? "1" : "2");
     entries["broker.id"] = std::to_string(id);
     // Ids come from the operator, also those above reserved.broker.max.id.
     entries["broker.id.generation.enable"] = "false";

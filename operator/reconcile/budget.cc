@@ -40,10 +40,8 @@ void plan_budget(const BudgetInput& input, std::vector<api::Condition>& conditio
     // A restart relies on the budget as it is. One that the API keeps refusing must not keep it so.
     const bool is_relied_on =
         takes_down(actions, input.pods) && api::find_condition(conditions, "Refused") == nullptr;
-    if (!is_relied_on && hold) {
-        stamp(conditions, *hold, input.generation, input.now);
-    } else if (!is_relied_on) {
-        withdraw(conditions, kHeld);
+    if (!is_relied_on) {
+        stamp_or_withdraw(conditions, kHeld, hold, input.generation, input.now);
     }
     const std::int64_t nodes = std::ssize(input.nodes) + (are_evictions_held(conditions) ? 1 : 0);
     // Before all else that belongs to no node.

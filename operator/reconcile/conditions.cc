@@ -45,6 +45,10 @@ api::Condition condition(std::string type, bool holds, std::string reason, std::
             .message = std::move(message)};
 }
 
+api::Condition not_ready(std::string reason, std::string message) {
+    return condition("Ready", false, std::move(reason), std::move(message));
+}
+
 void stamp(std::vector<api::Condition>& conditions, api::Condition condition,
            std::int64_t generation, WallTime now) {
     condition.observed_generation = generation;
@@ -67,12 +71,13 @@ void mark_paused(std::vector<api::Condition>& conditions, bool paused, std::int6
     }
 }
 
-void mark_key_replacement(std::vector<api::Condition>& conditions, const NodeKnowledge& known,
-                          std::int64_t generation, WallTime now) {
-    if (known.key_replacement) {
-        stamp(conditions, *known.key_replacement, generation, now);
+void stamp_or_withdraw(std::vector<api::Condition>& conditions, std::string_view type,
+                       const std::optional<api::Condition>& condition, std::int64_t generation,
+                       WallTime now) {
+    if (condition) {
+        stamp(conditions, *condition, generation, now);
     } else {
-        withdraw(conditions, kReplacingCaKey);
+        withdraw(conditions, type);
     }
 }
 

@@ -9,12 +9,17 @@ namespace millrace::kube_operator::reconcile {
 
 // Condition "Ready" and its like.
 api::Condition condition(std::string type, bool holds, std::string reason, std::string message);
+api::Condition not_ready(std::string reason, std::string message);
 
 // Sets the condition of its type.
 void stamp(std::vector<api::Condition>& conditions, api::Condition condition,
            std::int64_t generation, WallTime now);
 // Removes it: nothing is to be said about it any more.
 void withdraw(std::vector<api::Condition>& conditions, std::string_view type);
+// Sets the condition of this type if there is one, and withdraws it otherwise.
+void stamp_or_withdraw(std::vector<api::Condition>& conditions, std::string_view type,
+                       const std::optional<api::Condition>& condition, std::int64_t generation,
+                       WallTime now);
 
 // Sets or withdraws the condition "Paused".
 void mark_paused(std::vector<api::Condition>& conditions, bool paused, std::int64_t generation,
@@ -24,9 +29,6 @@ void mark_paused(std::vector<api::Condition>& conditions, bool paused, std::int6
 inline constexpr std::string_view kReplacingCaKey = "ReplacingCaKey";
 inline constexpr std::string_view kWaitingForNodes = "WaitingForNodes";
 inline constexpr std::string_view kWaitingForClients = "WaitingForClients";
-// Sets it to NodeKnowledge::key_replacement, or withdraws it.
-void mark_key_replacement(std::vector<api::Condition>& conditions, const NodeKnowledge& known,
-                          std::int64_t generation, WallTime now);
 // Whether it says that nodes have yet to load their stores.
 bool awaits_stores(const std::vector<api::Condition>& conditions);
 

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "lib/base/text.h"
 #include "operator/reconcile/inner_tls.h"
 #include "operator/reconcile/listeners.h"
 
@@ -147,14 +148,6 @@ std::string oauth_entry(const ListenerSpec& listener) {
     return listener.name + "-oauth.crt";
 }
 
-std::string kafka_name(const ListenerSpec& listener) {
-    std::string name = listener.name;
-    for (char& c : name) {
-        c = c >= 'a' && c <= 'z' ? static_cast<char>(c - 32) : c;
-    }
-    return name;
-}
-
 std::vector<ListenerSpec> listeners_of(const api::KafkaClusterSpec& spec) {
     return spec.listeners.empty() ? std::vector{listener_at({"plaintext", 9092})} : spec.listeners;
 }
@@ -194,11 +187,11 @@ std::map<std::string, std::string> listener_settings(const api::KafkaCluster& cl
     std::map<std::string, std::string> entries;
     std::vector<std::string> protocols;
     for (const ListenerSpec& listener : layout.listeners) {
-        protocols.push_back(fmt::format("{}:{}", kafka_name(listener), protocol_of(listener)));
+        protocols.push_back(fmt::format("{}:{}", upper_case(listener.name), protocol_of(listener)));
         add_login_settings(listener, entries);
     }
     entries["listener.security.protocol.map"] = fmt::format("{}", fmt::join(protocols, ","));
-    entries["inter.broker.listener.name"] = kafka_name(layout.listeners.front());
+    entries["inter.broker.listener.name"] = upper_case(layout.listeners.front().name);
     // A broker that still speaks plain text has no name, and the authorizer would refuse it.
     if (!cluster.spec.security.authorization.empty() && layout.former.empty()) {
         entries["authorizer.class.name"] = "kafka.security.authorizer.AclAuthorizer";

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <charconv>
 
+#include "lib/base/text.h"
 #include "operator/reconcile/conditions.h"
 #include "operator/reconcile/inner_tls.h"
 #include "operator/reconcile/nodes.h"
@@ -327,7 +328,7 @@ std::string give_listeners(const ClusterInput& input, const ListenerLayout& layo
             missing = fmt::format("portTemplate of listener {} gives {} the port {}, above {}",
                                   listener.name, node.name(), address.port, kPortMax);
         } else {
-            const std::string name = kafka_name(listener);
+            const std::string name = upper_case(listener.name);
             bound.push_back(fmt::format("{}://{}:{}", name, resources::kAnyAddress, listener.port));
             told.push_back(fmt::format("{}://{}", name, address.text()));
             node.ports.push_back({listener.name, listener.port});
@@ -359,12 +360,8 @@ void plan_listeners(const ClusterInput& input, const std::vector<PoolNodes>& poo
     for (const ListenerSpec& listener : listeners_of(input.cluster.spec)) {
         plan.status.listeners.push_back({listener.name, bootstrap_of(input, listener)});
     }
-    if (const auto open = open_ways(input, layout)) {
-        stamp(plan.status.conditions, *open, input.cluster.metadata.generation,
-              input.environment.now);
-    } else {
-        withdraw(plan.status.conditions, "Unprotected");
-    }
+    stamp_or_withdraw(plan.status.conditions, "Unprotected", open_ways(input, layout),
+                      input.cluster.metadata.generation, input.environment.now);
 }
 
 }  // namespace millrace::kube_operator::reconcile

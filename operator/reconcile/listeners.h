@@ -22,9 +22,6 @@ inline constexpr std::string_view kClientsCaEntry = "clients-ca.crt";
 // The entry with the CA of a listener's OAuth provider.
 std::string oauth_entry(const api::ListenerSpec& listener);
 
-// The name of a listener as Kafka spells it, in capitals.
-std::string kafka_name(const api::ListenerSpec& listener);
-
 // The declared listeners. Without any: plaintext on 9092.
 std::vector<api::ListenerSpec> listeners_of(const api::KafkaClusterSpec& spec);
 

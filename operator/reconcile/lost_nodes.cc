@@ -171,7 +171,7 @@ std::optional<api::Condition> loss_condition(
     for (const auto& [name, status] : nodes) {
         const api::Condition* lost = api::find_condition(status.conditions, kLost);
         if (lost != nullptr && status.phase == kLost) {
-            return condition("Ready", false, "MachineLost", lost->message);
+            return not_ready("MachineLost", lost->message);
         }
     }
     return std::nullopt;

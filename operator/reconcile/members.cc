@@ -28,8 +28,10 @@ bool may_begin(const EnsembleInput& input, std::size_t voters, const Node& node)
 }
 
 std::string host_of(const api::CoordinatorEnsemble& ensemble, std::int64_t id) {
-    return resources::coordinator_host(ensemble.metadata.namespace_name, ensemble.metadata.name,
-                                       id);
+    return resources::node_host({.role = Role::coordinator,
+                                 .id = id,
+                                 .namespace_name = ensemble.metadata.namespace_name,
+                                 .cluster = ensemble.metadata.name});
 }
 
 const Ids& voters_known(const Members& members) {

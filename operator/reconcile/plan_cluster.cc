@@ -33,7 +33,7 @@ Coordinators find_coordinators(const ClusterInput& input) {
     // The root of the tree needs no path behind the addresses.
     const std::string chroot = chroot_of(cluster) == "/" ? "" : chroot_of(cluster);
     if (!input.state_owner.empty()) {
-        return {"", condition("Ready", false, "ChrootTaken",
+        return {"", not_ready("ChrootTaken",
                               fmt::format("KafkaCluster {} keeps its state under {} of the same "
                                           "coordinators; choose another chroot",
                                           input.state_owner, chroot_of(cluster)))};
@@ -42,7 +42,7 @@ Coordinators find_coordinators(const ClusterInput& input) {
         return {cluster.spec.connect + chroot, {}};
     }
     if (!input.ensemble) {
-        return {"", condition("Ready", false, "EnsembleMissing",
+        return {"", not_ready("EnsembleMissing",
                               fmt::format("there is no CoordinatorEnsemble {} in namespace {}",
                                           cluster.spec.ensemble, cluster.metadata.namespace_name))};
     }
@@ -62,7 +62,7 @@ Coordinators find_coordinators(const ClusterInput& input) {
     if (!input.certificates_problem.empty()) {
         awaited += "; " + input.certificates_problem;
     }
-    return {"", condition("Ready", false, "WaitingForEnsemble", std::move(awaited))};
+    return {"", not_ready("WaitingForEnsemble", std::move(awaited))};
 }
 
 const BrokerReport* report_of(const ClusterInput& input, std::int64_t id) {
@@ -135,9 +135,8 @@ api::BrokerPoolStatus pool_status(const ClusterInput& input, const PoolNodes& wa
           ready ? condition(
                       "Ready", true, "Serving",
                       fmt::format("{} of {} brokers serve", status.ready_replicas, status.replicas))
-          : wanted.problem.empty()
-              ? condition("Ready", false, "Starting", waiting)
-              : condition("Ready", false, wanted.problem_reason, wanted.problem),
+          : wanted.problem.empty() ? not_ready("Starting", waiting)
+                                   : not_ready(wanted.problem_reason, wanted.problem),
           pool.metadata.generation, input.environment.now);
     if (wanted.warning.empty()) {
         withdraw(status.conditions, "Warning");
@@ -181,17 +180,10 @@ std::string drain_activity(const ClusterPlan& plan) {
     return "";
 }
 
-// The same for all that goes on in a cluster that serves.
-std::string activity(const ClusterPlan& plan) {
-    const std::string& waiting = plan.status.rollout.waiting_for;
-    return waiting.empty() ? drain_activity(plan) : "; waiting for " + waiting;
-}
-
 api::Condition cluster_readiness(const ClusterInput& input, const ClusterPlan& plan) {
     if (input.pools.empty()) {
-        return condition(
-            "Ready", false, "NoBrokerPool",
-            fmt::format("no BrokerPool refers to the cluster {}", input.cluster.metadata.name));
+        return not_ready("NoBrokerPool", fmt::format("no BrokerPool refers to the cluster {}",
+                                                     input.cluster.metadata.name));
     }
     if (std::optional<api::Condition> loss = loss_condition(plan.nodes)) {
         loss->message += drain_activity(plan);
@@ -200,20 +192,18 @@ api::Condition cluster_readiness(const ClusterInput& input, const ClusterPlan& p
     for (const auto& [name, pool] : plan.pools) {
         const api::Condition* ready = api::find_condition(pool.conditions, "Ready");
         if (ready->status != "True") {
-            return condition("Ready", false, ready->reason,
-                             fmt::format("pool {}: {}", name, ready->message));
+            return not_ready(ready->reason, fmt::format("pool {}: {}", name, ready->message));
         }
     }
     if (input.reports.empty() || !plan.status.controller_id) {
-        return condition("Ready", false, "NoController",
-                         "the brokers have not agreed on a controller");
+        return not_ready("NoController", "the brokers have not agreed on a controller");
     }
     if (plan.status.offline_partitions > 0) {
-        return condition(
-            "Ready", false, "PartitionsOffline",
-            fmt::format("{} partitions have no leader", plan.status.offline_partitions));
+        return not_ready("PartitionsOffline", fmt::format("{} partitions have no leader",
+                                                          plan.status.offline_partitions));
     }
-    const std::string doing = activity(plan);
+    const std::string& waiting = plan.status.rollout.waiting_for;
+    const std::string doing = waiting.empty() ? drain_activity(plan) : "; waiting for " + waiting;
     return condition("Ready", true, "Serving",
                      fmt::format("{} brokers serve{}", plan.status.brokers_summary,
                                  doing.empty() ? rebalance_activity(input) : doing));
@@ -438,12 +428,11 @@ std::optional<Announce> report_refusals(const ClusterInput& input,
 OrphanPlan plan_orphan(const api::BrokerPool& pool, const std::vector<api::ClusterNode>& nodes,
                        const std::vector<PodView>& pods, WallTime now) {
     OrphanPlan plan;
-    plan.status =
-        waiting_pool(pool,
-                     condition("Ready", false, "ClusterMissing",
-                               fmt::format("there is no KafkaCluster {} in namespace {}",
-                                           pool.spec.cluster, pool.metadata.namespace_name)),
-                     now);
+    plan.status = waiting_pool(
+        pool,
+        not_ready("ClusterMissing", fmt::format("there is no KafkaCluster {} in namespace {}",
+                                                pool.spec.cluster, pool.metadata.namespace_name)),
+        now);
     plan.status.ready_replicas = 0;
     for (const PodView& pod : pods) {
         if (pod.pool == pool.metadata.name && !pod.deleting) {
@@ -477,8 +466,8 @@ ClusterPlan plan_cluster(const ClusterInput& input) {
     plan.status.image = choose_image(cluster.spec.image, cluster.status.image, input.environment);
     mark_paused(plan.status.conditions, cluster.spec.paused, cluster.metadata.generation,
                 input.environment.now);
-    mark_key_replacement(plan.status.conditions, input.known, cluster.metadata.generation,
-                         input.environment.now);
+    stamp_or_withdraw(plan.status.conditions, kReplacingCaKey, input.known.key_replacement,
+                      cluster.metadata.generation, input.environment.now);
     if (!cluster.spec.paused) {
         const Coordinators coordinators = find_coordinators(input);
         if (coordinators.connect.empty()) {

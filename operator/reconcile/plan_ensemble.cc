@@ -194,25 +194,22 @@ api::Condition availability(const EnsembleInput& input, std::span<const Node> no
 api::Condition ensemble_readiness(const EnsembleInput& input, const std::vector<Node>& nodes) {
     for (const Node& node : nodes) {
         if (input.known.foreign_nodes.contains(node.name())) {
-            return condition("Ready", false, "NameTaken",
+            return not_ready("NameTaken",
                              fmt::format("ClusterNode {} already exists and belongs to "
                                          "something else; choose another name",
                                          node.name()));
         }
     }
     if (!input.known.refused_settings.empty()) {
-        return condition("Ready", false, "ConfigRefused",
-                         input.known.refused_settings.begin()->second);
+        return not_ready("ConfigRefused", input.known.refused_settings.begin()->second);
     }
     for (const Node& node : nodes) {
         const PodView* pod = find_pod(input.pods, node.name());
         if (pod == nullptr) {
-            return condition("Ready", false, "Creating",
-                             fmt::format("{} is being created", node.name()));
+            return not_ready("Creating", fmt::format("{} is being created", node.name()));
         }
         if (!serves(*pod)) {
-            return condition("Ready", false,
-                             pod->waiting_reason.empty() ? "Starting" : pod->waiting_reason,
+            return not_ready(pod->waiting_reason.empty() ? "Starting" : pod->waiting_reason,
                              trouble(*pod));
         }
     }
@@ -220,17 +217,16 @@ api::Condition ensemble_readiness(const EnsembleInput& input, const std::vector<
     const bool was_ready = before != nullptr && before->status == "True" &&
                            before->observed_generation == input.ensemble.metadata.generation;
     if (leader_of(input) == nullptr && !was_ready) {
-        return condition("Ready", false, "Starting", "no leader answers on its admin port yet");
+        return not_ready("Starting", "no leader answers on its admin port yet");
     }
     if (const std::optional<MembersStep> step = next_step(input, nodes)) {
-        return condition(
-            "Ready", false, "MembersChange",
-            fmt::format("{}: {}", step->aim,
-                        step->change ? "the ensemble is asked for it" : step->waiting_for));
+        return not_ready("MembersChange", fmt::format("{}: {}", step->aim,
+                                                      step->change ? "the ensemble is asked for it"
+                                                                   : step->waiting_for));
     }
     if (const std::vector<const PodView*> former = former_pods(input); !former.empty()) {
-        return condition(
-            "Ready", false, "MembersChange",
+        return not_ready(
+            "MembersChange",
             fmt::format("{} has left the ensemble and is shutting down", former.front()->name));
     }
     const std::size_t members = voting(nodes).size();
@@ -391,8 +387,7 @@ void end_former(const EnsembleInput& input, EnsemblePlan& plan) {
         status.phase = "Left";
         status.conditions = record.status.conditions;
         status.observed_generation = record.metadata.generation;
-        stamp(status.conditions,
-              condition("Ready", false, "Left", "the ensemble goes on without this member"),
+        stamp(status.conditions, not_ready("Left", "the ensemble goes on without this member"),
               status.observed_generation, input.environment.now);
         plan.nodes.emplace_back(record.metadata.name, std::move(status));
     }
@@ -504,7 +499,8 @@ EnsemblePlan plan_ensemble(const EnsembleInput& input) {
     status.observed_generation = ensemble.metadata.generation;
     status.image = choose_image(ensemble.spec.image, ensemble.status.image, input.environment);
     mark_paused(status.conditions, ensemble.spec.paused, ensemble.metadata.generation, now);
-    mark_key_replacement(status.conditions, input.known, ensemble.metadata.generation, now);
+    stamp_or_withdraw(status.conditions, kReplacingCaKey, input.known.key_replacement,
+                      ensemble.metadata.generation, now);
     std::vector<Node> nodes = wanted_members(input);
     const std::span<const Node> members = voting(nodes);
     const std::span<const Node> observers = std::span(nodes).subspan(members.size());

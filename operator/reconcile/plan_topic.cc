@@ -9,10 +9,6 @@
 namespace millrace::kube_operator::reconcile {
 namespace {
 
-std::string topic_name(const api::KafkaTopic& topic) {
-    return topic.spec.topic_name.empty() ? topic.metadata.name : topic.spec.topic_name;
-}
-
 bool has_topic_finalizer(const api::KafkaTopic& topic) {
     return std::ranges::find(topic.metadata.finalizers, kTopicFinalizer) !=
            topic.metadata.finalizers.end();
@@ -120,7 +116,7 @@ void follow_rebalances(const TopicInput& input, TopicPlan& plan, api::Condition&
         return;
     }
     const bool is_blocked = wanted->status.phase == "Blocked";
-    ready = condition("Ready", false, is_blocked ? "ChangeRefused" : "ChangingReplicas",
+    ready = not_ready(is_blocked ? "ChangeRefused" : "ChangingReplicas",
                       fmt::format("Rebalance {}{}", wanted->metadata.name,
                                   is_blocked ? ": " + wanted->status.proposal.blocked
                                              : " changes the number of replicas"));
@@ -185,8 +181,7 @@ TopicPlan plan_removal(const TopicInput& input, TopicPlan plan) {
         return plan;
     }
     stamp(plan.status.conditions,
-          condition("Ready", false, "ClusterUnreachable",
-                    "the topic cannot be deleted: no broker answers"),
+          not_ready("ClusterUnreachable", "the topic cannot be deleted: no broker answers"),
           input.topic.metadata.generation, input.environment.now);
     tell(input, plan);
     return plan;
@@ -195,18 +190,16 @@ TopicPlan plan_removal(const TopicInput& input, TopicPlan plan) {
 api::Condition blocked(const TopicInput& input) {
     const std::string& cluster = input.topic.spec.cluster;
     if (!input.cluster) {
-        return condition("Ready", false, "ClusterMissing",
+        return not_ready("ClusterMissing",
                          fmt::format("there is no KafkaCluster {} in namespace {}", cluster,
                                      input.topic.metadata.namespace_name));
     }
     if (!input.earlier_owner.empty()) {
-        return condition("Ready", false, "TopicOwned",
-                         fmt::format("topic {} belongs to KafkaTopic {}", topic_name(input.topic),
-                                     input.earlier_owner));
+        return not_ready("TopicOwned", fmt::format("topic {} belongs to KafkaTopic {}",
+                                                   topic_name(input.topic), input.earlier_owner));
     }
     if (!input.cluster_reachable) {
-        return condition("Ready", false, "ClusterUnreachable",
-                         fmt::format("no broker of {} answers", cluster));
+        return not_ready("ClusterUnreachable", fmt::format("no broker of {} answers", cluster));
     }
     return {};
 }
@@ -242,20 +235,19 @@ void plan_missing(const TopicInput& input, TopicPlan& plan, api::Condition& read
     if (!input.topic.status.topic_id.empty() && !mends_drift(input)) {
         plan.status.drift = {{"topic", "present", "deleted"}};
         plan.status.drift_summary = "deleted";
-        ready = condition("Ready", false, "TopicMissing",
-                          fmt::format("topic {} was deleted by somebody else", name));
+        ready =
+            not_ready("TopicMissing", fmt::format("topic {} was deleted by somebody else", name));
         return;
     }
     if (spec.management_policy != "Managed") {
         ready =
-            condition("Ready", false, "TopicMissing",
+            not_ready("TopicMissing",
                       fmt::format("there is no topic {}, and this resource only observes", name));
         return;
     }
     if (awaits_new_broker(input)) {
-        ready = condition(
-            "Ready", false, "Creating",
-            fmt::format("topic {} waits for the first start of broker {}", name, input.new_broker));
+        ready = not_ready("Creating", fmt::format("topic {} waits for the first start of broker {}",
+                                                  name, input.new_broker));
         return;
     }
     const bool was_there = !input.topic.status.topic_id.empty();
@@ -267,7 +259,7 @@ void plan_missing(const TopicInput& input, TopicPlan& plan, api::Condition& read
                   : Announce{false, "TopicCreated", fmt::format("Topic {} is created.", name)});
     plan.actions.emplace_back(CreateTopic{name, spec.partitions.value_or(-1),
                                           spec.replicas.value_or(-1), wanted_config(input)});
-    ready = condition("Ready", false, "Creating", fmt::format("topic {} is being created", name));
+    ready = not_ready("Creating", fmt::format("topic {} is being created", name));
 }
 
 void plan_present(const TopicInput& input, TopicPlan& plan, api::Condition& ready) {
@@ -298,15 +290,13 @@ void plan_present(const TopicInput& input, TopicPlan& plan, api::Condition& read
     }
     const std::string refused = mend(input, plan.status.drift, plan.actions);
     if (!refused.empty()) {
-        ready = condition("Ready", false, "ChangeRefused", refused);
+        ready = not_ready("ChangeRefused", refused);
     } else if (plan.status.drift_summary == "replicas") {
-        ready = condition("Ready", false, "ChangingReplicas",
-                          "the replication factor is being changed");
+        ready = not_ready("ChangingReplicas", "the replication factor is being changed");
     } else {
         plan.actions.emplace_back(
             Announce{false, "TopicAltered", "Set as declared: " + plan.status.drift_summary + "."});
-        ready = condition("Ready", false, "Altering",
-                          "being set as declared: " + plan.status.drift_summary);
+        ready = not_ready("Altering", "being set as declared: " + plan.status.drift_summary);
     }
 }
 

@@ -58,4 +58,8 @@ struct TopicPlan {
 };
 TopicPlan plan_topic(const TopicInput& input);
 
+inline std::string topic_name(const api::KafkaTopic& topic) {
+    return topic.spec.topic_name.empty() ? topic.metadata.name : topic.spec.topic_name;
+}
+
 }  // namespace millrace::kube_operator::reconcile

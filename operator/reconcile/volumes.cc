@@ -109,11 +109,8 @@ void plan_volume_drains(const ClusterInput& input, const PoolNodes& pool,
             }
         }
     }
-    if (draining) {
-        stamp(status.conditions, *draining, status.observed_generation, input.environment.now);
-    } else {
-        withdraw(status.conditions, "DrainingVolumes");
-    }
+    stamp_or_withdraw(status.conditions, "DrainingVolumes", draining, status.observed_generation,
+                      input.environment.now);
 }
 
 }  // namespace millrace::kube_operator::reconcile

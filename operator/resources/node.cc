@@ -34,22 +34,9 @@ std::string escaped(std::string_view text, bool is_key) {
         if (c == '\\' || blank_counts || ends_key) {
             out.push_back('\\');
         }
-        switch (c) {
-            case '\n':
-                out += "\\n";
-                break;
-            case '\r':
-                out += "\\r";
-                break;
-            case '\t':
-                out += "\\t";
-                break;
-            case '\f':
-                out += "\\f";
-                break;
-            default:
-                out.push_back(c);
-        }
+        const std::size_t control = std::string_view("\n\r\t\f").find(c);
+        out +=
+            control == std::string_view::npos ? std::string{c} : std::string{'\\', "nrtf"[control]};
     }
     return out;
 }
@@ -57,13 +44,7 @@ std::string escaped(std::string_view text, bool is_key) {
 }  // namespace
 
 std::string_view name_of(Role role) {
-    switch (role) {
-        case Role::coordinator:
-            return "coordinator";
-        case Role::broker:
-            return "broker";
-    }
-    UNREACHABLE();
+    return role == Role::coordinator ? "coordinator" : "broker";
 }
 
 std::string Node::name() const {
@@ -194,16 +175,6 @@ std::string nodes_service(std::string_view cluster, Role role) {
 std::string node_host(const Node& node) {
     return fmt::format("{}.{}.{}.svc", node.name(), nodes_service(node.cluster, node.role),
                        node.namespace_name);
-}
-
-std::string coordinator_host(std::string_view namespace_name, std::string_view ensemble,
-                             std::int64_t id) {
-    Node node;
-    node.role = Role::coordinator;
-    node.id = id;
-    node.namespace_name = namespace_name;
-    node.cluster = ensemble;
-    return node_host(node);
 }
 
 std::string properties_text(const std::map<std::string, std::string>& entries) {

@@ -153,9 +153,6 @@ std::string nodes_service(std::string_view cluster, Role role);
 
 // The DNS name of a node's pod: it stays when the pod, and with it the address, is another one.
 std::string node_host(const Node& node);
-// The same for a member of an ensemble.
-std::string coordinator_host(std::string_view namespace_name, std::string_view ensemble,
-                             std::int64_t id);
 
 // Text of a java.util.Properties file; keys in order, values escaped.
 std::string properties_text(const std::map<std::string, std::string>& entries);

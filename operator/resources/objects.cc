@@ -12,6 +12,21 @@ namespace {
 
 using nlohmann::json;
 
+std::string object_text(std::string_view version, std::string_view kind, json meta, json spec) {
+    return json{{"apiVersion", version},
+                {"kind", kind},
+                {"metadata", std::move(meta)},
+                {"spec", std::move(spec)}}
+        .dump();
+}
+
+template <class Value>
+void set_unless_empty(json& object, std::string_view key, const Value& value) {
+    if (!value.empty()) {
+        object[key] = value;
+    }
+}
+
 json owner_references(const Owner& owner) {
     return json::array({{{"apiVersion", api::kApiVersion},
                          {"kind", owner.kind},
@@ -144,26 +159,21 @@ json spread(const Node& node) {
              {{"preferredDuringSchedulingIgnoredDuringExecution", std::move(terms)}}}};
 }
 
-json service_labels(const ServiceSpec& spec) {
-    return {{"app.kubernetes.io/name", "millrace"},
-            {"app.kubernetes.io/instance", spec.cluster},
-            {kLabelManagedBy, "millrace-operator"},
-            {kLabelCluster, spec.cluster},
-            {kLabelRole, name_of(spec.role)}};
-}
-
 json service_metadata(const ServiceSpec& spec) {
+    const json labels = {{"app.kubernetes.io/name", "millrace"},
+                         {"app.kubernetes.io/instance", spec.cluster},
+                         {kLabelManagedBy, "millrace-operator"},
+                         {kLabelCluster, spec.cluster},
+                         {kLabelRole, name_of(spec.role)}};
     return {{"name", spec.name},
             {"namespace", spec.namespace_name},
-            {"labels", service_labels(spec)},
+            {"labels", labels},
             {"ownerReferences", owner_references(spec.owner)}};
 }
 
 void expose(const Exposure& exposure, json& meta, json& body) {
     meta["labels"][kLabelListener] = exposure.listener;
-    if (!exposure.annotations.empty()) {
-        meta["annotations"] = exposure.annotations;
-    }
+    set_unless_empty(meta, "annotations", exposure.annotations);
     body["type"] = exposure.type;
     if (exposure.node_id) {
         meta["labels"][kLabelNodeId] = std::to_string(*exposure.node_id);
@@ -174,15 +184,9 @@ void expose(const Exposure& exposure, json& meta, json& body) {
     if (exposure.node_port > 0) {
         body["ports"][0]["nodePort"] = exposure.node_port;
     }
-    if (!exposure.traffic_policy.empty()) {
-        body["externalTrafficPolicy"] = exposure.traffic_policy;
-    }
-    if (!exposure.load_balancer_class.empty()) {
-        body["loadBalancerClass"] = exposure.load_balancer_class;
-    }
-    if (!exposure.source_ranges.empty()) {
-        body["loadBalancerSourceRanges"] = exposure.source_ranges;
-    }
+    set_unless_empty(body, "externalTrafficPolicy", exposure.traffic_policy);
+    set_unless_empty(body, "loadBalancerClass", exposure.load_balancer_class);
+    set_unless_empty(body, "loadBalancerSourceRanges", exposure.source_ranges);
 }
 
 json selector_of(json labels) {
@@ -248,9 +252,7 @@ std::string config_map(const Node& node) {
 std::string volume_claim(const Node& node) {
     json spec = {{"accessModes", {"ReadWriteOnce"}},
                  {"resources", {{"requests", {{"storage", node.storage.size}}}}}};
-    if (!node.storage.storage_class.empty()) {
-        spec["storageClassName"] = node.storage.storage_class;
-    }
+    set_unless_empty(spec, "storageClassName", node.storage.storage_class);
     json meta = metadata(node, claim_name(node), node.storage.delete_claim);
     if (!node.data_since.empty()) {
         meta["annotations"] = {{kAnnotationDataSince, node.data_since},
@@ -265,11 +267,7 @@ std::string volume_claim(const Node& node) {
     if (node.is_abandoned) {
         meta["annotations"][kAnnotationAbandoned] = "true";
     }
-    return json{{"apiVersion", "v1"},
-                {"kind", "PersistentVolumeClaim"},
-                {"metadata", std::move(meta)},
-                {"spec", std::move(spec)}}
-        .dump();
+    return object_text("v1", "PersistentVolumeClaim", std::move(meta), std::move(spec));
 }
 
 std::string pod(const Node& node) {
@@ -279,19 +277,13 @@ std::string pod(const Node& node) {
     meta["labels"].update(own_labels);
     meta["annotations"] = node.pod.annotations;
     meta["annotations"][kAnnotationHash] = node.settings_hash();
-    if (!node.resources.empty()) {
-        meta["annotations"][kAnnotationResources] = node.resources;
-    }
+    set_unless_empty(meta["annotations"], kAnnotationResources, node.resources);
     meta["annotations"].erase(std::string(kAnnotationTls));
     if (node.tls != TlsStep::off) {
         meta["annotations"][kAnnotationTls] = kTlsStepNames[static_cast<std::size_t>(node.tls)];
     }
-    if (!node.cluster_restart.empty()) {
-        meta["annotations"][kAnnotationClusterRestart] = node.cluster_restart;
-    }
-    if (!node.pool_restart.empty()) {
-        meta["annotations"][kAnnotationPoolRestart] = node.pool_restart;
-    }
+    set_unless_empty(meta["annotations"], kAnnotationClusterRestart, node.cluster_restart);
+    set_unless_empty(meta["annotations"], kAnnotationPoolRestart, node.pool_restart);
     json spec = {{"hostname", node.name()},
                  {"subdomain", nodes_service(node.cluster, node.role)},
                  {"terminationGracePeriodSeconds", 60},
@@ -321,35 +313,23 @@ std::string pod(const Node& node) {
             spec[name] = std::move(value);
         }
     }
-    return json{{"apiVersion", "v1"},
-                {"kind", "Pod"},
-                {"metadata", std::move(meta)},
-                {"spec", std::move(spec)}}
-        .dump();
+    return object_text("v1", "Pod", std::move(meta), std::move(spec));
 }
 
 std::string pod_resize(const Node& node) {
     const json resized = {{"name", name_of(node.role)},
                           {"resources", json_or_null(node.resources)}};
-    return json{{"apiVersion", "v1"},
-                {"kind", "Pod"},
-                {"metadata", {{"name", node.name()}, {"namespace", node.namespace_name}}},
-                {"spec", {{"containers", json::array({resized})}}}}
-        .dump();
+    return object_text("v1", "Pod", {{"name", node.name()}, {"namespace", node.namespace_name}},
+                       {{"containers", json::array({resized})}});
 }
 
 std::string cluster_node(const Node& node) {
     json spec = {{"clusterRef", {{"name", node.cluster}}},
                  {"role", name_of(node.role)},
                  {"nodeId", node.id}};
-    if (!node.pool.empty()) {
-        spec["pool"] = node.pool;
-    }
-    return json{{"apiVersion", api::kApiVersion},
-                {"kind", "ClusterNode"},
-                {"metadata", metadata(node, node.name(), true)},
-                {"spec", std::move(spec)}}
-        .dump();
+    set_unless_empty(spec, "pool", node.pool);
+    return object_text(api::kApiVersion, "ClusterNode", metadata(node, node.name(), true),
+                       std::move(spec));
 }
 
 std::string rebalance(const api::KafkaCluster& cluster, const std::string& name,
@@ -357,9 +337,7 @@ std::string rebalance(const api::KafkaCluster& cluster, const std::string& name,
     json object = own_rebalance(cluster, name, mode,
                                 {"KafkaCluster", cluster.metadata.name, cluster.metadata.uid});
     const api::AutoBalancing& balancing = cluster.spec.balancing;
-    if (!brokers.empty()) {
-        object["spec"]["brokers"] = brokers;
-    }
+    set_unless_empty(object["spec"], "brokers", brokers);
     // A drain has to move every topic.
     if (mode != "RemoveBrokers" && !balancing.excluded_topics.empty()) {
         object["spec"]["excludedTopics"] = balancing.excluded_topics;
@@ -395,11 +373,7 @@ std::string service(const ServiceSpec& spec) {
     if (spec.exposure) {
         expose(*spec.exposure, meta, body);
     }
-    return json{{"apiVersion", "v1"},
-                {"kind", "Service"},
-                {"metadata", std::move(meta)},
-                {"spec", std::move(body)}}
-        .dump();
+    return object_text("v1", "Service", std::move(meta), std::move(body));
 }
 
 std::string pod_disruption_budget(const ServiceSpec& spec, std::int64_t nodes) {
@@ -412,11 +386,8 @@ std::string pod_disruption_budget(const ServiceSpec& spec, std::int64_t nodes) {
     json budget = {{"selector", std::move(selector)},
                    {"minAvailable", std::max<std::int64_t>(nodes - 1, 0)},
                    {"unhealthyPodEvictionPolicy", "AlwaysAllow"}};
-    return json{{"apiVersion", "policy/v1"},
-                {"kind", "PodDisruptionBudget"},
-                {"metadata", service_metadata(spec)},
-                {"spec", std::move(budget)}}
-        .dump();
+    return object_text("policy/v1", "PodDisruptionBudget", service_metadata(spec),
+                       std::move(budget));
 }
 
 std::string network_policy(const ServiceSpec& spec, const std::vector<Ingress>& rules) {
@@ -426,13 +397,9 @@ std::string network_policy(const ServiceSpec& spec, const std::vector<Ingress>& 
     for (const Ingress& rule : rules) {
         ingress.push_back(ingress_rule(rule, nodes));
     }
-    return json{
-        {"apiVersion", "networking.k8s.io/v1"},
-        {"kind", "NetworkPolicy"},
-        {"metadata", service_metadata(spec)},
-        {"spec",
-         {{"podSelector", nodes}, {"policyTypes", {"Ingress"}}, {"ingress", std::move(ingress)}}}}
-        .dump();
+    return object_text(
+        "networking.k8s.io/v1", "NetworkPolicy", service_metadata(spec),
+        {{"podSelector", nodes}, {"policyTypes", {"Ingress"}}, {"ingress", std::move(ingress)}});
 }
 
 std::string service_host(const ServiceSpec& spec) {

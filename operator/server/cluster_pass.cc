@@ -20,21 +20,18 @@ using kube::ObjectName;
 using reconcile::BrokerReport;
 using reconcile::ClusterPlan;
 
-std::int64_t integer_at(const nlohmann::json& object, std::string_view name) {
-    const nlohmann::json& value = kube::value_at(object, {name});
-    return value.is_number_integer() ? value.get<std::int64_t>() : -1;
-}
-
 BrokerReport report_of(const nlohmann::json& answer) {
     BrokerReport report;
-    report.broker_id = integer_at(answer, "brokerId");
-    const std::int64_t controller = integer_at(answer, "controllerId");
+    report.broker_id = kube::number_at(answer, {"brokerId"}, -1);
+    const std::int64_t controller = kube::number_at(answer, {"controllerId"}, -1);
     report.controller_id = controller < 0 ? std::nullopt : std::optional(controller);
     report.cluster_id = kube::text_at(answer, {"clusterId"});
     report.version = kube::text_at(answer, {"version"});
-    report.leaders = std::max<std::int64_t>(integer_at(answer, "leaders"), 0);
-    report.offline_partitions = std::max<std::int64_t>(integer_at(answer, "offlinePartitions"), 0);
-    report.under_replicated = std::max<std::int64_t>(integer_at(answer, "underReplicated"), 0);
+    report.leaders = std::max<std::int64_t>(kube::number_at(answer, {"leaders"}), 0);
+    report.offline_partitions =
+        std::max<std::int64_t>(kube::number_at(answer, {"offlinePartitions"}), 0);
+    report.under_replicated =
+        std::max<std::int64_t>(kube::number_at(answer, {"underReplicated"}), 0);
     if (const nlohmann::json& ids = kube::value_at(answer, {"cordoned"}); ids.is_array()) {
         report.cordoned.emplace();
         for (const nlohmann::json& id : ids) {
@@ -50,10 +47,7 @@ std::vector<api::BrokerPool> settle_pools(World& world, const ObjectName& cluste
                                           const std::vector<api::ClusterNode>& nodes,
                                           bool has_cluster) {
     std::vector<api::BrokerPool> pools;
-    for (const kube::JsonPtr& object : world.caches.all("BrokerPool", cluster.name_space)) {
-        if (kube::text_at(*object, {"spec", "clusterRef", "name"}) != cluster.name) {
-            continue;
-        }
+    for (const kube::JsonPtr& object : world.caches.referring("BrokerPool", cluster)) {
         if (Result<api::BrokerPool> pool = read_resource<api::BrokerPool>(object)) {
             pools.push_back(std::move(*pool));
         }
@@ -141,12 +135,8 @@ class ClusterPass : public std::enable_shared_from_this<ClusterPass> {
         x_input.risks.emplace();
         x_input.environment = x_world.environment();
         x_input.state_owner = state_owner(caches, *x_object, cluster);
-        const ObjectName ensemble{x_name.name_space, cluster.spec.ensemble};
-        if (const kube::JsonPtr found = caches.find("CoordinatorEnsemble", ensemble)) {
-            if (auto read = read_resource<api::CoordinatorEnsemble>(found)) {
-                x_input.ensemble = std::move(*read);
-            }
-        }
+        x_input.ensemble = find_resource<api::CoordinatorEnsemble>(
+            caches, "CoordinatorEnsemble", {x_name.name_space, cluster.spec.ensemble});
         validate_settings();
     }
 
@@ -392,17 +382,11 @@ void stop_next(World& world, const ObjectName& cluster, std::vector<kube::JsonPt
 
 // A cluster that is not cached. Before anything is stopped the API itself is asked: a cache may be behind.
 void settle_absence(World& world, const ObjectName& cluster, PassDone done) {
-    std::vector<kube::JsonPtr> pools;
-    bool is_named = false;
-    for (const kube::JsonPtr& object : world.caches.all("BrokerPool", cluster.name_space)) {
-        if (kube::text_at(*object, {"spec", "clusterRef", "name"}) != cluster.name) {
-            continue;
-        }
-        is_named = true;
-        if (kube::text_at(*object, {"metadata", "deletionTimestamp"}).empty()) {
-            pools.push_back(object);
-        }
-    }
+    std::vector<kube::JsonPtr> pools = world.caches.referring("BrokerPool", cluster);
+    const bool is_named = !pools.empty();
+    std::erase_if(pools, [](const kube::JsonPtr& pool) {
+        return !kube::text_at(*pool, {"metadata", "deletionTimestamp"}).empty();
+    });
     world.links.forget(cluster);
     world.rolls.forget({Subject::cluster, cluster});
     if (!is_named) {

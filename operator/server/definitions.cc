@@ -8,6 +8,7 @@
 #include "lib/base/log.h"
 #include "operator/api/kinds.h"
 #include "operator/kube/json_text.h"
+#include "operator/state/resource_reader.h"
 #include "operator/state/resource_types.h"
 
 namespace millrace::kube_operator::server {
@@ -20,15 +21,6 @@ constexpr Duration kRetry = 200ms;
 
 kube::ObjectName definition_name(const api::Kind& kind) {
     return {"", fmt::format("{}.{}", kind.plural, api::kGroup)};
-}
-
-bool is_established(const json& definition) {
-    for (const json& condition : kube::value_at(definition, {"status", "conditions"})) {
-        if (kube::text_at(condition, {"type"}) == "Established") {
-            return kube::text_at(condition, {"status"}) == "True";
-        }
-    }
-    return false;
 }
 
 // The path of the first field that a schema lacks of the wanted one; empty: none. A status with a field that the API does not know is
@@ -107,25 +99,26 @@ void Definitions::apply() {
 
 void Definitions::check() {
     const api::Kind& kind = api::all_kinds()[x_at];
-    x_client.get(type_of("CustomResourceDefinition"), definition_name(kind),
-                 [this, &kind](const Result<JsonPtr>& found) {
-                     if (!found) {
-                         later(found.error().message);
-                     } else if (!is_established(**found)) {
-                         later("it is not established yet");
-                     } else if (const std::string missing = missing_field(
-                                    schema_of(**found), schema_of(own_definition(kind)));
-                                !missing.empty()) {
-                         later(
-                             fmt::format("it is older than this operator and lacks {}; install "
-                                         "the definitions of this release",
-                                         missing));
-                     } else {
-                         ++x_at;
-                         x_applied = false;
-                         next();
-                     }
-                 });
+    x_client.get(
+        type_of("CustomResourceDefinition"), definition_name(kind),
+        [this, &kind](const Result<JsonPtr>& found) {
+            if (!found) {
+                later(found.error().message);
+            } else if (kube::text_at(condition_of(**found, "Established"), {"status"}) != "True") {
+                later("it is not established yet");
+            } else if (const std::string missing =
+                           missing_field(schema_of(**found), schema_of(own_definition(kind)));
+                       !missing.empty()) {
+                later(
+                    fmt::format("it is older than this operator and lacks {}; install "
+                                "the definitions of this release",
+                                missing));
+            } else {
+                ++x_at;
+                x_applied = false;
+                next();
+            }
+        });
 }
 
 void Definitions::later(const std::string& why) {

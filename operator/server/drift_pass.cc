@@ -75,9 +75,7 @@ class DriftPass : public std::enable_shared_from_this<DriftPass> {
     void give_up() {
         x_waiting.clear();
         x_end.again = x_pause;
-        if (x_world.watches != nullptr) {
-            x_world.watches->miss(x_cluster);
-        }
+        x_world.watches.miss(x_cluster);
     }
 
     void take(const std::string& topic, const std::set<ObjectName>& resources,
@@ -112,9 +110,7 @@ void run_drift_pass(World& world, const ObjectName& cluster, PassDone done) {
     const kube::JsonPtr object = world.caches.find("KafkaCluster", cluster);
     if (!object) {
         world.links.forget(cluster);
-        if (world.watches != nullptr) {
-            world.watches->forget(cluster);
-        }
+        world.watches.forget(cluster);
         done({});
         return;
     }
@@ -125,8 +121,8 @@ void run_drift_pass(World& world, const ObjectName& cluster, PassDone done) {
     }
     const std::optional<zk::ConnectString> coordinators = coordinators_of(world.caches, *read);
     const std::optional<TopicWatches::Access> access = watch_access(world.caches, *read);
-    const TopicWatches::Changes changes = world.watches != nullptr && coordinators && access
-                                              ? world.watches->take(cluster, *coordinators, *access)
+    const TopicWatches::Changes changes = coordinators && access
+                                              ? world.watches.take(cluster, *coordinators, *access)
                                               : TopicWatches::Changes();
     std::make_shared<DriftPass>(world, cluster, link_to(world, *read), changes, std::move(done))
         ->look_at_next();

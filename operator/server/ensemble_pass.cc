@@ -22,10 +22,7 @@ struct EnsembleInput : reconcile::EnsembleInput {
 
 reconcile::EnsembleUsers users_of(const Caches& caches, const kube::ObjectName& ensemble) {
     reconcile::EnsembleUsers users;
-    for (const kube::JsonPtr& object : caches.all("KafkaCluster", ensemble.name_space)) {
-        if (kube::text_at(*object, {"spec", "ensembleRef", "name"}) != ensemble.name) {
-            continue;
-        }
+    for (const kube::JsonPtr& object : caches.referring("KafkaCluster", ensemble)) {
         const Result<api::KafkaCluster> cluster = read_resource<api::KafkaCluster>(object);
         users.clusters += cluster ? 1 : 0;
         users.is_secured |= cluster && reconcile::is_secured(cluster->spec);
@@ -96,18 +93,18 @@ void plan_and_apply(World& world, const kube::JsonPtr& object,
     const reconcile::MembersChange change = *decided.plan.change;
     log_info("operator", "{}: members join: [{}], leave: [{}]", key.name.to_string(),
              change.joining, change.leaving);
-    world.ensembles.change_members(
-        change, world.key.login(key.name), ensemble_credentials(world.caches, key.name),
-        [&world, decided = std::move(decided),
-         done = std::move(done)](const Status& changed) mutable {
-            // What members said before is outdated.
-            world.probe.outdate();
-            if (!changed) {
-                decided.refused = {"", std::string(reconcile::kMembersChangeFailed),
-                                   changed.error().message};
-            }
-            perform(world, std::move(decided), std::move(done));
-        });
+    change_members(world.runtime, change, world.key.login(key.name),
+                   ensemble_credentials(world.caches, key.name),
+                   [&world, decided = std::move(decided),
+                    done = std::move(done)](const Status& changed) mutable {
+                       // What members said before is outdated.
+                       world.probe.outdate();
+                       if (!changed) {
+                           decided.refused = {"", std::string(reconcile::kMembersChangeFailed),
+                                              changed.error().message};
+                       }
+                       perform(world, std::move(decided), std::move(done));
+                   });
 }
 
 std::vector<std::int64_t> ids_in(const nlohmann::json& list) {
@@ -135,9 +132,7 @@ std::vector<reconcile::MemberReport> reports_of(const std::vector<reconcile::Pod
                                        .version = kube::text_at(told, {"version"}),
                                        .leads = kube::text_at(told, {"role"}) == "leader",
                                        .voters = ids_in(kube::value_at(told, {"voters"})),
-                                       .observers = ids_in(kube::value_at(told, {"observers"})),
-                                       .synced = {},
-                                       .config = {}};
+                                       .observers = ids_in(kube::value_at(told, {"observers"}))};
         for (const nlohmann::json& member : kube::value_at(told, {"synced"})) {
             report.synced.insert(kube::number_at(member, {"id"}));
         }

@@ -16,17 +16,10 @@ namespace {
 constexpr const char* kComponent = "millrace-operator";
 constexpr Duration kAfterTopicChange = 200ms;  // for brokers to learn of it, and more to come
 
-std::vector<double> pass_bounds_seconds() {
-    return {0.001, 0.005, 0.01, 0.05, 0.1, 0.5, 1, 5, 15, 60};
-}
-
 bool is_ready(const nlohmann::json& object) {
-    for (const nlohmann::json& condition : kube::value_at(object, {"status", "conditions"})) {
-        if (kube::text_at(condition, {"type"}) == "Ready") {
-            return kube::text_at(condition, {"status"}) == "True";
-        }
-    }
-    return kube::text_at(object, {"status", "phase"}) == "Running";
+    const nlohmann::json& ready = condition_of(object, "Ready");
+    return ready.is_null() ? kube::text_at(object, {"status", "phase"}) == "Running"
+                           : kube::text_at(ready, {"status"}) == "True";
 }
 
 }  // namespace
@@ -43,28 +36,26 @@ Node::Node(runtime::Runtime runtime, kube::Client& client, runtime::Metrics& met
       x_applier(*x_client, x_caches, x_events),
       x_probe(runtime.loop),
       x_links(runtime),
-      x_ensembles(runtime),
       x_key(runtime.loop, *x_client, x_options.key),
-      x_watches(std::make_shared<TopicWatches>(runtime,
-                                               [this](const kube::ObjectName& cluster) {
-                                                   x_topic_queue.add_at(
-                                                       WorkKey{Subject::drift, cluster}.to_string(),
-                                                       x_runtime.loop.now() + kAfterTopicChange);
-                                                   pump_soon();
-                                               })),
+      x_watches(runtime,
+                [this](const kube::ObjectName& cluster) {
+                    x_topic_queue.add_at(WorkKey{Subject::drift, cluster}.to_string(),
+                                         x_runtime.loop.now() + kAfterTopicChange);
+                    pump_soon();
+                }),
       x_world{{runtime.loop, *x_client, x_caches, x_probe, x_events, x_options.addressing,
                x_options.pod_address},
               x_applier,
               x_links,
-              x_ensembles,
+              runtime,
               x_key,
               x_rolls,
               x_options.default_image,
               x_options.config_check,
               x_options.may_act,
-              x_options.key.name_space},
+              x_options.key.name_space,
+              x_watches},
       x_alive(std::make_shared<int>(0)) {
-    x_world.watches = x_watches.get();
     register_metrics();
 }
 
@@ -76,18 +67,12 @@ void Node::start() {
     // Only ensembles need the key: brokers and topics are looked after without it.
     x_definitions.start([this] {
         x_key.load([this] { pump_soon(); });
-        read_all();
-    });
-}
-
-void Node::read_all() {
-    x_caches.start(
-        [this](const kube::JsonPtr& before, const kube::JsonPtr& after) { changed(before, after); },
-        [this] {
+        x_caches.start(std::bind_front(&Node::changed, this), [this] {
             log_info("operator", "all kinds are read; looking after the resources");
             x_serving = true;
             pump_soon();
         });
+    });
 }
 
 void Node::stop(runtime::Task then) {
@@ -200,26 +185,10 @@ void Node::run(const std::string& text) {
             take_end(text, started, end);
         }
     };
-    switch (key->subject) {
-        case Subject::ensemble:
-            run_ensemble_pass(x_world, key->name, std::move(done));
-            break;
-        case Subject::cluster:
-            run_cluster_pass(x_world, key->name, std::move(done));
-            break;
-        case Subject::rebalance:
-            run_rebalance_pass(x_world, key->name, std::move(done));
-            break;
-        case Subject::user:
-            run_user_pass(x_world, key->name, std::move(done));
-            break;
-        case Subject::drift:
-            run_drift_pass(x_world, key->name, std::move(done));
-            break;
-        case Subject::topic:
-            run_topic_pass(x_world, key->name, std::move(done));
-            break;
-    }
+    // In the order of Subject.
+    constexpr std::array kPasses{run_ensemble_pass, run_cluster_pass,   run_topic_pass,
+                                 run_user_pass,     run_rebalance_pass, run_drift_pass};
+    kPasses.at(static_cast<std::size_t>(key->subject))(x_world, key->name, std::move(done));
 }
 
 void Node::take_end(const std::string& text, Instant started, const PassEnd& end) {
@@ -232,7 +201,7 @@ void Node::take_end(const std::string& text, Instant started, const PassEnd& end
         .add();
     x_metrics
         .histogram("millrace_operator_reconcile_duration_seconds", "How long passes took.",
-                   pass_bounds_seconds(), {{"kind", kind}})
+                   {0.001, 0.005, 0.01, 0.05, 0.1, 0.5, 1, 5, 15, 60}, {{"kind", kind}})
         .observe(x_runtime.loop.now() - started);
     for (const WorkKey& other : end.enqueue) {
         queue_of(other).add(other.to_string());

@@ -45,11 +45,7 @@ class Node {
     // ok once everything was read and resources are being looked at.
     Status ready() const;
 
-    // For tests and for the mode that ends everything it started.
-    const Caches& caches() const { return x_caches; }
-
  private:
-    void read_all();
     void changed(const kube::JsonPtr& before, const kube::JsonPtr& after);
     void pump_soon();
     void pump();
@@ -71,10 +67,9 @@ class Node {
     Applier x_applier;
     NodeProbe x_probe;
     TopicLinks x_links;
-    EnsembleLink x_ensembles;
     OwnKey x_key;
     RollSlots x_rolls;
-    std::shared_ptr<TopicWatches> x_watches;
+    TopicWatches x_watches;
     World x_world;
     kube::WorkQueue x_queue;
     kube::WorkQueue

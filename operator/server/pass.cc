@@ -63,10 +63,7 @@ void set_finalizer(World& world, std::string_view kind, const api::Metadata& res
 std::vector<api::ClusterNode> nodes_of(const Caches& caches, const kube::ObjectName& cluster,
                                        resources::Role role) {
     std::vector<api::ClusterNode> nodes;
-    for (const kube::JsonPtr& object : caches.all("ClusterNode", cluster.name_space)) {
-        if (kube::text_at(*object, {"spec", "clusterRef", "name"}) != cluster.name) {
-            continue;
-        }
+    for (const kube::JsonPtr& object : caches.referring("ClusterNode", cluster)) {
         Result<api::ClusterNode> node = read_resource<api::ClusterNode>(object);
         if (node && node->spec.role == name_of(role)) {
             nodes.push_back(std::move(*node));

@@ -6,6 +6,7 @@
 #include "operator/clients/config_check.h"
 #include "operator/clients/ensemble_link.h"
 #include "operator/clients/topic_link.h"
+#include "operator/clients/topic_watches.h"
 #include "operator/pki/context.h"
 #include "operator/pki/own_key.h"
 #include "operator/reconcile/requeue.h"
@@ -16,19 +17,17 @@
 
 namespace millrace::kube_operator::server {
 
-class TopicWatches;
-
 struct World : PkiContext {
     Applier& applier;
     TopicLinks& links;
-    EnsembleLink& ensembles;
+    runtime::Runtime runtime;
     const OwnKey& key;
     RollSlots& rolls;
     std::string default_image;
     ConfigCheck* config_check = nullptr;  // null: settings are not checked beforehand
     std::function<bool()> may_act;        // as the client asks before it changes anything
     std::string own_namespace{};
-    TopicWatches* watches = nullptr;  // null: drift is found by looking alone
+    TopicWatches& watches;
 
     reconcile::Environment environment() const {
         return {addressing, default_image, loop.wall_now(), own_namespace};
@@ -61,6 +60,18 @@ struct Finalizer {
 // Adds or removes it. A resource that is gone is no failure. Errors: conflict when the resource has changed since it was read.
 void set_finalizer(World& world, std::string_view kind, const api::Metadata& resource,
                    Finalizer finalizer, Applier::Done then);
+
+// Returns nothing if the resource is not cached or cannot be read.
+template <class Resource>
+std::optional<Resource> find_resource(const Caches& caches, std::string_view kind,
+                                      const kube::ObjectName& name) {
+    const kube::JsonPtr object = caches.find(kind, name);
+    if (!object) {
+        return std::nullopt;
+    }
+    Result<Resource> read = read_resource<Resource>(object);
+    return read ? std::optional(std::move(*read)) : std::nullopt;
+}
 
 // The ClusterNodes of a role in a cluster or an ensemble.
 std::vector<api::ClusterNode> nodes_of(const Caches& caches, const kube::ObjectName& cluster,

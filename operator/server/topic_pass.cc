@@ -10,6 +10,7 @@ namespace {
 using kube::JsonPtr;
 using kube::ObjectName;
 using nlohmann::json;
+using reconcile::topic_name;
 using reconcile::TopicAction;
 using reconcile::TopicInput;
 using reconcile::TopicPlan;
@@ -20,15 +21,10 @@ constexpr Duration kAfterChange = 300ms;
 constexpr Duration kAfterVainChange = 5s;
 constexpr Duration kWhileNoBrokerServes = 30s;
 
-std::string topic_name(const api::KafkaTopic& topic) {
-    return topic.spec.topic_name.empty() ? topic.metadata.name : topic.spec.topic_name;
-}
-
 // A broker of the topic's cluster that has not served yet; empty: none.
-std::string find_new_broker(const Caches& caches, const api::KafkaTopic& topic) {
-    for (const JsonPtr& node : caches.all("ClusterNode", topic.metadata.namespace_name)) {
-        if (kube::text_at(*node, {"spec", "clusterRef", "name"}) == topic.spec.cluster &&
-            kube::text_at(*node, {"spec", "role"}) == "broker" &&
+std::string find_new_broker(const Caches& caches, const ObjectName& cluster) {
+    for (const JsonPtr& node : caches.referring("ClusterNode", cluster)) {
+        if (kube::text_at(*node, {"spec", "role"}) == "broker" &&
             kube::text_at(*node, {"status", "servedHash"}).empty()) {
             return kube::name_of(*node).name;
         }
@@ -37,12 +33,10 @@ std::string find_new_broker(const Caches& caches, const api::KafkaTopic& topic) 
 }
 
 // Whether a Rebalance moves partitions of the topic's cluster.
-bool is_rebalancing(const Caches& caches, const api::KafkaTopic& topic) {
-    return std::ranges::any_of(
-        caches.all("Rebalance", topic.metadata.namespace_name), [&topic](const JsonPtr& one) {
-            return kube::text_at(*one, {"spec", "clusterRef", "name"}) == topic.spec.cluster &&
-                   kube::text_at(*one, {"status", "phase"}) == "Executing";
-        });
+bool is_rebalancing(const Caches& caches, const ObjectName& cluster) {
+    return std::ranges::any_of(caches.referring("Rebalance", cluster), [](const JsonPtr& one) {
+        return kube::text_at(*one, {"status", "phase"}) == "Executing";
+    });
 }
 
 // Another resource for the same topic that was there before this one; empty: none.
@@ -76,7 +70,9 @@ class TopicPass : public std::enable_shared_from_this<TopicPass> {
         x_input.environment = x_world.environment();
         x_input.earlier_owner = earlier_owner(x_world.caches, *x_object);
         x_input.rebalances = own_rebalances(x_world.caches, x_input.topic.metadata);
-        find_cluster();
+        x_input.cluster =
+            find_resource<api::KafkaCluster>(x_world.caches, "KafkaCluster", cluster_name());
+        x_link = x_input.cluster ? link_to(x_world, *x_input.cluster) : nullptr;
         if (!x_link) {
             decide();
             return;
@@ -86,32 +82,21 @@ class TopicPass : public std::enable_shared_from_this<TopicPass> {
     }
 
  private:
-    void find_cluster() {
-        const ObjectName name{x_input.topic.metadata.namespace_name, x_input.topic.spec.cluster};
-        const JsonPtr object = x_world.caches.find("KafkaCluster", name);
-        Result<api::KafkaCluster> cluster =
-            object ? read_resource<api::KafkaCluster>(object)
-                   : Result<api::KafkaCluster>(fail(Errc::not_found, "no such cluster"));
-        if (!cluster) {
-            return;
-        }
-        x_input.cluster = std::move(*cluster);
-        x_link = link_to(x_world, *x_input.cluster);
+    ObjectName cluster_name() const {
+        return {x_input.topic.metadata.namespace_name, x_input.topic.spec.cluster};
     }
 
     void take(TopicLink::Observation& observed) {
         if (observed) {
-            const ObjectName cluster{x_input.topic.metadata.namespace_name,
-                                     x_input.topic.spec.cluster};
-            x_world.links.seen(cluster)[topic_name(x_input.topic)] = digest_of(*observed);
+            x_world.links.seen(cluster_name())[topic_name(x_input.topic)] = digest_of(*observed);
             x_input.cluster_reachable = true;
             x_input.observed = std::move(*observed);
             if (!x_input.observed) {
-                x_input.new_broker = find_new_broker(x_world.caches, x_input.topic);
+                x_input.new_broker = find_new_broker(x_world.caches, cluster_name());
             }
             // A partition that is moving lists its old and its new replicas.
             if (x_input.observed && x_input.topic.status.replicas &&
-                is_rebalancing(x_world.caches, x_input.topic)) {
+                is_rebalancing(x_world.caches, cluster_name())) {
                 x_input.observed->replicas = *x_input.topic.status.replicas;
                 x_input.observed->is_uneven = false;
             }
@@ -161,14 +146,13 @@ class TopicPass : public std::enable_shared_from_this<TopicPass> {
         });
     }
 
-    void took(const std::expected<void, TopicRefusal>& answer) {
-        if (!answer) {
-            x_refusal = answer.error();
-        }
-        next_action();
-    }
-    auto answer() {
-        return [self = shared_from_this()](const auto& result) { self->took(result); };
+    TopicLink::Callback<void> answer() {
+        return [self = shared_from_this()](const std::expected<void, TopicRefusal>& result) {
+            if (!result) {
+                self->x_refusal = result.error();
+            }
+            self->next_action();
+        };
     }
 
     void perform(const reconcile::CreateTopic& action) {
@@ -216,16 +200,16 @@ class TopicPass : public std::enable_shared_from_this<TopicPass> {
 
     void finish() {
         if (x_refusal) {
-            record(true, x_refusal->reason, x_refusal->message);
-            reconcile::stamp(
-                x_plan.status.conditions,
-                reconcile::condition("Ready", false, x_refusal->reason, x_refusal->message),
-                x_input.topic.metadata.generation, x_input.environment.now);
+            record_event(x_world, *x_object,
+                         reconcile::Announce{true, x_refusal->reason, x_refusal->message});
+            reconcile::stamp(x_plan.status.conditions,
+                             reconcile::not_ready(x_refusal->reason, x_refusal->message),
+                             x_input.topic.metadata.generation, x_input.environment.now);
             // The spec has not been carried out: it still counts as new.
             x_plan.status.observed_generation = x_input.topic.status.observed_generation;
         } else {
             for (const reconcile::Announce& news : x_news) {
-                record(news.warning, news.reason, news.message);
+                record_event(x_world, *x_object, news);
             }
         }
         std::vector<Applier::StatusWrite> writes;
@@ -240,12 +224,6 @@ class TopicPass : public std::enable_shared_from_this<TopicPass> {
                                   : std::move(written),
                               self->pause()});
             });
-    }
-
-    void record(bool warning, const std::string& reason, const std::string& message) {
-        x_world.events.record(*x_object,
-                              warning ? kube::EventSeverity::warning : kube::EventSeverity::normal,
-                              reason, message);
     }
 
     Duration pause() const {

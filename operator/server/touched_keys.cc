@@ -16,17 +16,8 @@ using nlohmann::json;
 
 constexpr std::string_view kCoordinator = "coordinator";
 
-std::string cluster_of(const json& object) {
-    return text_at(object, {"spec", "clusterRef", "name"});
-}
-
 std::string readiness(const json& object) {
-    for (const json& condition : value_at(object, {"status", "conditions"})) {
-        if (text_at(condition, {"type"}) == "Ready") {
-            return text_at(condition, {"status"});
-        }
-    }
-    return "";
+    return text_at(condition_of(object, "Ready"), {"status"});
 }
 
 // What topics see of their cluster. Its figures change all the time and concern no topic.
@@ -53,15 +44,6 @@ bool is_first_write(const JsonPtr& before, const JsonPtr& after) {
            is_same("generation") && is_same("deletionTimestamp");
 }
 
-void add_clusters_of_ensemble(const Caches& caches, const kube::ObjectName& ensemble,
-                              std::vector<WorkKey>& keys) {
-    for (const JsonPtr& cluster : caches.all("KafkaCluster", ensemble.name_space)) {
-        if (text_at(*cluster, {"spec", "ensembleRef", "name"}) == ensemble.name) {
-            keys.push_back({Subject::cluster, kube::name_of(*cluster)});
-        }
-    }
-}
-
 void add_topics_and_users(const Caches& caches, const kube::ObjectName& cluster,
                           std::vector<WorkKey>& keys) {
     for (const auto& [topic, names] : caches.topics_of(cluster)) {
@@ -69,10 +51,8 @@ void add_topics_and_users(const Caches& caches, const kube::ObjectName& cluster,
             keys.push_back({Subject::topic, name});
         }
     }
-    for (const JsonPtr& user : caches.all("KafkaUser", cluster.name_space)) {
-        if (cluster_of(*user) == cluster.name) {
-            keys.push_back({Subject::user, kube::name_of(*user)});
-        }
+    for (const JsonPtr& user : caches.referring("KafkaUser", cluster)) {
+        keys.push_back({Subject::user, kube::name_of(*user)});
     }
 }
 
@@ -91,10 +71,13 @@ std::vector<WorkKey> touched_keys(const Caches& caches, const JsonPtr& before,
     const json& object = after ? *after : *before;
     const std::string kind = text_at(object, {"kind"});
     const kube::ObjectName name = kube::name_of(object);
+    const std::string cluster_name = text_at(object, {"spec", "clusterRef", "name"});
     std::vector<WorkKey> keys;
     if (kind == "CoordinatorEnsemble") {
         keys.push_back({Subject::ensemble, name});
-        add_clusters_of_ensemble(caches, name, keys);
+        for (const JsonPtr& cluster : caches.referring("KafkaCluster", name)) {
+            keys.push_back({Subject::cluster, kube::name_of(*cluster)});
+        }
     } else if (kind == "KafkaCluster") {
         keys.push_back({Subject::cluster, name});
         // Its TLS follows its clusters and their brokers.
@@ -122,14 +105,14 @@ std::vector<WorkKey> touched_keys(const Caches& caches, const JsonPtr& before,
         keys.push_back({Subject::user, name});  // its Secret has its name
     } else if (kind == "Rebalance") {
         if (concerns_rebalances(before, after)) {
-            const kube::ObjectName cluster{name.name_space, cluster_of(object)};
+            const kube::ObjectName cluster{name.name_space, cluster_name};
             keys = {{Subject::rebalance, cluster}, {Subject::cluster, cluster}};
             add_owning_topic(object, keys);
         }
     } else if (kind == "BrokerPool" || kind == "ClusterNode") {
         const bool is_coordinator = text_at(object, {"spec", "role"}) == kCoordinator;
         keys.push_back({is_coordinator ? Subject::ensemble : Subject::cluster,
-                        {name.name_space, cluster_of(object)}});
+                        {name.name_space, cluster_name}});
     } else {
         const std::string role = text_at(object, {"metadata", "labels", resources::kLabelRole});
         const std::string cluster =

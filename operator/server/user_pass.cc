@@ -25,19 +25,14 @@ class UserPass : public std::enable_shared_from_this<UserPass> {
           x_done(std::move(done)) {}
 
     void run() {
-        if (const auto object =
-                x_world.caches.find("KafkaCluster", {x_name.name_space, x_user.spec.cluster})) {
-            if (auto read = read_resource<api::KafkaCluster>(object);
-                read && !read->metadata.deleting()) {
-                x_cluster = std::move(*read);
-            }
-        }
+        x_cluster = find_resource<api::KafkaCluster>(x_world.caches, "KafkaCluster",
+                                                     {x_name.name_space, x_user.spec.cluster});
         const auto& finalizers = x_user.metadata.finalizers;
         const bool is_held =
             std::ranges::find(finalizers, reconcile::kUserFinalizer) != finalizers.end();
         if (x_user.metadata.deleting() && !is_held) {
             x_done({});
-        } else if (!x_cluster) {
+        } else if (!x_cluster || x_cluster->metadata.deleting()) {
             x_user.metadata.deleting()
                 ? hold(false)
                 : finish("ClusterMissing", "there is no KafkaCluster " + x_user.spec.cluster);

@@ -1,27 +1,19 @@
 #include "operator/server/work_key.h"
 
 #include <fmt/format.h>
+#include <algorithm>
+#include <array>
 
-#include "lib/base/check.h"
+#include "lib/base/text.h"
 
 namespace millrace::kube_operator::server {
 
+// In the order of Subject.
+constexpr std::array<std::string_view, 6> kSubjectNames{"ensemble", "cluster",   "topic",
+                                                        "user",     "rebalance", "drift"};
+
 std::string_view name_of(Subject subject) {
-    switch (subject) {
-        case Subject::ensemble:
-            return "ensemble";
-        case Subject::cluster:
-            return "cluster";
-        case Subject::topic:
-            return "topic";
-        case Subject::user:
-            return "user";
-        case Subject::rebalance:
-            return "rebalance";
-        case Subject::drift:
-            return "drift";
-    }
-    UNREACHABLE();
+    return kSubjectNames.at(static_cast<std::size_t>(subject));
 }
 
 std::string WorkKey::to_string() const {
@@ -29,20 +21,13 @@ std::string WorkKey::to_string() const {
 }
 
 std::optional<WorkKey> WorkKey::parse(std::string_view text) {
-    const std::size_t first = text.find('/');
-    const std::size_t second = text.find('/', first + 1);
-    if (first == std::string_view::npos || second == std::string_view::npos) {
+    const std::vector<std::string_view> parts = split_text(text, '/', 3);
+    const auto found = std::ranges::find(kSubjectNames, parts.front());
+    if (parts.size() < 3 || found == kSubjectNames.end()) {
         return std::nullopt;
     }
-    for (const Subject subject : {Subject::ensemble, Subject::cluster, Subject::topic,
-                                  Subject::user, Subject::rebalance, Subject::drift}) {
-        if (text.substr(0, first) == server::name_of(subject)) {
-            return WorkKey{subject,
-                           {std::string(text.substr(first + 1, second - first - 1)),
-                            std::string(text.substr(second + 1))}};
-        }
-    }
-    return std::nullopt;
+    return WorkKey{static_cast<Subject>(found - kSubjectNames.begin()),
+                   {std::string(parts[1]), std::string(parts[2])}};
 }
 
 }  // namespace millrace::kube_operator::server

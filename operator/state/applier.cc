@@ -54,6 +54,12 @@ bool concerns_trial(const std::string& refusal) {
            refusal.find("support dry run") != std::string::npos;
 }
 
+json planned_json(const std::string& text) {
+    Result<json> parsed = kube::parse_json(text);
+    CHECK(parsed.has_value(), "plans write well-formed JSON");
+    return std::move(*parsed);
+}
+
 ObjectId id_of(const json& object) {
     return {kube::text_at(object, {"kind"}), kube::name_of(object)};
 }
@@ -170,6 +176,20 @@ void Applier::refused(const RunPtr& run, const std::string& node, const Error& e
     step(run);
 }
 
+// Returns a reply that continues the run. An object that is gone or replaced is not a refusal.
+std::function<void(const Result<JsonPtr>&)> Applier::step_after(const RunPtr& run,
+                                                                const std::string& node,
+                                                                const std::string& failure) {
+    return [this, run, node, failure](const Result<JsonPtr>& answer) {
+        if (answer || answer.error().code == Errc::not_found ||
+            answer.error().code == Errc::conflict) {
+            step(run);
+        } else {
+            refused(run, node, {answer.error().code, failure + ": " + answer.error().message});
+        }
+    };
+}
+
 void Applier::step(const RunPtr& run) {
     while (run->next < run->actions.size()) {
         const reconcile::Action& action = run->actions[run->next++];
@@ -204,9 +224,7 @@ void Applier::step(const RunPtr& run) {
 
 // False when there was nothing to send.
 bool Applier::apply(const RunPtr& run, const reconcile::ApplyObject& action) {
-    Result<json> parsed = kube::parse_json(action.json);
-    CHECK(parsed.has_value(), "plans write well-formed objects");
-    const auto wanted = std::make_shared<const json>(std::move(*parsed));
+    const auto wanted = std::make_shared<const json>(planned_json(action.json));
     const ObjectId id = id_of(*wanted);
     const JsonPtr cached = x_caches.find(id.kind, id.name);
     if (x_memory.holds(id, *wanted, cached.get())) {
@@ -283,10 +301,9 @@ void Applier::replace_pod(const RunPtr& run, const reconcile::DeletePod& pod) {
         delete_pod(run, pod);
         return;
     }
-    Result<json> trial = kube::parse_json(pod.next);
-    CHECK(trial.has_value(), "plans write well-formed objects");
-    (*trial)["metadata"]["name"] = pod.name + "-trial";  // pods that are there cannot be changed
-    x_client.apply(type_of("Pod"), std::make_shared<const json>(std::move(*trial)),
+    json trial = planned_json(pod.next);
+    trial["metadata"]["name"] = pod.name + "-trial";  // pods that are there cannot be changed
+    x_client.apply(type_of("Pod"), std::make_shared<const json>(std::move(trial)),
                    {.subresource = kube::Subresource::none, .force = false, .dry_run = true},
                    [this, run, pod](const Result<JsonPtr>& answer) {
                        if (answer || concerns_trial(answer.error().message)) {
@@ -334,20 +351,11 @@ void Applier::delete_pod(const RunPtr& run, const reconcile::DeletePod& pod) {
 
 // The pod's annotations say afterwards what it has, or that it cannot be resized: the API is too old for it, or refuses this change.
 void Applier::resize_pod(const RunPtr& run, const reconcile::ResizePod& pod) {
-    Result<json> resized = kube::parse_json(pod.json);
-    CHECK(resized.has_value(), "plans write well-formed objects");
-    (*resized)["metadata"]["uid"] = pod.uid;
-    const kube::ObjectName name = kube::name_of(*resized);
-    const auto finish = [this, run, name](const Result<JsonPtr>& answer) {
-        if (answer || answer.error().code == Errc::not_found ||
-            answer.error().code == Errc::conflict) {
-            step(run);
-            return;
-        }
-        refused(run, name.name,
-                {answer.error().code, fmt::format("Pod {} could not be resized: {}",
-                                                  name.to_string(), answer.error().message)});
-    };
+    json resized = planned_json(pod.json);
+    resized["metadata"]["uid"] = pod.uid;
+    const kube::ObjectName name = kube::name_of(resized);
+    const auto finish =
+        step_after(run, name.name, fmt::format("Pod {} could not be resized", name.to_string()));
     auto annotate = [this, run, name, pod, finish](const Result<JsonPtr>& answer) {
         json annotations = {{resources::kAnnotationResources, nullptr}};
         if (answer) {
@@ -369,7 +377,7 @@ void Applier::resize_pod(const RunPtr& run, const reconcile::ResizePod& pod) {
         x_client.merge_patch(type_of("Pod"), name, std::make_shared<const json>(patch),
                              kube::Subresource::none, finish);
     };
-    x_client.apply(type_of("Pod"), std::make_shared<const json>(std::move(*resized)),
+    x_client.apply(type_of("Pod"), std::make_shared<const json>(std::move(resized)),
                    {kube::Subresource::resize, true}, std::move(annotate));
 }
 
@@ -377,16 +385,8 @@ void Applier::delete_object(const RunPtr& run, const reconcile::DeleteObject& ob
     const kube::ObjectName name{kube::name_of(*run->about).name_space, object.name};
     x_client.remove(
         type_of(object.kind), name, {.uid = object.uid},
-        [this, run, object](const Result<JsonPtr>& answer) {
-            if (answer || answer.error().code == Errc::not_found ||
-                answer.error().code == Errc::conflict) {
-                step(run);
-                return;
-            }
-            refused(run, object.node,
-                    {answer.error().code, fmt::format("{} {} could not be deleted: {}", object.kind,
-                                                      object.name, answer.error().message)});
-        });
+        step_after(run, object.node,
+                   fmt::format("{} {} could not be deleted", object.kind, object.name)));
 }
 
 void Applier::write_statuses(std::vector<StatusWrite> writes, Done done) {
@@ -400,15 +400,13 @@ void Applier::next_status(const std::shared_ptr<StatusRun>& run) {
     }
     const StatusWrite& write = run->writes[run->next];
     const ObjectId id = id_of(*write.object);
-    Result<json> status = kube::parse_json(write.status);
-    CHECK(status.has_value(), "plans write well-formed statuses");
     const std::string version = kube::text_at(*write.object, {"metadata", "resourceVersion"});
     json object = {
         {"apiVersion", kube::text_at(*write.object, {"apiVersion"})},
         {"kind", id.kind},
         {"metadata",
          {{"name", id.name.name}, {"namespace", id.name.name_space}, {"resourceVersion", version}}},
-        {"status", std::move(*status)}};
+        {"status", planned_json(write.status)}};
     // Nobody else writes statuses: whatever another manager holds of them is a leftover.
     x_client.apply(
         type_of(id.kind), std::make_shared<const json>(std::move(object)),

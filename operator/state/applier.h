@@ -47,6 +47,9 @@ class Applier {
     void start_next(const PlanPtr& plan);
     static void finish_run(Plan& plan, Result<std::vector<reconcile::Refusal>> ended);
     void step(const RunPtr& run);
+    std::function<void(const Result<kube::JsonPtr>&)> step_after(const RunPtr& run,
+                                                                 const std::string& node,
+                                                                 const std::string& failure);
     void refused(const RunPtr& run, const std::string& node, const Error& error);
     bool apply(const RunPtr& run, const reconcile::ApplyObject& action);
     void check_owner(const kube::JsonPtr& wanted, Done then);

@@ -17,21 +17,15 @@ std::string resource_version(const json& object) {
     return kube::text_at(object, {"metadata", "resourceVersion"});
 }
 
-bool carries_members(const json& actual, const json& wanted) {
-    for (const auto& [key, value] : wanted.items()) {
-        const auto found = actual.find(key);
-        if (found == actual.end() || !carries(*found, value)) {
-            return false;
-        }
-    }
-    return true;
-}
-
 }  // namespace
 
 bool carries(const json& actual, const json& wanted) {
     if (wanted.is_object() && actual.is_object()) {
-        return carries_members(actual, wanted);
+        return std::ranges::all_of(
+            wanted.get_ref<const json::object_t&>(), [&](const auto& member) {
+                const auto found = actual.find(member.first);
+                return found != actual.end() && carries(*found, member.second);
+            });
     }
     if (!wanted.is_array() || !actual.is_array()) {
         return actual == wanted;

@@ -33,7 +33,6 @@ class ApplyMemory {
     // stored: the API's answer.
     void applied(const ObjectId& id, const nlohmann::json& wanted, const nlohmann::json& stored);
     void forget(const ObjectId& id) { x_entries.erase(id); }
-    std::size_t size() const { return x_entries.size(); }
 
  private:
     struct Entry {

@@ -155,6 +155,16 @@ std::vector<kube::JsonPtr> Caches::all(std::string_view kind, const std::string&
     return objects;
 }
 
+std::vector<kube::JsonPtr> Caches::referring(std::string_view kind,
+                                             const kube::ObjectName& target) const {
+    const std::string_view field = kind == "KafkaCluster" ? "ensembleRef" : "clusterRef";
+    std::vector<kube::JsonPtr> objects = all(kind, target.name_space);
+    std::erase_if(objects, [&](const kube::JsonPtr& object) {
+        return kube::text_at(*object, {"spec", field, "name"}) != target.name;
+    });
+    return objects;
+}
+
 Caches::TopicKey Caches::topic_key(const nlohmann::json& resource) {
     const kube::ObjectName own = kube::name_of(resource);
     const std::string topic = kube::text_at(resource, {"spec", "topicName"});

@@ -35,6 +35,9 @@ class Caches {
     kube::JsonPtr find(std::string_view kind, const kube::ObjectName& name) const;
     // Of one namespace (empty: all), by name.
     std::vector<kube::JsonPtr> all(std::string_view kind, const std::string& name_space) const;
+    // The resources of a kind whose spec.clusterRef or spec.ensembleRef names the target.
+    std::vector<kube::JsonPtr> referring(std::string_view kind,
+                                         const kube::ObjectName& target) const;
     // The KafkaTopics about the same topic of the same cluster as this one, itself included where it is cached.
     std::vector<kube::JsonPtr> same_topic(const nlohmann::json& resource) const;
     // The names of a cluster's KafkaTopics, by the name of their topic.

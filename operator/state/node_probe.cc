@@ -8,6 +8,9 @@ namespace millrace::kube_operator::server {
 namespace {
 
 constexpr std::size_t kAnswerBytesMax = 64 << 10;
+constexpr Duration kProbeTimeout = 1s;  // for the connection and for each silence
+constexpr Duration kFreshFor = 900ms;   // an answer is reused for this long
+constexpr Duration kForgetAfter = 60s;  // since the last question to a node
 
 // Null when it is no object.
 kube::JsonPtr read_answer(const Result<runtime::HttpResponse>& response) {
@@ -41,8 +44,8 @@ NodeProbe::Node& NodeProbe::node_at(const Question& question) {
         runtime::HttpClientOptions options;
         options.base_url = url_of(question);
         options.stores = question.stores;
-        options.connect_timeout = x_limits.timeout;
-        options.read_timeout = x_limits.timeout;
+        options.connect_timeout = kProbeTimeout;
+        options.read_timeout = kProbeTimeout;
         options.response_bytes_max = kAnswerBytesMax;
         options.threads = 1;
         options.requests_max = 4;
@@ -54,7 +57,7 @@ NodeProbe::Node& NodeProbe::node_at(const Question& question) {
 
 void NodeProbe::forget_silent() {
     std::erase_if(x_nodes, [&](const auto& entry) {
-        return x_loop.now() - entry.second.asked > x_limits.forget_after;
+        return x_loop.now() - entry.second.asked > kForgetAfter;
     });
 }
 
@@ -93,7 +96,7 @@ void NodeProbe::ask(const std::vector<Question>& questions, Done done) {
     };
     for (const Question& question : questions) {
         Node& node = node_at(question);
-        if (node.answer && x_loop.now() - node.answered < x_limits.fresh_for) {
+        if (node.answer && x_loop.now() - node.answered < kFreshFor) {
             round->answers[question.host] = node.answer;
             continue;
         }

@@ -12,12 +12,6 @@
 
 namespace millrace::kube_operator::server {
 
-struct ProbeLimits {
-    Duration timeout = 1s;        // for the connection and for each silence
-    Duration fresh_for = 900ms;   // an answer is used again for so long
-    Duration forget_after = 60s;  // nodes not asked for so long
-};
-
 class NodeProbe {
  public:
     // By host; objects only.
@@ -32,8 +26,7 @@ class NodeProbe {
         runtime::HttpClientOptions::Stores stores{};  // empty: plain text
     };
 
-    explicit NodeProbe(runtime::Loop& loop, ProbeLimits limits = {})
-        : x_loop(loop), x_limits(limits) {}
+    explicit NodeProbe(runtime::Loop& loop) : x_loop(loop) {}
 
     // Asks all at once. done may run before ask returns when every answer is fresh.
     void ask(const std::vector<Question>& questions, Done done);
@@ -59,7 +52,6 @@ class NodeProbe {
     void forget_silent();
 
     runtime::Loop& x_loop;
-    ProbeLimits x_limits;
     std::map<std::string, Node> x_nodes;  // by URL and stores
     std::uint64_t x_outdated = 0;         // how often: answers to earlier questions are not kept
 };

@@ -16,21 +16,37 @@ std::string label(const json& object, std::string_view name) {
     return text_at(object, {"metadata", "labels", name});
 }
 
+std::map<std::string, std::string> texts_in(const json& object) {
+    std::map<std::string, std::string> texts;
+    if (object.is_object()) {
+        for (const auto& [key, value] : object.items()) {
+            texts[key] = value.is_string() ? value.get<std::string>() : kube::to_text(value);
+        }
+    }
+    return texts;
+}
+
+api::Metadata read_metadata(const json& from) {
+    api::Metadata metadata{.name = text_at(from, {"name"}),
+                           .namespace_name = text_at(from, {"namespace"}),
+                           .uid = text_at(from, {"uid"}),
+                           .resource_version = text_at(from, {"resourceVersion"}),
+                           .generation = kube::number_at(from, {"generation"}),
+                           .deletion_timestamp = text_at(from, {"deletionTimestamp"}),
+                           .labels = texts_in(value_at(from, {"labels"})),
+                           .annotations = texts_in(value_at(from, {"annotations"}))};
+    if (const json& finalizers = value_at(from, {"finalizers"}); finalizers.is_array()) {
+        for (const json& item : finalizers) {
+            metadata.finalizers.push_back(text_at(item, {}));
+        }
+    }
+    return metadata;
+}
+
 std::int64_t integer_in(std::string_view text) {
     std::int64_t value = -1;
     std::from_chars(text.data(), text.data() + text.size(), value);
     return value;
-}
-
-// Null when the object has none of this type.
-const json& condition_of(const json& object, std::string_view type) {
-    static const json kNone;
-    for (const json& condition : value_at(object, {"status", "conditions"})) {
-        if (text_at(condition, {"type"}) == type) {
-            return condition;
-        }
-    }
-    return kNone;
 }
 
 // A container's last words are the end of its log. The last line says why it ended; a line of JSON says it in its "message".
@@ -52,14 +68,12 @@ std::string end_of(const json& terminated) {
     if (!message.empty()) {
         return message;
     }
-    const json& code = value_at(terminated, {"exitCode"});
     return fmt::format("{} (exit code {})", text_at(terminated, {"reason"}),
-                       code.is_number_integer() ? code.get<std::int64_t>() : 0);
+                       kube::number_at(terminated, {"exitCode"}));
 }
 
 void read_container(const json& status, reconcile::PodView& view) {
-    const json& restarts = value_at(status, {"restartCount"});
-    view.restarts = restarts.is_number_integer() ? restarts.get<std::int64_t>() : 0;
+    view.restarts = kube::number_at(status, {"restartCount"});
     view.waiting_reason = text_at(status, {"state", "waiting", "reason"});
     const std::string ended = end_of(value_at(status, {"state", "terminated"}));
     const std::string ended_before = end_of(value_at(status, {"lastState", "terminated"}));
@@ -146,31 +160,34 @@ void read_requests(const json& pod, reconcile::PodView& view) {
 
 }  // namespace
 
-template <class Resource>
-Result<Resource> read_resource(const kube::JsonPtr& object) {
-    const api::RawObject raw = TRY(api::parse_object(kube::to_text(*object)));
-    Resource resource;
-    resource.metadata = raw.metadata;
-    for (const bool is_spec : {true, false}) {
+Status read_object_parts(const json& object, api::Metadata& metadata, const api::Describe& spec,
+                         const api::Describe& status) {
+    const json& from = value_at(object, {"metadata"});
+    if (!from.is_object()) {
+        return fail(Errc::malformed, "not an object with metadata");
+    }
+    metadata = read_metadata(from);
+    for (const auto& [name, describe] : {std::pair("spec", &spec), {"status", &status}}) {
+        const json& part = value_at(object, {name});
         const Status read =
-            api::read_fields(is_spec ? raw.spec : raw.status, [&](api::FieldVisitor& visitor) {
-                is_spec ? describe(visitor, resource.spec) : describe(visitor, resource.status);
-            });
+            api::read_fields(part.is_object() ? kube::to_text(part) : "{}", *describe);
         if (!read) {
-            return fail(read.error().code, fmt::format("{} {}: {}", raw.kind, raw.metadata.name,
-                                                       read.error().message));
+            return fail(read.error().code, fmt::format("{} {}: {}", text_at(object, {"kind"}),
+                                                       metadata.name, read.error().message));
         }
     }
-    return resource;
+    return {};
 }
 
-template Result<api::CoordinatorEnsemble> read_resource(const kube::JsonPtr&);
-template Result<api::KafkaCluster> read_resource(const kube::JsonPtr&);
-template Result<api::BrokerPool> read_resource(const kube::JsonPtr&);
-template Result<api::ClusterNode> read_resource(const kube::JsonPtr&);
-template Result<api::KafkaTopic> read_resource(const kube::JsonPtr&);
-template Result<api::KafkaUser> read_resource(const kube::JsonPtr&);
-template Result<api::Rebalance> read_resource(const kube::JsonPtr&);
+const json& condition_of(const json& object, std::string_view type) {
+    static const json kNone;
+    for (const json& condition : value_at(object, {"status", "conditions"})) {
+        if (text_at(condition, {"type"}) == type) {
+            return condition;
+        }
+    }
+    return kNone;
+}
 
 const json& controller_of(const json& object) {
     static const json kNone;

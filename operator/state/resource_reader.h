@@ -13,17 +13,20 @@
 
 namespace millrace::kube_operator::server {
 
+// The part of read_resource that is the same for all kinds.
+Status read_object_parts(const nlohmann::json& object, api::Metadata& metadata,
+                         const api::Describe& spec, const api::Describe& status);
+
 // For the custom kinds. Errors: malformed, with the name of the object and the path of the field.
 template <class Resource>
-Result<Resource> read_resource(const kube::JsonPtr& object);
-
-extern template Result<api::CoordinatorEnsemble> read_resource(const kube::JsonPtr&);
-extern template Result<api::KafkaCluster> read_resource(const kube::JsonPtr&);
-extern template Result<api::BrokerPool> read_resource(const kube::JsonPtr&);
-extern template Result<api::ClusterNode> read_resource(const kube::JsonPtr&);
-extern template Result<api::KafkaTopic> read_resource(const kube::JsonPtr&);
-extern template Result<api::KafkaUser> read_resource(const kube::JsonPtr&);
-extern template Result<api::Rebalance> read_resource(const kube::JsonPtr&);
+Result<Resource> read_resource(const kube::JsonPtr& object) {
+    Resource resource;
+    TRY(read_object_parts(
+        *object, resource.metadata,
+        [&](api::FieldVisitor& visitor) { describe(visitor, resource.spec); },
+        [&](api::FieldVisitor& visitor) { describe(visitor, resource.status); }));
+    return resource;
+}
 
 // The JSON text of a spec or a status; equal values give equal texts.
 template <class Described>
@@ -31,6 +34,8 @@ std::string text_of(Described described) {
     return api::write_fields([&](api::FieldVisitor& visitor) { describe(visitor, described); });
 }
 
+// The entry of status.conditions with this type; null if there is none.
+const nlohmann::json& condition_of(const nlohmann::json& object, std::string_view type);
 // The reference to the resource that an object belongs to; null: none.
 const nlohmann::json& controller_of(const nlohmann::json& object);
 

@@ -70,10 +70,8 @@ void check_quantity(const Parts& parts) {
     const auto one = api::Quantity::parse(part(parts, 0));
     const auto other = api::Quantity::parse(part(parts, 1));
     if (one && other) {
-        CHECK(*one + *other == *other + *one);
         CHECK((*one < *other) == (*other > *one));
-        (void)one->as_integer();
-        (void)(one->as_double() + one->sign());
+        (void)one->sign();
     }
 }
 
