@@ -10,13 +10,6 @@
 #include <variant>
 
 #include "cli/frame/command.h"
-#include "cli/kafka/admin/delegation_tokens.h"
-#include "cli/kafka/admin/kafka_acls.h"
-#include "cli/kafka/admin/kafka_cluster.h"
-#include "cli/kafka/admin/kafka_features.h"
-#include "cli/kafka/admin/kafka_storage.h"
-#include "cli/kafka/admin/rebalance.h"
-#include "cli/kafka/admin/streams_reset.h"
 #include "cli/kafka/records/load_tools.h"
 #include "cli/missing_tools.h"
 #include "cli/verify/verify.h"

@@ -3,8 +3,9 @@
 #include <fmt/format.h>
 
 #include "broker/acl/nodes.h"
+#include "cli/frame/input_file.h"
 #include "cli/frame/java_exception.h"
-#include "cli/kafka/connection/admin_session.h"
+#include "cli/kafka/admin/admin_tool.h"
 #include "cli/zk/connection/zk_requests.h"
 #include "lib/base/java_values.h"
 #include "lib/kafka/acl_messages.h"
@@ -22,9 +23,8 @@ Status outcome_of(const auto& result) {
         return {};
     }
     const kafka::ErrorCode code = kafka::error_from_wire(result.error_code);
-    return fail(Errc::invalid_argument,
-                fmt::format("{}: {}", java_exception(code),
-                            result.error_message.value_or(std::string(kafka::message_of(code)))));
+    return invalid("{}: {}", java_exception(code),
+                   result.error_message.value_or(std::string(kafka::message_of(code))));
 }
 
 class Brokers final : public AclBackend {
@@ -71,9 +71,8 @@ class Brokers final : public AclBackend {
  private:
     template <class Request>
     Result<kafka::ResponseOf<Request>> ask(Request request) {
-        AdminSession::Plan<Request> plan;
-        plan.versions.least = 1;  // version 0 knows no pattern types
-        return x_session->ask(kafka::AnyBroker{}, std::move(request), std::move(plan));
+        // Version 0 knows no pattern types.
+        return x_session->ask_since(1, kafka::AnyBroker{}, std::move(request));
     }
 
     std::unique_ptr<AdminSession> x_session;
@@ -201,9 +200,7 @@ Result<ZkTarget> read_target(const Options& options) {
     EventRunner runner;
     target.sets_kafka_acls = TRY(target.security.load(runner))->login() != nullptr;
     for (const std::string& pair : options.all("authorizer-properties")) {
-        const std::size_t equals = pair.find('=');
-        const std::string key = pair.substr(0, equals);
-        const std::string value = equals == std::string::npos ? "" : pair.substr(equals + 1);
+        const auto [key, value] = split_pair(pair);
         const auto millis = java::parse_int32(value);
         if (key == "zookeeper.connect") {
             target.servers = half_width(value);
@@ -223,8 +220,7 @@ Result<ZkTarget> read_target(const Options& options) {
         }
     }
     if (target.servers.empty()) {
-        return fail(
-            Errc::invalid_argument,
+        return invalid(
             "Missing required configuration `zookeeper.connect` which has no default value.");
     }
     return target;

@@ -5,9 +5,9 @@
 #include <array>
 #include <cstdio>
 #include <map>
+#include <ranges>
 
-#include "cli/frame/command.h"
-#include "cli/kafka/connection/admin_session.h"
+#include "cli/kafka/admin/admin_tool.h"
 #include "lib/kafka/api_table.h"
 #include "lib/kafka/handshake.h"
 #include "lib/runtime/version.h"
@@ -86,16 +86,12 @@ std::string api_lines(const kafka::ApiVersionsResponse& response) {
         lines[offered.api_key] =
             fmt::format("\t{}({}): {}", name, offered.api_key, versions_text(offered, known));
     }
-    std::vector<std::string> ordered;
-    for (auto& [key, line] : lines) {
-        ordered.push_back(std::move(line));
-    }
-    return fmt::format("{}", fmt::join(ordered, ",\n"));
+    return fmt::to_string(fmt::join(lines | std::views::values, ",\n"));
 }
 
-Status print_versions(AdminSession& session) {
+Status print_versions(AdminSession& session, const Options& /*options*/) {
     TRY(session.brokers());
-    const auto metadata = TRY(fetch_metadata(session.runner(), session.cluster(), {}));
+    const auto metadata = TRY(session.metadata());
     for (const auto& broker : metadata.brokers) {
         // Brokers of Java refuse a client without a name.
         const auto versions = session.ask(
@@ -118,19 +114,10 @@ Status print_versions(AdminSession& session) {
 }  // namespace
 
 int broker_api_versions(const Invocation& invocation) {
-    const auto options = read_options(kApiVersionsUsage, invocation);
-    if (!options) {
-        return options.error();
-    }
-    if (!options->has("bootstrap-server")) {
-        return misuse_error(invocation, "Missing required argument \"[bootstrap-server]\"");
-    }
-    const auto session = AdminSession::open(*options);
-    if (!session) {
-        return refusal(invocation, session.error());
-    }
-    const Status done = print_versions(**session);
-    return done ? exit_ok : failure(invocation, done.error().message);
+    return run_admin_tool(invocation, {.usage = kApiVersionsUsage,
+                                       .required = "bootstrap-server",
+                                       .run = print_versions,
+                                       .error_prefix = invocation.program + ": "});
 }
 
 }  // namespace millrace::cli

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 
+#include "cli/kafka/admin/admin_tool.h"
 #include "lib/base/java_values.h"
 
 namespace millrace::cli {
@@ -52,22 +53,21 @@ std::vector<std::string> names_of(const Options& options, const std::vector<std:
 
 Status check(const std::vector<ConfigEntity>& entities) {
     if (entities.empty()) {
-        return fail(Errc::invalid_argument, "At least one entity type must be specified");
+        return invalid("At least one entity type must be specified");
     }
     for (const ConfigEntity& entity : entities) {
         if (std::ranges::find(kEntityTypes, entity.type) == kEntityTypes.end()) {
-            return fail(
-                Errc::invalid_argument,
-                fmt::format("Invalid entity type {}, the entity type must be one of {} with "
-                            "a --bootstrap-server argument",
-                            entity.type, fmt::join(kEntityTypes, ", ")));
+            return invalid(
+                "Invalid entity type {}, the entity type must be one of {} with "
+                "a --bootstrap-server argument",
+                entity.type, fmt::join(kEntityTypes, ", "));
         }
         const bool is_broker = entity.type == "brokers" || entity.type == "broker-loggers";
         if (is_broker && entity.name && !entity.name->empty() && !java::parse_int32(*entity.name)) {
-            return fail(Errc::invalid_argument,
-                        fmt::format("The entity name for {} must be a valid integer broker id, but "
-                                    "it is: {}",
-                                    entity.type, *entity.name));
+            return invalid(
+                "The entity name for {} must be a valid integer broker id, but "
+                "it is: {}",
+                entity.type, *entity.name);
         }
     }
     const auto is_client = [](const ConfigEntity& entity) {
@@ -76,8 +76,7 @@ Status check(const std::vector<ConfigEntity>& entities) {
     const bool pair = entities.size() == 2 && std::ranges::all_of(entities, is_client) &&
                       entities[0].type != entities[1].type;
     if (entities.size() > 1 && !pair) {
-        return fail(Errc::invalid_argument,
-                    "Only 'users' and 'clients' entity types may be specified together");
+        return invalid("Only 'users' and 'clients' entity types may be specified together");
     }
     return {};
 }
@@ -93,7 +92,7 @@ Result<std::vector<ConfigEntity>> config_entities(const Options& options,
         entities.push_back({type, named ? std::optional(names[entities.size()]) : std::nullopt});
     }
     if (names.size() > entities.size()) {
-        return fail(Errc::invalid_argument, "More entity names specified than entity types");
+        return invalid("More entity names specified than entity types");
     }
     const bool by_type = !entities.empty();
     for (const Flag& flag : kFlags) {
@@ -101,9 +100,9 @@ Result<std::vector<ConfigEntity>> config_entities(const Options& options,
             continue;
         }
         if (by_type) {
-            return fail(Errc::invalid_argument,
-                        "--entity-{type,name,default} should not be used in conjunction with "
-                        "specific entity flags");
+            return invalid(
+                "--entity-{type,name,default} should not be used in conjunction with "
+                "specific entity flags");
         }
         entities.push_back(
             {std::string(flag.type), flag.is_default ? "" : options.text_or(flag.option, "")});
@@ -141,9 +140,9 @@ Result<std::vector<std::pair<std::string, std::string>>> parse_added_configs(
     }
     end_pair();
     if (wrong) {
-        return fail(Errc::invalid_argument,
-                    "requirement failed: Invalid entity config: all configs to be added must be in "
-                    "the format \"key=val\".");
+        return invalid(
+            "requirement failed: Invalid entity config: all configs to be added must be in "
+            "the format \"key=val\".");
     }
     return configs;
 }

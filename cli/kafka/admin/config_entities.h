@@ -11,8 +11,10 @@
 
 namespace millrace::cli {
 
-// The resource type of a topic in DescribeConfigs and IncrementalAlterConfigs.
+// Resource types of DescribeConfigs and IncrementalAlterConfigs.
 constexpr std::int8_t kTopicResource = 2;
+constexpr std::int8_t kBrokerResource = 4;
+constexpr std::int8_t kLoggerResource = 8;
 // Operations of IncrementalAlterConfigs.
 constexpr std::int8_t kSetConfig = 0;
 constexpr std::int8_t kDeleteConfig = 1;

@@ -5,11 +5,10 @@
 #include <array>
 #include <cstdio>
 
-#include "cli/frame/command.h"
+#include "cli/kafka/admin/admin_tool.h"
 #include "cli/kafka/admin/group_admin.h"
 #include "cli/kafka/admin/group_reset.h"
 #include "cli/kafka/admin/group_tables.h"
-#include "cli/kafka/admin/topic_options.h"
 #include "lib/base/java_values.h"
 
 namespace millrace::cli {
@@ -82,9 +81,7 @@ std::optional<std::string> reset_misuse(const Options& options) {
     if (options.has("dry-run") && options.has("execute")) {
         return "Option [reset-offsets] only accepts one of [execute] and [dry-run]";
     }
-    std::vector<std::string_view> given;
-    std::ranges::copy_if(kGroupResetScenarios, std::back_inserter(given),
-                         [&options](std::string_view name) { return options.has(name); });
+    const auto given = given_options(options, kGroupResetScenarios);
     if (given.size() > 1) {
         return not_together(given[0], given[1]);
     }
@@ -100,15 +97,12 @@ std::optional<std::string> reset_misuse(const Options& options) {
 
 // What Java's tool checks before it connects. The message, or nothing.
 std::optional<std::string> groups_misuse(const Options& options) {
-    const auto is_given = [&options](std::string_view name) { return options.has(name); };
-    if (!options.has("bootstrap-server")) {
-        return "Missing required argument \"[bootstrap-server]\"";
-    }
-    if (std::ranges::count_if(kGroupActions, is_given) != 1) {
+    const auto actions = given_options(options, kGroupActions);
+    if (actions.size() != 1) {
         return "Command must include exactly one action: --list, --describe, --delete, "
                "--reset-offsets, --delete-offsets";
     }
-    const std::string_view action = *std::ranges::find_if(kGroupActions, is_given);
+    const std::string_view action = actions.front();
     if (options.has("group") && (options.has("all-groups") || action == "list")) {
         return not_together("group", action == "list" ? "list" : "all-groups");
     }
@@ -125,7 +119,7 @@ std::optional<std::string> groups_misuse(const Options& options) {
         return fmt::format("Option [{}] takes one of these options: [group], [all-groups]", action);
     }
     const std::array<std::string_view, 3> views{"members", "offsets", "state"};
-    if (action == "describe" && std::ranges::count_if(views, is_given) > 1) {
+    if (action == "describe" && given_options(options, views).size() > 1) {
         return "Option [describe] takes at most one of these options: [members], [offsets], [state]";
     }
     return action == "reset-offsets" ? reset_misuse(options) : std::nullopt;
@@ -140,9 +134,8 @@ Result<std::vector<std::string>> known_names(std::string_view text, std::string_
             return java::equals_ignoring_case(name, word);
         });
         if (found == known.end()) {
-            return fail(Errc::invalid_argument,
-                        fmt::format("Invalid {0} list '{1}'. Valid {0}s are: {2}", kind, text,
-                                    fmt::join(known, ", ")));
+            return invalid("Invalid {0} list '{1}'. Valid {0}s are: {2}", kind, text,
+                           fmt::join(known, ", "));
         }
         names.emplace_back(*found);
     }
@@ -258,12 +251,10 @@ Status delete_groups(AdminSession& session, const Options& options) {
     std::vector<std::string> deleted;
     std::string failures;
     for (const std::string& name : TRY(groups_of(session, options))) {
-        kafka::DeleteGroupsRequest request;
-        request.groups_names.push_back(name);
-        const auto response = TRY(session.ask(coordinator_of(name), std::move(request)));
-        const auto code = response.results.empty()
-                              ? kafka::ErrorCode::unknown_server_error
-                              : kafka::error_from_wire(response.results.front().error_code);
+        const auto response =
+            TRY(session.ask(coordinator_of(name), kafka::DeleteGroupsRequest{{name}}));
+        const auto code = response.results.empty() ? kafka::ErrorCode::unknown_server_error
+                                                   : kafka::top_error(response.results.front());
         if (code == kafka::ErrorCode::none) {
             deleted.push_back(name);
         } else {
@@ -317,8 +308,7 @@ Status reset(AdminSession& session, const Options& options) {
 Status delete_offsets(AdminSession& session, const Options& options) {
     const std::string group = options.text_or("group", "");
     const std::vector<std::string> topics = options.all("topic");
-    kafka::OffsetDeleteRequest request;
-    request.group_id = group;
+    kafka::OffsetDeleteRequest request{.group_id = group};
     for (const auto& partition : TRY(parse_topic_scope(session, topics))) {
         if (request.topics.empty() || request.topics.back().name != partition.topic) {
             request.topics.emplace_back().name = partition.topic;
@@ -326,12 +316,10 @@ Status delete_offsets(AdminSession& session, const Options& options) {
         request.topics.back().partitions.push_back({partition.partition.value()});
     }
     const auto response = TRY(session.ask(coordinator_of(group), std::move(request)));
-    const auto code = kafka::error_from_wire(response.error_code);
-    if (code != kafka::ErrorCode::none) {
-        return fail(Errc::invalid_argument, code == kafka::ErrorCode::group_id_not_found
-                                                ? fmt::format("'{}' does not exist.", group)
-                                                : std::string(kafka::message_of(code)));
+    if (kafka::top_error(response) == kafka::ErrorCode::group_id_not_found) {
+        return invalid("'{}' does not exist.", group);
     }
+    TRY(check_code(response.error_code));
     const bool failed = std::ranges::any_of(response.topics, [](const auto& topic) {
         return std::ranges::any_of(topic.partitions,
                                    [](const auto& row) { return row.error_code != 0; });
@@ -360,36 +348,23 @@ Status run_group_action(AdminSession& session, const Options& options) {
                                         : delete_offsets(session, options);
 }
 
+OpenedSession open_for_groups(const Options& options) {
+    TRY(list_filters(options));
+    const auto millis = TRY(options.number("timeout", 1, INT32_MAX)).value_or(kGroupsTimeoutMillis);
+    return AdminSession::open(options, std::chrono::milliseconds(millis));
+}
+
 }  // namespace
 
 int consumer_groups(const Invocation& invocation) {
-    const auto options = read_options(kGroupsUsage, invocation);
-    if (!options) {
-        return options.error();
-    }
-    if (const auto message = groups_misuse(*options)) {
-        return misuse_error(invocation, *message);
-    }
-    if (const auto filters = list_filters(*options); !filters) {
-        return refusal(invocation, filters.error());
-    }
-    const auto timeout = options->number("timeout", 1, INT32_MAX);
-    if (!timeout) {
-        return refusal(invocation, timeout.error());
-    }
-    const auto session = AdminSession::open(
-        *options, std::chrono::milliseconds(timeout->value_or(kGroupsTimeoutMillis)));
-    if (!session) {
-        return refusal(invocation, session.error());
-    }
-    const Status done = run_group_action(**session, *options);
-    if (!done) {
-        // On standard output, where the Java tool has it.
-        fmt::print("\nError: Executing consumer group command failed due to {}\n",
-                   done.error().message);
-        return exit_failed;
-    }
-    return exit_ok;
+    return run_admin_tool(
+        invocation, {.usage = kGroupsUsage,
+                     .required = "bootstrap-server",
+                     .misuse = groups_misuse,
+                     .open = open_for_groups,
+                     .run = run_group_action,
+                     .error_prefix = "\nError: Executing consumer group command failed due to ",
+                     .error_stream = stdout});
 }
 
 }  // namespace millrace::cli

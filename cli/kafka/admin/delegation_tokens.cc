@@ -1,16 +1,13 @@
 // kafka-delegation-tokens.sh: creates, renews, expires and shows delegation tokens.
-#include "cli/kafka/admin/delegation_tokens.h"
-
 #include <fmt/chrono.h>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include <algorithm>
 #include <array>
-#include <limits>
 
 #include "cli/frame/java_exception.h"
-#include "cli/kafka/connection/admin_session.h"
+#include "cli/kafka/admin/admin_tool.h"
 #include "lib/base/base64.h"
 #include "lib/base/java_values.h"
 #include "lib/kafka/acl.h"
@@ -56,14 +53,12 @@ Status token_status(std::int16_t error_code) {
     if (error_code == 0) {
         return {};
     }
-    return fail(Errc::invalid_argument,
-                fmt::format("{}: {}", java_exception(kafka::error_from_wire(error_code)),
-                            error_text(error_code, std::nullopt)));
+    return invalid("{}: {}", java_exception(kafka::error_from_wire(error_code)),
+                   error_text(error_code, std::nullopt));
 }
 
 Result<std::int64_t> period_of(const Options& options, std::string_view name) {
-    using Limits = std::numeric_limits<std::int64_t>;
-    return *TRY(options.number(name, Limits::min(), Limits::max()));
+    return *TRY(options.number(name, INT64_MIN, INT64_MAX));
 }
 
 // Row is one of the protocol's pairs of principal_type and principal_name.
@@ -73,8 +68,8 @@ Result<std::vector<Row>> principals_of(const Options& options, std::string_view 
     for (const std::string& text : options.all(name)) {
         const auto principal = kafka::parse_principal(java::trim(text));
         if (!principal) {
-            return fail(Errc::invalid_argument,
-                        "expected a string in format principalType:principalName but got " + text);
+            return invalid("expected a string in format principalType:principalName but got " +
+                           text);
         }
         rows.push_back({.principal_type = principal->type, .principal_name = principal->name});
     }
@@ -151,7 +146,7 @@ Status set_expiry(AdminSession& session, const Options& options, std::string_vie
                period);
     const auto hmac = from_base64(text);
     if (!hmac) {
-        return fail(Errc::invalid_argument, "--hmac is not in base64");
+        return invalid("--hmac is not in base64");
     }
     const auto response = TRY(session.ask(kafka::AnyBroker{}, Request{to_bytes(*hmac), period}));
     TRY(token_status(response.error_code));
@@ -204,49 +199,31 @@ constexpr std::array kTokenActions{
                 "renew-time-period,max-life-time-period,hmac,expiry-time-period"},
 };
 
-Result<const TokenAction*> action_of(const Options& options) {
+std::optional<std::string> tokens_misuse(const Options& options) {
     const auto is_given = [&](const TokenAction& action) { return options.has(action.name); };
     if (std::ranges::count_if(kTokenActions, is_given) != 1) {
-        return fail(
-            Errc::invalid_argument,
-            "Command must include exactly one action: --create, --renew, --expire or --describe");
+        return "Command must include exactly one action: --create, --renew, --expire or --describe";
     }
-    const TokenAction* action = std::ranges::find_if(kTokenActions, is_given);
-    std::vector<std::string_view> needed = java::parse_list(action->needed);
-    needed.insert(needed.begin(), {"bootstrap-server", "command-config"});
-    for (const std::string_view name : needed) {
-        if (!options.has(name)) {
-            return fail(Errc::invalid_argument,
-                        fmt::format("Missing required argument \"[{}]\"", name));
-        }
+    const TokenAction& action = *std::ranges::find_if(kTokenActions, is_given);
+    if (auto missing = missing_option(options, "bootstrap-server,command-config")) {
+        return missing;
     }
-    for (const std::string_view name : java::parse_list(action->refused)) {
-        if (options.has(name)) {
-            return fail(Errc::invalid_argument,
-                        fmt::format("Option \"[{}]\" can't be used with option \"[{}]\"",
-                                    action->name, name));
-        }
+    if (auto missing = missing_option(options, action.needed)) {
+        return missing;
     }
-    return action;
+    return conflicting_option(options, action.name, action.refused);
+}
+
+Status run_token_action(AdminSession& session, const Options& options) {
+    const auto is_given = [&](const TokenAction& action) { return options.has(action.name); };
+    return std::ranges::find_if(kTokenActions, is_given)->run(session, options);
 }
 
 }  // namespace
 
 int delegation_tokens(const Invocation& invocation) {
-    const auto options = read_options(kTokensUsage, invocation);
-    if (!options) {
-        return options.error();
-    }
-    const auto action = action_of(*options);
-    const auto session = action ? AdminSession::open(*options) : fail(action.error());
-    if (!session) {
-        return refusal(invocation, session.error());
-    }
-    if (const Status done = (*action)->run(**session, *options); !done) {
-        fmt::print(stderr, "{}\n", done.error().message);
-        return exit_failed;
-    }
-    return exit_ok;
+    return run_admin_tool(
+        invocation, {.usage = kTokensUsage, .misuse = tokens_misuse, .run = run_token_action});
 }
 
 }  // namespace millrace::cli

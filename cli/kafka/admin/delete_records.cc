@@ -6,10 +6,9 @@
 #include <map>
 #include <nlohmann/json.hpp>
 
-#include "cli/frame/command.h"
 #include "cli/frame/input_file.h"
+#include "cli/kafka/admin/admin_tool.h"
 #include "cli/kafka/admin/partition_json.h"
-#include "cli/kafka/connection/admin_session.h"
 
 namespace millrace::cli {
 namespace {
@@ -36,26 +35,22 @@ constexpr std::int32_t kDeleteTimeoutMillis = 30'000;
 using Targets = std::map<kafka::TopicPartition, std::int64_t>;
 
 Result<Targets> parse_targets(const std::string& text) {
-    const auto wrong = [](std::string_view what) {
-        return fail(Errc::invalid_argument, std::string(what));
-    };
     const nlohmann::json json = TRY(read_json_object(text));
     TRY(check_json_version(json));
     const auto partitions = json.find("partitions");
     if (partitions == json.end() || !partitions->is_array()) {
-        return wrong("Missing partitions field");
+        return invalid("Missing partitions field");
     }
     Targets targets;
     for (const auto& row : *partitions) {
         const std::optional<kafka::TopicPartition> partition = partition_of(row);
         const auto offset = row.contains("offset") ? int64_of(row["offset"]) : std::nullopt;
         if (!partition || !offset) {
-            return wrong(
-                fmt::format("{} lacks a topic, a partition or an offset", json_excerpt(row)));
+            return invalid("{} lacks a topic, a partition or an offset", json_excerpt(row));
         }
         if (!targets.emplace(*partition, *offset).second) {
-            return wrong(fmt::format("Offset json file contains duplicate topic partitions: {}",
-                                     partition->to_string()));
+            return invalid("Offset json file contains duplicate topic partitions: {}",
+                           partition->to_string());
         }
     }
     return targets;
@@ -69,14 +64,12 @@ std::string outcome(const Result<kafka::DeleteRecordsResponse>& response) {
         return "error: the broker's answer names no partition";
     }
     const auto& row = response->topics.front().partitions.front();
-    return row.error_code == 0
-               ? fmt::format("low_watermark: {}", row.low_watermark)
-               : fmt::format("error: {}",
-                             kafka::message_of(kafka::error_from_wire(row.error_code)));
+    return row.error_code == 0 ? fmt::format("low_watermark: {}", row.low_watermark)
+                               : "error: " + error_text(row.error_code, std::nullopt);
 }
 
-Status delete_below(AdminSession& session, const std::string& file) {
-    const Targets targets = TRY(parse_input_file(file, parse_targets));
+Status delete_below(AdminSession& session, const Options& options) {
+    const Targets targets = TRY(parse_input_file(*options.text("offset-json-file"), parse_targets));
     fmt::print("Executing records delete operation\nRecords delete operation completed:\n");
     std::optional<std::string> listed_topic;
     Result<std::vector<kafka::TopicPartition>> existing;
@@ -90,12 +83,8 @@ Status delete_below(AdminSession& session, const std::string& file) {
                        existing ? "the topic has no such partition" : existing.error().message);
             continue;
         }
-        kafka::DeleteRecordsRequest request;
-        request.timeout_ms = kDeleteTimeoutMillis;
-        auto& topic = request.topics.emplace_back();
-        topic.name = partition.topic;
-        topic.partitions.push_back(
-            {.partition_index = partition.partition.value(), .offset = offset});
+        kafka::DeleteRecordsRequest request{.timeout_ms = kDeleteTimeoutMillis};
+        request.topics.push_back({partition.topic, {{partition.partition.value(), offset}}});
         fmt::print("partition: {}\t{}\n", partition.to_string(),
                    outcome(session.ask(kafka::LeaderOf{partition}, std::move(request))));
     }
@@ -105,26 +94,9 @@ Status delete_below(AdminSession& session, const std::string& file) {
 }  // namespace
 
 int delete_records(const Invocation& invocation) {
-    const auto options = read_options(kDeleteRecordsUsage, invocation);
-    if (!options) {
-        return options.error();
-    }
-    for (const std::string_view needed : {"bootstrap-server", "offset-json-file"}) {
-        if (!options->has(needed)) {
-            return misuse_error(invocation,
-                                fmt::format("Missing required argument \"[{}]\"", needed));
-        }
-    }
-    const auto session = AdminSession::open(*options);
-    if (!session) {
-        return refusal(invocation, session.error());
-    }
-    const Status done = delete_below(**session, *options->text("offset-json-file"));
-    if (!done) {
-        fmt::print(stderr, "{}\n", done.error().message);
-        return exit_failed;
-    }
-    return exit_ok;
+    return run_admin_tool(invocation, {.usage = kDeleteRecordsUsage,
+                                       .required = "bootstrap-server,offset-json-file",
+                                       .run = delete_below});
 }
 
 }  // namespace millrace::cli

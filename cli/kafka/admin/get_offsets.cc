@@ -6,8 +6,7 @@
 #include <cstdio>
 #include <set>
 
-#include "cli/frame/command.h"
-#include "cli/kafka/connection/admin_session.h"
+#include "cli/kafka/admin/admin_tool.h"
 #include "lib/base/java_values.h"
 #include "lib/kafka/java_pattern.h"
 
@@ -46,10 +45,6 @@ struct Rule {
     std::int32_t to = INT32_MAX;  // not included
 };
 
-std::unexpected<Error> wrong_rule(std::string_view text) {
-    return fail(Errc::invalid_argument, fmt::format("Invalid rule specification: {}", text));
-}
-
 // "topic", "topic:3", "topic:0-3", "topic:5-", ":-3".
 Result<Rule> parse_rule(std::string_view text) {
     const std::size_t colon = std::min(text.find(':'), text.size());
@@ -59,26 +54,17 @@ Result<Rule> parse_rule(std::string_view text) {
     if (range.empty()) {
         return rule;
     }
-    if (range.find_first_not_of("0123456789-") != std::string_view::npos) {
-        return wrong_rule(text);
-    }
     const std::size_t dash = range.find('-');
     const std::string_view first = range.substr(0, dash);
+    const std::string_view last = dash == std::string_view::npos ? "" : range.substr(dash + 1);
     const auto from = first.empty() ? std::optional(0) : java::parse_int32(first);
-    if (!from) {
-        return wrong_rule(text);
+    const auto to = last.empty() ? std::optional(INT32_MAX) : java::parse_int32(last);
+    if (range.find_first_not_of("0123456789-") != std::string_view::npos || !from || !to ||
+        *to < 0) {
+        return invalid("Invalid rule specification: {}", text);
     }
     rule.from = *from;
-    if (dash == std::string_view::npos) {
-        rule.to = *from + 1;
-        return rule;
-    }
-    const std::string_view last = range.substr(dash + 1);
-    const auto to = last.empty() ? std::optional(INT32_MAX) : java::parse_int32(last);
-    if (!to || *to < 0) {
-        return wrong_rule(text);
-    }
-    rule.to = *to;
+    rule.to = dash == std::string_view::npos ? *from + 1 : *to;
     return rule;
 }
 
@@ -86,8 +72,7 @@ Result<std::vector<Rule>> rules_of(const Options& options) {
     std::vector<Rule> rules;
     if (const auto text = options.text("topic-partitions")) {
         if (options.has("topic") || options.has("partitions")) {
-            return fail(Errc::invalid_argument,
-                        "--topic-partitions cannot be used with --topic or --partitions");
+            return invalid("--topic-partitions cannot be used with --topic or --partitions");
         }
         for (const std::string_view part : java::parse_list(*text)) {
             rules.push_back(TRY(parse_rule(part)));
@@ -99,10 +84,10 @@ Result<std::vector<Rule>> rules_of(const Options& options) {
     for (const std::string_view part : java::parse_list(partitions)) {
         const auto number = java::parse_int32(part);
         if (!number) {
-            return fail(Errc::invalid_argument,
-                        fmt::format("--partitions expects a comma separated list of numeric "
-                                    "partition ids, but received: {}",
-                                    partitions));
+            return invalid(
+                "--partitions expects a comma separated list of numeric "
+                "partition ids, but received: {}",
+                partitions);
         }
         rule.partitions.insert(*number);
     }
@@ -111,24 +96,19 @@ Result<std::vector<Rule>> rules_of(const Options& options) {
 }
 
 Result<std::int64_t> timestamp_of(const std::string& text) {
-    constexpr std::array<std::pair<std::string_view, std::int64_t>, 5> kNames{
-        {{"latest", -1},
-         {"earliest", -2},
-         {"max-timestamp", -3},
-         {"earliest-local", -4},
-         {"latest-tiered", -5}}};
-    for (const auto& [name, timestamp] : kNames) {
-        if (text == name) {
-            return timestamp;
-        }
+    // The names of the timestamps -1 to -5.
+    constexpr std::array<std::string_view, 5> kNames{"latest", "earliest", "max-timestamp",
+                                                     "earliest-local", "latest-tiered"};
+    if (const auto* const name = std::ranges::find(kNames, text); name != kNames.end()) {
+        return -1 - (name - kNames.begin());
     }
     const auto number = java::parse_int64(text);
     if (!number) {
-        return fail(Errc::invalid_argument,
-                    fmt::format("Malformed time argument {}. Please use -1 or latest / -2 or "
-                                "earliest / -3 or max-timestamp / -4 or earliest-local / -5 or "
-                                "latest-tiered, or a specified long format timestamp",
-                                text));
+        return invalid(
+            "Malformed time argument {}. Please use -1 or latest / -2 or "
+            "earliest / -3 or max-timestamp / -4 or earliest-local / -5 or "
+            "latest-tiered, or a specified long format timestamp",
+            text);
     }
     return *number;
 }
@@ -149,7 +129,7 @@ Status print_offsets(AdminSession& session, const Options& options) {
     const std::int64_t timestamp = TRY(timestamp_of(options.text_or("time", "latest")));
     const std::vector<Rule> rules = TRY(rules_of(options));
     std::vector<kafka::TopicPartition> partitions;
-    for (const auto& topic : TRY(fetch_metadata(session.runner(), session.cluster(), {})).topics) {
+    for (const auto& topic : TRY(session.metadata()).topics) {
         const std::string name = topic.name.value_or("");
         for (const auto& partition : topic.partitions) {
             const bool shown = !(topic.is_internal && options.has("exclude-internal-topics"));
@@ -179,26 +159,20 @@ Status print_offsets(AdminSession& session, const Options& options) {
     return {};
 }
 
+OpenedSession open_for_offsets(const Options& options) {
+    if (!options.has("bootstrap-server") && !options.has("broker-list")) {
+        return invalid("Missing required option(s) [bootstrap-server]");
+    }
+    return AdminSession::open(options);
+}
+
 }  // namespace
 
 int get_offsets(const Invocation& invocation) {
-    const auto options = read_options(kGetOffsetsUsage, invocation);
-    if (!options) {
-        return options.error();
-    }
-    if (!options->has("bootstrap-server") && !options->has("broker-list")) {
-        return misuse_error(invocation, "Missing required option(s) [bootstrap-server]");
-    }
-    const auto session = AdminSession::open(*options);
-    if (!session) {
-        return refusal(invocation, session.error());
-    }
-    const Status done = print_offsets(**session, *options);
-    if (!done) {
-        fmt::print(stderr, "Error occurred: {}\n", done.error().message);
-        return exit_failed;
-    }
-    return exit_ok;
+    return run_admin_tool(invocation, {.usage = kGetOffsetsUsage,
+                                       .open = open_for_offsets,
+                                       .run = print_offsets,
+                                       .error_prefix = "Error occurred: "});
 }
 
 }  // namespace millrace::cli

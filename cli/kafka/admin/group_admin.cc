@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "cli/kafka/admin/admin_tool.h"
 #include "lib/base/java_values.h"
 #include "lib/kafka/group_records.h"
 #include "lib/kafka/versioned.h"
@@ -22,8 +23,7 @@ GroupMemberView view_of(const kafka::DescribeGroupsResponseGroupMember& member) 
     GroupMemberView view{.id = member.member_id,
                          .instance = member.group_instance_id.value_or(""),
                          .host = member.client_host,
-                         .client_id = member.client_id,
-                         .partitions = {}};
+                         .client_id = member.client_id};
     // Nothing while the group is rebalancing.
     const auto assignment =
         kafka::decode_newest_known<kafka::ConsumerProtocolAssignment>(member.member_assignment);
@@ -53,20 +53,13 @@ Result<std::vector<GroupListing>> list_groups(AdminSession& session,
                                               const std::vector<std::string>& states,
                                               const std::vector<std::string>& types) {
     std::vector<GroupListing> groups;
+    const kafka::ListGroupsRequest request{.states_filter = states, .types_filter = types};
+    const std::int16_t version = !types.empty()   ? kVersionOfTypes
+                                 : states.empty() ? 0
+                                                  : kVersionOfStates;
     for (const auto& [broker, endpoint] : TRY(session.brokers())) {
-        kafka::ListGroupsRequest request;
-        request.states_filter = states;
-        request.types_filter = types;
-        AdminSession::Plan<kafka::ListGroupsRequest> plan;
-        plan.versions.least = !types.empty()   ? kVersionOfTypes
-                              : states.empty() ? 0
-                                               : kVersionOfStates;
-        const auto response = TRY(session.ask(broker, std::move(request), std::move(plan)));
-        if (response.error_code != 0) {
-            return fail(
-                Errc::invalid_argument,
-                std::string(kafka::message_of(kafka::error_from_wire(response.error_code))));
-        }
+        const auto response = TRY(session.ask_since(version, broker, request));
+        TRY(check_code(response.error_code));
         for (const auto& group : response.groups) {
             if (group.protocol_type.empty() || group.protocol_type == kConsumerProtocol) {
                 groups.push_back({group.group_id,
@@ -77,32 +70,27 @@ Result<std::vector<GroupListing>> list_groups(AdminSession& session,
     }
     std::ranges::sort(groups, {}, &GroupListing::group);
     for (GroupListing& group : groups) {
-        group.type = java::equals_ignoring_case(group.type, kClassicType)
-                         ? std::string(kClassicType)
-                         : group.type;
+        if (java::equals_ignoring_case(group.type, kClassicType)) {
+            group.type = kClassicType;
+        }
     }
     return groups;
 }
 
 Result<GroupView> describe_group(AdminSession& session, const std::string& group) {
-    kafka::DescribeGroupsRequest request;
-    request.groups.push_back(group);
-    AdminSession::Plan<kafka::DescribeGroupsRequest> plan;
-    plan.error_of = group_error;
+    const kafka::DescribeGroupsRequest request{.groups = {group}};
     const auto response =
-        TRY(session.ask(coordinator_of(group), std::move(request), std::move(plan)));
+        TRY(session.ask(coordinator_of(group), request, {.error_of = group_error}));
     const kafka::ErrorCode code = group_error(response);
     if (code == kafka::ErrorCode::group_id_not_found) {
-        return GroupView{.group = group, .state = "Dead", .assignor = "", .members = {}};
+        return GroupView{.group = group, .state = "Dead"};
     }
     if (code != kafka::ErrorCode::none) {
-        return fail(Errc::invalid_argument, std::string(kafka::message_of(code)));
+        return invalid(kafka::message_of(code));
     }
     const auto& described = response.groups.front();
-    GroupView view{.group = group,
-                   .state = described.group_state,
-                   .assignor = described.protocol_data,
-                   .members = {}};
+    GroupView view{
+        .group = group, .state = described.group_state, .assignor = described.protocol_data};
     for (const auto& member : described.members) {
         view.members.push_back(view_of(member));
     }
@@ -110,17 +98,11 @@ Result<GroupView> describe_group(AdminSession& session, const std::string& group
 }
 
 Result<CommittedOffsets> committed_offsets(AdminSession& session, const std::string& group) {
-    kafka::OffsetFetchRequest request;
-    request.group_id = group;
-    request.topics.reset();  // null: all that have one
-    AdminSession::Plan<kafka::OffsetFetchRequest> plan;
-    plan.versions = kOffsetFetchVersions;
+    // Without topics, the request is for all that have an offset.
+    const kafka::OffsetFetchRequest request{.group_id = group, .topics = std::nullopt};
     const auto response =
-        TRY(session.ask(coordinator_of(group), std::move(request), std::move(plan)));
-    if (response.error_code != 0) {
-        return fail(Errc::invalid_argument,
-                    std::string(kafka::message_of(kafka::error_from_wire(response.error_code))));
-    }
+        TRY(session.ask(coordinator_of(group), request, {.versions = kOffsetFetchVersions}));
+    TRY(check_code(response.error_code));
     CommittedOffsets offsets;
     for (const auto& topic : response.topics) {
         for (const auto& partition : topic.partitions) {
@@ -135,8 +117,7 @@ Result<CommittedOffsets> committed_offsets(AdminSession& session, const std::str
 
 Status commit_offsets(AdminSession& session, const std::string& group,
                       const CommittedOffsets& offsets) {
-    kafka::OffsetCommitRequest request;
-    request.group_id = group;
+    kafka::OffsetCommitRequest request{.group_id = group};
     for (const auto& [partition, offset] : offsets) {
         if (request.topics.empty() || request.topics.back().name != partition.topic) {
             request.topics.emplace_back().name = partition.topic;
@@ -146,17 +127,12 @@ Status commit_offsets(AdminSession& session, const std::string& group,
         item.committed_offset = offset;
         item.committed_metadata = "";
     }
-    AdminSession::Plan<kafka::OffsetCommitRequest> plan;
-    plan.versions.least = 2;
-    const auto response =
-        TRY(session.ask(coordinator_of(group), std::move(request), std::move(plan)));
+    const auto response = TRY(session.ask_since(2, coordinator_of(group), std::move(request)));
     for (const auto& topic : response.topics) {
         for (const auto& partition : topic.partitions) {
             if (partition.error_code != 0) {
-                return fail(
-                    Errc::invalid_argument,
-                    fmt::format("{}-{}: {}", topic.name, partition.partition_index,
-                                kafka::message_of(kafka::error_from_wire(partition.error_code))));
+                return invalid("{}-{}: {}", topic.name, partition.partition_index,
+                               error_text(partition.error_code, std::nullopt));
             }
         }
     }
@@ -174,17 +150,13 @@ Result<std::vector<kafka::TopicPartition>> parse_topic_scope(
             continue;
         }
         if (colon + 1 == text.size() || text.find(':', colon + 1) != std::string::npos) {
-            return fail(
-                Errc::invalid_argument,
-                fmt::format("Invalid topic arg '{}', expected topic name and partitions", text));
+            return invalid("Invalid topic arg '{}', expected topic name and partitions", text);
         }
         for (const std::string_view word :
              java::parse_list(std::string_view(text).substr(colon + 1))) {
             const auto number = java::parse_int32(word);
             if (!number) {
-                return fail(
-                    Errc::invalid_argument,
-                    fmt::format("Invalid partition '{}' specified in topic arg '{}''", word, text));
+                return invalid("Invalid partition '{}' specified in topic arg '{}''", word, text);
             }
             partitions.push_back({text.substr(0, colon), kafka::PartitionId(*number)});
         }

@@ -8,6 +8,7 @@
 #include <cstdio>
 
 #include "cli/frame/input_file.h"
+#include "cli/kafka/admin/admin_tool.h"
 #include "cli/kafka/connection/kafka_connection.h"
 #include "lib/base/csv.h"
 #include "lib/base/java_values.h"
@@ -28,8 +29,9 @@ Result<CommittedOffsets> offsets_at(AdminSession& session,
             return fail(found.error().code,
                         fmt::format("{}: {}", partition.to_string(), found.error().message));
         }
-        offsets[partition] = found->offset;
-        if (found->offset < 0) {
+        if (found->offset >= 0) {
+            offsets[partition] = found->offset;
+        } else {
             without.push_back(partition);
             fmt::print(
                 "\nWarn: Partition {} from topic {} is empty. Falling back to latest known "
@@ -38,10 +40,7 @@ Result<CommittedOffsets> offsets_at(AdminSession& session,
         }
     }
     if (!without.empty()) {
-        for (const auto& [partition, offset] :
-             TRY(offsets_at(session, without, kLatestTimestamp))) {
-            offsets[partition] = offset;
-        }
+        offsets.merge(TRY(offsets_at(session, without, kLatestTimestamp)));
     }
     return offsets;
 }
@@ -77,10 +76,10 @@ Result<CommittedOffsets> shifted(AdminSession& session, const std::string& group
     for (const kafka::TopicPartition& partition : partitions) {
         const auto found = committed.find(partition);
         if (found == committed.end()) {
-            return fail(Errc::invalid_argument,
-                        fmt::format("Cannot shift offset for partition {} since there is no "
-                                    "current committed offset",
-                                    partition.to_string()));
+            return invalid(
+                "Cannot shift offset for partition {} since there is no "
+                "current committed offset",
+                partition.to_string());
         }
         wanted[partition] = found->second + by;
     }
@@ -99,9 +98,7 @@ Result<CommittedOffsets> current(AdminSession& session, const std::string& group
             without.push_back(partition);
         }
     }
-    for (const auto& [partition, offset] : TRY(offsets_at(session, without, kLatestTimestamp))) {
-        offsets[partition] = offset;
-    }
+    offsets.merge(TRY(offsets_at(session, without, kLatestTimestamp)));
     return offsets;
 }
 
@@ -109,10 +106,9 @@ Result<CommittedOffsets> current(AdminSession& session, const std::string& group
 Status add_offset(OffsetsFile& file, std::span<const std::string> fields, std::size_t line,
                   const std::string& only_group) {
     const auto wrong = [&](std::string_view why) {
-        return fail(Errc::invalid_argument,
-                    fmt::format("'{}' is not of the form {}topic,partition,offset: {}",
-                                unicode::excerpt(fmt::format("{}", fmt::join(fields, ","))),
-                                only_group.empty() || fields.size() == 4 ? "group," : "", why));
+        return invalid("'{}' is not of the form {}topic,partition,offset: {}",
+                       unicode::excerpt(fmt::format("{}", fmt::join(fields, ","))),
+                       only_group.empty() || fields.size() == 4 ? "group," : "", why);
     };
     if (fields.size() != 4 && (fields.size() != 3 || only_group.empty())) {
         return wrong(fields[0].find_first_of(";\t|") != std::string::npos
@@ -273,11 +269,8 @@ Result<CommittedOffsets> plan_reset(AdminSession& session, const Options& option
 }
 
 Result<std::int64_t> parse_datetime(std::string_view text) {
-    const std::string given(text);
-    const auto wrong = [&given] {
-        return fail(
-            Errc::invalid_argument,
-            fmt::format("Unparseable date: \"{}\"; it looks like 2024-12-31T23:59:59.000", given));
+    const auto wrong = [given = text] {
+        return invalid("Unparseable date: \"{}\"; it looks like 2024-12-31T23:59:59.000", given);
     };
     constexpr std::array<std::pair<std::size_t, std::string_view>, 7> kParts{
         {{4, "-"}, {2, "-"}, {2, "T"}, {2, ":"}, {2, ":"}, {2, "."}, {3, ""}}};
@@ -303,12 +296,8 @@ Result<std::int64_t> parse_datetime(std::string_view text) {
 }
 
 Result<std::int64_t> parse_duration(std::string_view text) {
-    const std::string given(text);
-    const auto wrong = [&given] {
-        return fail(
-            Errc::invalid_argument,
-            fmt::format("Text cannot be parsed to a Duration: '{}'; it looks like P1DT2H30M",
-                        given));
+    const auto wrong = [given = text] {
+        return invalid("Text cannot be parsed to a Duration: '{}'; it looks like P1DT2H30M", given);
     };
     const bool negative = text.starts_with('-');
     text.remove_prefix(negative || text.starts_with('+') ? 1 : 0);
@@ -358,16 +347,14 @@ Result<OffsetsFile> parse_offsets_csv(std::string_view bytes, const std::string&
         read_csv(bytes, [&](std::span<const std::string> fields, std::size_t line) -> Status {
             // Otherwise "t,0,1,234" would be taken for a row of the group t.
             if (width != 0 && fields.size() != width) {
-                return fail(Errc::invalid_argument,
-                            fmt::format("the row has {} field(s), but the first row has {}",
-                                        fields.size(), width));
+                return invalid("the row has {} field(s), but the first row has {}", fields.size(),
+                               width);
             }
             width = fields.size();
             return add_offset(file, fields, line, only_group);
         });
     if (!read || file.groups.empty()) {
-        return fail(Errc::invalid_argument,
-                    read ? "the file has no offsets" : read.error().message);
+        return invalid(read ? "the file has no offsets" : read.error().message);
     }
     return file;
 }

@@ -11,13 +11,6 @@ namespace {
 
 constexpr std::size_t kColumnWidth = 15;
 
-std::size_t width_of(std::size_t least, const auto& rows, auto text_of) {
-    for (const auto& row : rows) {
-        least = std::max(least, std::string_view(text_of(row)).size());
-    }
-    return least;
-}
-
 std::string or_dash(const std::optional<std::int64_t>& number) {
     return number ? std::to_string(*number) : "-";
 }
@@ -41,12 +34,12 @@ std::string assignment_text(const std::vector<kafka::TopicPartition>& partitions
 
 std::string listing_table(const std::vector<GroupListing>& groups, bool with_type,
                           bool with_state) {
-    const std::size_t width =
-        width_of(kColumnWidth, groups,
-                 [](const GroupListing& group) { return std::string_view(group.group); }) +
-        10;
+    std::size_t width = kColumnWidth;
+    for (const GroupListing& group : groups) {
+        width = std::max(width, group.group.size());
+    }
     const auto row = [&](std::string_view group, std::string_view type, std::string_view state) {
-        return fmt::format("{:<{}}{}{}\n", group, width,
+        return fmt::format("{:<{}}{}{}\n", group, width + 10,
                            with_type ? fmt::format(" {:<20}", type) : "",
                            with_state ? fmt::format(" {:<20}", state) : "");
     };
@@ -58,13 +51,14 @@ std::string listing_table(const std::vector<GroupListing>& groups, bool with_typ
 }
 
 std::string offset_table(const std::string& group, const std::vector<PartitionRow>& rows) {
-    const std::size_t topic = width_of(kColumnWidth, rows, [](const PartitionRow& row) {
-        return std::string_view(row.partition.topic);
-    });
-    const std::size_t consumer = width_of(
-        kColumnWidth, rows, [](const PartitionRow& row) { return std::string_view(row.consumer); });
-    const std::size_t host = width_of(
-        kColumnWidth, rows, [](const PartitionRow& row) { return std::string_view(row.host); });
+    std::size_t topic = kColumnWidth;
+    std::size_t consumer = kColumnWidth;
+    std::size_t host = kColumnWidth;
+    for (const PartitionRow& row : rows) {
+        topic = std::max(topic, row.partition.topic.size());
+        consumer = std::max(consumer, row.consumer.size());
+        host = std::max(host, row.host.size());
+    }
     constexpr std::string_view kForm =
         "\n{:<{}} {:<{}} {:<10} {:<15} {:<15} {:<15} {:<{}} {:<{}} {}";
     const std::size_t name = std::max(kColumnWidth, group.size());
@@ -83,9 +77,10 @@ std::string offset_table(const std::string& group, const std::vector<PartitionRo
 
 std::string member_table(const GroupView& group, bool verbose) {
     const auto width = [&group](std::size_t least, std::string GroupMemberView::* field) {
-        return width_of(least, group.members, [field](const GroupMemberView& member) {
-            return std::string_view(member.*field);
-        });
+        for (const GroupMemberView& member : group.members) {
+            least = std::max(least, (member.*field).size());
+        }
+        return least;
     };
     const std::size_t name = std::max(kColumnWidth, group.group.size());
     const std::size_t id = width(kColumnWidth, &GroupMemberView::id);
@@ -101,13 +96,8 @@ std::string member_table(const GroupView& group, bool verbose) {
                            member.host, host, member.client_id, client, count,
                            verbose ? assignment : "");
     };
-    std::string out = '\n' + row("GROUP",
-                                 {.id = "CONSUMER-ID",
-                                  .instance = "GROUP-INSTANCE-ID",
-                                  .host = "HOST",
-                                  .client_id = "CLIENT-ID",
-                                  .partitions = {}},
-                                 "#PARTITIONS", "ASSIGNMENT");
+    const GroupMemberView heading{"CONSUMER-ID", "GROUP-INSTANCE-ID", "HOST", "CLIENT-ID", {}};
+    std::string out = '\n' + row("GROUP", heading, "#PARTITIONS", "ASSIGNMENT");
     for (const GroupMemberView& member : group.members) {
         out += row(group.group, member, std::to_string(member.partitions.size()),
                    assignment_text(member.partitions));

@@ -1,5 +1,4 @@
-#include "cli/kafka/admin/kafka_acls.h"
-
+// kafka-acls.sh: lists, adds and removes ACLs (Kafka's AclCommand).
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -7,6 +6,7 @@
 #include <cstdio>
 
 #include "cli/kafka/admin/acl_backends.h"
+#include "cli/kafka/admin/admin_tool.h"
 #include "lib/base/java_values.h"
 
 namespace millrace::cli {
@@ -74,73 +74,50 @@ constexpr Usage kAclsUsage{
         "  kafka-acls.sh --bootstrap-server localhost:9092 --list --topic orders --resource-pattern-type match\n",
     .misuse = exit_failed,
 };
+// Each option with those that it excludes.
+constexpr std::array kAclsConflicts{
+    std::pair("list", "producer,consumer,allow-host,allow-principal,deny-host,deny-principal"),
+    std::pair("producer", "operation,deny-principal,deny-host"),
+    std::pair("consumer", "operation,deny-principal,deny-host")};
 
-Status check_apart(const Options& options, std::string_view option,
-                   std::initializer_list<std::string_view> others) {
-    for (const std::string_view other : others) {
-        if (options.has(option) && options.has(other)) {
-            return fail(
-                Errc::invalid_argument,
-                fmt::format(R"(Option "[{}]" can't be used with option "[{}]")", option, other));
+std::optional<std::string> acls_misuse(const Options& options) {
+    const auto has = [&](std::string_view option) { return options.has(option); };
+    const bool asks_brokers = has("bootstrap-server");
+    if (asks_brokers && has("authorizer")) {
+        return "Only one of --bootstrap-server or --authorizer must be specified";
+    }
+    if (!asks_brokers && !has("authorizer-properties")) {
+        return R"(Missing required argument "[bootstrap-server]" or "[authorizer-properties]")";
+    }
+    if (!asks_brokers && has("command-config")) {
+        return "The --command-config option can only be used with --bootstrap-server option";
+    }
+    if (asks_brokers && has("authorizer-properties")) {
+        return "The --authorizer-properties option can only be used with --authorizer option";
+    }
+    if (std::ranges::count_if(std::array{"list", "add", "remove"}, has) != 1) {
+        return "Command must include exactly one action: --list, --add, --remove. ";
+    }
+    for (const auto& [option, others] : kAclsConflicts) {
+        if (auto conflict = conflicting_option(options, option, others)) {
+            return conflict;
         }
     }
-    return {};
-}
-
-Status check_connection(const Options& options) {
-    const bool asks_brokers = options.has("bootstrap-server");
-    if (asks_brokers && options.has("authorizer")) {
-        return fail(Errc::invalid_argument,
-                    "Only one of --bootstrap-server or --authorizer must be specified");
-    }
-    if (!asks_brokers && !options.has("authorizer-properties")) {
-        return fail(
-            Errc::invalid_argument,
-            R"(Missing required argument "[bootstrap-server]" or "[authorizer-properties]")");
-    }
-    if (!asks_brokers && options.has("command-config")) {
-        return fail(Errc::invalid_argument,
-                    "The --command-config option can only be used with --bootstrap-server option");
-    }
-    if (asks_brokers && options.has("authorizer-properties")) {
-        return fail(Errc::invalid_argument,
-                    "The --authorizer-properties option can only be used with --authorizer option");
-    }
-    return {};
-}
-
-Status check_options(const Options& options) {
-    TRY(check_connection(options));
-    const auto has = [&](std::string_view option) { return options.has(option); };
-    if (std::ranges::count_if(std::array{"list", "add", "remove"}, has) != 1) {
-        return fail(Errc::invalid_argument,
-                    "Command must include exactly one action: --list, --add, --remove. ");
-    }
-    TRY(check_apart(
-        options, "list",
-        {"producer", "consumer", "allow-host", "allow-principal", "deny-host", "deny-principal"}));
-    for (const std::string_view role : {"producer", "consumer"}) {
-        TRY(check_apart(options, role, {"operation", "deny-principal", "deny-host"}));
-    }
     if (has("principal") && !has("list")) {
-        return fail(Errc::invalid_argument,
-                    "The --principal option is only available if --list is set");
+        return "The --principal option is only available if --list is set";
     }
     if (has("producer") && !has("topic")) {
-        return fail(Errc::invalid_argument, "With --producer you must specify a --topic");
+        return "With --producer you must specify a --topic";
     }
     if (has("idempotent") && !has("producer")) {
-        return fail(Errc::invalid_argument,
-                    "The --idempotent option is only available if --producer is set");
+        return "The --idempotent option is only available if --producer is set";
     }
     const bool is_for_producers = has("cluster") || has("transactional-id");
     if (has("consumer") &&
         (!has("topic") || !has("group") || (is_for_producers && !has("producer")))) {
-        return fail(
-            Errc::invalid_argument,
-            "With --consumer you must specify a --topic and a --group and no --cluster or --transactional-id option should be specified.");
+        return "With --consumer you must specify a --topic and a --group and no --cluster or --transactional-id option should be specified.";
     }
-    return {};
+    return std::nullopt;
 }
 
 std::vector<std::string> trimmed(const Options& options, std::string_view option) {
@@ -155,8 +132,8 @@ Result<std::vector<std::string>> principals(const Options& options, std::string_
     std::vector<std::string> values = trimmed(options, option);
     for (const std::string& value : values) {
         if (!kafka::parse_principal(value)) {
-            return fail(Errc::invalid_argument,
-                        "expected a string in format principalType:principalName but got " + value);
+            return invalid("expected a string in format principalType:principalName but got " +
+                           value);
         }
     }
     return values;
@@ -223,8 +200,8 @@ Status check_operations(ResourceType type, const Entries& entries) {
             names.push_back(kafka::pascal_name(operation));
         }
     }
-    return fail(Errc::invalid_argument, fmt::format("ResourceType {} only supports operations {}",
-                                                    constant_name(type), fmt::join(names, ", ")));
+    return invalid("ResourceType {} only supports operations {}", constant_name(type),
+                   fmt::join(names, ", "));
 }
 
 // The resources of the command line. The pattern type may be one that only filters have.
@@ -232,15 +209,11 @@ Result<std::vector<ResourcePattern>> read_resources(const Options& options) {
     const std::string type_name = options.text_or("resource-pattern-type", "literal");
     const auto pattern_type = kafka::acl_word<PatternType>(type_name);
     if (pattern_type == PatternType::unknown) {
-        return fail(
-            Errc::invalid_argument,
-            fmt::format("Value [{}] is not one of [ANY|MATCH|LITERAL|PREFIXED]", type_name));
+        return invalid("Value [{}] is not one of [ANY|MATCH|LITERAL|PREFIXED]", type_name);
     }
     if (options.has("add") && pattern_type < PatternType::literal) {
-        return fail(
-            Errc::invalid_argument,
-            fmt::format("A '--resource-pattern-type' value of '{}' is not valid when adding acls.",
-                        constant_name(pattern_type)));
+        return invalid("A '--resource-pattern-type' value of '{}' is not valid when adding acls.",
+                       constant_name(pattern_type));
     }
     std::vector<ResourcePattern> resources;
     const auto add = [&](ResourceType type, const std::vector<std::string>& names) {
@@ -259,8 +232,7 @@ Result<std::vector<ResourcePattern>> read_resources(const Options& options) {
     add(ResourceType::delegation_token, trimmed(options, "delegation-token"));
     add(ResourceType::user, trimmed(options, "user-principal"));
     if (resources.empty() && !options.has("list")) {
-        return fail(
-            Errc::invalid_argument,
+        return invalid(
             "You must provide at least one resource: --topic <topic> or --cluster or --group <group> or --delegation-token <Delegation Token ID>");
     }
     return resources;
@@ -282,8 +254,7 @@ Result<std::vector<Change>> read_changes(const Options& options) {
         Entries entries = TRY(entries_for(options, operations));
         TRY(check_operations(resource.type, entries));
         if (entries.empty() && options.has("add")) {
-            return fail(
-                Errc::invalid_argument,
+            return invalid(
                 "You must specify one of: --allow-principal, --deny-principal when trying to add ACLs.");
         }
         changes.push_back({std::move(resource), std::move(entries)});
@@ -323,24 +294,12 @@ Result<bool> is_confirmed(const Change& change) {
     std::string line;
     int letter = std::getchar();
     if (letter == EOF) {
-        return fail(Errc::invalid_argument,
-                    "there is no answer on standard input; --force removes without asking");
+        return invalid("there is no answer on standard input; --force removes without asking");
     }
     for (; letter != EOF && letter != '\n'; letter = std::getchar()) {
         line += static_cast<char>(letter);
     }
     return java::equals_ignoring_case(java::trim(line), "y");
-}
-
-// All questions come before the connection, which would not outlast a long pause.
-Result<std::vector<Change>> keep_confirmed(std::vector<Change> changes) {
-    std::vector<Change> confirmed;
-    for (Change& change : changes) {
-        if (TRY(is_confirmed(change))) {
-            confirmed.push_back(std::move(change));
-        }
-    }
-    return confirmed;
 }
 
 // principal: only the entries of this one, if it is set.
@@ -388,8 +347,13 @@ Status remove_acls(AclBackend& backend, const Change& change) {
 }
 
 Status run(const Options& options, std::vector<Change> changes) {
+    // All questions come before the connection, which would not outlast a long pause.
     if (options.has("remove") && !options.has("force")) {
-        changes = TRY(keep_confirmed(std::move(changes)));
+        for (Change& change : std::exchange(changes, {})) {
+            if (TRY(is_confirmed(change))) {
+                changes.push_back(std::move(change));
+            }
+        }
     }
     const std::unique_ptr<AclBackend> backend = TRY(open_acl_backend(options));
     if (options.has("list")) {
@@ -414,8 +378,8 @@ int kafka_acls(const Invocation& invocation) {
     if (!options) {
         return options.error();
     }
-    if (const Status fits = check_options(*options); !fits) {
-        return refusal(invocation, fits.error());
+    if (const auto message = acls_misuse(*options)) {
+        return misuse_error(invocation, *message);
     }
     Result<std::vector<Change>> changes = read_changes(*options);
     if (!changes) {

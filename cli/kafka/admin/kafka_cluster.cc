@@ -1,10 +1,9 @@
-#include "cli/kafka/admin/kafka_cluster.h"
-
+// kafka-cluster.sh: the id of a cluster (Kafka's ClusterTool).
 #include <fmt/format.h>
 
 #include <array>
 
-#include "cli/kafka/connection/admin_session.h"
+#include "cli/kafka/admin/admin_tool.h"
 
 namespace millrace::cli {
 namespace {
@@ -36,8 +35,7 @@ constexpr Usage kClusterUsage{
 Status print_cluster_id(const Options& options) {
     const auto session =
         TRY(AdminSession::open(*options.text("bootstrap-server"), options.text_or("config", "")));
-    const kafka::MetadataResponse metadata =
-        TRY(fetch_metadata(session->runner(), session->cluster(), {}));
+    const kafka::MetadataResponse metadata = TRY(session->metadata());
     if (metadata.cluster_id) {
         fmt::print("Cluster ID: {}\n", *metadata.cluster_id);
     } else {
@@ -53,7 +51,7 @@ int kafka_cluster(const Invocation& invocation) {
     if (!options) {
         return options.error();
     }
-    const std::string command = options->operands().size() == 1 ? options->operands().front() : "";
+    const std::string command = sole_operand(*options);
     if (command == "unregister") {
         return usage_error(invocation, kNoUnregister);
     }

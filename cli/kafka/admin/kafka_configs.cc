@@ -6,12 +6,11 @@
 #include <cstdio>
 #include <map>
 
-#include "cli/frame/command.h"
 #include "cli/frame/input_file.h"
+#include "cli/kafka/admin/admin_tool.h"
 #include "cli/kafka/admin/config_entities.h"
 #include "cli/kafka/admin/scram_users.h"
 #include "cli/kafka/admin/stored_configs.h"
-#include "cli/kafka/connection/admin_session.h"
 #include "cli/kafka/records/record_printer.h"
 #include "lib/base/java_values.h"
 #include "lib/base/properties.h"
@@ -66,10 +65,7 @@ constexpr Usage kConfigsUsage{
     .misuse = exit_failed,
 };
 
-// ConfigResource.Type.
-constexpr std::int8_t kBrokerResource = 4;
-constexpr std::int8_t kLoggerResource = 8;
-// AlterConfigOp.OpType.
+// DescribeConfigsResponse.ConfigSource.
 constexpr std::array<std::string_view, 7> kSources{"UNKNOWN",
                                                    "DYNAMIC_TOPIC_CONFIG",
                                                    "DYNAMIC_BROKER_CONFIG",
@@ -96,21 +92,16 @@ kafka::Target target_of(const ConfigEntity& entity) {
 // Sorted by name: those that were set for the entity, or all.
 Result<Configs> configs_of(AdminSession& session, const ConfigEntity& entity, bool all) {
     TRY(session.brokers());
-    kafka::DescribeConfigsRequest request;
-    request.include_synonyms = true;
+    kafka::DescribeConfigsRequest request{.include_synonyms = true};
     request.resources.push_back({.resource_type = resource_type(entity),
                                  .resource_name = entity.name.value_or(""),
                                  .configuration_keys = std::nullopt});
-    AdminSession::Plan<kafka::DescribeConfigsRequest> plan;
-    plan.versions.least = 1;
-    auto response = TRY(session.ask(target_of(entity), std::move(request), std::move(plan)));
+    auto response = TRY(session.ask_since(1, target_of(entity), std::move(request)));
     if (response.results.empty()) {
         return fail(Errc::malformed, "the broker's response contains no entity");
     }
     auto& result = response.results.front();
-    if (result.error_code != 0) {
-        return fail(Errc::invalid_argument, error_text(result.error_code, result.error_message));
-    }
+    TRY(check_code(result.error_code, result.error_message));
     if (!all && entity.type != "broker-loggers") {
         const std::int8_t source = entity.type == "topics" ? 1 : entity.name == "" ? 3 : 2;
         std::erase_if(result.configs,
@@ -136,8 +127,7 @@ std::string config_line(const kafka::DescribeConfigsResponseResourceConfig& conf
 Result<std::vector<std::string>> names_of_all(AdminSession& session, const ConfigEntity& entity) {
     std::vector<std::string> names;
     if (entity.type == "topics") {
-        for (const auto& topic :
-             TRY(fetch_metadata(session.runner(), session.cluster(), {})).topics) {
+        for (const auto& topic : TRY(session.metadata()).topics) {
             names.push_back(topic.name.value_or(""));
         }
         std::ranges::sort(names);
@@ -172,21 +162,15 @@ std::string quota_type(std::string_view entity_type) {
 
 Result<kafka::DescribeClientQuotasResponse> quotas_of(AdminSession& session,
                                                       const std::vector<ConfigEntity>& entities) {
-    kafka::DescribeClientQuotasRequest request;
-    request.strict = true;
+    kafka::DescribeClientQuotasRequest request{.strict = true};
     for (const ConfigEntity& entity : entities) {
         const bool named = entity.name && !entity.name->empty();
-        request.components.push_back({.entity_type = quota_type(entity.type),
-                                      .match_type = static_cast<std::int8_t>(named         ? 0
-                                                                             : entity.name ? 1
-                                                                                           : 2),
-                                      .match = named ? entity.name : std::nullopt});
+        const std::int8_t match_type = named ? 0 : entity.name ? 1 : 2;
+        request.components.push_back(
+            {quota_type(entity.type), match_type, named ? entity.name : std::nullopt});
     }
     auto response = TRY(session.ask(kafka::AnyBroker{}, std::move(request)));
-    if (response.error_code != 0) {
-        return fail(Errc::invalid_argument,
-                    error_text(response.error_code, response.error_message));
-    }
+    TRY(check_code(response.error_code, response.error_message));
     return response;
 }
 
@@ -229,8 +213,7 @@ Status describe_quotas(AdminSession& session, const std::vector<ConfigEntity>& e
 Result<ConfigChanges> changes_of(const Options& options) {
     ConfigChanges changes;
     if (options.has("add-config") && options.has("add-config-file")) {
-        return fail(Errc::invalid_argument,
-                    "Only one of --add-config or --add-config-file must be specified");
+        return invalid("Only one of --add-config or --add-config-file must be specified");
     }
     if (const auto file = options.text("add-config-file")) {
         for (Property& entry : TRY(parse_input_file(*file, parse_properties))) {
@@ -247,32 +230,17 @@ Result<ConfigChanges> changes_of(const Options& options) {
     }
     if (!options.has("add-config") && !options.has("add-config-file") &&
         !options.has("delete-config")) {
-        return fail(Errc::invalid_argument,
-                    "At least one of --add-config, --add-config-file, or --delete-config must be "
-                    "specified with --alter");
+        return invalid(
+            "At least one of --add-config, --add-config-file, or --delete-config must be "
+            "specified with --alter");
     }
     return changes;
 }
 
-Status check_present(const std::vector<std::string>& names, const std::vector<std::string>& present,
+Status check_present(std::vector<std::string> names, const std::vector<std::string>& present,
                      std::string_view what) {
-    std::vector<std::string> invalid;
-    for (const std::string& name : names) {
-        if (std::ranges::find(present, name) == present.end()) {
-            invalid.push_back(name);
-        }
-    }
-    return invalid.empty() ? Status{}
-                           : fail(Errc::invalid_argument,
-                                  fmt::format("Invalid {}(s): {}", what, fmt::join(invalid, ",")));
-}
-
-Status check_loggers(const ConfigChanges& changes, const std::vector<std::string>& present) {
-    std::vector<std::string> names = changes.deleted;
-    for (const auto& [name, level] : changes.added) {
-        names.push_back(name);
-    }
-    return check_present(names, present, "broker logger");
+    std::erase_if(names, [&](const auto& name) { return std::ranges::count(present, name) > 0; });
+    return names.empty() ? Status{} : invalid("Invalid {}(s): {}", what, fmt::join(names, ","));
 }
 
 Status alter_resource(AdminSession& session, const ConfigEntity& entity,
@@ -281,7 +249,7 @@ Status alter_resource(AdminSession& session, const ConfigEntity& entity,
     for (const auto& config : TRY(configs_of(session, entity, false))) {
         present.push_back(config.name);
     }
-    TRY(entity.type == "broker-loggers" ? check_loggers(changes, present)
+    TRY(entity.type == "broker-loggers" ? check_present(keys_of(changes), present, "broker logger")
                                         : check_present(changes.deleted, present, "config"));
     kafka::IncrementalAlterConfigsRequest request;
     auto& resource = request.resources.emplace_back();
@@ -293,13 +261,7 @@ Status alter_resource(AdminSession& session, const ConfigEntity& entity,
     for (const std::string& name : changes.deleted) {
         resource.configs.push_back({.name = name, .config_operation = kDeleteConfig, .value = ""});
     }
-    const auto response = TRY(session.ask(target_of(entity), std::move(request)));
-    for (const auto& row : response.responses) {
-        if (row.error_code != 0) {
-            return fail(Errc::invalid_argument, error_text(row.error_code, row.error_message));
-        }
-    }
-    return {};
+    return check_rows(TRY(session.ask(target_of(entity), std::move(request))).responses);
 }
 
 // Refuses keys that are no quotas of such an entity, in the words of Java's tool.
@@ -318,11 +280,9 @@ Status check_quota_keys(const std::vector<ConfigEntity>& entities,
     }
     const auto refuse = [&](std::string_view what, std::string_view verb,
                             const std::string& names) {
-        return fail(
-            Errc::invalid_argument,
-            fmt::format(
-                "Only {} configs can be {} for '{}' using --bootstrap-server. Unexpected config names: {}",
-                what, verb, type, names));
+        return invalid(
+            "Only {} configs can be {} for '{}' using --bootstrap-server. Unexpected config names: {}",
+            what, verb, type, names);
     };
     if (type == "ips") {
         return refuse("connection quota", "added", fmt::format("{}", fmt::join(unknown, ",")));
@@ -334,12 +294,7 @@ Status check_quota_keys(const std::vector<ConfigEntity>& entities,
 
 Status alter_quotas(AdminSession& session, const std::vector<ConfigEntity>& entities,
                     const ConfigChanges& changes) {
-    std::vector<std::string> added;
-    added.reserve(changes.added.size());
-    for (const auto& [name, value] : changes.added) {
-        added.push_back(name);
-    }
-    TRY(check_quota_keys(entities, added, true));
+    TRY(check_quota_keys(entities, keys_of({.added = changes.added}), true));
     TRY(check_quota_keys(entities, changes.deleted, false));
     std::vector<std::string> present;
     const auto quotas = TRY(quotas_of(session, entities));
@@ -358,22 +313,14 @@ Status alter_quotas(AdminSession& session, const std::vector<ConfigEntity>& enti
     for (const auto& [name, value] : changes.added) {
         const auto number = java::parse_double(value);
         if (!number) {
-            return fail(
-                Errc::invalid_argument,
-                fmt::format("Cannot parse quota configuration value for {}: {}", name, value));
+            return invalid("Cannot parse quota configuration value for {}: {}", name, value);
         }
         entry.ops.push_back({.key = name, .value = *number, .remove = false});
     }
     for (const std::string& name : changes.deleted) {
         entry.ops.push_back({.key = name, .value = 0, .remove = true});
     }
-    const auto response = TRY(session.ask(kafka::AnyBroker{}, std::move(request)));
-    for (const auto& row : response.entries) {
-        if (row.error_code != 0) {
-            return fail(Errc::invalid_argument, error_text(row.error_code, row.error_message));
-        }
-    }
-    return {};
+    return check_rows(TRY(session.ask(kafka::AnyBroker{}, std::move(request))).entries);
 }
 
 bool is_users_alone(const std::vector<ConfigEntity>& entities) {
@@ -384,8 +331,7 @@ Status alter_entities(AdminSession& session, const std::vector<ConfigEntity>& en
                       const ConfigChanges& changes) {
     const ConfigEntity& first = entities.front();
     if (std::ranges::any_of(entities, [](const ConfigEntity& entity) { return !entity.name; })) {
-        return fail(
-            Errc::invalid_argument,
+        return invalid(
             first.type == "topics" || first.type == "broker-loggers"
                 ? "an entity name must be specified with --alter of " + first.type
                 : "an entity-name or default entity must be specified with --alter of users, clients, brokers or ips");
@@ -415,8 +361,7 @@ Status run_config_action(AdminSession& session, const Options& options,
     }
     const std::string& type = entities.front().type;
     if (type == "broker-loggers" && entities.front().name.value_or("").empty()) {
-        return fail(Errc::invalid_argument,
-                    "an entity name must be specified with --describe of broker-loggers");
+        return invalid("an entity name must be specified with --describe of broker-loggers");
     }
     if (type != "users" && type != "clients" && type != "ips") {
         return describe_resources(session, entities.front(), options.has("all"));
@@ -429,11 +374,9 @@ Status run_config_action(AdminSession& session, const Options& options,
 }
 
 Status act_on_zookeeper(const Options& options, const std::vector<ConfigEntity>& entities) {
-    std::optional<ConfigChanges> changes;
-    if (options.has("alter")) {
-        changes = TRY(changes_of(options));
-    }
-    return run_on_zookeeper(options, entities, changes);
+    return run_on_zookeeper(
+        options, entities,
+        options.has("alter") ? std::optional(TRY(changes_of(options))) : std::nullopt);
 }
 
 int exit_code_of(const Status& done) {

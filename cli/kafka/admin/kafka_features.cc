@@ -1,12 +1,11 @@
-#include "cli/kafka/admin/kafka_features.h"
-
+// kafka-features.sh: shows and changes the feature levels of a cluster.
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <array>
 #include <map>
 
-#include "cli/kafka/connection/admin_session.h"
+#include "cli/kafka/admin/admin_tool.h"
 #include "lib/base/java_values.h"
 #include "lib/kafka/configs.h"
 #include "lib/kafka/handshake.h"
@@ -73,15 +72,13 @@ Result<std::int16_t> metadata_level(const std::string& version) {
     }
     const auto supported =
         std::span(kMetadataLevels).first(kLastReleasedLevel).subspan(kFirstSupportedLevel - 1);
-    return fail(Errc::invalid_argument,
-                fmt::format("Unsupported metadata.version {}. Supported metadata.version are {}",
-                            version, fmt::join(supported, ", ")));
+    return invalid("Unsupported metadata.version {}. Supported metadata.version are {}", version,
+                   fmt::join(supported, ", "));
 }
 
 Result<std::pair<std::string, std::int16_t>> parse_feature(const std::string& text) {
     const auto wrong = [&text](std::string_view why) {
-        return fail(Errc::invalid_argument,
-                    fmt::format("Can't parse feature=level string {}: {}", text, why));
+        return invalid("Can't parse feature=level string {}: {}", text, why);
     };
     if (!text.contains('=')) {
         return wrong("equals sign not found.");
@@ -95,9 +92,6 @@ Result<std::pair<std::string, std::int16_t>> parse_feature(const std::string& te
 }
 
 Result<Levels> wanted_levels(const Options& options, std::string_view action) {
-    const auto refuse = [](std::string message) {
-        return fail(Errc::invalid_argument, std::move(message));
-    };
     Levels levels;
     if (const auto version = options.text("metadata")) {
         levels.emplace(kMetadataVersion, TRY(metadata_level(*version)));
@@ -106,36 +100,32 @@ Result<Levels> wanted_levels(const Options& options, std::string_view action) {
         const auto [name, level] =
             action == "disable" ? std::pair(text, std::int16_t{0}) : TRY(parse_feature(text));
         if (level == 0 && action == "upgrade") {
-            return refuse(
+            return invalid(
                 "The upgradeType flag should be set to SAFE_DOWNGRADE or UNSAFE_DOWNGRADE when the "
                 "provided maxVersionLevel:0 is < 1.");
         }
         if (level < 0) {
-            return refuse("Cannot specify a negative version level.");
+            return invalid("Cannot specify a negative version level.");
         }
         if (java::trim(name).empty()) {
-            return refuse("Provided feature can not be empty.");
+            return invalid("Provided feature can not be empty.");
         }
         if (!levels.emplace(name, level).second) {
-            return refuse(fmt::format("Feature {} was specified more than once.", name));
+            return invalid("Feature {} was specified more than once.", name);
         }
     }
     if (levels.empty()) {
-        return refuse(fmt::format("You must specify at least one feature to {}", action));
+        return invalid("You must specify at least one feature to {}", action);
     }
     return levels;
 }
 
 Status describe_features(AdminSession& session) {
-    kafka::ApiVersionsRequest request;
-    request.client_software_name = "millrace";
-    request.client_software_version = runtime::version();
-    AdminSession::Plan<kafka::ApiVersionsRequest> plan;
-    plan.versions.least = kFirstWithFeatures;
-    auto response = TRY(session.ask(kafka::AnyBroker{}, std::move(request), plan));
-    if (response.error_code != 0) {
-        return fail(Errc::invalid_argument, error_text(response.error_code, std::nullopt));
-    }
+    const kafka::ApiVersionsRequest request{
+        .client_software_name = "millrace",
+        .client_software_version = std::string(runtime::version())};
+    auto response = TRY(session.ask_since(kFirstWithFeatures, kafka::AnyBroker{}, request));
+    TRY(check_code(response.error_code));
     Levels finalized;
     for (const auto& feature : response.finalized_features) {
         finalized[feature.name] = feature.max_version_level;
@@ -173,11 +163,14 @@ std::optional<std::string> error_for(const Result<kafka::UpdateFeaturesResponse>
     return "The controller response did not contain a result for feature " + feature;
 }
 
-Status update(AdminSession& session, const Options& options, std::string_view action) {
+Status run_feature_action(AdminSession& session, const Options& options) {
+    const std::string action = sole_operand(options);
+    if (action == "describe") {
+        return describe_features(session);
+    }
     const Levels levels = TRY(wanted_levels(options, action));
     const bool is_dry_run = options.has("dry-run");
-    kafka::UpdateFeaturesRequest request;
-    request.validate_only = is_dry_run;
+    kafka::UpdateFeaturesRequest request{.validate_only = is_dry_run};
     for (const auto& [name, level] : levels) {
         auto& row = request.feature_updates.emplace_back();
         row.feature = name;
@@ -199,27 +192,27 @@ Status update(AdminSession& session, const Options& options, std::string_view ac
         }
     }
     if (failures > 0) {
-        return fail(Errc::invalid_argument,
-                    fmt::format("{} out of {} operation(s) failed.", failures, levels.size()));
+        return invalid("{} out of {} operation(s) failed.", failures, levels.size());
     }
     return {};
 }
 
-std::optional<std::string> features_misuse(const Options& options, const std::string& action) {
-    const std::map<std::string, std::vector<std::string_view>> foreign_options{
-        {"describe", {"metadata", "feature", "unsafe", "dry-run"}},
-        {"upgrade", {"unsafe"}},
-        {"downgrade", {}},
-        {"disable", {"metadata"}},
-    };
-    const auto found = foreign_options.find(action);
-    if (found == foreign_options.end()) {
+std::optional<std::string> features_misuse(const Options& options) {
+    // Each command with the options that it does not take.
+    constexpr std::array<std::pair<std::string_view, std::string_view>, 4> kCommands{
+        {{"describe", "metadata,feature,unsafe,dry-run"},
+         {"upgrade", "unsafe"},
+         {"downgrade", ""},
+         {"disable", "metadata"}}};
+    const std::string action = sole_operand(options);
+    const auto* const found =
+        std::ranges::find_if(kCommands, [&](const auto& row) { return row.first == action; });
+    if (found == kCommands.end()) {
         return "Exactly one command is required: describe, upgrade, downgrade or disable.";
     }
-    for (const std::string_view name : found->second) {
-        if (options.has(name)) {
-            return fmt::format("--{} cannot be used with {}.", name, action);
-        }
+    if (const auto given = given_options(options, java::parse_list(found->second));
+        !given.empty()) {
+        return fmt::format("--{} cannot be used with {}.", given.front(), action);
     }
     if (!options.has("bootstrap-server")) {
         return "--bootstrap-server is required.";
@@ -230,24 +223,9 @@ std::optional<std::string> features_misuse(const Options& options, const std::st
 }  // namespace
 
 int kafka_features(const Invocation& invocation) {
-    const auto options = read_options(kFeaturesUsage, invocation);
-    if (!options) {
-        return options.error();
-    }
-    const std::string action = options->operands().size() == 1 ? options->operands().front() : "";
-    if (const auto message = features_misuse(*options, action)) {
-        return misuse_error(invocation, *message);
-    }
-    const auto session = AdminSession::open(*options);
-    if (!session) {
-        return refusal(invocation, session.error());
-    }
-    const Status done =
-        action == "describe" ? describe_features(**session) : update(**session, *options, action);
-    if (!done) {
-        fmt::print(stderr, "{}\n", done.error().message);
-    }
-    return done ? exit_ok : exit_failed;
+    return run_admin_tool(
+        invocation,
+        {.usage = kFeaturesUsage, .misuse = features_misuse, .run = run_feature_action});
 }
 
 }  // namespace millrace::cli

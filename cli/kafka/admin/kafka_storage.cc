@@ -1,5 +1,4 @@
-#include "cli/kafka/admin/kafka_storage.h"
-
+// kafka-storage.sh: cluster ids, and what the log directories of a broker say about themselves.
 #include <fmt/format.h>
 
 #include <array>
@@ -9,6 +8,7 @@
 
 #include "cli/frame/input_file.h"
 #include "cli/frame/server_process.h"
+#include "cli/kafka/admin/admin_tool.h"
 #include "cli/kafka/connection/client_properties.h"
 #include "lib/base/java_values.h"
 #include "lib/kafka/config_providers.h"
@@ -191,7 +191,7 @@ int kafka_storage(const Invocation& invocation) {
     if (!options) {
         return options.error();
     }
-    const std::string action = options->operands().size() == 1 ? options->operands().front() : "";
+    const std::string action = sole_operand(*options);
     if (action == "random-uuid") {
         EventRunner runner;
         fmt::print("{}\n", kafka::Uuid::make(runner.loop().random()).to_string());

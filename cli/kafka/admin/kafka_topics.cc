@@ -33,27 +33,9 @@ struct TopicCommand {
     bool by_zookeeper() const { return options.has("zookeeper"); }
 };
 
-// A broker that is no longer the controller says so in each item, not at the top.
-template <class Response>
-ErrorCode first_item_not_controller(const Response& response) {
-    const auto& items = [&]() -> const auto& {
-        if constexpr (requires { response.topics; }) {
-            return response.topics;
-        } else if constexpr (requires { response.responses; }) {
-            return response.responses;
-        } else {
-            return response.results;
-        }
-    }();
-    const bool moved =
-        !items.empty() && items.front().error_code == kafka::to_wire(ErrorCode::not_controller);
-    return moved ? ErrorCode::not_controller : ErrorCode::none;
-}
-
 // Brokers leave such a topic out of the list of all.
 bool is_forbidden(TopicCommand& command, const std::string& name) {
-    const auto response =
-        fetch_metadata(command.session.runner(), command.session.cluster(), std::vector{name});
+    const auto response = command.session.metadata({name});
     return response && !response->topics.empty() &&
            response->topics.front().error_code ==
                kafka::to_wire(kafka::ErrorCode::topic_authorization_failed);
@@ -61,8 +43,7 @@ bool is_forbidden(TopicCommand& command, const std::string& name) {
 
 // The topics whose whole name the expression of --topic matches; all without one.
 Result<std::vector<kafka::MetadataResponse::Topic>> matching_topics(TopicCommand& command) {
-    const kafka::MetadataResponse response =
-        TRY(fetch_metadata(command.session.runner(), command.session.cluster(), {}));
+    const kafka::MetadataResponse response = TRY(command.session.metadata());
     for (const auto& broker : response.brokers) {
         command.brokers.insert(broker.node_id);
     }
@@ -88,9 +69,8 @@ Result<std::vector<kafka::MetadataResponse::Topic>> matching_topics(TopicCommand
     return topics;
 }
 
-Result<kafka::CreateTopicsRequest> creation(const TopicCommand& command) {
-    kafka::CreateTopicsRequest request;
-    request.timeout_ms = command.timeout_ms;
+Status create_topic(TopicCommand& command) {
+    kafka::CreateTopicsRequest request{.timeout_ms = command.timeout_ms};
     auto& topic = request.topics.emplace_back();
     topic.name = command.options.text_or("topic", "");
     topic.replication_factor = TRY(replication_factor_of(command.options)).value_or(-1);
@@ -106,30 +86,24 @@ Result<kafka::CreateTopicsRequest> creation(const TopicCommand& command) {
         auto [name, value] = TRY(parse_setting(pair));
         topic.configs.push_back({.name = std::move(name), .value = std::move(value)});
     }
-    return request;
-}
-
-Status create_topic(TopicCommand& command) {
-    kafka::CreateTopicsRequest request = TRY(creation(command));
-    const std::string name = request.topics.front().name;
+    const std::string name = topic.name;
     if (name.find_first_of("._") != std::string::npos) {
         fmt::print(
             "WARNING: Due to limitations in metric names, topics with a period ('.') or underscore "
             "('_') could collide. To avoid issues it is best to use either, but not both.\n");
     }
-    const auto response = TRY(command.session.ask(kafka::TheController{}, std::move(request),
-                                                  {.error_of = first_item_not_controller}));
+    const auto response = TRY(
+        command.session.ask(kafka::TheController{}, std::move(request),
+                            {.error_of = controller_moved<&kafka::CreateTopicsResponse::topics>}));
     if (response.topics.empty()) {
         return fail(Errc::malformed, "the controller's answer names no topic");
     }
-    const auto& topic = response.topics.front();
-    const ErrorCode code = kafka::error_from_wire(topic.error_code);
-    if (code == ErrorCode::topic_already_exists && command.options.has("if-not-exists")) {
+    const auto& row = response.topics.front();
+    if (kafka::top_error(row) == ErrorCode::topic_already_exists &&
+        command.options.has("if-not-exists")) {
         return {};
     }
-    if (code != ErrorCode::none) {
-        return fail(Errc::invalid_argument, error_text(topic.error_code, topic.error_message));
-    }
+    TRY(check_code(row.error_code, row.error_message));
     fmt::print("Created topic {}.\n", name);
     return {};
 }
@@ -159,10 +133,7 @@ Result<std::map<std::string, TopicSettings>> fetch_settings(
                                      .resource_name = topic.name.value_or(""),
                                      .configuration_keys = std::nullopt});
     }
-    kafka::ClusterClient::Plan<kafka::DescribeConfigsRequest> plan;
-    plan.versions.least = 1;
-    const auto response =
-        TRY(command.session.ask(kafka::AnyBroker{}, std::move(request), std::move(plan)));
+    const auto response = TRY(command.session.ask_since(1, kafka::AnyBroker{}, std::move(request)));
     std::map<std::string, TopicSettings> settings;
     for (const auto& resource : response.results) {
         TopicSettings& of = settings[resource.resource_name];
@@ -216,17 +187,13 @@ void show_move(PartitionState& partition, const std::string& topic, const Reassi
 
 TopicState state_of(const kafka::MetadataResponse::Topic& topic, const TopicSettings& settings,
                     const Reassignments& moves) {
-    TopicState state{.name = topic.name.value_or(""),
-                     .id = topic.topic_id,
-                     .partitions = {},
-                     .configs = settings.differing};
+    TopicState state{
+        .name = topic.name.value_or(""), .id = topic.topic_id, .configs = settings.differing};
     for (const auto& partition : topic.partitions) {
         state.partitions.push_back({.id = partition.partition_index,
                                     .leader = partition.leader_id,
                                     .replicas = partition.replica_nodes,
-                                    .isr = partition.isr_nodes,
-                                    .adding = {},
-                                    .removing = {}});
+                                    .isr = partition.isr_nodes});
         show_move(state.partitions.back(), state.name, moves);
     }
     std::ranges::sort(state.partitions, {}, &PartitionState::id);
@@ -274,20 +241,13 @@ Status alter_settings(TopicCommand& command) {
         resource.resource_name = topic.name.value_or("");
         for (const std::string& pair : command.options.all("config")) {
             auto [name, value] = TRY(parse_setting(pair));
-            resource.configs.push_back({.name = std::move(name),
-                                        .config_operation = kSetConfig,
-                                        .value = std::move(value)});
+            resource.configs.push_back({std::move(name), kSetConfig, std::move(value)});
         }
         for (const std::string& name : command.options.all("delete-config")) {
-            resource.configs.push_back(
-                {.name = name, .config_operation = kDeleteConfig, .value = ""});
+            resource.configs.push_back({name, kDeleteConfig, ""});
         }
         const auto response = TRY(command.session.ask(kafka::AnyBroker{}, std::move(request)));
-        for (const auto& row : response.responses) {
-            if (row.error_code != 0) {
-                return fail(Errc::invalid_argument, error_text(row.error_code, row.error_message));
-            }
-        }
+        TRY(check_rows(response.responses));
         fmt::print("Updated config for topic {}.\n", topic.name.value_or(""));
     }
     return {};
@@ -306,8 +266,7 @@ Status alter_topics(TopicCommand& command) {
             "WARNING: If partitions are increased for a topic that has a key, the partition logic "
             "or ordering of the messages will be affected\n");
     }
-    kafka::CreatePartitionsRequest request;
-    request.timeout_ms = command.timeout_ms;
+    kafka::CreatePartitionsRequest request{.timeout_ms = command.timeout_ms};
     for (const auto& topic : TRY(matching_topics(command))) {
         auto& item = request.topics.emplace_back();
         item.name = topic.name.value_or("");
@@ -325,13 +284,10 @@ Status alter_topics(TopicCommand& command) {
     if (request.topics.empty()) {
         return {};
     }
-    const auto response = TRY(command.session.ask(kafka::TheController{}, std::move(request),
-                                                  {.error_of = first_item_not_controller}));
-    for (const auto& topic : response.results) {
-        if (topic.error_code != 0) {
-            return fail(Errc::invalid_argument, error_text(topic.error_code, topic.error_message));
-        }
-    }
+    const auto response = TRY(command.session.ask(
+        kafka::TheController{}, std::move(request),
+        {.error_of = controller_moved<&kafka::CreatePartitionsResponse::results>}));
+    TRY(check_rows(response.results));
     if (command.by_zookeeper()) {
         fmt::print("Adding partitions succeeded!\n");
     }
@@ -339,8 +295,7 @@ Status alter_topics(TopicCommand& command) {
 }
 
 Status delete_topics(TopicCommand& command) {
-    kafka::DeleteTopicsRequest request;
-    request.timeout_ms = command.timeout_ms;
+    kafka::DeleteTopicsRequest request{.timeout_ms = command.timeout_ms};
     for (const auto& topic : TRY(matching_topics(command))) {
         request.topic_names.push_back(topic.name.value_or(""));
     }
@@ -351,13 +306,11 @@ Status delete_topics(TopicCommand& command) {
     constexpr std::int16_t kLastWithNames = 5;
     kafka::ClusterClient::Plan<kafka::DeleteTopicsRequest> plan;
     plan.versions.greatest = kLastWithNames;
-    plan.error_of = first_item_not_controller<kafka::DeleteTopicsResponse>;
+    plan.error_of = controller_moved<&kafka::DeleteTopicsResponse::responses>;
     const auto response =
         TRY(command.session.ask(kafka::TheController{}, std::move(request), std::move(plan)));
     for (const auto& topic : response.responses) {
-        if (topic.error_code != 0) {
-            return fail(Errc::invalid_argument, error_text(topic.error_code, topic.error_message));
-        }
+        TRY(check_code(topic.error_code, topic.error_message));
         if (command.by_zookeeper()) {
             fmt::print(
                 "Topic {} is marked for deletion.\nNote: This will have no impact if "

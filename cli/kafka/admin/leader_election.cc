@@ -7,11 +7,10 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
-#include "cli/frame/command.h"
 #include "cli/frame/input_file.h"
 #include "cli/frame/java_exception.h"
+#include "cli/kafka/admin/admin_tool.h"
 #include "cli/kafka/admin/partition_json.h"
-#include "cli/kafka/connection/admin_session.h"
 #include "lib/base/text.h"
 
 namespace millrace::cli {
@@ -50,21 +49,19 @@ using PartitionSet = std::set<kafka::TopicPartition>;
 
 Result<PartitionSet> parse_partitions(const std::string& text) {
     if (text.empty()) {
-        return fail(Errc::invalid_argument, "Replica election data is empty");
+        return invalid("Replica election data is empty");
     }
     const nlohmann::json json = TRY(read_json_object(text));
     const auto listed = json.find("partitions");
     if (listed == json.end() || !listed->is_array()) {
-        return fail(Errc::invalid_argument,
-                    "Replica election data is missing \"partitions\" field");
+        return invalid("Replica election data is missing \"partitions\" field");
     }
     PartitionSet partitions;
     PartitionSet repeated;
     for (const auto& row : *listed) {
         const std::optional<kafka::TopicPartition> at = partition_of(row);
         if (!at) {
-            return fail(Errc::invalid_argument,
-                        fmt::format("{} lacks a topic or a partition", json_excerpt(row)));
+            return invalid("{} lacks a topic or a partition", json_excerpt(row));
         }
         if (!partitions.insert(*at).second) {
             repeated.insert(*at);
@@ -75,9 +72,8 @@ Result<PartitionSet> parse_partitions(const std::string& text) {
         for (const kafka::TopicPartition& at : repeated) {
             names.push_back(at.to_string());
         }
-        return fail(Errc::invalid_argument,
-                    fmt::format("Replica election data contains duplicate partitions: [{}]",
-                                fmt::join(names, ", ")));
+        return invalid("Replica election data contains duplicate partitions: [{}]",
+                       fmt::join(names, ", "));
     }
     return partitions;
 }
@@ -95,7 +91,7 @@ std::optional<std::string> election_misuse(const Options& options) {
     }
     constexpr std::array<std::string_view, 3> kWhich{"topic", "all-topic-partitions",
                                                      "path-to-json-file"};
-    if (std::ranges::count_if(kWhich, [&](auto name) { return options.has(name); }) != 1) {
+    if (given_options(options, kWhich).size() != 1) {
         return fmt::format("One and only one of the following options is required: {}",
                            fmt::join(kWhich, ", "));
     }
@@ -120,21 +116,8 @@ Result<std::optional<PartitionSet>> asked_partitions(const Options& options) {
     return std::nullopt;
 }
 
-struct ElectionType {
-    std::int8_t code = 0;
-    std::string_view name;  // as the output has it
-};
-constexpr std::array kElectionTypes{ElectionType{0, "PREFERRED"}, ElectionType{1, "UNCLEAN"}};
-
-Result<ElectionType> election_type(std::string text) {
-    text = upper_case(text);
-    const auto* const found = std::ranges::find(kElectionTypes, text, &ElectionType::name);
-    if (found == kElectionTypes.end()) {
-        return fail(Errc::invalid_argument,
-                    fmt::format("Cannot parse argument '{}' of option election-type", text));
-    }
-    return *found;
-}
+// By their code in the protocol, spelled as in the output.
+constexpr std::array<std::string_view, 2> kElectionTypes{"PREFERRED", "UNCLEAN"};
 
 // The controller may have moved: it says so in each partition.
 ErrorCode election_error(const kafka::ElectLeadersResponse& response) {
@@ -149,7 +132,7 @@ ErrorCode election_error(const kafka::ElectLeadersResponse& response) {
 }
 
 // Prints what came of it and returns how many partitions have no leader that was asked for.
-std::size_t report(const kafka::ElectLeadersResponse& response, const ElectionType& type) {
+std::size_t report(const kafka::ElectLeadersResponse& response, std::string_view type) {
     std::vector<std::string> elected;
     std::vector<std::string> valid;
     std::string failures;
@@ -165,13 +148,13 @@ std::size_t report(const kafka::ElectLeadersResponse& response, const ElectionTy
             } else {
                 ++failed;
                 failures += fmt::format(
-                    "Error completing leader election ({}) for partition: {}: {}: {}\n", type.name,
-                    name, java_exception(code), error_text(row.error_code, row.error_message));
+                    "Error completing leader election ({}) for partition: {}: {}: {}\n", type, name,
+                    java_exception(code), error_text(row.error_code, row.error_message));
             }
         }
     }
     if (!elected.empty()) {
-        fmt::print("Successfully completed leader election ({}) for partitions {}\n", type.name,
+        fmt::print("Successfully completed leader election ({}) for partitions {}\n", type,
                    fmt::join(elected, ", "));
     }
     if (!valid.empty()) {
@@ -182,10 +165,14 @@ std::size_t report(const kafka::ElectLeadersResponse& response, const ElectionTy
 }
 
 Status elect(AdminSession& session, const Options& options) {
-    const ElectionType type = TRY(election_type(options.text_or("election-type", "")));
+    const std::string type = upper_case(options.text_or("election-type", ""));
+    const auto* const known = std::ranges::find(kElectionTypes, type);
+    if (known == kElectionTypes.end()) {
+        return invalid("Cannot parse argument '{}' of option election-type", type);
+    }
     const std::optional<PartitionSet> partitions = TRY(asked_partitions(options));
     kafka::ElectLeadersRequest request;
-    request.election_type = type.code;
+    request.election_type = static_cast<std::int8_t>(known - kElectionTypes.begin());
     request.timeout_ms = kElectionMillis;
     request.topic_partitions.reset();
     if (partitions) {
@@ -209,35 +196,24 @@ Status elect(AdminSession& session, const Options& options) {
     }
     if (kafka::top_error(*response) == kafka::ErrorCode::cluster_authorization_failed) {
         fmt::print("Not authorized to perform leader election\n");
-        return fail(Errc::invalid_argument, "Not authorized to perform leader election");
+        return invalid("Not authorized to perform leader election");
     }
     const std::size_t failed = report(*response, type);
-    return failed == 0 ? Status{}
-                       : Status(fail(Errc::invalid_argument,
-                                     fmt::format("{} replica(s) could not be elected", failed)));
+    return failed == 0 ? Status{} : invalid("{} replica(s) could not be elected", failed);
+}
+
+OpenedSession open_for_election(const Options& options) {
+    return AdminSession::open(
+        options, options.has("admin.config") ? std::nullopt : std::optional(kCallTime));
 }
 
 }  // namespace
 
 int leader_election(const Invocation& invocation) {
-    const auto options = read_options(kElectionUsage, invocation);
-    if (!options) {
-        return options.error();
-    }
-    if (const auto message = election_misuse(*options)) {
-        return misuse_error(invocation, *message);
-    }
-    const auto session = AdminSession::open(
-        *options, options->has("admin.config") ? std::nullopt : std::optional(kCallTime));
-    if (!session) {
-        return refusal(invocation, session.error());
-    }
-    const Status done = elect(**session, *options);
-    if (!done) {
-        fmt::print(stderr, "{}\n", done.error().message);
-        return exit_failed;
-    }
-    return exit_ok;
+    return run_admin_tool(invocation, {.usage = kElectionUsage,
+                                       .misuse = election_misuse,
+                                       .open = open_for_election,
+                                       .run = elect});
 }
 
 }  // namespace millrace::cli

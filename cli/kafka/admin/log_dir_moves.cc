@@ -5,6 +5,8 @@
 
 #include <cstdio>
 
+#include "cli/kafka/admin/admin_tool.h"
+
 namespace millrace::cli {
 namespace {
 
@@ -51,9 +53,8 @@ Status ask_once(AdminSession& session, ReplicaDirectories& wanted) {
                     continue;
                 }
                 if (code != ErrorCode::none) {
-                    return fail(Errc::invalid_argument,
-                                fmt::format("Failed to alter dir for {}: {}", replica.to_string(),
-                                            kafka::message_of(code)));
+                    return invalid("Failed to alter dir for {}: {}", replica.to_string(),
+                                   kafka::message_of(code));
                 }
                 fmt::print(
                     "Successfully started moving log directory to {} for replica {} with broker {} "

@@ -4,12 +4,10 @@
 #include <algorithm>
 #include <array>
 #include <cstdio>
-#include <nlohmann/json.hpp>
 
-#include "cli/frame/command.h"
 #include "cli/frame/java_exception.h"
+#include "cli/kafka/admin/admin_tool.h"
 #include "cli/kafka/admin/partition_json.h"
-#include "cli/kafka/connection/admin_session.h"
 #include "lib/base/java_values.h"
 #include "lib/kafka/log_dirs.h"
 
@@ -32,29 +30,28 @@ constexpr Usage kLogDirsUsage{
     .misuse = exit_failed,
 };
 
-OrderedJson directories_of(const kafka::DescribeLogDirsResponse& response,
-                           const std::vector<std::string_view>& topics) {
-    OrderedJson directories = OrderedJson::array();
+// A JSON object for each directory.
+std::vector<std::string> directories_of(const kafka::DescribeLogDirsResponse& response,
+                                        const std::vector<std::string_view>& topics) {
+    std::vector<std::string> directories;
     for (const auto& directory : response.results) {
-        OrderedJson partitions = OrderedJson::array();
+        std::vector<std::string> partitions;
         for (const auto& topic : directory.topics) {
             if (!topics.empty() && std::ranges::find(topics, topic.name) == topics.end()) {
                 continue;
             }
             for (const auto& partition : topic.partitions) {
-                partitions.push_back(
-                    {{"partition", fmt::format("{}-{}", topic.name, partition.partition_index)},
-                     {"size", partition.partition_size},
-                     {"offsetLag", partition.offset_lag},
-                     {"isFuture", partition.is_future_key}});
+                partitions.push_back(fmt::format(
+                    R"({{"partition":{},"size":{},"offsetLag":{},"isFuture":{}}})",
+                    json_string(fmt::format("{}-{}", topic.name, partition.partition_index)),
+                    partition.partition_size, partition.offset_lag, partition.is_future_key));
             }
         }
         const auto code = kafka::error_from_wire(directory.error_code);
-        directories.push_back(
-            {{"partitions", std::move(partitions)},
-             {"error",
-              code == kafka::ErrorCode::none ? OrderedJson() : OrderedJson(java_exception(code))},
-             {"logDir", directory.log_dir}});
+        directories.push_back(fmt::format(
+            R"({{"partitions":[{}],"error":{},"logDir":{}}})", fmt::join(partitions, ","),
+            code == kafka::ErrorCode::none ? "null" : json_string(java_exception(code)),
+            json_string(directory.log_dir)));
     }
     return directories;
 }
@@ -71,7 +68,7 @@ Result<std::vector<std::int32_t>> brokers_of(AdminSession& session, const Option
     for (const std::string_view word : java::parse_list(list)) {
         const auto id = java::parse_int32(word);
         if (!id) {
-            return fail(Errc::invalid_argument, fmt::format("For input string: \"{}\"", word));
+            return invalid("For input string: \"{}\"", word);
         }
         (std::ranges::find(present, *id) == present.end() ? missing : wanted).push_back(*id);
     }
@@ -88,47 +85,28 @@ Status describe_log_dirs(AdminSession& session, const Options& options) {
     const std::vector<std::int32_t> brokers = TRY(brokers_of(session, options));
     const std::string topics = options.text_or("topic-list", "");
     fmt::print("Querying brokers for log directories information\n");
-    OrderedJson rows = OrderedJson::array();
+    std::vector<std::string> rows;
     for (const std::int32_t broker : brokers) {
-        kafka::DescribeLogDirsRequest request;
-        request.topics.reset();
+        kafka::DescribeLogDirsRequest request{.topics = std::nullopt};
         const auto response = TRY(session.ask(kafka::BrokerId(broker), std::move(request)));
         if (response.error_code != 0) {
-            return fail(Errc::invalid_argument,
-                        fmt::format("broker {}: {}", broker,
-                                    kafka::message_of(kafka::top_error(response))));
+            return invalid("broker {}: {}", broker, kafka::message_of(kafka::top_error(response)));
         }
+        const auto directories = directories_of(response, java::parse_list(topics));
         rows.push_back(
-            {{"broker", broker}, {"logDirs", directories_of(response, java::parse_list(topics))}});
+            fmt::format(R"({{"broker":{},"logDirs":[{}]}})", broker, fmt::join(directories, ",")));
     }
-    fmt::print("Received log directory information from brokers {}\n{}\n", fmt::join(brokers, ","),
-               OrderedJson{{"brokers", std::move(rows)}, {"version", 1}}.dump());
+    fmt::print("Received log directory information from brokers {}\n", fmt::join(brokers, ","));
+    fmt::print("{{\"brokers\":[{}],\"version\":1}}\n", fmt::join(rows, ","));
     return {};
 }
 
 }  // namespace
 
 int log_dirs(const Invocation& invocation) {
-    const auto options = read_options(kLogDirsUsage, invocation);
-    if (!options) {
-        return options.error();
-    }
-    for (const std::string_view needed : {"bootstrap-server", "describe"}) {
-        if (!options->has(needed)) {
-            return misuse_error(invocation,
-                                fmt::format("Missing required argument \"[{}]\"", needed));
-        }
-    }
-    const auto session = AdminSession::open(*options);
-    if (!session) {
-        return refusal(invocation, session.error());
-    }
-    const Status done = describe_log_dirs(**session, *options);
-    if (!done) {
-        fmt::print(stderr, "{}\n", done.error().message);
-        return exit_failed;
-    }
-    return exit_ok;
+    return run_admin_tool(invocation, {.usage = kLogDirsUsage,
+                                       .required = "bootstrap-server,describe",
+                                       .run = describe_log_dirs});
 }
 
 }  // namespace millrace::cli

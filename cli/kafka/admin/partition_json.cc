@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "cli/kafka/admin/admin_tool.h"
 #include "lib/base/json.h"
 #include "lib/base/saved_text.h"
 #include "lib/base/unicode.h"
@@ -16,10 +17,8 @@ Result<Json> read_json_object(std::string_view bytes) {
     Result<Json> value = text ? read_json(*text) : fail(text.error());
     if (!value || !value->is_object()) {
         // The first sentence is that of Kafka's tools.
-        return fail(
-            Errc::invalid_argument,
-            fmt::format("The input string is not a valid JSON: {}",
-                        value ? "the file must hold one object, {...}" : value.error().message));
+        return invalid("The input string is not a valid JSON: {}",
+                       value ? "the file must hold one object, {...}" : value.error().message);
     }
     return value;
 }
@@ -27,8 +26,7 @@ Result<Json> read_json_object(std::string_view bytes) {
 Status check_json_version(const Json& object) {
     const auto version = object.find("version");
     if (version != object.end() && *version != 1) {
-        return fail(Errc::invalid_argument,
-                    fmt::format("Not supported version field value {}", json_excerpt(*version)));
+        return invalid("Not supported version field value {}", json_excerpt(*version));
     }
     return {};
 }
@@ -55,6 +53,10 @@ std::optional<kafka::TopicPartition> partition_of(const Json& entry) {
         return std::nullopt;
     }
     return kafka::TopicPartition{topic->get<std::string>(), kafka::PartitionId(*number)};
+}
+
+std::string json_string(std::string_view text) {
+    return Json(std::string(text)).dump();
 }
 
 std::string json_excerpt(const Json& value) {

@@ -6,12 +6,11 @@
 #include <array>
 #include <cstdio>
 
-#include "cli/frame/command.h"
 #include "cli/frame/input_file.h"
+#include "cli/kafka/admin/admin_tool.h"
 #include "cli/kafka/admin/config_entities.h"
 #include "cli/kafka/admin/log_dir_moves.h"
 #include "cli/kafka/admin/reassignment_plan.h"
-#include "cli/kafka/connection/admin_session.h"
 #include "lib/base/java_values.h"
 
 namespace millrace::cli {
@@ -65,46 +64,36 @@ constexpr Usage kReassignUsage{
 // What each action needs and what it also takes.
 struct ReassignAction {
     std::string_view name;
-    std::vector<std::string_view> needed;
-    std::vector<std::string_view> taken;
+    std::string_view needed;  // options, separated by commas
+    std::string_view taken;
 };
-const std::vector<ReassignAction>& actions() {
-    static const std::vector<ReassignAction> all{
-        {"generate", {"topics-to-move-json-file", "broker-list"}, {"disable-rack-aware"}},
-        {"execute",
-         {"reassignment-json-file"},
-         {"additional", "throttle", "replica-alter-log-dirs-throttle", "timeout"}},
-        {"verify", {"reassignment-json-file"}, {"preserve-throttles"}},
-        {"cancel", {"reassignment-json-file"}, {"preserve-throttles", "timeout"}},
-        {"list", {}, {}},
-    };
-    return all;
-}
+constexpr std::array kReassignActions{
+    ReassignAction{"generate", "topics-to-move-json-file,broker-list", "disable-rack-aware"},
+    ReassignAction{"execute", "reassignment-json-file",
+                   "additional,throttle,replica-alter-log-dirs-throttle,timeout"},
+    ReassignAction{"verify", "reassignment-json-file", "preserve-throttles"},
+    ReassignAction{"cancel", "reassignment-json-file", "preserve-throttles,timeout"},
+    ReassignAction{"list", "", ""},
+};
 
 // What is wrong with the options, in the words of the Java tool.
 std::optional<std::string> reassign_misuse(const Options& options) {
     const auto is_asked = [&](const ReassignAction& action) { return options.has(action.name); };
-    if (std::ranges::count_if(actions(), is_asked) != 1) {
+    if (std::ranges::count_if(kReassignActions, is_asked) != 1) {
         return "Command must include exactly one action: --generate, --execute, --verify, --cancel, "
                "--list";
     }
-    const ReassignAction& action = *std::ranges::find_if(actions(), is_asked);
+    const ReassignAction& action = *std::ranges::find_if(kReassignActions, is_asked);
     if (!options.has("bootstrap-server") && !options.has("zookeeper")) {
         return "Please specify --bootstrap-server";
     }
-    for (const std::string_view name : action.needed) {
-        if (!options.has(name)) {
-            return fmt::format("Missing required argument \"[{}]\"", name);
-        }
+    if (auto missing = missing_option(options, action.needed)) {
+        return missing;
     }
-    constexpr std::array<std::string_view, 3> kAlways{"bootstrap-server", "zookeeper",
-                                                      "command-config"};
+    const std::string allowed = fmt::format(",bootstrap-server,zookeeper,command-config,{},{},{},",
+                                            action.name, action.needed, action.taken);
     for (const Option& option : kReassignOptions) {
-        const auto names = [&](const auto& list) {
-            return std::ranges::find(list, option.name) != std::end(list);
-        };
-        if (options.has(option.name) && option.name != action.name && !names(action.needed) &&
-            !names(action.taken) && !names(kAlways)) {
+        if (options.has(option.name) && !allowed.contains(fmt::format(",{},", option.name))) {
             return fmt::format("Option \"[{}]\" can't be used with action \"[{}]\"", option.name,
                                action.name);
         }
@@ -118,9 +107,6 @@ std::optional<std::string> reassign_misuse(const Options& options) {
     return std::nullopt;
 }
 
-std::unexpected<Error> refused(std::string message) {
-    return fail(Errc::invalid_argument, std::move(message));
-}
 // The Java tool prints these without "Error: " in front.
 std::unexpected<Error> terse(std::string message) {
     return fail(Errc::conflict, std::move(message));
@@ -146,7 +132,7 @@ class Reassigner {
         const ReassignmentFile file =
             TRY(parse_input_file(*x_options.text("reassignment-json-file"), parse_reassignment));
         if (is_by_zookeeper() && !file.directories.empty()) {
-            return refused(
+            return invalid(
                 "bootstrap-server needs to be provided when replica reassignments are present.");
         }
         return x_options.has("execute")  ? execute(file)
@@ -168,8 +154,7 @@ class Reassigner {
         if (topics.empty()) {
             return found;
         }
-        const auto metadata = TRY(fetch_metadata(x_session.runner(), x_session.cluster(),
-                                                 {topics.begin(), topics.end()}));
+        const auto metadata = TRY(x_session.metadata({topics.begin(), topics.end()}));
         for (const auto& topic : metadata.topics) {
             for (const auto& partition : topic.partitions) {
                 found[{topic.name.value_or(""), kafka::PartitionId(partition.partition_index)}] =
@@ -184,13 +169,13 @@ class Reassigner {
         Assignments found = TRY(present(topics));
         for (const std::string& topic : topics) {
             if (!topics_of(found).contains(topic)) {
-                return refused(fmt::format("{}Topic {} not found.", kUnknown, topic));
+                return invalid("{}Topic {} not found.", kUnknown, topic);
             }
         }
         return found;
     }
 
-    static std::set<std::string> topics_of(const auto& partitions) {
+    static std::set<std::string> topics_of(const Assignments& partitions) {
         std::set<std::string> topics;
         for (const auto& [partition, replicas] : partitions) {
             topics.insert(partition.topic);
@@ -201,10 +186,7 @@ class Reassigner {
     Result<kafka::BrokerRacks> brokers() {
         kafka::MetadataRequest request;
         request.topics.emplace();  // none
-        AdminSession::Plan<kafka::MetadataRequest> plan;
-        plan.versions.least = 1;
-        const auto metadata =
-            TRY(x_session.ask(kafka::AnyBroker{}, std::move(request), std::move(plan)));
+        const auto metadata = TRY(x_session.ask_since(1, kafka::AnyBroker{}, std::move(request)));
         kafka::BrokerRacks racks;
         for (const auto& broker : metadata.brokers) {
             racks[broker.node_id] = broker.rack.value_or("");
@@ -214,13 +196,14 @@ class Reassigner {
 
     Status generate() {
         std::vector<std::int32_t> wanted;
-        for (const std::string_view word : java::parse_list(x_options.text_or("broker-list", ""))) {
+        const std::string ids = x_options.text_or("broker-list", "");
+        for (const std::string_view word : java::parse_list(ids)) {
             const auto id = java::parse_int32(word);
             if (!id) {
-                return refused(fmt::format("For input string: \"{}\"", word));
+                return invalid("For input string: \"{}\"", word);
             }
             if (std::ranges::find(wanted, *id) != wanted.end()) {
-                return refused(fmt::format("Broker list contains duplicate entries: [{}]", *id));
+                return invalid("Broker list contains duplicate entries: [{}]", *id);
             }
             wanted.push_back(*id);
         }
@@ -238,15 +221,14 @@ class Reassigner {
                 rack.clear();
             }
         } else if (without != 0 && !std::cmp_equal(without, racks.size())) {
-            return refused(
+            return invalid(
                 "Not all brokers have rack information. Add --disable-rack-aware in command line to "
                 "make replica assignment without rack information.");
         }
         for (const auto& [partition, replicas] : now) {
             if (replicas.size() > racks.size()) {
-                return refused(
-                    fmt::format("Replication factor: {} larger than available brokers: {}.",
-                                replicas.size(), racks.size()));
+                return invalid("Replication factor: {} larger than available brokers: {}.",
+                               replicas.size(), racks.size());
             }
         }
         fmt::print("Current partition replica assignment\n{}\n\n", to_json(now));
@@ -290,7 +272,7 @@ class Reassigner {
         for (const auto& [partition, replicas] : proposed) {
             for (const std::int32_t id : replicas) {
                 if (!living.contains(id)) {
-                    return refused(fmt::format("Unknown broker id {}", id));
+                    return invalid("Unknown broker id {}", id);
                 }
             }
             if (!now.contains(partition)) {
@@ -298,8 +280,7 @@ class Reassigner {
             }
         }
         if (!missing.empty()) {
-            return refused(
-                fmt::format("{}Unable to find partition: {}", kUnknown, fmt::join(missing, ", ")));
+            return invalid("{}Unable to find partition: {}", kUnknown, fmt::join(missing, ", "));
         }
         fmt::print(
             "Current partition replica assignment\n\n{}\n\nSave this to use as the "
@@ -353,13 +334,13 @@ class Reassigner {
             const ThrottledReplicas throttled =
                 throttled_replicas(moves_of(std::move(moves), proposed, now));
             for (const auto& [topic, leaders] : throttled.leaders) {
-                TRY(configure(kTopic, topic,
+                TRY(configure(kTopicResource, topic,
                               {{kLeaderReplicas, leaders},
                                {kFollowerReplicas, throttled.followers.at(topic)}}));
             }
             for (const std::int32_t id : throttled.brokers) {
                 const std::string text = std::to_string(rate);
-                TRY(configure(kBroker, std::to_string(id),
+                TRY(configure(kBrokerResource, std::to_string(id),
                               {{kLeaderRate, text}, {kFollowerRate, text}}));
             }
             fmt::print("The inter-broker throttle limit was set to {} B/s\n", rate);
@@ -370,7 +351,7 @@ class Reassigner {
                 moving.insert(replica.broker);
             }
             for (const std::int32_t id : moving) {
-                TRY(configure(kBroker, std::to_string(id),
+                TRY(configure(kBrokerResource, std::to_string(id),
                               {{kDirectoryRate, std::to_string(directory_rate)}}));
             }
             fmt::print("The replica-alter-dir throttle limit was set to {} B/s\n", directory_rate);
@@ -378,9 +359,6 @@ class Reassigner {
         return {};
     }
 
-    // Topics and brokers of ConfigResource.Type.
-    static constexpr std::int8_t kTopic = 2;
-    static constexpr std::int8_t kBroker = 4;
     static constexpr const char* kLeaderReplicas = "leader.replication.throttled.replicas";
     static constexpr const char* kFollowerReplicas = "follower.replication.throttled.replicas";
     static constexpr const char* kLeaderRate = "leader.replication.throttled.rate";
@@ -395,19 +373,12 @@ class Reassigner {
         resource.resource_type = type;
         resource.resource_name = name;
         for (const auto& [key, value] : settings) {
-            resource.configs.push_back({.name = key,
-                                        .config_operation = value ? kSetConfig : kDeleteConfig,
-                                        .value = value});
+            resource.configs.push_back({key, value ? kSetConfig : kDeleteConfig, value});
         }
-        const kafka::Target whom = type == kBroker
+        const kafka::Target whom = type == kBrokerResource
                                        ? kafka::Target(kafka::BrokerId(std::atoi(name.c_str())))
                                        : kafka::Target(kafka::AnyBroker{});
-        for (const auto& row : TRY(x_session.ask(whom, std::move(request))).responses) {
-            if (row.error_code != 0) {
-                return refused(error_text(row.error_code, row.error_message));
-            }
-        }
-        return {};
+        return check_rows(TRY(x_session.ask(whom, std::move(request))).responses);
     }
 
     // nullopt: back to where the partition came from.
@@ -421,9 +392,7 @@ class Reassigner {
             request.topics.back().partitions.push_back({partition.partition.value(), replicas});
         }
         const auto response = TRY(x_session.ask(kafka::TheController{}, std::move(request)));
-        if (response.error_code != 0) {
-            return refused(error_text(response.error_code, response.error_message));
-        }
+        TRY(check_code(response.error_code, response.error_message));
         std::map<kafka::TopicPartition, std::string> errors;
         for (const auto& topic : response.responses) {
             for (const auto& row : topic.partitions) {
@@ -516,7 +485,7 @@ class Reassigner {
         fmt::print("Clearing broker-level throttles on broker{} {}\n", ids.size() == 1 ? "" : "s",
                    fmt::join(ids, ","));
         for (const std::int32_t id : ids) {
-            TRY(configure(kBroker, std::to_string(id),
+            TRY(configure(kBrokerResource, std::to_string(id),
                           {{kLeaderRate, std::nullopt},
                            {kFollowerRate, std::nullopt},
                            {kDirectoryRate, std::nullopt}}));
@@ -525,7 +494,7 @@ class Reassigner {
         fmt::print("Clearing topic-level throttles on topic{} {}\n", topics.size() == 1 ? "" : "s",
                    fmt::join(topics, ","));
         for (const std::string& topic : topics) {
-            TRY(configure(kTopic, topic,
+            TRY(configure(kTopicResource, topic,
                           {{kLeaderReplicas, std::nullopt}, {kFollowerReplicas, std::nullopt}}));
         }
         return {};
@@ -535,38 +504,32 @@ class Reassigner {
     const Options& x_options;
 };
 
+OpenedSession open_for_reassignment(const Options& options) {
+    if (options.has("zookeeper") && options.has("bootstrap-server")) {
+        fmt::print(
+            "Warning: ignoring deprecated --zookeeper option because --bootstrap-server was "
+            "specified.  The --zookeeper option will be removed in a future version of Kafka.\n");
+    } else if (options.has("zookeeper")) {
+        fmt::print(
+            "Warning: --zookeeper is deprecated, and will be removed in a future version of Kafka.\n");
+    }
+    return AdminSession::open(options);
+}
+
+Status reassign(AdminSession& session, const Options& options) {
+    const Status done = Reassigner(session, options).run();
+    return done || done.error().code == Errc::conflict ? done
+                                                       : invalid("Error: {}", done.error().message);
+}
+
 }  // namespace
 
 int reassign_partitions(const Invocation& invocation) {
-    const auto options = read_options(kReassignUsage, invocation);
-    if (!options) {
-        return options.error();
-    }
-    if (const auto message = reassign_misuse(*options)) {
-        return misuse_error(invocation, *message);
-    }
-    if (options->has("zookeeper")) {
-        fmt::print(
-            "Warning: {}\n",
-            options->has("bootstrap-server")
-                ? "ignoring deprecated --zookeeper option because --bootstrap-server was "
-                  "specified.  The --zookeeper option will be removed in a future version of "
-                  "Kafka."
-                : "--zookeeper is deprecated, and will be removed in a future version of "
-                  "Kafka.");
-    }
-    const auto session = AdminSession::open(*options);
-    if (!session) {
-        return refusal(invocation, session.error());
-    }
-    const Status done = Reassigner(**session, *options).run();
-    if (!done) {
-        // On standard output, where the Java tool has it.
-        fmt::print("{}{}\n",
-                   done.error().code == Errc::conflict ? "" : "Error: ", done.error().message);
-        return exit_failed;
-    }
-    return exit_ok;
+    return run_admin_tool(invocation, {.usage = kReassignUsage,
+                                       .misuse = reassign_misuse,
+                                       .open = open_for_reassignment,
+                                       .run = reassign,
+                                       .error_stream = stdout});
 }
 
 }  // namespace millrace::cli

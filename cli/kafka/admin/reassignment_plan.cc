@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "cli/kafka/admin/admin_tool.h"
 #include "cli/kafka/admin/partition_json.h"
 
 namespace millrace::cli {
@@ -22,7 +23,7 @@ Result<Json> list_in_file(std::string_view bytes, const char* field) {
         return Json::array();
     }
     if (!found->is_array()) {
-        return fail(Errc::invalid_argument, fmt::format("\"{}\" is not a list", field));
+        return invalid("\"{}\" is not a list", field);
     }
     return std::move(*found);
 }
@@ -53,22 +54,18 @@ Result<ReassignmentFile> parse_reassignment(const std::string& text) {
         const std::optional<kafka::TopicPartition> named = partition_of(row);
         if (!named || !row.contains("replicas") || !are_all(row["replicas"], is_id) ||
             (row.contains("log_dirs") && !are_all(row["log_dirs"], &Json::is_string))) {
-            return fail(Errc::invalid_argument,
-                        fmt::format("{} lacks a usable topic, partition or list of replicas",
-                                    json_excerpt(row)));
+            return invalid("{} lacks a usable topic, partition or list of replicas",
+                           json_excerpt(row));
         }
         const kafka::TopicPartition& partition = *named;
         const auto replicas = row["replicas"].get<ReplicaIds>();
         if (row.contains("log_dirs")) {
             const auto directories = row["log_dirs"].get<std::vector<std::string>>();
             if (directories.size() != replicas.size()) {
-                return fail(
-                    Errc::invalid_argument,
-                    fmt::format(
-                        "Size of replicas list [{}] is different from size of log dirs list [{}] for "
-                        "partition {}",
-                        fmt::join(replicas, ", "), fmt::join(directories, ", "),
-                        partition.to_string()));
+                return invalid(
+                    "Size of replicas list [{}] is different from size of log dirs list [{}] for "
+                    "partition {}",
+                    fmt::join(replicas, ", "), fmt::join(directories, ", "), partition.to_string());
             }
             for (std::size_t i = 0; i < replicas.size(); ++i) {
                 if (directories[i] != kAnyDirectory) {
@@ -83,13 +80,13 @@ Result<ReassignmentFile> parse_reassignment(const std::string& text) {
 
 Result<Assignments> assignments_of(const ReassignmentFile& file) {
     if (file.partitions.empty()) {
-        return fail(Errc::invalid_argument, "Partition reassignment list cannot be empty");
+        return invalid("Partition reassignment list cannot be empty");
     }
     std::vector<std::string> names;
     std::vector<std::string> doubtful;
     for (const auto& [partition, replicas] : file.partitions) {
         if (replicas.empty()) {
-            return fail(Errc::invalid_argument, "Partition replica list cannot be empty");
+            return invalid("Partition replica list cannot be empty");
         }
         names.push_back(partition.to_string());
         if (const auto twice = repeated(replicas); !twice.empty()) {
@@ -98,14 +95,12 @@ Result<Assignments> assignments_of(const ReassignmentFile& file) {
         }
     }
     if (const auto twice = repeated(names); !twice.empty()) {
-        return fail(Errc::invalid_argument,
-                    fmt::format("Partition reassignment contains duplicate topic partitions: {}",
-                                fmt::join(twice, ",")));
+        return invalid("Partition reassignment contains duplicate topic partitions: {}",
+                       fmt::join(twice, ","));
     }
     if (!doubtful.empty()) {
-        return fail(Errc::invalid_argument,
-                    fmt::format("Partition replica lists may not contain duplicate entries: {}",
-                                fmt::join(doubtful, ". ")));
+        return invalid("Partition replica lists may not contain duplicate entries: {}",
+                       fmt::join(doubtful, ". "));
     }
     return Assignments(file.partitions.begin(), file.partitions.end());
 }
@@ -114,32 +109,27 @@ Result<std::vector<std::string>> parse_topics(const std::string& text) {
     std::vector<std::string> topics;
     for (const Json& row : TRY(list_in_file(text, "topics"))) {
         if (!row.is_object() || !row.contains("topic") || !row["topic"].is_string()) {
-            return fail(Errc::invalid_argument, fmt::format("{} lacks a topic", json_excerpt(row)));
+            return invalid("{} lacks a topic", json_excerpt(row));
         }
         topics.push_back(row["topic"].get<std::string>());
     }
     if (const auto twice = repeated(topics); !twice.empty()) {
-        return fail(Errc::invalid_argument,
-                    fmt::format("List of topics to reassign contains duplicate entries: [{}]",
-                                fmt::join(twice, ", ")));
+        return invalid("List of topics to reassign contains duplicate entries: [{}]",
+                       fmt::join(twice, ", "));
     }
     return topics;
 }
 
 std::string to_json(const Assignments& assignments) {
-    OrderedJson partitions = OrderedJson::array();
+    std::vector<std::string> rows;
     for (const auto& [partition, replicas] : assignments) {
-        OrderedJson row;
-        row["topic"] = partition.topic;
-        row["partition"] = partition.partition.value();
-        row["replicas"] = replicas;
-        row["log_dirs"] = std::vector<std::string_view>(replicas.size(), kAnyDirectory);
-        partitions.push_back(std::move(row));
+        const std::vector<std::string> directories(replicas.size(), json_string(kAnyDirectory));
+        rows.push_back(
+            fmt::format(R"({{"topic":{},"partition":{},"replicas":[{}],"log_dirs":[{}]}})",
+                        json_string(partition.topic), partition.partition.value(),
+                        fmt::join(replicas, ","), fmt::join(directories, ",")));
     }
-    OrderedJson json;
-    json["version"] = 1;
-    json["partitions"] = std::move(partitions);
-    return json.dump();
+    return fmt::format(R"({{"version":1,"partitions":[{}]}})", fmt::join(rows, ","));
 }
 
 Assignments propose(const Assignments& present, const kafka::BrokerRacks& brokers, Random& random) {
@@ -198,10 +188,8 @@ ThrottledReplicas throttled_replicas(const Moves& moves) {
         }
     }
     for (const auto& [topic, replicas] : leaders) {
-        throttled.leaders[topic] = fmt::format("{}", fmt::join(replicas, ","));
-    }
-    for (const auto& [topic, replicas] : followers) {
-        throttled.followers[topic] = fmt::format("{}", fmt::join(replicas, ","));
+        throttled.leaders[topic] = fmt::to_string(fmt::join(replicas, ","));
+        throttled.followers[topic] = fmt::to_string(fmt::join(followers[topic], ","));
     }
     return throttled;
 }

@@ -1,12 +1,11 @@
-#include "cli/kafka/admin/rebalance.h"
-
+// millrace rebalance: plans how to even out the partitions of a cluster, and carries the plan out.
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include <array>
 #include <cstdio>
 
-#include "cli/kafka/connection/admin_session.h"
+#include "cli/kafka/admin/admin_tool.h"
 #include "lib/base/java_values.h"
 #include "lib/rebalance/admin.h"
 #include "lib/rebalance/planner.h"
@@ -60,7 +59,7 @@ struct Task {
 
 Result<Task> task_of(const Options& options) {
     if (!options.has("bootstrap-server")) {
-        return fail(Errc::invalid_argument, "--bootstrap-server is needed");
+        return invalid("--bootstrap-server is needed");
     }
     Task task{.mode = options.has("leaders") ? Mode::leaders : Mode::full,
               .evens_disks = options.has("disks"),
@@ -72,20 +71,17 @@ Result<Task> task_of(const Options& options) {
             continue;
         }
         if (std::exchange(task.mode, mode) != Mode::full) {
-            return fail(Errc::invalid_argument,
-                        "give at most one of --add-brokers, --remove-brokers and --leaders");
+            return invalid("give at most one of --add-brokers, --remove-brokers and --leaders");
         }
         for (const std::string_view word : java::parse_list(*list)) {
             task.brokers.push_back(java::parse_int32(word).value_or(-1));
         }
         if (task.brokers.empty() || std::ranges::min(task.brokers) < 0) {
-            return fail(Errc::invalid_argument,
-                        fmt::format("--{} takes broker ids such as 3,4, not '{}'", name, *list));
+            return invalid("--{} takes broker ids such as 3,4, not '{}'", name, *list);
         }
     }
     if (task.evens_disks && task.mode != Mode::full) {
-        return fail(Errc::invalid_argument,
-                    "--disks cannot be used with --add-brokers, --remove-brokers or --leaders");
+        return invalid("--disks cannot be used with --add-brokers, --remove-brokers or --leaders");
     }
     const std::string excluded = options.text("exclude-topics").value_or("");
     for (const std::string_view name : java::parse_list(excluded)) {
@@ -93,8 +89,7 @@ Result<Task> task_of(const Options& options) {
     }
     task.restrictions.bytes_max = TRY(options.number("max-bytes", 0, INT64_MAX));
     if (task.restrictions.bytes_max && task.mode == Mode::remove) {
-        return fail(
-            Errc::invalid_argument,
+        return invalid(
             "--max-bytes cannot be used with --remove-brokers: all their replicas have to move");
     }
     task.limits.throttle = TRY(options.number("throttle", 0, INT64_MAX)).value_or(kDefaultThrottle);

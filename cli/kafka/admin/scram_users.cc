@@ -5,6 +5,7 @@
 
 #include <algorithm>
 
+#include "cli/kafka/admin/admin_tool.h"
 #include "lib/base/java_values.h"
 #include "lib/kafka/security.h"
 #include "lib/sasl/scram.h"
@@ -26,19 +27,24 @@ Result<Password> parse_password(std::string_view mechanism, std::string_view val
         value.remove_prefix(value.find(',') + 1);
     }
     if (!iterations || !value.starts_with(kPassword) || value == kPassword) {
-        return fail(Errc::invalid_argument,
-                    fmt::format("Invalid credential property {0}: write {0}=[password=secret] or "
-                                "{0}=[iterations=8192,password=secret]",
-                                mechanism));
+        return invalid(
+            "Invalid credential property {0}: write {0}=[password=secret] or "
+            "{0}=[iterations=8192,password=secret]",
+            mechanism);
     }
     if (*iterations != -1 && *iterations < sasl::kScramIterationsMin) {
-        return fail(Errc::invalid_argument,
-                    fmt::format("Iterations {} is less than the minimum {} required for {}",
-                                *iterations, sasl::kScramIterationsMin, mechanism));
+        return invalid("Iterations {} is less than the minimum {} required for {}", *iterations,
+                       sasl::kScramIterationsMin, mechanism);
     }
     return Password{std::string(value.substr(kPassword.size())),
                     std::max(*iterations, sasl::kScramIterationsMin)};
 }
+
+bool is_mechanism(const std::string& key) {
+    return sasl::find_scram(key) != nullptr;
+}
+
+}  // namespace
 
 std::vector<std::string> keys_of(const ConfigChanges& changes) {
     std::vector<std::string> keys = changes.deleted;
@@ -48,16 +54,6 @@ std::vector<std::string> keys_of(const ConfigChanges& changes) {
     return keys;
 }
 
-bool is_mechanism(const std::string& key) {
-    return sasl::find_scram(key) != nullptr;
-}
-
-Status row_status(std::int16_t code, const std::optional<std::string>& message) {
-    return code == 0 ? Status{} : fail(Errc::invalid_argument, error_text(code, message));
-}
-
-}  // namespace
-
 bool has_credentials(const ConfigChanges& changes) {
     return std::ranges::any_of(keys_of(changes), is_mechanism);
 }
@@ -66,9 +62,9 @@ Status alter_credentials(AdminSession& session, const std::string& user,
                          const ConfigChanges& changes) {
     using Request = kafka::AlterUserScramCredentialsRequest;
     if (!std::ranges::all_of(keys_of(changes), is_mechanism)) {
-        return fail(Errc::invalid_argument,
-                    "Cannot alter both quota and SCRAM credential configs simultaneously for "
-                    "'users' using --bootstrap-server.");
+        return invalid(
+            "Cannot alter both quota and SCRAM credential configs simultaneously for "
+            "'users' using --bootstrap-server.");
     }
     Request request;
     for (const std::string& key : changes.deleted) {
@@ -85,19 +81,10 @@ Status alter_credentials(AdminSession& session, const std::string& user,
                                       .salted_password = to_bytes(sasl::pbkdf2(
                                           kind.hash, password.text, salt, password.iterations))});
     }
-    AdminSession::Plan<Request> plan;
-    plan.error_of = [](const kafka::AlterUserScramCredentialsResponse& response) {
-        const bool has_moved = !response.results.empty() &&
-                               kafka::error_from_wire(response.results.front().error_code) ==
-                                   kafka::ErrorCode::not_controller;
-        return has_moved ? kafka::ErrorCode::not_controller : kafka::ErrorCode::none;
-    };
     const auto response =
-        TRY(session.ask(kafka::TheController{}, std::move(request), std::move(plan)));
-    for (const auto& row : response.results) {
-        TRY(row_status(row.error_code, row.error_message));
-    }
-    return {};
+        TRY(session.ask(kafka::TheController{}, std::move(request),
+                        {.error_of = controller_moved<&kafka::ResponseOf<Request>::results>}));
+    return check_rows(response.results);
 }
 
 Status describe_credentials(AdminSession& session, const std::optional<std::string>& user) {
@@ -106,12 +93,12 @@ Status describe_credentials(AdminSession& session, const std::optional<std::stri
         request.users.emplace().push_back({.name = *user});
     }
     const auto response = TRY(session.ask(kafka::AnyBroker{}, std::move(request)));
-    TRY(row_status(response.error_code, response.error_message));
+    TRY(check_code(response.error_code, response.error_message));
     for (const auto& row : response.results) {
         if (kafka::error_from_wire(row.error_code) == kafka::ErrorCode::resource_not_found) {
             continue;
         }
-        TRY(row_status(row.error_code, row.error_message));
+        TRY(check_code(row.error_code, row.error_message));
         std::vector<std::string> infos;
         for (const auto& info : row.credential_infos) {
             const sasl::ScramKind* kind = sasl::find_scram(info.mechanism);

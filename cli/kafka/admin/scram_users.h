@@ -17,6 +17,8 @@ struct ConfigChanges {
     std::vector<std::string> deleted;
 };
 
+// The deleted keys, then the added ones.
+std::vector<std::string> keys_of(const ConfigChanges& changes);
 // Whether a key of the changes is a SCRAM mechanism.
 bool has_credentials(const ConfigChanges& changes);
 

@@ -11,6 +11,7 @@
 #include "broker/settings/broker_config.h"
 #include "broker/settings/password_encoder.h"
 #include "broker/settings/table.h"
+#include "cli/kafka/admin/admin_tool.h"
 #include "cli/zk/connection/zk_requests.h"
 #include "lib/base/java_values.h"
 #include "lib/sasl/scram.h"
@@ -135,18 +136,18 @@ Result<controller::ConfigMap> of_clients(const ConfigChanges& changes, bool take
             continue;
         }
         if (std::ranges::find(kClientQuotas, key) == kClientQuotas.end()) {
-            return fail(Errc::invalid_argument,
-                        fmt::format("Invalid config: {}; allowed: {}, and for a user alone "
-                                    "SCRAM-SHA-256 and SCRAM-SHA-512",
-                                    key, fmt::join(kClientQuotas, ", ")));
+            return invalid(
+                "Invalid config: {}; allowed: {}, and for a user alone "
+                "SCRAM-SHA-256 and SCRAM-SHA-512",
+                key, fmt::join(kClientQuotas, ", "));
         }
         const bool is_whole = key.ends_with("_byte_rate");
         const double limit = java::parse_double(value).value_or(0);
         if (!(limit > 0 && limit < 1e19) || (is_whole && !java::parse_int64(value))) {
-            return fail(Errc::invalid_argument,
-                        fmt::format("Invalid value {} for configuration {}: allowed is a {}number "
-                                    "above 0",
-                                    value, key, is_whole ? "whole " : ""));
+            return invalid(
+                "Invalid value {} for configuration {}: allowed is a {}number "
+                "above 0",
+                value, key, is_whole ? "whole " : "");
         }
         added[key] = value;
     }
@@ -171,10 +172,10 @@ Result<controller::ConfigMap> of_brokers(const ConfigChanges& changes, bool for_
             continue;
         }
         if (!config.has("password.encoder.secret")) {
-            return fail(Errc::invalid_argument,
-                        fmt::format("password.encoder.secret must be specified to update {}: add "
-                                    "that of the broker's file to --add-config; it is not stored",
-                                    key));
+            return invalid(
+                "password.encoder.secret must be specified to update {}: add "
+                "that of the broker's file to --add-config; it is not stored",
+                key);
         }
         value = TRY(settings::encode_password(config, value));
     }
@@ -185,10 +186,10 @@ Result<controller::ConfigMap> of_brokers(const ConfigChanges& changes, bool for_
 Status check_stopped(ZkSession& session, const std::string& broker) {
     for (const std::string& id : TRY(sorted_children(session, "/brokers/ids"))) {
         if (broker.empty() || java::parse_int32(broker) == java::parse_int32(id)) {
-            return fail(Errc::invalid_argument,
-                        fmt::format("--bootstrap-server option must be specified to update brokers "
-                                    "configs - broker {} is running",
-                                    id));
+            return invalid(
+                "--bootstrap-server option must be specified to update brokers "
+                "configs - broker {} is running",
+                id);
         }
     }
     return {};
@@ -198,9 +199,9 @@ Status alter_stored_configs(ZkSession& session, const std::vector<ConfigEntity>&
                             const ConfigChanges& changes) {
     const ConfigEntity& first = entities.front();
     if (!first.name || !entities.back().name) {
-        return fail(Errc::invalid_argument,
-                    "an entity-name or default entity must be specified with --alter of users, "
-                    "clients or brokers");
+        return invalid(
+            "an entity-name or default entity must be specified with --alter of users, "
+            "clients or brokers");
     }
     if (first.type == "brokers") {
         TRY(check_stopped(session, *first.name));
@@ -215,7 +216,7 @@ Status alter_stored_configs(ZkSession& session, const std::vector<ConfigEntity>&
         controller::ConfigWrite write = TRY(read_stored(session, place));
         for (const std::string& key : changes.deleted) {
             if (write.config.erase(key) == 0) {
-                return fail(Errc::invalid_argument, "Invalid config(s): " + key);
+                return invalid("Invalid config(s): " + key);
             }
         }
         for (const auto& [key, value] : added) {

@@ -1,5 +1,4 @@
-#include "cli/kafka/admin/streams_reset.h"
-
+// kafka-streams-application-reset.sh: rewinds a Kafka Streams application and deletes its topics.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -8,6 +7,7 @@
 #include <set>
 
 #include "cli/frame/input_file.h"
+#include "cli/kafka/admin/admin_tool.h"
 #include "cli/kafka/admin/group_admin.h"
 #include "cli/kafka/admin/group_reset.h"
 #include "cli/kafka/connection/kafka_connection.h"
@@ -115,9 +115,8 @@ Result<ConsumerSettings> consumer_settings(const std::string& path) {
             is_valid = settings.reads_committed || value == "read_uncommitted";
         }
         if (!is_valid) {
-            return fail(Errc::invalid_argument,
-                        fmt::format("{}:{}: Invalid value {} for configuration {}", path,
-                                    entry.line, value, entry.key));
+            return invalid("{}:{}: Invalid value {} for configuration {}", path, entry.line, value,
+                           entry.key);
         }
     }
     return settings;
@@ -173,10 +172,8 @@ class OffsetPlanner {
             OffsetsFile file = TRY(parse_input_file(*path, parse));
             for (const auto& [partition, offset] : file.groups[group]) {
                 if (!std::ranges::binary_search(x_partitions, partition)) {
-                    return fail(
-                        Errc::invalid_argument,
-                        fmt::format("{}: line {}: {} is not a partition of --input-topics", *path,
-                                    file.lines.at(partition), partition.to_string()));
+                    return invalid("{}: line {}: {} is not a partition of --input-topics", *path,
+                                   file.lines.at(partition), partition.to_string());
                 }
             }
             return within_logs(file.groups[group]);
@@ -186,18 +183,12 @@ class OffsetPlanner {
 
  private:
     Result<std::int64_t> last_stable_offset(const kafka::TopicPartition& partition) {
-        kafka::ListOffsetsRequest request;
-        request.replica_id = -1;
-        request.isolation_level = kReadCommitted;
-        auto& topic = request.topics.emplace_back();
-        topic.name = partition.topic;
-        auto& item = topic.partitions.emplace_back();
-        item.partition_index = partition.partition.value();
-        item.timestamp = kLatestTimestamp;
-        AdminSession::Plan<kafka::ListOffsetsRequest> plan;
-        plan.versions.least = kFirstListWithIsolation;
+        kafka::ListOffsetsRequest request{.replica_id = -1, .isolation_level = kReadCommitted};
+        request.topics.push_back(
+            {partition.topic,
+             {{.partition_index = partition.partition.value(), .timestamp = kLatestTimestamp}}});
         const auto response =
-            TRY(x_session.ask(kafka::LeaderOf{partition}, std::move(request), plan));
+            TRY(x_session.ask_since(kFirstListWithIsolation, kafka::LeaderOf{partition}, request));
         if (response.topics.empty() || response.topics[0].partitions.empty() ||
             response.topics[0].partitions[0].error_code != 0) {
             return fail(Errc::conflict, fmt::format("{}: the leader gave no last stable offset",
@@ -246,9 +237,8 @@ class OffsetPlanner {
         for (auto& [partition, offset] : offsets) {
             const auto found = wanted.find(partition);
             if (found == wanted.end()) {
-                return fail(Errc::invalid_argument,
-                            fmt::format("The reset plan has no offset for {}; nothing was changed",
-                                        partition.to_string()));
+                return invalid("The reset plan has no offset for {}; nothing was changed",
+                               partition.to_string());
             }
             const bool is_high = found->second >= offset;
             if (!is_high && found->second > starts.at(partition)) {
@@ -280,8 +270,7 @@ class Resetter {
 
     // Returns whether all input and intermediate topics exist.
     Result<bool> run() {
-        for (const auto& topic :
-             TRY(fetch_metadata(x_session.runner(), x_session.cluster(), {})).topics) {
+        for (const auto& topic : TRY(x_session.metadata()).topics) {
             x_topics.insert(topic.name.value_or(""));
         }
         // The list is checked before anything is changed.
@@ -320,11 +309,11 @@ class Resetter {
         Names specified = list_option(x_options, "internal-topics");
         for (const std::string& topic : specified) {
             if (!std::ranges::binary_search(inferred, topic)) {
-                return fail(Errc::invalid_argument,
-                            fmt::format("Invalid topic specified in the --internal-topics option. "
-                                        "'{}' is no internal topic of the application. Do a dry "
-                                        "run without the option to see those that can be deleted.",
-                                        topic));
+                return invalid(
+                    "Invalid topic specified in the --internal-topics option. "
+                    "'{}' is no internal topic of the application. Do a dry "
+                    "run without the option to see those that can be deleted.",
+                    topic);
             }
         }
         return specified;
@@ -335,8 +324,7 @@ class Resetter {
         if (view.members.empty()) {
             return {};
         }
-        kafka::LeaveGroupRequest request;
-        request.group_id = x_group;
+        kafka::LeaveGroupRequest request{.group_id = x_group};
         Names ids;
         for (const GroupMemberView& member : view.members) {
             ids.push_back(member.id);
@@ -358,12 +346,9 @@ class Resetter {
         if (x_is_dry_run) {
             return {};
         }
-        AdminSession::Plan<kafka::LeaveGroupRequest> plan;
-        plan.versions.least = kFirstLeaveWithMembers;
-        const auto response = TRY(x_session.ask(coordinator_of(x_group), std::move(request), plan));
-        if (response.error_code != 0) {
-            return fail(Errc::conflict, error_text(response.error_code, std::nullopt));
-        }
+        const auto response =
+            TRY(x_session.ask_since(kFirstLeaveWithMembers, coordinator_of(x_group), request));
+        TRY(check_code(response.error_code));
         for (const auto& member : response.members) {
             const auto code = kafka::error_from_wire(member.error_code);
             if (code != kafka::ErrorCode::none && code != kafka::ErrorCode::unknown_member_id) {
@@ -447,8 +432,7 @@ class Resetter {
 
     Status delete_topics(const Names& topics) {
         const std::set<std::string> distinct(topics.begin(), topics.end());
-        kafka::DeleteTopicsRequest request;
-        request.timeout_ms = kDeleteMillis;
+        kafka::DeleteTopicsRequest request{.timeout_ms = kDeleteMillis};
         request.topic_names.assign(distinct.begin(), distinct.end());
         AdminSession::Plan<kafka::DeleteTopicsRequest> plan;
         plan.versions.greatest = kLastDeleteWithNames;
@@ -485,13 +469,8 @@ int streams_reset(const Invocation& invocation) {
     if (options->text_or("application-id", "").empty()) {
         return misuse_error(invocation, "Missing required option(s) [application-id]");
     }
-    std::vector<std::string_view> scenarios;
-    std::ranges::copy_if(kStreamsResetScenarios, std::back_inserter(scenarios),
-                         [&options](std::string_view name) { return options->has(name); });
-    if (scenarios.size() > 1) {
-        return misuse_error(invocation,
-                            fmt::format(R"(Option "[{}]" can't be used with option "[{}]")",
-                                        scenarios[0], scenarios[1]));
+    if (const auto given = given_options(*options, kStreamsResetScenarios); given.size() > 1) {
+        return misuse_error(invocation, not_together(given[0], given[1]));
     }
     const auto session = AdminSession::open(
         options->text_or("bootstrap-server",

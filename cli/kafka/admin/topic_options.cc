@@ -6,7 +6,7 @@
 #include <array>
 #include <charconv>
 
-#include "cli/frame/command.h"
+#include "cli/kafka/admin/admin_tool.h"
 #include "cli/kafka/connection/kafka_connection.h"
 #include "lib/base/java_values.h"
 
@@ -89,8 +89,6 @@ constexpr std::array kRivals{
     Rivals{"at-min-isr-partitions", "topics-with-overrides", ""},
     Rivals{"unavailable-partitions", "topics-with-overrides", ""},
 };
-constexpr std::int64_t kInt32Max = 2'147'483'647;
-constexpr std::int64_t kInt16Max = 32'767;
 
 std::optional<std::string> missing_argument(const Options& options) {
     const bool by_zookeeper = options.has("zookeeper");
@@ -106,12 +104,7 @@ std::optional<std::string> missing_argument(const Options& options) {
     }
     if (by_zookeeper) {
         const bool counted = options.has("create") && !options.has("replica-assignment");
-        for (const std::string_view needed : {"partitions", "replication-factor"}) {
-            if (counted && !options.has(needed)) {
-                return fmt::format("Missing required argument \"[{}]\"", needed);
-            }
-        }
-        return std::nullopt;
+        return counted ? missing_option(options, "partitions,replication-factor") : std::nullopt;
     }
     if (options.has("delete-config")) {
         return "settings of a topic are changed with kafka-configs.sh --alter --topic name "
@@ -122,17 +115,14 @@ std::optional<std::string> missing_argument(const Options& options) {
                "\"[alter]\" (the kafka-configs CLI supports altering topic configs with a "
                "--bootstrap-server option)";
     }
-    if (options.has("alter") && !options.has("partitions")) {
-        return "Missing required argument \"[partitions]\"";
-    }
-    return std::nullopt;
+    return options.has("alter") ? missing_option(options, "partitions") : std::nullopt;
 }
 
 Result<std::int32_t> parse_broker(std::string_view text) {
     std::int32_t broker = 0;
     const auto [at, error] = std::from_chars(text.data(), text.data() + text.size(), broker);
     if (error != std::errc{} || at != text.data() + text.size()) {
-        return fail(Errc::invalid_argument, fmt::format("For input string: \"{}\"", text));
+        return invalid("For input string: \"{}\"", text);
     }
     return broker;
 }
@@ -145,10 +135,6 @@ std::string_view next_part(std::string_view& text, char separator) {
 }
 
 }  // namespace
-
-std::string not_together(std::string_view option, std::string_view other) {
-    return fmt::format(R"(Option "[{}]" can't be used with option "[{}]")", option, other);
-}
 
 const Usage kTopicsUsage{
     .program = "kafka-topics.sh",
@@ -163,24 +149,24 @@ const Usage kTopicsUsage{
 };
 
 std::optional<std::string> topics_misuse(const Options& options) {
-    const auto is_given = [&options](std::string_view name) { return options.has(name); };
-    if (std::ranges::count_if(kTopicActions, is_given) != 1) {
+    const auto actions = given_options(options, kTopicActions);
+    if (actions.size() != 1) {
         return "Command must include exactly one action: --list, --describe, --create, --alter or "
                "--delete";
     }
     if (auto missing = missing_argument(options)) {
         return missing;
     }
-    const std::string_view action = *std::ranges::find_if(kTopicActions, is_given);
+    const std::string_view action = actions.front();
     for (const Companion& row : kCompanions) {
         const bool goes = row.actions.find(fmt::format(" {} ", action)) != std::string_view::npos;
-        if (is_given(row.option) && !goes) {
+        if (options.has(row.option) && !goes) {
             return not_together(row.option, action);
         }
     }
     for (const Rivals& row : kRivals) {
         const bool counts = row.with_action.empty() || row.with_action == action;
-        if (counts && is_given(row.option) && is_given(row.other)) {
+        if (counts && options.has(row.option) && options.has(row.other)) {
             return not_together(row.option, row.other);
         }
     }
@@ -194,20 +180,17 @@ Result<std::vector<std::vector<std::int32_t>>> parse_assignment(std::string_view
         for (std::string_view list = next_part(text, ','); !list.empty();) {
             const std::int32_t broker = TRY(parse_broker(next_part(list, ':')));
             if (std::ranges::find(brokers, broker) != brokers.end()) {
-                return fail(
-                    Errc::invalid_argument,
-                    fmt::format("Partition replica lists may not contain duplicate entries: {}",
-                                broker));
+                return invalid("Partition replica lists may not contain duplicate entries: {}",
+                               broker);
             }
             brokers.push_back(broker);
         }
         if (brokers.empty()) {
-            return fail(Errc::invalid_argument, "For input string: \"\"");
+            return invalid("For input string: \"\"");
         }
         if (!partitions.empty() && brokers.size() != partitions.front().size()) {
-            return fail(Errc::invalid_argument,
-                        fmt::format("Partition {} has different replication factor: [{}]",
-                                    partitions.size(), fmt::join(brokers, ", ")));
+            return invalid("Partition {} has different replication factor: [{}]", partitions.size(),
+                           fmt::join(brokers, ", "));
         }
         partitions.push_back(std::move(brokers));
     }
@@ -220,33 +203,31 @@ Result<std::pair<std::string, std::string>> parse_setting(const std::string& tex
     const std::string_view trimmed_value = java::trim(value);
     // An empty value and a second equals sign are refused here; kafka-configs.sh takes them.
     if (trimmed_name.empty() || trimmed_value.empty() || value.find('=') != std::string::npos) {
-        return fail(Errc::invalid_argument,
-                    "requirement failed: Invalid topic config: all configs to be added must be in "
-                    "the format \"key=val\".");
+        return invalid(
+            "requirement failed: Invalid topic config: all configs to be added must be in "
+            "the format \"key=val\".");
     }
     return std::pair(std::string(trimmed_name), std::string(trimmed_value));
 }
 
 Result<std::optional<std::int32_t>> partitions_of(const Options& options) {
-    const auto given = TRY(options.number("partitions", -kInt32Max, kInt32Max));
+    const auto given = TRY(options.number("partitions", -INT32_MAX, INT32_MAX));
     if (!given) {
         return std::optional<std::int32_t>{};
     }
     if (options.has("create") && *given < 1) {
-        return fail(Errc::invalid_argument, "The partitions must be greater than 0");
+        return invalid("The partitions must be greater than 0");
     }
     return std::optional(static_cast<std::int32_t>(*given));
 }
 
 Result<std::optional<std::int16_t>> replication_factor_of(const Options& options) {
-    const auto given = TRY(options.number("replication-factor", -kInt32Max, kInt32Max));
+    const auto given = TRY(options.number("replication-factor", -INT32_MAX, INT32_MAX));
     if (!given) {
         return std::optional<std::int16_t>{};
     }
-    if (*given < 1 || *given > kInt16Max) {
-        return fail(
-            Errc::invalid_argument,
-            fmt::format("The replication factor must be between 1 and {} inclusive", kInt16Max));
+    if (*given < 1 || *given > INT16_MAX) {
+        return invalid("The replication factor must be between 1 and {} inclusive", INT16_MAX);
     }
     return std::optional(static_cast<std::int16_t>(*given));
 }

@@ -26,7 +26,4 @@ Result<std::pair<std::string, std::string>> parse_setting(const std::string& tex
 Result<std::optional<std::int32_t>> partitions_of(const Options& options);
 Result<std::optional<std::int16_t>> replication_factor_of(const Options& options);
 
-// The message of the Java tools for two options that exclude each other.
-std::string not_together(std::string_view option, std::string_view other);
-
 }  // namespace millrace::cli

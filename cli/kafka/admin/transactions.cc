@@ -5,8 +5,7 @@
 #include <algorithm>
 #include <array>
 
-#include "cli/frame/command.h"
-#include "cli/kafka/connection/admin_session.h"
+#include "cli/kafka/admin/admin_tool.h"
 
 namespace millrace::cli {
 namespace {
@@ -71,7 +70,7 @@ Status succeeded(ErrorCode error, const std::string& what) {
 
 Result<std::string> required(const Options& options, std::string_view name) {
     if (!options.has(name)) {
-        return fail(Errc::invalid_argument, fmt::format("Missing required argument --{}", name));
+        return invalid("Missing required argument --{}", name);
     }
     return options.text_or(name, "");
 }
@@ -123,11 +122,10 @@ struct Listed {
 Result<std::vector<Listed>> list_all(AdminSession& session,
                                      const kafka::ListTransactionsRequest& request) {
     std::vector<Listed> all;
-    AdminSession::Plan<kafka::ListTransactionsRequest> plan;
-    plan.versions.least = request.duration_filter >= 0 ? 1 : 0;
+    const std::int16_t version = request.duration_filter >= 0 ? 1 : 0;
     const auto brokers = TRY(session.brokers());
     for (const auto& [broker, endpoint] : brokers) {
-        const auto response = TRY(session.ask(broker, request, plan));
+        const auto response = TRY(session.ask_since(version, broker, request));
         TRY(succeeded(kafka::top_error(response), "list transactions"));
         for (const auto& state : response.transaction_states) {
             all.push_back({broker, state});
@@ -213,7 +211,7 @@ Result<std::vector<TopicPartition>> partitions_to_search(AdminSession& session,
     const auto only = options.text("topic");
     if (broker == kafka::kNoBroker) {
         if (!only) {
-            return fail(Errc::invalid_argument, "find-hanging needs --topic or --broker-id");
+            return invalid("find-hanging needs --topic or --broker-id");
         }
         return session.partitions_of({*only});
     }
@@ -322,31 +320,29 @@ constexpr std::array kTransactionActions{
     TransactionAction{"describe-producers", describe_producers},
     TransactionAction{"find-hanging", find_hanging}, TransactionAction{"abort", abort_transaction}};
 
+const TransactionAction* transaction_action(const Options& options) {
+    return std::ranges::find(kTransactionActions, sole_operand(options), &TransactionAction::name);
+}
+
+OpenedSession open_for_transactions(const Options& options) {
+    if (transaction_action(options) == kTransactionActions.end()) {
+        return invalid("One command is required: {}", kTransactionsUsage.operands);
+    }
+    return AdminSession::open(options);
+}
+
+Status run_transaction_action(AdminSession& session, const Options& options) {
+    print_table(TRY(transaction_action(options)->run(session, options)));
+    return {};
+}
+
 }  // namespace
 
 int kafka_transactions(const Invocation& invocation) {
-    const auto options = read_options(kTransactionsUsage, invocation);
-    if (!options) {
-        return options.error();
-    }
-    const auto& words = options->operands();
-    const auto* const action = words.size() == 1 ? std::ranges::find(kTransactionActions, words[0],
-                                                                     &TransactionAction::name)
-                                                 : kTransactionActions.end();
-    if (action == kTransactionActions.end()) {
-        return misuse_error(
-            invocation, fmt::format("One command is required: {}", kTransactionsUsage.operands));
-    }
-    const auto session = AdminSession::open(*options);
-    if (!session) {
-        return refusal(invocation, session.error());
-    }
-    const Result<Table> table = action->run(**session, *options);
-    if (!table) {
-        return failure(invocation, table.error().message);
-    }
-    print_table(*table);
-    return exit_ok;
+    return run_admin_tool(invocation, {.usage = kTransactionsUsage,
+                                       .open = open_for_transactions,
+                                       .run = run_transaction_action,
+                                       .error_prefix = invocation.program + ": "});
 }
 
 }  // namespace millrace::cli

@@ -91,11 +91,8 @@ Result<std::map<kafka::BrokerId, runtime::Endpoint>> AdminSession::brokers() {
 }
 
 Result<std::string> AdminSession::coordinator(const std::string& group) {
-    kafka::FindCoordinatorRequest request;
-    request.key = group;
-    Plan<kafka::FindCoordinatorRequest> plan;
-    plan.versions.greatest = kLastWithOneCoordinator;
-    const auto found = TRY(ask(kafka::AnyBroker{}, std::move(request), std::move(plan)));
+    const auto found = TRY(ask(kafka::AnyBroker{}, kafka::FindCoordinatorRequest{.key = group},
+                               {.versions = {0, kLastWithOneCoordinator}}));
     return fmt::format("{}:{}  ({})", found.host, found.port, found.node_id);
 }
 
@@ -105,10 +102,9 @@ Result<std::vector<kafka::TopicPartition>> AdminSession::partitions_of(
     if (topics.empty()) {
         return partitions;
     }
-    for (const auto& topic : TRY(fetch_metadata(x_runner, *x_cluster, topics)).topics) {
+    for (const auto& topic : TRY(metadata(topics)).topics) {
         if (topic.error_code != 0) {
-            return fail(Errc::not_found,
-                        std::string(kafka::message_of(kafka::error_from_wire(topic.error_code))));
+            return fail(Errc::not_found, error_text(topic.error_code, std::nullopt));
         }
         for (const auto& partition : topic.partitions) {
             partitions.push_back(
@@ -124,13 +120,10 @@ Offsets AdminSession::offsets(const std::vector<kafka::TopicPartition>& partitio
     Offsets found;
     std::size_t answered = 0;
     for (const kafka::TopicPartition& partition : partitions) {
-        kafka::ListOffsetsRequest request;
-        request.replica_id = -1;
-        auto& topic = request.topics.emplace_back();
-        topic.name = partition.topic;
-        auto& item = topic.partitions.emplace_back();
-        item.partition_index = partition.partition.value();
-        item.timestamp = timestamp;
+        kafka::ListOffsetsRequest request{.replica_id = -1};
+        request.topics.push_back(
+            {partition.topic,
+             {{.partition_index = partition.partition.value(), .timestamp = timestamp}}});
         Plan<kafka::ListOffsetsRequest> plan;
         plan.versions.least = least_version(timestamp);
         plan.error_of = error_of;

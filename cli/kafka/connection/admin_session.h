@@ -54,6 +54,16 @@ class AdminSession {
         wait_until(is_done);
         return std::move(*answer);
     }
+    // The same with a request that needs at least this version.
+    template <class Request>
+    auto ask_since(std::int16_t version, kafka::Target whom, Request request) {
+        return ask(std::move(whom), std::move(request),
+                   {.versions = {version, Request::kMaxVersion}});
+    }
+
+    Result<kafka::MetadataResponse> metadata(const std::vector<std::string>& topics = {}) {
+        return fetch_metadata(x_runner, *x_cluster, topics);
+    }
 
     // Brokers by id, after a look at the metadata. Errors: as the cluster's.
     Result<std::map<kafka::BrokerId, runtime::Endpoint>> brokers();

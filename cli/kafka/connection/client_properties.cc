@@ -90,11 +90,6 @@ ConfigKey boolean_key(std::string_view name, std::optional<std::string_view> oth
     return {.name = name, .type = KeyType::boolean, .default_value = otherwise, .doc = doc};
 }
 
-ConfigKey refused_key(std::string_view name, std::string_view only, std::string_view note) {
-    return {
-        .name = name, .default_value = only, .doc = "", .effect = KeyEffect::refused, .note = note};
-}
-
 std::vector<ConfigKey> shared_keys() {
     return {
         {.name = "client.id", .doc = "Name of the client in requests."},
@@ -174,10 +169,12 @@ std::vector<ConfigKey> consumer_keys() {
 }
 
 std::vector<ConfigKey> admin_keys() {
-    return {
-        refused_key("bootstrap.controllers", "", "brokers in ZooKeeper mode have no KRaft quorum"),
-        {.name = "auto.offset.reset", .doc = "For kafka-streams-application-reset.sh."},
-        {.name = "isolation.level", .doc = "For kafka-streams-application-reset.sh."}};
+    return {{.name = "bootstrap.controllers",
+             .default_value = "",
+             .effect = KeyEffect::refused,
+             .note = "brokers in ZooKeeper mode have no KRaft quorum"},
+            {.name = "auto.offset.reset", .doc = "For kafka-streams-application-reset.sh."},
+            {.name = "isolation.level", .doc = "For kafka-streams-application-reset.sh."}};
 }
 
 std::vector<ConfigKey> keys_of(ClientKind kind) {

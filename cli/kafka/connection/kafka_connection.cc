@@ -5,6 +5,7 @@
 #include "cli/frame/options.h"
 #include "cli/kafka/connection/client_login.h"
 #include "lib/base/java_values.h"
+#include "lib/base/text.h"
 #include "lib/kafka/client/ssl_properties.h"
 #include "lib/runtime/posix/posix_file_system.h"
 #include "lib/runtime/version.h"
@@ -32,16 +33,8 @@ Result<std::shared_ptr<const tls::ReloadingContext>> load_tls(const Config& prop
 Result<std::vector<runtime::Endpoint>> parse_bootstrap(std::string_view text) {
     std::vector<runtime::Endpoint> endpoints;
     const std::string plain = half_width(text);
-    text = plain;
-    while (!text.empty()) {
-        std::string_view part = text.substr(0, text.find(','));
-        text.remove_prefix(std::min(text.size(), part.size() + 1));
-        while (part.starts_with(' ')) {
-            part.remove_prefix(1);
-        }
-        while (part.ends_with(' ')) {
-            part.remove_suffix(1);
-        }
+    for (const std::string_view item : split_text(plain, ',')) {
+        const std::string_view part = trim_text(item, " ");
         if (part.empty()) {
             continue;
         }
