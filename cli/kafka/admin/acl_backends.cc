@@ -4,7 +4,6 @@
 
 #include "broker/acl/nodes.h"
 #include "cli/frame/input_file.h"
-#include "cli/frame/java_exception.h"
 #include "cli/kafka/admin/admin_tool.h"
 #include "cli/zk/connection/zk_requests.h"
 #include "lib/base/java_values.h"
@@ -17,23 +16,13 @@ namespace acl = broker::acl;
 using kafka::AclFilter;
 using kafka::ResourcePattern;
 
-// Of a response, or a part of one, that has error_code and error_message.
-Status outcome_of(const auto& result) {
-    if (result.error_code == 0) {
-        return {};
-    }
-    const kafka::ErrorCode code = kafka::error_from_wire(result.error_code);
-    return invalid("{}: {}", java_exception(code),
-                   result.error_message.value_or(std::string(kafka::message_of(code))));
-}
-
 class Brokers final : public AclBackend {
  public:
     explicit Brokers(std::unique_ptr<AdminSession> session) : x_session(std::move(session)) {}
 
     Status list(const AclFilter& filter, AclsByPattern& found) override {
         const auto response = TRY(ask(kafka::to_wire_filter<kafka::DescribeAclsRequest>(filter)));
-        TRY(outcome_of(response));
+        TRY(check_exception(response.error_code, response.error_message));
         for (const auto& resource : response.resources) {
             for (const auto& entry : resource.acls) {
                 found[kafka::pattern_of(resource)].insert(kafka::entry_of(entry));
@@ -48,7 +37,7 @@ class Brokers final : public AclBackend {
             request.creations.push_back(kafka::to_creation({pattern, entry}));
         }
         for (const auto& result : TRY(ask(std::move(request))).results) {
-            TRY(outcome_of(result));
+            TRY(check_exception(result.error_code, result.error_message));
         }
         return {};
     }
@@ -60,9 +49,9 @@ class Brokers final : public AclBackend {
                 kafka::to_wire_filter<kafka::DeleteAclsRequest::Filter>(filter));
         }
         for (const auto& result : TRY(ask(std::move(request))).filter_results) {
-            TRY(outcome_of(result));
+            TRY(check_exception(result.error_code, result.error_message));
             for (const auto& match : result.matching_acls) {
-                TRY(outcome_of(match));
+                TRY(check_exception(match.error_code, match.error_message));
             }
         }
         return {};

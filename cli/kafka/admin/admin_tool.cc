@@ -1,5 +1,6 @@
 #include "cli/kafka/admin/admin_tool.h"
 
+#include "cli/frame/java_exception.h"
 #include "lib/base/java_values.h"
 
 namespace millrace::cli {
@@ -66,6 +67,12 @@ std::unexpected<Error> invalid(std::string_view message) {
 
 Status check_code(std::int16_t code, const std::optional<std::string>& message) {
     return code == 0 ? Status{} : invalid(error_text(code, message));
+}
+
+Status check_exception(std::int16_t code, const std::optional<std::string>& message) {
+    const std::string text = message.value_or(error_text(code, std::nullopt));
+    return code == 0 ? Status{}
+                     : invalid("{}: {}", java_exception(kafka::error_from_wire(code)), text);
 }
 
 }  // namespace millrace::cli

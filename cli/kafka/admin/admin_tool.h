@@ -61,6 +61,9 @@ Status check_rows(const auto& rows) {
     return {};
 }
 
+// Like check_code, with the name of the Java exception before the message.
+Status check_exception(std::int16_t code, const std::optional<std::string>& message = std::nullopt);
+
 // A broker that is no longer the controller says so in each row of its response, not at the top.
 template <auto Rows, class Response>
 kafka::ErrorCode controller_moved(const Response& response) {

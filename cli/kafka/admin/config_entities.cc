@@ -83,6 +83,26 @@ Status check(const std::vector<ConfigEntity>& entities) {
 
 }  // namespace
 
+std::int8_t resource_type(const ConfigEntity& entity) {
+    constexpr std::int8_t kBrokerResource = 4;
+    constexpr std::int8_t kLoggerResource = 8;
+    return entity.type == "topics"    ? kTopicResource
+           : entity.type == "brokers" ? kBrokerResource
+                                      : kLoggerResource;
+}
+
+kafka::Target target_of(const ConfigEntity& entity) {
+    const auto id = java::parse_int32(entity.name.value_or(""));
+    return entity.type == "topics" || !id ? kafka::Target(kafka::AnyBroker{})
+                                          : kafka::Target(kafka::BrokerId(*id));
+}
+
+Status alter_configs(AdminSession& session, const ConfigEntity& entity, ConfigEdits edits) {
+    kafka::IncrementalAlterConfigsRequest request;
+    request.resources.push_back({resource_type(entity), *entity.name, std::move(edits)});
+    return check_rows(TRY(session.ask(target_of(entity), std::move(request))).responses);
+}
+
 Result<std::vector<ConfigEntity>> config_entities(const Options& options,
                                                   const std::vector<std::string>& words) {
     std::vector<ConfigEntity> entities;

@@ -7,14 +7,12 @@
 #include <utility>
 #include <vector>
 
-#include "cli/frame/options.h"
+#include "cli/kafka/connection/admin_session.h"
 
 namespace millrace::cli {
 
-// Resource types of DescribeConfigs and IncrementalAlterConfigs.
+// The resource type of a topic in DescribeConfigs and IncrementalAlterConfigs.
 constexpr std::int8_t kTopicResource = 2;
-constexpr std::int8_t kBrokerResource = 4;
-constexpr std::int8_t kLoggerResource = 8;
 // Operations of IncrementalAlterConfigs.
 constexpr std::int8_t kSetConfig = 0;
 constexpr std::int8_t kDeleteConfig = 1;
@@ -28,6 +26,12 @@ struct ConfigEntity {
     std::string type;  // "topics", "brokers", "broker-loggers", "users", "clients" or "ips"
     std::optional<std::string> name;
 };
+
+// These are for topics, brokers and loggers. A broker answers for itself; any broker for the rest.
+std::int8_t resource_type(const ConfigEntity& entity);
+kafka::Target target_of(const ConfigEntity& entity);
+using ConfigEdits = std::vector<kafka::IncrementalAlterConfigsRequestResourceConfig>;
+Status alter_configs(AdminSession& session, const ConfigEntity& entity, ConfigEdits edits);
 
 // words: the command line, which tells in what order names and defaults were given. Errors: invalid_argument, in Kafka's words.
 Result<std::vector<ConfigEntity>> config_entities(const Options& options,

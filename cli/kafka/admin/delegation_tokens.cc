@@ -6,7 +6,6 @@
 #include <algorithm>
 #include <array>
 
-#include "cli/frame/java_exception.h"
 #include "cli/kafka/admin/admin_tool.h"
 #include "lib/base/base64.h"
 #include "lib/base/java_values.h"
@@ -48,14 +47,6 @@ constexpr Usage kTokensUsage{
 };
 
 using Token = kafka::DescribeDelegationTokenResponse::Token;
-
-Status token_status(std::int16_t error_code) {
-    if (error_code == 0) {
-        return {};
-    }
-    return invalid("{}: {}", java_exception(kafka::error_from_wire(error_code)),
-                   error_text(error_code, std::nullopt));
-}
 
 Result<std::int64_t> period_of(const Options& options, std::string_view name) {
     return *TRY(options.number(name, INT64_MIN, INT64_MAX));
@@ -121,7 +112,7 @@ Status create_token(AdminSession& session, const Options& options) {
         plan.versions.least = 3;
     }
     const auto made = TRY(session.ask(kafka::AnyBroker{}, std::move(request), std::move(plan)));
-    TRY(token_status(made.error_code));
+    TRY(check_exception(made.error_code));
     fmt::print("Created delegation token with tokenId : {}\n", made.token_id);
     print_tokens({{.principal_type = made.principal_type,
                    .principal_name = made.principal_name,
@@ -138,9 +129,11 @@ Status create_token(AdminSession& session, const Options& options) {
 
 // Both requests are an HMAC and a period.
 template <class Request>
-Status set_expiry(AdminSession& session, const Options& options, std::string_view verb,
-                  std::string_view option) {
-    const std::int64_t period = TRY(period_of(options, option));
+Status set_expiry(AdminSession& session, const Options& options) {
+    const bool renews = options.has("renew");
+    const std::string_view verb = renews ? "renew" : "expire";
+    const auto period =
+        TRY(period_of(options, renews ? "renew-time-period" : "expiry-time-period"));
     const std::string text = *options.text("hmac");
     fmt::print("Calling {0} token operation with hmac :{1} , {0}-time-period :{2}\n", verb, text,
                period);
@@ -149,20 +142,10 @@ Status set_expiry(AdminSession& session, const Options& options, std::string_vie
         return invalid("--hmac is not in base64");
     }
     const auto response = TRY(session.ask(kafka::AnyBroker{}, Request{to_bytes(*hmac), period}));
-    TRY(token_status(response.error_code));
+    TRY(check_exception(response.error_code));
     fmt::print("Completed {} operation. New expiry date : {}", verb,
                date_of(response.expiry_timestamp_ms));
     return {};
-}
-
-Status renew(AdminSession& session, const Options& options) {
-    return set_expiry<kafka::RenewDelegationTokenRequest>(session, options, "renew",
-                                                          "renew-time-period");
-}
-
-Status expire(AdminSession& session, const Options& options) {
-    return set_expiry<kafka::ExpireDelegationTokenRequest>(session, options, "expire",
-                                                           "expiry-time-period");
 }
 
 Status describe_tokens(AdminSession& session, const Options& options) {
@@ -176,7 +159,7 @@ Status describe_tokens(AdminSession& session, const Options& options) {
         fmt::print("Calling describe token operation for owners: {}\n", listed(*request.owners));
     }
     const auto response = TRY(session.ask(kafka::AnyBroker{}, std::move(request)));
-    TRY(token_status(response.error_code));
+    TRY(check_exception(response.error_code));
     fmt::print("Total number of tokens : {}", response.tokens.size());
     print_tokens(response.tokens);
     return {};
@@ -191,9 +174,10 @@ struct TokenAction {
 constexpr std::array kTokenActions{
     TokenAction{"create", create_token, "max-life-time-period",
                 "hmac,renew-time-period,expiry-time-period"},
-    TokenAction{"renew", renew, "hmac,renew-time-period",
+    TokenAction{"renew", set_expiry<kafka::RenewDelegationTokenRequest>, "hmac,renew-time-period",
                 "renewer-principal,max-life-time-period,expiry-time-period,owner-principal"},
-    TokenAction{"expire", expire, "hmac,expiry-time-period",
+    TokenAction{"expire", set_expiry<kafka::ExpireDelegationTokenRequest>,
+                "hmac,expiry-time-period",
                 "max-life-time-period,renew-time-period,owner-principal"},
     TokenAction{"describe", describe_tokens, "",
                 "renew-time-period,max-life-time-period,hmac,expiry-time-period"},

@@ -62,18 +62,15 @@ Result<std::vector<GroupListing>> list_groups(AdminSession& session,
         TRY(check_code(response.error_code));
         for (const auto& group : response.groups) {
             if (group.protocol_type.empty() || group.protocol_type == kConsumerProtocol) {
+                const bool is_classic = java::equals_ignoring_case(group.group_type, kClassicType);
+                const std::string type = is_classic ? std::string(kClassicType) : group.group_type;
                 groups.push_back({group.group_id,
                                   group.group_state.empty() ? "Unknown" : group.group_state,
-                                  group.group_type.empty() ? "Unknown" : group.group_type});
+                                  type.empty() ? "Unknown" : type});
             }
         }
     }
     std::ranges::sort(groups, {}, &GroupListing::group);
-    for (GroupListing& group : groups) {
-        if (java::equals_ignoring_case(group.type, kClassicType)) {
-            group.type = kClassicType;
-        }
-    }
     return groups;
 }
 

@@ -146,8 +146,8 @@ Status check_partitions_exist(AdminSession& session, const OffsetsFile& file,
         return fail(Errc::not_found, fmt::format("{}: line {}: {}: {}", file.path,
                                                  file.lines.at(at), at.to_string(), why));
     };
-    const auto existing = session.partitions_of(topics);
-    if (!existing && existing.error().code == Errc::not_found) {
+    auto listed = session.partitions_of(topics);
+    if (!listed && listed.error().code == Errc::not_found) {
         // The error names no topic, so they are asked for one by one.
         for (const std::string& topic : topics) {
             if (const auto one = session.partitions_of({topic}); !one) {
@@ -156,11 +156,9 @@ Status check_partitions_exist(AdminSession& session, const OffsetsFile& file,
             }
         }
     }
-    if (!existing) {
-        return fail(existing.error());
-    }
+    const auto existing = TRY(std::move(listed));
     for (const auto& [at, offset] : wanted) {
-        if (!std::ranges::binary_search(*existing, at)) {
+        if (!std::ranges::binary_search(existing, at)) {
             return refuse(at, "the topic has no such partition");
         }
     }

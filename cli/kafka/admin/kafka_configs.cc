@@ -76,19 +76,6 @@ constexpr std::array<std::string_view, 7> kSources{"UNKNOWN",
 
 using Configs = std::vector<kafka::DescribeConfigsResponseResourceConfig>;
 
-std::int8_t resource_type(const ConfigEntity& entity) {
-    return entity.type == "topics"    ? kTopicResource
-           : entity.type == "brokers" ? kBrokerResource
-                                      : kLoggerResource;
-}
-
-// A broker tells of itself; all else any of them knows.
-kafka::Target target_of(const ConfigEntity& entity) {
-    const auto id = java::parse_int32(entity.name.value_or(""));
-    return entity.type == "topics" || !id ? kafka::Target(kafka::AnyBroker{})
-                                          : kafka::Target(kafka::BrokerId(*id));
-}
-
 // Sorted by name: those that were set for the entity, or all.
 Result<Configs> configs_of(AdminSession& session, const ConfigEntity& entity, bool all) {
     TRY(session.brokers());
@@ -251,30 +238,25 @@ Status alter_resource(AdminSession& session, const ConfigEntity& entity,
     }
     TRY(entity.type == "broker-loggers" ? check_present(keys_of(changes), present, "broker logger")
                                         : check_present(changes.deleted, present, "config"));
-    kafka::IncrementalAlterConfigsRequest request;
-    auto& resource = request.resources.emplace_back();
-    resource.resource_type = resource_type(entity);
-    resource.resource_name = *entity.name;
+    ConfigEdits edits;
     for (const auto& [name, value] : changes.added) {
-        resource.configs.push_back({.name = name, .config_operation = kSetConfig, .value = value});
+        edits.push_back({name, kSetConfig, value});
     }
     for (const std::string& name : changes.deleted) {
-        resource.configs.push_back({.name = name, .config_operation = kDeleteConfig, .value = ""});
+        edits.push_back({name, kDeleteConfig, ""});
     }
-    return check_rows(TRY(session.ask(target_of(entity), std::move(request))).responses);
+    return alter_configs(session, entity, std::move(edits));
 }
 
 // Refuses keys that are no quotas of such an entity, in the words of Java's tool.
 Status check_quota_keys(const std::vector<ConfigEntity>& entities,
                         const std::vector<std::string>& keys, bool added) {
     const std::string type = entities.size() == 1 ? entities.front().type : "clients";
-    std::vector<std::string> unknown;
-    for (const std::string& key : keys) {
-        if (type == "ips" ? key != "connection_creation_rate"
-                          : std::ranges::count(kClientQuotas, key) == 0) {
-            unknown.push_back(key);
-        }
-    }
+    std::vector<std::string> unknown = keys;
+    std::erase_if(unknown, [&type](const std::string& key) {
+        return type == "ips" ? key == "connection_creation_rate"
+                             : std::ranges::count(kClientQuotas, key) > 0;
+    });
     if (unknown.empty()) {
         return {};
     }
@@ -336,9 +318,7 @@ Status alter_entities(AdminSession& session, const std::vector<ConfigEntity>& en
                 ? "an entity name must be specified with --alter of " + first.type
                 : "an entity-name or default entity must be specified with --alter of users, clients, brokers or ips");
     }
-    const bool is_resource =
-        first.type != "users" && first.type != "clients" && first.type != "ips";
-    if (is_resource) {
+    if (first.type != "users" && first.type != "clients" && first.type != "ips") {
         TRY(alter_resource(session, first, changes));
     } else if (is_users_alone(entities) && has_credentials(changes)) {
         TRY(alter_credentials(session, *first.name, changes));

@@ -191,10 +191,8 @@ Status run_feature_action(AdminSession& session, const Options& options) {
             fmt::print("{} {} {}d{}.\n", name, is_dry_run ? "can be" : "was", action, to);
         }
     }
-    if (failures > 0) {
-        return invalid("{} out of {} operation(s) failed.", failures, levels.size());
-    }
-    return {};
+    return failures == 0 ? Status{}
+                         : invalid("{} out of {} operation(s) failed.", failures, levels.size());
 }
 
 std::optional<std::string> features_misuse(const Options& options) {

@@ -1,14 +1,13 @@
 // kafka-topics.sh: create, list, describe, alter and delete topics through a broker.
 #include <fmt/format.h>
 
-#include <array>
 #include <cstdio>
+#include <utility>
 
-#include "cli/frame/command.h"
+#include "cli/kafka/admin/admin_tool.h"
 #include "cli/kafka/admin/config_entities.h"
 #include "cli/kafka/admin/topic_lines.h"
 #include "cli/kafka/admin/topic_options.h"
-#include "cli/kafka/connection/admin_session.h"
 #include "cli/kafka/connection/kafka_connection.h"
 #include "cli/kafka/connection/zookeeper_brokers.h"
 #include "lib/kafka/configs.h"
@@ -151,19 +150,15 @@ Result<std::map<std::string, TopicSettings>> fetch_settings(
     return settings;
 }
 
-bool is_shown(const Options& options, const PartitionState& partition, std::int32_t min_isr,
-              const std::set<std::int32_t>& brokers) {
-    const auto isr = static_cast<std::int32_t>(partition.isr.size());
-    const std::array<std::pair<std::string_view, bool>, 4> kinds{{
-        {"under-replicated-partitions", partition.isr.size() < partition.replication_factor()},
-        {"unavailable-partitions", !brokers.contains(partition.leader)},
-        {"under-min-isr-partitions", isr < min_isr},
-        {"at-min-isr-partitions", isr == min_isr},
-    }};
-    const auto is_asked = [&options](const auto& kind) { return options.has(kind.first); };
-    return std::ranges::none_of(kinds, is_asked) ||
-           std::ranges::any_of(kinds,
-                               [&](const auto& kind) { return is_asked(kind) && kind.second; });
+// Whether the partition is of a kind that an option of --describe asks for.
+bool is_selected(const TopicCommand& command, const PartitionState& partition,
+                 std::int32_t min_isr) {
+    const Options& options = command.options;
+    const std::size_t isr = partition.isr.size();
+    return (options.has("under-replicated-partitions") && isr < partition.replication_factor()) ||
+           (options.has("unavailable-partitions") && !command.brokers.contains(partition.leader)) ||
+           (options.has("under-min-isr-partitions") && std::cmp_less(isr, min_isr)) ||
+           (options.has("at-min-isr-partitions") && std::cmp_equal(isr, min_isr));
 }
 
 // Brokers before Kafka 2.4 do not tell.
@@ -171,7 +166,7 @@ Result<Reassignments> moves_of(TopicCommand& command) {
     if (command.by_zookeeper()) {
         return Reassignments{};
     }
-    auto moves = fetch_reassignments(command.session.runner(), command.session.cluster());
+    auto moves = command.session.reassignments();
     return !moves && moves.error().code == Errc::unsupported ? Reassignments{} : std::move(moves);
 }
 
@@ -220,7 +215,7 @@ Status describe_topics(TopicCommand& command) {
             fmt::print("{}", topic_line(state, lines));
         }
         for (const PartitionState& partition : state.partitions) {
-            if (!topics_only && is_shown(options, partition, of.min_isr, command.brokers)) {
+            if (!topics_only && (!partitions_only || is_selected(command, partition, of.min_isr))) {
                 fmt::print("{}", partition_line(state.name, partition, lines));
             }
         }
@@ -235,19 +230,15 @@ Status alter_settings(TopicCommand& command) {
             "WARNING: Altering topic configuration from this script has been deprecated and may be "
             "removed in future releases.\n         Going forward, please use kafka-configs.sh for "
             "this functionality\n");
-        kafka::IncrementalAlterConfigsRequest request;
-        auto& resource = request.resources.emplace_back();
-        resource.resource_type = kTopicResource;
-        resource.resource_name = topic.name.value_or("");
+        ConfigEdits edits;
         for (const std::string& pair : command.options.all("config")) {
             auto [name, value] = TRY(parse_setting(pair));
-            resource.configs.push_back({std::move(name), kSetConfig, std::move(value)});
+            edits.push_back({std::move(name), kSetConfig, std::move(value)});
         }
         for (const std::string& name : command.options.all("delete-config")) {
-            resource.configs.push_back({name, kDeleteConfig, ""});
+            edits.push_back({name, kDeleteConfig, ""});
         }
-        const auto response = TRY(command.session.ask(kafka::AnyBroker{}, std::move(request)));
-        TRY(check_rows(response.responses));
+        TRY(alter_configs(command.session, {"topics", topic.name.value_or("")}, std::move(edits)));
         fmt::print("Updated config for topic {}.\n", topic.name.value_or(""));
     }
     return {};
@@ -304,11 +295,10 @@ Status delete_topics(TopicCommand& command) {
     }
     // Version 6 names topics in another field, which old brokers do not have.
     constexpr std::int16_t kLastWithNames = 5;
-    kafka::ClusterClient::Plan<kafka::DeleteTopicsRequest> plan;
-    plan.versions.greatest = kLastWithNames;
-    plan.error_of = controller_moved<&kafka::DeleteTopicsResponse::responses>;
-    const auto response =
-        TRY(command.session.ask(kafka::TheController{}, std::move(request), std::move(plan)));
+    const auto response = TRY(command.session.ask(
+        kafka::TheController{}, std::move(request),
+        {.versions = {0, kLastWithNames},
+         .error_of = controller_moved<&kafka::DeleteTopicsResponse::responses>}));
     for (const auto& topic : response.responses) {
         TRY(check_code(topic.error_code, topic.error_message));
         if (command.by_zookeeper()) {

@@ -131,12 +131,11 @@ ErrorCode election_error(const kafka::ElectLeadersResponse& response) {
     return kafka::error_from_wire(response.error_code);
 }
 
-// Prints what came of it and returns how many partitions have no leader that was asked for.
-std::size_t report(const kafka::ElectLeadersResponse& response, std::string_view type) {
+// Prints the results. It is an error if a partition did not get the leader that was asked for.
+Status report(const kafka::ElectLeadersResponse& response, std::string_view type) {
     std::vector<std::string> elected;
     std::vector<std::string> valid;
-    std::string failures;
-    std::size_t failed = 0;
+    std::vector<std::string> failures;
     for (const auto& topic : response.replica_election_results) {
         for (const auto& row : topic.partition_result) {
             const std::string name = fmt::format("{}-{}", topic.topic, row.partition_id);
@@ -146,10 +145,9 @@ std::size_t report(const kafka::ElectLeadersResponse& response, std::string_view
             } else if (code == ErrorCode::election_not_needed) {
                 valid.push_back(name);
             } else {
-                ++failed;
-                failures += fmt::format(
+                failures.push_back(fmt::format(
                     "Error completing leader election ({}) for partition: {}: {}: {}\n", type, name,
-                    java_exception(code), error_text(row.error_code, row.error_message));
+                    java_exception(code), error_text(row.error_code, row.error_message)));
             }
         }
     }
@@ -160,8 +158,9 @@ std::size_t report(const kafka::ElectLeadersResponse& response, std::string_view
     if (!valid.empty()) {
         fmt::print("Valid replica already elected for partitions {}\n", fmt::join(valid, ", "));
     }
-    fmt::print("{}", failures);
-    return failed;
+    fmt::print("{}", fmt::join(failures, ""));
+    return failures.empty() ? Status{}
+                            : invalid("{} replica(s) could not be elected", failures.size());
 }
 
 Status elect(AdminSession& session, const Options& options) {
@@ -171,10 +170,9 @@ Status elect(AdminSession& session, const Options& options) {
         return invalid("Cannot parse argument '{}' of option election-type", type);
     }
     const std::optional<PartitionSet> partitions = TRY(asked_partitions(options));
-    kafka::ElectLeadersRequest request;
+    kafka::ElectLeadersRequest request{.topic_partitions = std::nullopt,
+                                       .timeout_ms = kElectionMillis};
     request.election_type = static_cast<std::int8_t>(known - kElectionTypes.begin());
-    request.timeout_ms = kElectionMillis;
-    request.topic_partitions.reset();
     if (partitions) {
         auto& topics = request.topic_partitions.emplace();
         for (const kafka::TopicPartition& at : *partitions) {
@@ -198,8 +196,7 @@ Status elect(AdminSession& session, const Options& options) {
         fmt::print("Not authorized to perform leader election\n");
         return invalid("Not authorized to perform leader election");
     }
-    const std::size_t failed = report(*response, type);
-    return failed == 0 ? Status{} : invalid("{} replica(s) could not be elected", failed);
+    return report(*response, type);
 }
 
 OpenedSession open_for_election(const Options& options) {

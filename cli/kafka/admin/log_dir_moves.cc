@@ -31,10 +31,9 @@ kafka::AlterReplicaLogDirsRequest request_for(const ReplicaDirectories& wanted) 
     }
     kafka::AlterReplicaLogDirsRequest request;
     for (const auto& [path, topics] : directories) {
-        auto& row = request.dirs.emplace_back();
-        row.path = path;
+        request.dirs.push_back({.path = path});
         for (const auto& [topic, partitions] : topics) {
-            row.topics.push_back({topic, partitions});
+            request.dirs.back().topics.push_back({topic, partitions});
         }
     }
     return request;

@@ -144,10 +144,6 @@ class Reassigner {
     // Tools before Kafka 3.0 could ask ZooKeeper in the place of brokers.
     bool is_by_zookeeper() const { return !x_options.has("bootstrap-server"); }
 
-    Result<Reassignments> under_way() {
-        return fetch_reassignments(x_session.runner(), x_session.cluster());
-    }
-
     // The present replicas of the topics' partitions; topics that there are not are left out.
     Result<Assignments> present(const std::set<std::string>& topics) {
         Assignments found;
@@ -238,7 +234,7 @@ class Reassigner {
     }
 
     Status list() {
-        const Reassignments all = TRY(under_way());
+        const Reassignments all = TRY(x_session.reassignments());
         if (all.empty()) {
             fmt::print("No partition reassignments found.\n");
             return {};
@@ -257,7 +253,7 @@ class Reassigner {
 
     Status execute(const ReassignmentFile& file) {
         const Assignments proposed = TRY(assignments_of(file));
-        const Reassignments others = TRY(under_way());
+        const Reassignments others = TRY(x_session.reassignments());
         if (!others.empty() && !x_options.has("additional")) {
             return terse(
                 "Cannot execute because there is an existing partition assignment.  Use "
@@ -268,8 +264,10 @@ class Reassigner {
         const kafka::BrokerRacks living = TRY(brokers());
         Assignments now = TRY(known(topics_of(proposed)));
         std::erase_if(now, [&](const auto& entry) { return !proposed.contains(entry.first); });
+        std::vector<std::string> names;
         std::vector<std::string> missing;
         for (const auto& [partition, replicas] : proposed) {
+            names.push_back(partition.to_string());
             for (const std::int32_t id : replicas) {
                 if (!living.contains(id)) {
                     return invalid("Unknown broker id {}", id);
@@ -288,10 +286,6 @@ class Reassigner {
             to_json(now));
         TRY(throttle(file, proposed, now, others));
         TRY(alter({proposed.begin(), proposed.end()}, "Error reassigning partition(s):"));
-        std::vector<std::string> names;
-        for (const auto& [partition, replicas] : proposed) {
-            names.push_back(partition.to_string());
-        }
         fmt::print("Successfully started partition reassignment{} for {}\n",
                    names.size() == 1 ? "" : "s", fmt::join(names, ","));
         return file.directories.empty() ? Status{} : move_directories(file.directories);
@@ -334,14 +328,15 @@ class Reassigner {
             const ThrottledReplicas throttled =
                 throttled_replicas(moves_of(std::move(moves), proposed, now));
             for (const auto& [topic, leaders] : throttled.leaders) {
-                TRY(configure(kTopicResource, topic,
-                              {{kLeaderReplicas, leaders},
-                               {kFollowerReplicas, throttled.followers.at(topic)}}));
+                TRY(alter_configs(x_session, {"topics", topic},
+                                  {{kFollowerReplicas, kSetConfig, throttled.followers.at(topic)},
+                                   {kLeaderReplicas, kSetConfig, leaders}}));
             }
             for (const std::int32_t id : throttled.brokers) {
                 const std::string text = std::to_string(rate);
-                TRY(configure(kBrokerResource, std::to_string(id),
-                              {{kLeaderRate, text}, {kFollowerRate, text}}));
+                TRY(alter_configs(
+                    x_session, {"brokers", std::to_string(id)},
+                    {{kFollowerRate, kSetConfig, text}, {kLeaderRate, kSetConfig, text}}));
             }
             fmt::print("The inter-broker throttle limit was set to {} B/s\n", rate);
         }
@@ -351,8 +346,8 @@ class Reassigner {
                 moving.insert(replica.broker);
             }
             for (const std::int32_t id : moving) {
-                TRY(configure(kBrokerResource, std::to_string(id),
-                              {{kDirectoryRate, std::to_string(directory_rate)}}));
+                TRY(alter_configs(x_session, {"brokers", std::to_string(id)},
+                                  {{kDirectoryRate, kSetConfig, std::to_string(directory_rate)}}));
             }
             fmt::print("The replica-alter-dir throttle limit was set to {} B/s\n", directory_rate);
         }
@@ -364,22 +359,6 @@ class Reassigner {
     static constexpr const char* kLeaderRate = "leader.replication.throttled.rate";
     static constexpr const char* kFollowerRate = "follower.replication.throttled.rate";
     static constexpr const char* kDirectoryRate = "replica.alter.log.dirs.io.max.bytes.per.second";
-
-    // Without a value a setting is taken away.
-    Status configure(std::int8_t type, const std::string& name,
-                     const std::map<std::string, std::optional<std::string>>& settings) {
-        kafka::IncrementalAlterConfigsRequest request;
-        auto& resource = request.resources.emplace_back();
-        resource.resource_type = type;
-        resource.resource_name = name;
-        for (const auto& [key, value] : settings) {
-            resource.configs.push_back({key, value ? kSetConfig : kDeleteConfig, value});
-        }
-        const kafka::Target whom = type == kBrokerResource
-                                       ? kafka::Target(kafka::BrokerId(std::atoi(name.c_str())))
-                                       : kafka::Target(kafka::AnyBroker{});
-        return check_rows(TRY(x_session.ask(whom, std::move(request))).responses);
-    }
 
     // nullopt: back to where the partition came from.
     Status alter(const std::map<kafka::TopicPartition, std::optional<ReplicaIds>>& wanted,
@@ -416,7 +395,7 @@ class Reassigner {
                 "be incomplete.  Use --bootstrap-server instead for more accurate results.\n");
         }
         const Assignments targets(file.partitions.begin(), file.partitions.end());
-        const Reassignments moving = TRY(under_way());
+        const Reassignments moving = TRY(x_session.reassignments());
         const Assignments now = TRY(present(topics_of(targets)));
         fmt::print("Status of partition reassignment:\n");
         for (const auto& [partition, target] : targets) {
@@ -445,7 +424,7 @@ class Reassigner {
         const Assignments targets(file.partitions.begin(), file.partitions.end());
         std::map<kafka::TopicPartition, std::optional<ReplicaIds>> moving;
         std::vector<std::string> names;
-        for (const auto& [partition, row] : TRY(under_way())) {
+        for (const auto& [partition, row] : TRY(x_session.reassignments())) {
             if (targets.contains(partition)) {
                 moving[partition] = std::nullopt;
                 names.push_back(partition.to_string());
@@ -485,17 +464,18 @@ class Reassigner {
         fmt::print("Clearing broker-level throttles on broker{} {}\n", ids.size() == 1 ? "" : "s",
                    fmt::join(ids, ","));
         for (const std::int32_t id : ids) {
-            TRY(configure(kBrokerResource, std::to_string(id),
-                          {{kLeaderRate, std::nullopt},
-                           {kFollowerRate, std::nullopt},
-                           {kDirectoryRate, std::nullopt}}));
+            TRY(alter_configs(x_session, {"brokers", std::to_string(id)},
+                              {{kFollowerRate, kDeleteConfig, std::nullopt},
+                               {kLeaderRate, kDeleteConfig, std::nullopt},
+                               {kDirectoryRate, kDeleteConfig, std::nullopt}}));
         }
         const std::set<std::string> topics = topics_of(targets);
         fmt::print("Clearing topic-level throttles on topic{} {}\n", topics.size() == 1 ? "" : "s",
                    fmt::join(topics, ","));
         for (const std::string& topic : topics) {
-            TRY(configure(kTopicResource, topic,
-                          {{kLeaderReplicas, std::nullopt}, {kFollowerReplicas, std::nullopt}}));
+            TRY(alter_configs(x_session, {"topics", topic},
+                              {{kFollowerReplicas, kDeleteConfig, std::nullopt},
+                               {kLeaderReplicas, kDeleteConfig, std::nullopt}}));
         }
         return {};
     }

@@ -189,8 +189,7 @@ class OffsetPlanner {
              {{.partition_index = partition.partition.value(), .timestamp = kLatestTimestamp}}});
         const auto response =
             TRY(x_session.ask_since(kFirstListWithIsolation, kafka::LeaderOf{partition}, request));
-        if (response.topics.empty() || response.topics[0].partitions.empty() ||
-            response.topics[0].partitions[0].error_code != 0) {
+        if (partition_error(response) != kafka::ErrorCode::none) {
             return fail(Errc::conflict, fmt::format("{}: the leader gave no last stable offset",
                                                     partition.to_string()));
         }
@@ -434,10 +433,9 @@ class Resetter {
         const std::set<std::string> distinct(topics.begin(), topics.end());
         kafka::DeleteTopicsRequest request{.timeout_ms = kDeleteMillis};
         request.topic_names.assign(distinct.begin(), distinct.end());
-        AdminSession::Plan<kafka::DeleteTopicsRequest> plan;
-        plan.versions.greatest = kLastDeleteWithNames;
-        plan.error_of = controller_error;
-        const auto response = TRY(x_session.ask(kafka::TheController{}, std::move(request), plan));
+        const auto response = TRY(
+            x_session.ask(kafka::TheController{}, request,
+                          {.versions = {0, kLastDeleteWithNames}, .error_of = controller_error}));
         Status deleted;
         for (const auto& topic : response.responses) {
             if (topic.error_code != 0) {

@@ -212,24 +212,18 @@ Result<std::pair<std::string, std::string>> parse_setting(const std::string& tex
 
 Result<std::optional<std::int32_t>> partitions_of(const Options& options) {
     const auto given = TRY(options.number("partitions", -INT32_MAX, INT32_MAX));
-    if (!given) {
-        return std::optional<std::int32_t>{};
-    }
-    if (options.has("create") && *given < 1) {
+    if (given && options.has("create") && *given < 1) {
         return invalid("The partitions must be greater than 0");
     }
-    return std::optional(static_cast<std::int32_t>(*given));
+    return given ? std::optional(static_cast<std::int32_t>(*given)) : std::nullopt;
 }
 
 Result<std::optional<std::int16_t>> replication_factor_of(const Options& options) {
     const auto given = TRY(options.number("replication-factor", -INT32_MAX, INT32_MAX));
-    if (!given) {
-        return std::optional<std::int16_t>{};
-    }
-    if (*given < 1 || *given > INT16_MAX) {
+    if (given && (*given < 1 || *given > INT16_MAX)) {
         return invalid("The replication factor must be between 1 and {} inclusive", INT16_MAX);
     }
-    return std::optional(static_cast<std::int16_t>(*given));
+    return given ? std::optional(static_cast<std::int16_t>(*given)) : std::nullopt;
 }
 
 }  // namespace millrace::cli

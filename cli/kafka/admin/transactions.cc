@@ -93,24 +93,15 @@ Result<kafka::BrokerId> named_broker(const Options& options) {
         static_cast<std::int32_t>(TRY(options.number("broker-id", 0, INT32_MAX)).value_or(-1)));
 }
 
-// The error of a response about one partition.
-template <class Topics>
-ErrorCode partition_error(const Topics& topics) {
-    return topics.empty() || topics[0].partitions.empty()
-               ? ErrorCode::unknown_server_error
-               : kafka::top_error(topics[0].partitions[0]);
-}
-
 Result<Producers> producers_of(AdminSession& session, const Options& options,
                                const TopicPartition& at) {
     const kafka::BrokerId broker = TRY(named_broker(options));
     kafka::DescribeProducersRequest request;
     request.topics.push_back({at.topic, {at.partition.value()}});
-    const auto error_of = [](const auto& answer) { return partition_error(answer.topics); };
     const kafka::Target whom =
         broker == kafka::kNoBroker ? kafka::Target(kafka::LeaderOf{at}) : broker;
-    const auto response = TRY(session.ask(whom, request, {.error_of = error_of}));
-    TRY(succeeded(error_of(response), "describe producers for partition " + at.to_string()));
+    const auto response = TRY(session.ask(whom, request, {.error_of = partition_error}));
+    TRY(succeeded(partition_error(response), "describe producers for partition " + at.to_string()));
     return response.topics[0].partitions[0].active_producers;
 }
 
@@ -215,8 +206,7 @@ Result<std::vector<TopicPartition>> partitions_to_search(AdminSession& session,
         }
         return session.partitions_of({*only});
     }
-    kafka::MetadataRequest everything;
-    everything.topics.reset();
+    const kafka::MetadataRequest everything{.topics = std::nullopt};
     const auto metadata = TRY(session.ask(kafka::AnyBroker{}, everything));
     std::vector<TopicPartition> found;
     for (const auto& topic : metadata.topics) {
@@ -303,7 +293,7 @@ Result<Table> abort_transaction(AdminSession& session, const Options& options) {
                                .coordinator_epoch = std::max(producer.coordinator_epoch, 0)});
     const auto error_of = [](const kafka::WriteTxnMarkersResponse& answer) {
         return answer.markers.empty() ? ErrorCode::unknown_server_error
-                                      : partition_error(answer.markers[0].topics);
+                                      : partition_error(answer.markers[0]);
     };
     const auto response = TRY(session.ask(kafka::LeaderOf{at}, request, {.error_of = error_of}));
     TRY(succeeded(error_of(response), "abort the transaction on " + at.to_string()));

@@ -19,18 +19,11 @@ constexpr std::int16_t kLastWithOneCoordinator = 3;
 constexpr Duration kBrokersKnown = 10s;
 constexpr Duration kBrokersPause = 50ms;
 
-kafka::ErrorCode error_of(const kafka::ListOffsetsResponse& response) {
-    if (response.topics.empty() || response.topics.front().partitions.empty()) {
-        return kafka::ErrorCode::unknown_server_error;
-    }
-    return kafka::error_from_wire(response.topics.front().partitions.front().error_code);
-}
-
 Result<FoundOffset> read_offset(const Result<kafka::ListOffsetsResponse>& response) {
     if (!response) {
         return fail(response.error());
     }
-    const kafka::ErrorCode code = error_of(*response);
+    const kafka::ErrorCode code = partition_error(*response);
     if (code != kafka::ErrorCode::none) {
         return fail(Errc::invalid_argument, std::string(kafka::message_of(code)));
     }
@@ -90,6 +83,22 @@ Result<std::map<kafka::BrokerId, runtime::Endpoint>> AdminSession::brokers() {
     }
 }
 
+Result<Reassignments> AdminSession::reassignments() {
+    const kafka::ListPartitionReassignmentsRequest request{.topics = std::nullopt};
+    const auto response = TRY(ask(kafka::TheController{}, request));
+    if (response.error_code != 0) {
+        return fail(Errc::invalid_argument,
+                    error_text(response.error_code, response.error_message));
+    }
+    Reassignments found;
+    for (const auto& topic : response.topics) {
+        for (const auto& partition : topic.partitions) {
+            found[{topic.name, kafka::PartitionId(partition.partition_index)}] = partition;
+        }
+    }
+    return found;
+}
+
 Result<std::string> AdminSession::coordinator(const std::string& group) {
     const auto found = TRY(ask(kafka::AnyBroker{}, kafka::FindCoordinatorRequest{.key = group},
                                {.versions = {0, kLastWithOneCoordinator}}));
@@ -126,7 +135,7 @@ Offsets AdminSession::offsets(const std::vector<kafka::TopicPartition>& partitio
              {{.partition_index = partition.partition.value(), .timestamp = timestamp}}});
         Plan<kafka::ListOffsetsRequest> plan;
         plan.versions.least = least_version(timestamp);
-        plan.error_of = error_of;
+        plan.error_of = partition_error;
         x_cluster->call<kafka::ListOffsetsRequest>(
             kafka::LeaderOf{partition}, std::move(request),
             [&, partition](const Result<kafka::ListOffsetsResponse>& response) {

@@ -23,6 +23,18 @@ struct FoundOffset {
 };
 using Offsets = std::map<kafka::TopicPartition, Result<FoundOffset>>;
 
+// Partitions on their way to other brokers, as the controller knows them.
+using Reassignments =
+    std::map<kafka::TopicPartition, kafka::ListPartitionReassignmentsResponse::Topic::Partition>;
+
+// The error of a response, or of a part of one, whose `topics` hold one partition.
+template <class Response>
+kafka::ErrorCode partition_error(const Response& response) {
+    return response.topics.empty() || response.topics[0].partitions.empty()
+               ? kafka::ErrorCode::unknown_server_error
+               : kafka::top_error(response.topics[0].partitions[0]);
+}
+
 class AdminSession {
  public:
     // By --bootstrap-server, or the brokers that --zookeeper knows, and the file of --command-config or --admin.config. call_time: of one question with its retries, instead of what the
@@ -67,6 +79,7 @@ class AdminSession {
 
     // Brokers by id, after a look at the metadata. Errors: as the cluster's.
     Result<std::map<kafka::BrokerId, runtime::Endpoint>> brokers();
+    Result<Reassignments> reassignments();
     // "host:port  (id)" of the broker that keeps the group.
     Result<std::string> coordinator(const std::string& group);
     // Partitions of the topics, sorted. Errors: not_found with the first topic there is not.

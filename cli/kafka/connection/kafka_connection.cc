@@ -110,27 +110,6 @@ Result<kafka::MetadataResponse> fetch_metadata(EventRunner& runner, kafka::Clust
     });
 }
 
-Result<Reassignments> fetch_reassignments(EventRunner& runner, kafka::ClusterClient& cluster) {
-    kafka::ListPartitionReassignmentsRequest request;
-    request.topics.reset();
-    const auto response =
-        TRY(runner.await<Result<kafka::ListPartitionReassignmentsResponse>>([&](auto then) {
-            cluster.call<kafka::ListPartitionReassignmentsRequest>(
-                kafka::TheController{}, std::move(request), std::move(then));
-        }));
-    if (response.error_code != 0) {
-        return fail(Errc::invalid_argument,
-                    error_text(response.error_code, response.error_message));
-    }
-    Reassignments found;
-    for (const auto& topic : response.topics) {
-        for (const auto& partition : topic.partitions) {
-            found[{topic.name, kafka::PartitionId(partition.partition_index)}] = partition;
-        }
-    }
-    return found;
-}
-
 std::string error_text(std::int16_t code, const std::optional<std::string>& message) {
     if (message && !message->empty()) {
         return *message;

@@ -1,7 +1,6 @@
 // How the Kafka tools reach a cluster.
 #pragma once
 
-#include <map>
 #include <span>
 #include <string>
 #include <string_view>
@@ -27,11 +26,6 @@ Result<kafka::ClusterClientOptions> cluster_options(const Config& properties);
 // The metadata of the topics, of all when names is empty. Errors of single topics stand in the answer.
 Result<kafka::MetadataResponse> fetch_metadata(EventRunner& runner, kafka::ClusterClient& cluster,
                                                const std::vector<std::string>& names);
-
-// Partitions on their way to other brokers, as the controller knows them.
-using Reassignments =
-    std::map<kafka::TopicPartition, kafka::ListPartitionReassignmentsResponse::Topic::Partition>;
-Result<Reassignments> fetch_reassignments(EventRunner& runner, kafka::ClusterClient& cluster);
 
 // The message of a response, or the sentence that belongs to the code.
 std::string error_text(std::int16_t code, const std::optional<std::string>& message);
