@@ -11,7 +11,6 @@
 #include "cli/kafka/admin/config_entities.h"
 #include "cli/kafka/admin/scram_users.h"
 #include "cli/kafka/admin/stored_configs.h"
-#include "cli/kafka/records/record_printer.h"
 #include "lib/base/java_values.h"
 #include "lib/base/properties.h"
 #include "lib/kafka/configs.h"
@@ -186,7 +185,7 @@ Status describe_quotas(AdminSession& session, const std::vector<ConfigEntity>& e
         std::multimap<std::uint32_t, std::string> by_bucket;
         for (const auto& value : entry.values) {
             by_bucket.emplace(hash_bucket(value.key, entry.values.size()),
-                              fmt::format("{}={}", value.key, java_real(value.value)));
+                              fmt::format("{}={}", value.key, java::to_text(value.value)));
         }
         std::string values;
         for (const auto& [bucket, value] : by_bucket) {

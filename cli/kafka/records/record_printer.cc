@@ -122,10 +122,6 @@ Status append_headers(std::string& out, const RecordFormat& format, const kafka:
 
 }  // namespace
 
-std::string java_real(double number) {
-    return java::to_text(number);
-}
-
 Status set_formatter(RecordFormat& format, std::string_view class_name) {
     struct Row {
         std::string_view name;

@@ -46,9 +46,6 @@ Status set_formatter(RecordFormat& format, std::string_view class_name);
 // either and leaves out, unsupported for a deserializer that is none of Kafka's for single values.
 Status set_property(RecordFormat& format, std::string_view name, std::string_view value);
 
-// Double.toString.
-std::string java_real(double number);
-
 // Appends the record with its line end; nothing at all when no part of it is printed. Errors: malformed when a key or a value
 // is not as long as its type.
 Status append_record(std::string& out, const RecordFormat& format, std::int32_t partition,
