@@ -26,7 +26,7 @@ struct Invocation {
 };
 
 // A command returns its exit code, or an error that is then reported as `failure` does.
-int kafka_topics(const Invocation& invocation);
+Result<int> kafka_topics(const Invocation& invocation);
 int console_producer(const Invocation& invocation);
 int console_consumer(const Invocation& invocation);
 int consumer_groups(const Invocation& invocation);

@@ -115,9 +115,8 @@ class Znodes final : public AclBackend {
     }
 
     zk::Answer<zk::NodeData> read(const ResourcePattern& pattern) {
-        return x_session.ask<zk::NodeData>([&](zk::Client& client, auto then) {
-            client.get_data(acl::path_of(pattern), {}, std::move(then));
-        });
+        return x_session.call<zk::NodeData>(&zk::Client::get_data, acl::path_of(pattern),
+                                            zk::Watcher{});
     }
 
     Result<std::vector<ResourcePattern>> patterns_of(const AclFilter& filter) {
@@ -138,10 +137,9 @@ class Znodes final : public AclBackend {
 
     Status create_folders() {
         for (const std::string& folder : acl::all_folders()) {
-            const auto created = x_session.ask<zk::Created>([&](zk::Client& client, auto then) {
-                client.create_without_data(folder, zk::open_acl(), zk::CreateMode::persistent,
-                                           std::move(then));
-            });
+            const auto created =
+                x_session.call<zk::Created>(&zk::Client::create_without_data, folder,
+                                            zk::open_acl(), zk::CreateMode::persistent);
             if (created.error != zk::ErrorCode::node_exists) {
                 TRY(status_of(created, folder));
             }
@@ -158,8 +156,7 @@ class Znodes final : public AclBackend {
             if (write.ops.empty()) {
                 return {};
             }
-            written = x_session.ask<zk::MultiResults>(
-                [&](zk::Client& client, auto then) { client.multi(write.ops, std::move(then)); });
+            written = x_session.call<zk::MultiResults>(&zk::Client::multi, write.ops);
             if (!acl::is_worth_retrying(written.error)) {
                 break;
             }

@@ -170,16 +170,6 @@ Result<Reassignments> moves_of(TopicCommand& command) {
     return !moves && moves.error().code == Errc::unsupported ? Reassignments{} : std::move(moves);
 }
 
-void show_move(PartitionState& partition, const std::string& topic, const Reassignments& moves) {
-    const auto move = moves.find({topic, kafka::PartitionId(partition.id)});
-    // It may have arrived since the metadata were asked for, or before.
-    if (move != moves.end() && move->second.replicas == partition.replicas) {
-        partition.is_reassigned = true;
-        partition.adding = move->second.adding_replicas;
-        partition.removing = move->second.removing_replicas;
-    }
-}
-
 TopicState state_of(const kafka::MetadataResponse::Topic& topic, const TopicSettings& settings,
                     const Reassignments& moves) {
     TopicState state{
@@ -189,7 +179,13 @@ TopicState state_of(const kafka::MetadataResponse::Topic& topic, const TopicSett
                                     .leader = partition.leader_id,
                                     .replicas = partition.replica_nodes,
                                     .isr = partition.isr_nodes});
-        show_move(state.partitions.back(), state.name, moves);
+        const auto move = moves.find({state.name, kafka::PartitionId(partition.partition_index)});
+        // The partition may have arrived since the metadata were asked for, or before.
+        if (move != moves.end() && move->second.replicas == partition.replica_nodes) {
+            state.partitions.back().is_reassigned = true;
+            state.partitions.back().adding = move->second.adding_replicas;
+            state.partitions.back().removing = move->second.removing_replicas;
+        }
     }
     std::ranges::sort(state.partitions, {}, &PartitionState::id);
     return state;
@@ -326,7 +322,7 @@ Status run_topic_action(TopicCommand& command) {
 
 }  // namespace
 
-int kafka_topics(const Invocation& invocation) {
+Result<int> kafka_topics(const Invocation& invocation) {
     const auto options = read_options(kTopicsUsage, invocation);
     if (!options) {
         return options.error();
@@ -334,14 +330,9 @@ int kafka_topics(const Invocation& invocation) {
     if (const auto message = topics_misuse(*options)) {
         return misuse_error(invocation, *message);
     }
-    std::string bootstrap = options->text_or("bootstrap-server", "");
-    if (const auto zookeeper = options->text("zookeeper")) {
-        auto brokers = brokers_of_zookeeper(*zookeeper);
-        if (!brokers) {
-            return failure(invocation, brokers.error().message);
-        }
-        bootstrap = std::move(*brokers);
-    }
+    const auto zookeeper = options->text("zookeeper");
+    const std::string bootstrap = zookeeper ? TRY(brokers_of_zookeeper(*zookeeper))
+                                            : options->text_or("bootstrap-server", "");
     const auto session = AdminSession::open(bootstrap, options->text_or("command-config", ""));
     if (!session) {
         return refusal(invocation, session.error());

@@ -79,8 +79,7 @@ Result<std::vector<Place>> places_of(ZkSession& session, std::vector<ConfigEntit
 Result<controller::ConfigWrite> read_stored(ZkSession& session, const Place& place) {
     controller::ConfigWrite stored{.entity = place.path, .config = {}, .version = {}};
     const std::string path = controller::paths::config(stored.entity);
-    const auto answer = session.ask<zk::NodeData>(
-        [&](zk::Client& client, auto then) { client.get_data(path, {}, std::move(then)); });
+    const auto answer = session.call<zk::NodeData>(&zk::Client::get_data, path, zk::Watcher{});
     if (answer.error != zk::ErrorCode::no_node) {
         TRY(status_of(answer, path));
         stored.config = TRY(controller::decode_config(answer.value.data));
@@ -110,10 +109,8 @@ Status make_parents(ZkSession& session, const Place& place) {
     }
     folders.push_back(controller::paths::config("changes"));
     for (const std::string& path : folders) {
-        const auto made = session.ask<zk::Created>([&](zk::Client& client, auto then) {
-            client.create_without_data(path, zk::open_acl(), zk::CreateMode::persistent,
-                                       std::move(then));
-        });
+        const auto made = session.call<zk::Created>(&zk::Client::create_without_data, path,
+                                                    zk::open_acl(), zk::CreateMode::persistent);
         if (made.error == zk::ErrorCode::no_node) {
             return fail(Errc::not_found,
                         "the chroot of --zookeeper does not exist; create it with "
@@ -222,9 +219,8 @@ Status alter_stored_configs(ZkSession& session, const std::vector<ConfigEntity>&
         for (const auto& [key, value] : added) {
             write.config[key] = value;
         }
-        const auto written = session.ask<zk::MultiResults>([&](zk::Client& client, auto then) {
-            client.multi(controller::config_ops(write), std::move(then));
-        });
+        const auto written =
+            session.call<zk::MultiResults>(&zk::Client::multi, controller::config_ops(write));
         const bool was_outrun = written.error == zk::ErrorCode::bad_version ||
                                 written.error == zk::ErrorCode::node_exists;
         if (!was_outrun || attempt == kWriteAttemptsMax) {

@@ -52,9 +52,8 @@ Result<std::string> brokers_of_zookeeper(const std::string& servers) {
     const auto brokers = children_of(session, ids);
     std::vector<std::string> addresses;
     for (const std::string& id : brokers.value.names) {
-        const auto broker = session.ask<zk::NodeData>([&](zk::Client& client, auto then) {
-            client.get_data(ids + "/" + id, {}, std::move(then));
-        });
+        const auto broker =
+            session.call<zk::NodeData>(&zk::Client::get_data, ids + "/" + id, zk::Watcher{});
         if (auto address = plain_address(as_text(broker.value.data))) {
             addresses.push_back(std::move(*address));
         }
