@@ -106,9 +106,10 @@ Status set_bounds(LogState& state, const LoadHints& hints) {
 // since, the segment and its indexes need not be opened.
 // A copy can have any modification times, so a folder that needed tidying or repair is not trusted.
 bool ends_at_snapshot(const LogState& state, const LoadHints& hints, const FolderContent& content) {
+    const std::int64_t lowest_end = state.active().base_offset() + (state.active().size() > 0);
     return hints.is_untouched && !state.flushing.folder_dirty && !state.snapshots.empty() &&
            state.snapshots.rbegin()->first == hints.recovery_point &&
-           state.active().base_offset() <= hints.recovery_point &&
+           lowest_end <= hints.recovery_point &&
            state.active().modified_millis() <= content.newest_snapshot.modified_millis;
 }
 

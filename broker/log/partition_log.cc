@@ -455,6 +455,8 @@ void PartitionLog::invariants() const {
     CHECK(state.cleaned_to.value_or(0) <= state.log_end);
     CHECK(state.written_end <= state.log_end);
     CHECK(state.segments.rbegin()->first <= state.log_end);
+    // Otherwise a roll would replace the file.
+    CHECK(state.active().size() == 0 || state.active().base_offset() < state.log_end);
     CHECK(state.segments.begin()->first <= state.log_start);
     for (const auto& [base_offset, segment] : state.segments) {
         CHECK(segment->base_offset() == base_offset);

@@ -76,7 +76,9 @@ Result<Cut> find_cut(LogState& state, SegmentMap::iterator at, std::int64_t end_
     TRY(segment.ensure_indexes(state.config.index_interval_bytes));
     const BatchSearch found = TRY(segment.search(end_offset, state.end_of_segment(at)));
     if (found.place) {
-        return Cut{found.place->position, std::min(end_offset, found.place->header.base_offset)};
+        const std::int64_t end = std::min(end_offset, found.place->header.base_offset);
+        // Damaged bytes before the first offset of the segment hold no record.
+        return Cut{end == at->first ? 0 : found.place->position, end};
     }
     if (!found.fault || end_offset == state.end_of_segment(at)) {
         return Cut{segment.size(), end_offset};

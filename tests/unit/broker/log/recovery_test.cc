@@ -181,6 +181,26 @@ TEST_CASE("Damage that only batches with wrong offsets follow is set aside with 
     REQUIRE(read_all(world, *log, 0).size() == make_batch().size());
 }
 
+TEST_CASE("A cut into the first batch of a segment takes the damage before it too") {
+    World world;
+    world.files.put(kFirstLog, Bytes(100, std::byte{0x5a}));
+    append_bytes(world, "00000000000000000000.log", make_batch({.records = 2}));
+    const auto log = world.open(small_segments(), {.recovery_point = 2});
+    REQUIRE(log->log_end_offset() == 2);
+    REQUIRE(log->truncate_to(1));
+    REQUIRE(log->log_end_offset() == 0);
+    REQUIRE(log->size_bytes() == 0);
+}
+
+TEST_CASE("A last segment with records does not end at the snapshot of its base offset") {
+    World world;
+    put_golden(world);
+    REQUIRE(world.files.remove(kFolder + "00000000000000000030.snapshot"));
+    const auto log =
+        world.open(small_segments(), {.clean = true, .recovery_point = 20, .is_untouched = true});
+    REQUIRE(log->log_end_offset() == 30);
+}
+
 TEST_CASE("Missing indexes are built again") {
     World world;
     put_golden(world);
