@@ -1,5 +1,6 @@
 # These commands wait for servers and for people, and the image counts every byte, so they are optimized for size. -Os itself would
 # not match the shared precompiled headers.
+set(MILLRACE_OPTIMISATION millrace_lightly_optimised)
 add_compile_options("SHELL:-mllvm -inline-threshold=5" "SHELL:-mllvm -force-attribute=optsize"
   -fno-unroll-loops -fno-vectorize -fno-slp-vectorize)
 

@@ -2,6 +2,7 @@
 # (lib/base -> lib_base). Every *.cc directly in the folder belongs to it. LINK is the list of modules whose headers it may
 # include. It is the only declaration of the layers: tests/tidy reads it and checks the #include lines against it. PRIVATE_LINK is for
 # third-party libraries used in .cc only. ALONE names files that stay out of the unity build, because they have flags of their own.
+# A product may set MILLRACE_OPTIMISATION to a library of options from toolchain.cmake.
 function(millrace_module)
   cmake_parse_arguments(ARG "" "" "LINK;PRIVATE_LINK;ALONE" ${ARGN})
   file(RELATIVE_PATH path ${CMAKE_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR})
@@ -12,7 +13,7 @@ function(millrace_module)
   list(REMOVE_ITEM sources "" ${ARG_ALONE})
   add_library(${target} STATIC ${ARG_ALONE})
   millrace_sources(${target} ${sources})
-  target_link_libraries(${target} PUBLIC millrace_flags fmt::fmt ${ARG_LINK} PRIVATE ${ARG_PRIVATE_LINK})
+  target_link_libraries(${target} PUBLIC millrace_flags fmt::fmt ${ARG_LINK} PRIVATE ${ARG_PRIVATE_LINK} ${MILLRACE_OPTIMISATION})
   millrace_precompiled(${target})
 endfunction()
 
@@ -20,7 +21,7 @@ endfunction()
 function(millrace_binary name)
   cmake_parse_arguments(ARG "" "" "LINK;PRIVATE_LINK" ${ARGN})
   add_executable(${name} ${CMAKE_CURRENT_SOURCE_DIR}/main.cc)
-  target_link_libraries(${name} PRIVATE millrace_flags fmt::fmt ${ARG_LINK} ${ARG_PRIVATE_LINK})
+  target_link_libraries(${name} PRIVATE millrace_flags fmt::fmt ${ARG_LINK} ${ARG_PRIVATE_LINK} millrace_lightly_optimised)
   if(MILLRACE_FLAVOUR STREQUAL "release")
     target_link_libraries(${name} PRIVATE PkgConfig::jemalloc)
   endif()

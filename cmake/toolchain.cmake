@@ -37,17 +37,27 @@ else()
   message(FATAL_ERROR "MILLRACE_FLAVOUR is ${MILLRACE_FLAVOUR}; it must be release, asan, tsan or fuzz")
 endif()
 
+# For code that waits for servers and for people, or that runs once at the start: it is optimized less, and compiles about a quarter
+# faster. Its stack traces have the names of functions and no line numbers. Linked last, this overrides the flavour's options.
+add_library(millrace_lightly_optimised INTERFACE)
+if(MILLRACE_FLAVOUR STREQUAL "release")
+  target_compile_options(millrace_lightly_optimised INTERFACE -O1 -g0 "SHELL:-mllvm -inline-threshold=5")
+endif()
+
 # The code of a unit test runs once, so optimising it takes longer than it saves. Linked last, this overrides the flavour's level.
 add_library(millrace_unoptimised INTERFACE)
 target_compile_options(millrace_unoptimised INTERFACE -O0)
 
+# The compiler spends a tenth of its time on allocations and page faults, which jemalloc with huge pages saves.
+find_library(JEMALLOC jemalloc REQUIRED)
+set(CMAKE_CXX_COMPILER_LAUNCHER env LD_PRELOAD=${JEMALLOC} MALLOC_CONF=thp:always,dirty_decay_ms:-1)
+
 # ccache, when present, also across clones in other folders: paths below the checkout are made relative, and precompiled headers
-# are compared by the checksum of their text (millrace_precompiled_owner).
+# are compared by the checksum of their text (millrace_precompiled_owner). Its depend mode saves a run of the preprocessor.
 set(CMAKE_CXX_COMPILE_OPTIONS_USE_PCH -include-pch <PCH_FILE>)
 find_program(CCACHE ccache)
 if(CCACHE)
-  set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env
-    CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_NOHASHDIR=1 CCACHE_PCH_EXTSUM=1
+  list(APPEND CMAKE_CXX_COMPILER_LAUNCHER CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_NOHASHDIR=1 CCACHE_PCH_EXTSUM=1 CCACHE_DEPEND=1
     CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime ${CCACHE})
 endif()
 set(CMAKE_PCH_INSTANTIATE_TEMPLATES ON)

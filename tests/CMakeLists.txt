@@ -65,7 +65,7 @@ millrace_unit_test(cli FOLDERS cli LINK tests_support cli_container)
 set_tests_properties(unit/lib_runtime unit/lib_tls unit/broker_server PROPERTIES LABELS threads)
 
 add_executable(operator_api_server support/api_server_main.cc)
-target_link_libraries(operator_api_server PRIVATE operator_local lib_runtime)
+target_link_libraries(operator_api_server PRIVATE operator_local lib_runtime millrace_lightly_optimised)
 add_executable(runtime_echo bench/runtime_echo.cc)
 target_link_libraries(runtime_echo PRIVATE lib_runtime PkgConfig::jemalloc)
 set_target_properties(operator_api_server runtime_echo PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)

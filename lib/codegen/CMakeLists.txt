@@ -1,8 +1,10 @@
-millrace_module(LINK lib_base)
+millrace_module(LINK lib_base PRIVATE_LINK millrace_lightly_optimised)
 
 # The tool runs on the building machine only; it is not installed and lies outside bin.
 add_executable(millrace_codegen main.cc)
-target_link_libraries(millrace_codegen PRIVATE millrace_flags fmt::fmt lib_codegen)
+target_link_libraries(millrace_codegen PRIVATE millrace_flags fmt::fmt lib_codegen millrace_lightly_optimised)
+millrace_precompiled(millrace_codegen)
+target_compile_options(millrace_codegen PRIVATE -fPIC)
 set_target_properties(millrace_codegen PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tools)
 
 # millrace_schemas(files… [API_TABLE stem]) adds the codecs of the schemas to the library that millrace_module has made for this folder.
@@ -37,7 +39,7 @@ function(millrace_schemas)
   millrace_sources(${target} ${sources})
   add_library(${target}_samples STATIC EXCLUDE_FROM_ALL ${out}/${path}/samples.h)
   millrace_sources(${target}_samples ${samples})
-  target_link_libraries(${target}_samples PUBLIC millrace_flags fmt::fmt ${target})
+  target_link_libraries(${target}_samples PUBLIC millrace_flags fmt::fmt ${target} PRIVATE millrace_lightly_optimised)
   millrace_precompiled(${target}_samples)
   # One command makes the files of both libraries; it must not run twice at the same time.
   add_dependencies(${target}_samples ${target})

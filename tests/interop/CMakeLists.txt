@@ -8,7 +8,7 @@ foreach(program rdkafka_load rdkafka_check)
   target_link_libraries(${program} PRIVATE millrace_flags fmt::fmt PkgConfig::rdkafkapp)
 endforeach()
 add_executable(api_sweep ${CMAKE_SOURCE_DIR}/tests/support/api_sweep.cc)
-target_link_libraries(api_sweep PRIVATE millrace_flags fmt::fmt lib_kafka lib_kafka_samples)
+target_link_libraries(api_sweep PRIVATE millrace_flags fmt::fmt lib_kafka lib_kafka_samples millrace_lightly_optimised)
 foreach(program rdkafka_load rdkafka_check api_sweep)
   # As the shared precompiled headers are built.
   target_compile_options(${program} PRIVATE -fPIC)
