@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Runs the two commands of the README on a machine that has nothing but Debian 12's base packages and make: a chroot made for it,
 # with a clone of this checkout's HEAD. Needs root and debootstrap. Usage: fresh_machine.sh [TARGET…] (default: run test)
-# With both targets it then checks the figures of the build (docs/performance.md) and `make install`.
+# With both targets it then checks the figures of the build (docs/performance.md) and the three ways to install.
 # FRESH_DIR is where the chroot is made (default build/fresh). FRESH_CCACHE names a compiler cache to lend it (default: none).
 set -euo pipefail
 cd "$(dirname "$0")/../.."
@@ -30,9 +30,10 @@ cp -r /etc/apt/sources.list.d /etc/apt/apt.conf.d "$root/etc/apt/"
 cp -L /etc/resolv.conf "$root/etc/resolv.conf"
 cp /etc/hosts "$root/etc/hosts"
 cp -L /etc/ssl/certs/ca-certificates.crt "$root/etc/ssl/certs/ca-certificates.crt"
-for config in /etc/pip.conf /root/.m2; do
-  [ ! -e "$config" ] || cp -rL "$config" "$root$config"
+for config in /usr/local/share/ca-certificates /etc/pip.conf /root/.m2/settings.xml; do
+  [ ! -e "$config" ] || cp -rL --parents "$config" "$root"
 done
+chroot "$root" update-ca-certificates >>"$dir/debootstrap.log" 2>&1
 # A mount of its own, as the root of a machine is: the tests make machines inside this one.
 mount --bind "$root" "$root"
 mount -t proc proc "$root/proc"
@@ -72,9 +73,14 @@ one_line=$((SECONDS - began))
 
 echo "Installing, and running without the checkout"
 inside git -C millrace checkout -q .
-inside make -C millrace install PREFIX=/opt/installed
+inside make -C millrace install dist deb PREFIX=/opt/installed
+inside sh -ec 'dpkg -i millrace/build/millrace_*.deb; mkdir /opt/unpacked
+  tar -C /opt/unpacked --strip-components=1 -xf millrace/build/millrace-*.tar.gz'
 rm -rf "$root/root/millrace"
-inside /opt/installed/bin/millrace up --demo --dir /root/up
+for prefix in /opt/installed /opt/unpacked /usr; do
+  inside "$prefix/bin/millrace" up --demo --dir "/root/up-${prefix##*/}"
+  inside timeout --preserve-status 5 "$prefix/bin/millrace" dev --fresh | grep Ready
+done
 
 missed=0
 figure() {  # what, the value, its limit
