@@ -318,6 +318,7 @@ std::string collection_path(const ResourceType& type, const std::string& name_sp
 std::string object_path(const ResourceType& type, const ObjectName& name, Subresource subresource) {
     // In the order of Subresource.
     constexpr std::array<std::string_view, 4> kSuffixes{"", "/status", "/scale", "/resize"};
+    static_assert(kSuffixes.size() == static_cast<std::size_t>(Subresource::resize) + 1);
     return fmt::format("{}/{}{}", collection_path(type, name.name_space), name.name,
                        kSuffixes.at(static_cast<std::size_t>(subresource)));
 }

@@ -34,6 +34,7 @@ Result<WatchEvent> WatchDecoder::take_line(std::string_view line) {
     }
     // In the order of WatchEventKind.
     constexpr std::array<std::string_view, 4> kTypes{"ADDED", "MODIFIED", "DELETED", "BOOKMARK"};
+    static_assert(kTypes.size() == static_cast<std::size_t>(WatchEventKind::bookmark) + 1);
     const auto found = std::ranges::find(kTypes, type);
     if (found == kTypes.end()) {
         return fail(Errc::malformed, fmt::format("unknown type of watch event '{}'", type));

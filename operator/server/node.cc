@@ -188,6 +188,7 @@ void Node::run(const std::string& text) {
     // In the order of Subject.
     constexpr std::array kPasses{run_ensemble_pass, run_cluster_pass,   run_topic_pass,
                                  run_user_pass,     run_rebalance_pass, run_drift_pass};
+    static_assert(kPasses.size() == static_cast<std::size_t>(Subject::drift) + 1);
     kPasses.at(static_cast<std::size_t>(key->subject))(x_world, key->name, std::move(done));
 }
 
