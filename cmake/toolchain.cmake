@@ -53,11 +53,11 @@ find_library(JEMALLOC jemalloc REQUIRED)
 set(CMAKE_CXX_COMPILER_LAUNCHER env LD_PRELOAD=${JEMALLOC} MALLOC_CONF=thp:always,dirty_decay_ms:-1)
 
 # ccache, when present, also across clones in other folders: paths below the checkout are made relative, and precompiled headers
-# are compared by the checksum of their text (millrace_precompiled_owner). Its depend mode saves a run of the preprocessor.
+# are compared by the checksum of their text (millrace_precompiled_owner).
 set(CMAKE_CXX_COMPILE_OPTIONS_USE_PCH -include-pch <PCH_FILE>)
 find_program(CCACHE ccache)
 if(CCACHE)
-  list(APPEND CMAKE_CXX_COMPILER_LAUNCHER CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_NOHASHDIR=1 CCACHE_PCH_EXTSUM=1 CCACHE_DEPEND=1
+  list(APPEND CMAKE_CXX_COMPILER_LAUNCHER CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_NOHASHDIR=1 CCACHE_PCH_EXTSUM=1
     CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime ${CCACHE})
 endif()
 set(CMAKE_PCH_INSTANTIATE_TEMPLATES ON)
