@@ -174,7 +174,6 @@ void ControllerDriver::perform(const controller::ReadTopic& effect) {
                           auto view = std::make_shared<TopicView>();
                           view->record = *record;
                           view->node_version = answer.value.stat.version;
-                          view->unclean_election = x_options.unclean_election(topic);
                           read_states(topic, std::move(view));
                       });
 }
@@ -209,13 +208,18 @@ void ControllerDriver::read_states(const std::string& topic, std::shared_ptr<Top
 // with the new states. Only a topic that this controller knows can have such a write under way.
 void ControllerDriver::finish_topic_read(const std::string& topic,
                                          std::shared_ptr<TopicView> view) {
-    if (x_core.state().topic(topic) == nullptr) {
+    const auto hand_over = [this, topic, view] {
+        // Taken last, because settings_changed sees only the topics that the core knows.
+        view->unclean_election = x_options.unclean_election(topic);
         perform(x_core.topic_read(topic, *view));
+    };
+    if (x_core.state().topic(topic) == nullptr) {
+        hand_over();
         return;
     }
-    x_reads->exists(paths::topic(topic), {}, [this, topic, view](const zk::Answer<zk::Stat>& node) {
+    x_reads->exists(paths::topic(topic), {}, [=, this](const zk::Answer<zk::Stat>& node) {
         if (node.ok() && node.value.version == view->node_version) {
-            perform(x_core.topic_read(topic, *view));
+            hand_over();
         } else {
             perform(controller::ReadTopic{topic});
         }
