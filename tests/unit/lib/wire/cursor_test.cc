@@ -76,4 +76,24 @@ TEST_CASE("gaps count towards the frame and lie where they were announced") {
     REQUIRE(to_hex(writer.view()) == "000003ea0001");
 }
 
+TEST_CASE("a writer holds exactly what was written, however it has grown") {
+    Bytes expected = from_hex("0102");
+    Writer writer(expected);
+    for (const std::size_t size : {0U, 1U, 31U, 1000U, 3U, 1024U, 5000U, 0U, 7U}) {
+        const Bytes piece(size, static_cast<std::byte>(size));
+        writer.bytes(piece);
+        writer.int16(0x0a0b);
+        expected.insert(expected.end(), piece.begin(), piece.end());
+        expected.insert(expected.end(), {std::byte{0x0a}, std::byte{0x0b}});
+        REQUIRE(to_hex(writer.view()) == to_hex(expected));
+    }
+    Writer moved = std::move(writer);
+    REQUIRE(moved.take() == expected);
+    moved.int8(5);
+    REQUIRE(to_hex(moved.view()) == "05");
+    moved.clear();
+    moved.int8(6);
+    REQUIRE(to_hex(moved.take()) == "06");
+}
+
 }  // namespace millrace::wire::cursor_test
