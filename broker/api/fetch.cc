@@ -465,7 +465,10 @@ replica::Partition* Fetch::read_partition(const std::string& topic, const AskedP
     }
     const bool diverges = answer.diverging_epoch.epoch >= 0;
     if (is_follower() && !x_is_noted && !diverges) {
-        served.partition->fetched(x_follower, asked.fetch_offset, asked.log_start_offset);
+        const std::int64_t stored = asked.stored_offset < 0
+                                        ? asked.fetch_offset
+                                        : std::min(asked.stored_offset, asked.fetch_offset);
+        served.partition->fetched(x_follower, stored, asked.log_start_offset);
     }
     if (may_read_followers()) {
         answer.preferred_read_replica =
@@ -518,6 +521,7 @@ void Fetch::read_records(replica::Partition& partition, const AskedPartition& as
         return;
     }
     attempt.is_final |= read->end_offset < bound;
+    attempt.response.has_more |= is_follower() && read->end_offset < bound;
     if (committed_only) {
         answer.aborted_transactions.emplace();
         const auto aborted =

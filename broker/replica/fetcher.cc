@@ -62,6 +62,16 @@ void Fetcher::follow(const log::TopicPartition& id) {
     }
 }
 
+void Fetcher::release(const log::TopicPartition& id) {
+    if (const auto found = x_followed.find(id); found != x_followed.end()) {
+        found->second.is_released = true;
+        list(*found);
+        if (x_storing == &*found) {
+            pump_at(x_runtime.loop.now());
+        }
+    }
+}
+
 void Fetcher::list(Entry& entry) {
     if (!std::exchange(entry.second.is_listed, true)) {
         x_listed.push_back(&entry);
@@ -100,6 +110,16 @@ Partition* Fetcher::followed_partition(const log::TopicPartition& id) {
     return is_followed ? partition : nullptr;
 }
 
+Partition* Fetcher::followed_partition(const Entry& entry) {
+    return entry.second.is_released ? nullptr : followed_partition(entry.first);
+}
+
+// Only what the last response brought may still be on its way to the disk.
+bool Fetcher::may_run_ahead(const Followed& followed, const Partition& partition) const {
+    return x_leader_has_more && partition.log().is_settled() && followed.offset >= 0 &&
+           partition.stored_end() >= followed.offset;
+}
+
 bool Fetcher::review(Instant& next) {
     // Otherwise partitions join after an answer, so that they do not pile up without a connection.
     if (x_session.wants_nothing()) {
@@ -107,11 +127,15 @@ bool Fetcher::review(Instant& next) {
     }
     for (std::size_t left = x_listed.size(); left > 0; --left) {
         Entry& entry = *x_listed.front();
-        Partition* partition = followed_partition(entry.first);
+        Partition* partition = followed_partition(entry);
         if (partition != nullptr && !partition->is_stored()) {
-            x_storing = &entry;
-            partition->store_soon();
-            return false;
+            if (!may_run_ahead(entry.second, *partition)) {
+                x_storing = &entry;
+                partition->store_soon();
+                return false;
+            }
+            // The request must not wait at the leader, because the next one reports the sync.
+            next = x_runtime.loop.now();
         }
         x_listed.pop_front();
         entry.second.is_listed = false;
@@ -137,7 +161,7 @@ void Fetcher::want(Entry& entry, const Partition& partition) {
     const Instant ready_at = is_held ? now + kThrottledFor : followed.core.ready_at();
     if (ready_at > now) {
         postpone(entry, ready_at);
-    } else if (followed.asks_range || followed.is_behind) {
+    } else if (followed.asks_range || followed.is_behind || !partition.is_stored()) {
         list(entry);
     }
     if (ready_at > now || followed.asks_range) {
@@ -152,6 +176,7 @@ void Fetcher::want(Entry& entry, const Partition& partition) {
     wanted.position.partition = id.partition;
     wanted.position.current_leader_epoch = followed.leader_epoch;
     wanted.position.fetch_offset = followed.offset;
+    wanted.position.stored_offset = partition.is_stored() ? -1 : partition.stored_end();
     wanted.position.last_fetched_epoch = log.latest_epoch();
     wanted.position.log_start_offset = log.log_start_offset();
     wanted.position.partition_max_bytes = x_options.limits.partition_max;
@@ -202,7 +227,8 @@ void Fetcher::pump() {
             return;
         }
         kafka::ClientOptions options = x_options.client;
-        options.client_id = fmt::format("broker-{}-fetcher-0", x_options.broker_id);
+        options.client_id =
+            fmt::format("broker-{}-fetcher-{}", x_options.broker_id, x_options.number);
         options.connect_timeout = options.request_timeout = x_options.limits.answer_max;
         x_client = std::make_unique<kafka::Client>(x_runtime.loop, x_runtime.network, *endpoint,
                                                    std::move(options));
@@ -216,6 +242,7 @@ void Fetcher::pump() {
 
 // What a request says depends on its version, so the leader's versions are known first.
 void Fetcher::greet() {
+    x_leader_has_more = false;
     x_busy = true;
     x_client->send<kafka::ApiVersionsRequest>(
         {}, kafka::ApiVersionsRequest::kMinVersion,
@@ -238,6 +265,7 @@ std::int16_t Fetcher::version_for(kafka::ApiKey key, std::int16_t dictated) cons
 
 void Fetcher::answered(const Result<kafka::FetchResponse>& response) {
     x_busy = false;
+    x_leader_has_more = response && response->has_more;
     if (response && !x_session.answered(*response)) {
         pump();
         return;
@@ -280,7 +308,7 @@ void Fetcher::take(const std::string& topic, const kafka::FetchResponse::Topic::
         return;
     }
     list(*found);
-    Partition* partition = followed_partition(found->first);
+    Partition* partition = followed_partition(*found);
     // Meant for an earlier leader epoch, or for a log that was something else then.
     if (partition == nullptr ||
         partition->leadership().leader_epoch != found->second.leader_epoch ||
@@ -394,9 +422,9 @@ void Fetcher::ask_range(Entry& entry) {
 void Fetcher::range_answered(const log::TopicPartition& id, std::int32_t leader_epoch,
                              const std::optional<Follower::Range>& range) {
     const auto found = x_followed.find(id);
-    Partition* partition = followed_partition(id);
-    if (found == x_followed.end() || partition == nullptr ||
-        partition->leadership().leader_epoch != leader_epoch || !found->second.asks_range) {
+    Partition* partition = found == x_followed.end() ? nullptr : followed_partition(*found);
+    if (partition == nullptr || partition->leadership().leader_epoch != leader_epoch ||
+        !found->second.asks_range) {
         return;
     }
     found->second.asks_range = false;

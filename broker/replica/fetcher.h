@@ -1,5 +1,6 @@
-// Fetches at one other broker everything that it leads and this broker follows (Kafka's ReplicaFetcherThread). One request is under
-// way at a time. The next one goes out when all that came with the last is stored: the offset it asks for tells the leader so.
+// Fetches a group of partitions from their leader over one connection (Kafka's ReplicaFetcherThread), one request at a time.
+// A leader takes the fetch offset as an acknowledgement, so the next request normally waits until the last response is stored.
+// When a Millrace leader says that it has more records, the fetcher runs ahead by one response and reports the stored end separately.
 #pragma once
 
 #include <deque>
@@ -33,6 +34,7 @@ class Fetcher {
     struct Options {
         std::int32_t broker_id = -1;  // of this broker
         std::int32_t leader_id = -1;
+        std::int32_t number = 0;  // for the client id
         std::function<std::int64_t()> broker_epoch;
         // Of the leader, as known now; nullopt: not at all.
         std::function<std::optional<runtime::Endpoint>()> endpoint;
@@ -49,6 +51,8 @@ class Fetcher {
 
     // From now on, or anew: what kept it waiting is forgotten. It ends when the partition is led by another broker or is gone.
     void follow(const log::TopicPartition& id);
+    // Stops fetching a partition that another fetcher takes over.
+    void release(const log::TopicPartition& id);
 
  private:
     struct Followed {
@@ -57,6 +61,7 @@ class Fetcher {
         std::int64_t offset = -1;
         std::int32_t leader_epoch = -1;
         bool asks_range = false;
+        bool is_released = false;
         bool is_behind = true;         // the leader has committed more
         bool is_listed = false;        // in x_listed
         Instant postponed_until = {};  // its valid entry in x_postponed
@@ -72,11 +77,13 @@ class Fetcher {
     void list_due(Instant now);
     // Tells the session what is wanted of the listed partitions. False when one is still being stored.
     bool review(Instant& next);
+    bool may_run_ahead(const Followed& followed, const Partition& partition) const;
     void want(Entry& entry, const Partition& partition);
     void greet();
     std::int16_t version_for(kafka::ApiKey key, std::int16_t dictated) const;
     void ask(Instant next);
     Partition* followed_partition(const log::TopicPartition& id);
+    Partition* followed_partition(const Entry& entry);
     void answered(const Result<kafka::FetchResponse>& response);
     void take(const std::string& topic, const kafka::FetchResponse::Topic::Partition& answer);
     void append(Entry& entry, Partition& partition,
@@ -98,6 +105,7 @@ class Fetcher {
     LeaderSession x_session;
     std::unique_ptr<kafka::Client> x_client;
     bool x_busy = false;
+    bool x_leader_has_more = false;  // according to the last response on this connection
     Backoff x_reconnects;
     const Entry* x_storing = nullptr;  // the next request waits for it
     runtime::TimerId x_timer = runtime::TimerId::none;

@@ -213,7 +213,7 @@ void Partition::on_progress() {
         x_told_end = x_log.written_end_offset();
         tell(x_watchers, News::log_end);
     }
-    if (*alive && is_stored()) {
+    if (*alive && (std::exchange(x_told_stored, stored_end()) != stored_end() || is_stored())) {
         tell(x_watchers, News::stored);
     }
 }

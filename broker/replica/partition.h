@@ -42,7 +42,7 @@ struct Surroundings {
 enum class News : std::uint8_t {
     high_watermark,  // it rose: consumers may read on
     log_end,         // records were written: followers may read on
-    stored,          // what this broker follows was stored, or cut in order
+    stored,          // more of what this broker follows was stored, or it was cut in order
 };
 
 class Partition {
@@ -100,6 +100,8 @@ class Partition {
     // Time has passed: followers may be too slow.
     void check_followers();
 
+    // Records below this offset are stored as the broker's durability requires.
+    std::int64_t stored_end() const;
     // Everything that came from the leader is stored, and the log may be fetched on.
     bool is_stored() const { return x_log.is_settled() && stored_end() >= x_log.log_end_offset(); }
     // Asks for that; News::stored tells when it is so.
@@ -143,7 +145,6 @@ class Partition {
 
  private:
     Leader::Limits limits() const;
-    std::int64_t stored_end() const;
     void count_append(const log::AppendResult& result, std::size_t bytes);
     void on_progress();
     // Performs what the leader core decides now.
@@ -161,6 +162,7 @@ class Partition {
     bool x_is_handing_over = false;
     std::int64_t x_follower_lag = 0;
     std::int64_t x_told_end = 0;  // to those who wait for the log end
+    std::int64_t x_told_stored = 0;
     std::shared_ptr<Watchers> x_watchers;
     std::shared_ptr<bool> x_alive;
 };

@@ -1,11 +1,20 @@
 #include "broker/replica/replication.h"
 
+#include "lib/wire/crc32c.h"
+
 namespace millrace::broker::replica {
 
 namespace {
 
 // Followers that stand still say nothing: the leader looks for them.
 constexpr Duration kFollowerCheckInterval = 1s;
+
+// The partitions that one broker leads have numbers at regular distances, so their remainders alone would not spread them.
+std::int32_t fetcher_number(const log::TopicPartition& id, std::int32_t fetchers) {
+    const std::uint32_t mixed =
+        wire::crc32c(as_bytes(id.topic)) + static_cast<std::uint32_t>(id.partition) * 0x9E3779B9U;
+    return static_cast<std::int32_t>(std::int64_t{mixed} * std::max(fetchers, 1) >> 32);
+}
 
 }  // namespace
 
@@ -32,12 +41,22 @@ void Replication::leader_changed(const Partition& partition) {
         return;
     }
     const std::int32_t leader = partition.leadership().leader;
-    std::unique_ptr<Fetcher>& fetcher = x_fetchers[leader];
+    const FetcherKey key{leader, runtime::parent_of(partition.log().directory()),
+                         fetcher_number(partition.id(), x_options.fetchers)};
+    // The partition may have moved to another log directory since it was last followed.
+    for (auto at = x_fetchers.lower_bound({leader, {}});
+         at != x_fetchers.end() && at->first.leader == leader; ++at) {
+        if (at->first != key) {
+            at->second->release(partition.id());
+        }
+    }
+    std::unique_ptr<Fetcher>& fetcher = x_fetchers[key];
     if (fetcher == nullptr) {
         fetcher = std::make_unique<Fetcher>(
             x_runtime, x_replicas,
             Fetcher::Options{.broker_id = x_options.broker_id,
                              .leader_id = leader,
+                             .number = key.number,
                              .broker_epoch = x_options.broker_epoch,
                              .endpoint = [this, leader] { return x_options.endpoint(leader); },
                              .limits = x_options.limits,
@@ -46,6 +65,15 @@ void Replication::leader_changed(const Partition& partition) {
                              .client = x_options.client});
     }
     fetcher->follow(partition.id());
+}
+
+void Replication::set_fetchers(std::int32_t count) {
+    if (std::exchange(x_options.fetchers, count) != count) {
+        x_fetchers.clear();
+        for (const Partition* partition : x_replicas.all()) {
+            leader_changed(*partition);
+        }
+    }
 }
 
 void Replication::stop() {

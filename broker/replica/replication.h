@@ -22,6 +22,7 @@ class Replication {
         std::function<std::optional<runtime::Endpoint>()> controller;
         // Makes the controller send LeaderAndIsr for the partitions of this broker.
         std::function<void()> notify_controller = [] {};
+        std::int32_t fetchers = 1;  // num.replica.fetchers
         FetchLimits limits;
         kafka::BrokerProtocol protocol;
         Throttle::Window throttle_window;
@@ -35,6 +36,8 @@ class Replication {
 
     // The controller has named a leader: it is fetched from, unless it is this broker.
     void leader_changed(const Partition& partition);
+    // Changes the number of fetchers for each leader and log directory.
+    void set_fetchers(std::int32_t count);
     // Nothing is fetched any more: the logs are about to be closed.
     void stop();
     Throttles& throttles() { return x_throttles; }
@@ -43,6 +46,15 @@ class Replication {
     }
 
  private:
+    // Each log directory has fetchers of its own, so that a slow disk delays only its own partitions.
+    struct FetcherKey {
+        std::int32_t leader = -1;
+        std::string log_directory;
+        std::int32_t number = 0;
+
+        auto operator<=>(const FetcherKey&) const = default;
+    };
+
     void check_followers();
 
     runtime::Runtime x_runtime;
@@ -50,7 +62,7 @@ class Replication {
     Options x_options;
     IsrChanges x_isr_changes;
     Throttles x_throttles;
-    std::map<std::int32_t, std::unique_ptr<Fetcher>> x_fetchers;  // by leader
+    std::map<FetcherKey, std::unique_ptr<Fetcher>> x_fetchers;
     std::optional<Repairs> x_repairs;
     bool x_stopped = false;
     runtime::TimerId x_timer = runtime::TimerId::none;

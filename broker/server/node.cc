@@ -208,6 +208,7 @@ void Node::make_replicas() {
                       .partition_max = settings().replica_fetch_partition_max};
     options.protocol = settings::broker_protocol(settings().protocol_version);
     options.client = peer_client();
+    options.fetchers = settings().replica_fetchers;
     options.throttle_window = {settings().throttle_samples, settings().throttle_sample};
     x_replication =
         std::make_unique<replica::Replication>(x_runtime, *x_replicas, std::move(options));
@@ -510,6 +511,7 @@ void Node::set_broker_config() {
     }
     x_listeners.update_limits();
     x_directories.settings_changed();
+    x_replication->set_fetchers(settings().replica_fetchers);
     apply_topic_settings(std::nullopt);
 }
 

@@ -115,6 +115,7 @@ struct BrokerSettings {
     Duration replica_fetch_wait_max{};
     Duration replica_fetch_pause_max{};
     Duration replica_answer_max{};
+    std::int32_t replica_fetchers = 0;
     std::int32_t replica_fetch_bytes_min = 0;
     std::int32_t replica_fetch_bytes_max = 0;
     std::int32_t replica_fetch_partition_max = 0;

@@ -159,6 +159,14 @@ std::vector<Setting> replication_settings() {
          .fallback = "30000",
          .into = into_millis<&BrokerSettings::replica_answer_max>,
          .doc = "How long a follower waits for a response from the leader"},
+        {.name = "num.replica.fetchers",
+         .type = T::int32,
+         .fallback = "1",
+         .change = any_time,
+         .into = into<&BrokerSettings::replica_fetchers>,
+         .doc =
+             "The number of connections over which a follower fetches from each leader, for each "
+             "of its log directories"},
         {.name = "replica.fetch.min.bytes",
          .type = T::int32,
          .fallback = "1",
@@ -224,12 +232,9 @@ std::vector<Setting> unused_cluster_settings() {
                          T::int32,
                          {},
                          "Threads that move replicas between log directories"}});
-    append(all, without_effect(
-                    "a follower has one connection to each leader, with the buffers of the system",
-                    {{"num.replica.fetchers", T::int32, "1",
-                      "The number of fetcher threads per leader", any_time},
-                     {"replica.socket.receive.buffer.bytes", T::int32, "65536",
-                      "The socket receive buffer for replication"}}));
+    append(all, without_effect("the system sizes the buffers of connections",
+                               {{"replica.socket.receive.buffer.bytes", T::int32, "65536",
+                                 "The socket receive buffer for replication"}}));
     append(all,
            without_effect("requests to the coordinators are pipelined without this bound",
                           {{"zookeeper.max.in.flight.requests", T::int32, "10",

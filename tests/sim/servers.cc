@@ -244,6 +244,9 @@ ConfigSource draw_broker_settings(Random& random, const std::string& coordinator
     set("transaction.state.log.segment.bytes", "3000");
     set("transaction.abort.timed.out.transaction.cleanup.interval.ms", "300");
     set("replica.lag.time.max.ms", text(std::array{1'000, 5'000, 30'000}[random.below(3)]));
+    set("num.replica.fetchers", text(std::array{1, 3}[random.below(2)]));
+    // Small responses leave records waiting at the leader, so that followers run ahead.
+    set("replica.fetch.max.bytes", text(std::array{300, 1'048'576}[random.below(2)]));
     // What is written to has its own setting; a broker that takes this one for it refuses records.
     set("log.message.timestamp.before.max.ms", "1");
     set("group.initial.rebalance.delay.ms", text(std::array{0, 500}[random.below(2)]));

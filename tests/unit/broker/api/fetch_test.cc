@@ -70,6 +70,24 @@ TEST_CASE("a fetch of nothing is answered when its time is over") {
     REQUIRE(fetch->answer);
 }
 
+TEST_CASE("a follower that runs ahead acknowledges only what it has stored") {
+    World world({kLoneBrokerId, 2});
+    for (int i = 0; i < 3; ++i) {
+        world.append(0, 100);
+    }
+    kafka::FetchRequest request = World::request_for(1, 0);
+    request.replica_id = 2;
+    auto& asked = request.topics[0].partitions[0];
+    asked.partition_max_bytes = 1;
+    REQUIRE(world.ask(request, 12)->has_more);
+    REQUIRE_FALSE(world.ask(request, 11)->has_more);
+    asked.fetch_offset = 2;
+    asked.stored_offset = 1;
+    const auto response = world.ask(request, 12);
+    REQUIRE_FALSE(response->has_more);
+    REQUIRE(response->topics.at(0).partitions.at(0).high_watermark == 1);
+}
+
 TEST_CASE("a fetch whose client has gone waits no longer") {
     World world;
     const auto fetch = world.wait_for_records(std::numeric_limits<std::int32_t>::max());

@@ -104,6 +104,45 @@ TEST_CASE("a follower says once what it wants, and then how far it has come") {
     REQUIRE(world.replicas->find("t", 0)->high_watermark() == 1);
 }
 
+TEST_CASE("a follower runs ahead of its disk by one response, and only if the leader has more") {
+    const bool has_more = GENERATE(false, true);
+    World world(17);
+    std::vector<Bytes> batches;
+    for (std::int64_t offset = 0; offset < 3; ++offset) {
+        kafka::RecordBatchBuilder builder({.partition_leader_epoch = kafka::LeaderEpoch(3)});
+        builder.add({.timestamp = 1000, .key = {}, .value = as_bytes("v"), .headers = {}});
+        batches.push_back(builder.build());
+        batches.back()[7] = static_cast<std::byte>(offset);
+        world.answers.push_back(world.answer(0, batches.back()));
+        world.answers.back().has_more = has_more;
+    }
+    const auto last_asked = [&] { return world.asked.back().topics.at(0).partitions.at(0); };
+    world.disk.run_until_idle();
+    world.fetcher->follow({"t", 0});
+    world.loop.advance(1ms);
+    REQUIRE(world.asked.size() == (has_more ? 2 : 1));
+    if (has_more) {
+        REQUIRE(last_asked().fetch_offset == 1);
+        REQUIRE(last_asked().stored_offset == 0);
+        REQUIRE(world.asked.back().max_wait_ms == 1);
+    }
+    for (int round = 0; round < 3; ++round) {
+        world.disk.run_until_idle();
+        world.loop.advance(1ms);
+    }
+    REQUIRE(last_asked().fetch_offset == 3);
+    REQUIRE((last_asked().stored_offset >= 0) == has_more);
+}
+
+TEST_CASE("a fetcher drops a partition that it has released") {
+    World world(17);
+    world.answers = {world.answer(0)};
+    world.fetcher->follow({"t", 0});
+    world.fetcher->release({"t", 0});
+    world.loop.advance(1s);
+    REQUIRE(world.asked.empty());
+}
+
 TEST_CASE("a leader that has forgotten the session is told everything again") {
     World world(17);
     kafka::FetchResponse forgotten;
