@@ -60,6 +60,14 @@ if(MILLRACE_FLAVOUR STREQUAL "release")
     -fno-unroll-loops -fno-vectorize -fno-slp-vectorize)
 endif()
 
+# For the modules of the servers, which report errors as values and contain no try block. They are compiled without the code that runs
+# destructors while an exception passes, which makes them smaller and quicker to compile. An exception from a library still reaches its
+# handler in main. -fignore-exceptions itself would not match the shared precompiled headers.
+add_library(millrace_without_unwinding INTERFACE)
+if(MILLRACE_FLAVOUR STREQUAL "release")
+  target_compile_options(millrace_without_unwinding INTERFACE "SHELL:-mllvm -force-attribute=nounwind")
+endif()
+
 # The code of a unit test runs once, so optimising it takes longer than it saves. Linked last, this overrides the flavour's level.
 add_library(millrace_unoptimised INTERFACE)
 target_compile_options(millrace_unoptimised INTERFACE -O0)

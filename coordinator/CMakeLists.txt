@@ -1,3 +1,5 @@
+set(MILLRACE_OPTIMISATION millrace_without_unwinding)
+
 # Lowest layer first.
 add_subdirectory(tree)
 add_subdirectory(zab)

@@ -1,3 +1,5 @@
+# The HTTP server goes on after an exception in a route, so destructors must run here.
+set(MILLRACE_OPTIMISATION "")
 millrace_module(
   LINK lib_base lib_runtime lib_http lib_metrics lib_zk lib_kafka lib_kafka_client broker_group
     broker_settings broker_metadata broker_controller broker_api broker_server

@@ -34,6 +34,9 @@ BANNED = [
     ("json", re.compile(r"[jJ]son::(parse|sax_parse|accept)\("), ("lib/base/json.cc", "tests/"), "use read_json of lib/base/json.h"),
     ("yaml", re.compile(r"#include <yaml-cpp/"), ("operator/kube/yaml.cc",), "use parse_yaml of operator/kube/yaml.h"),
     ("throw", re.compile(r"\bthrow\b [A-Za-z:]+[({]"), ("tests/",), "return a Result"),
+    # The servers' modules are compiled without unwinding (cmake/toolchain.cmake), so a handler there would never run.
+    ("catch", re.compile(r"\bcatch \("), ("lib/", "operator/", "cli/", "tests/", "broker/main.cc", "coordinator/main.cc"),
+     "catch the exception in a module of lib/ and return a Result"),
 ]
 
 
