@@ -15,14 +15,19 @@
 #include "lib/kafka/response_of.h"
 #include "lib/kafka/unwritable.h"
 #include "lib/runtime/file_system.h"
+#include "lib/runtime/network.h"
 
 namespace millrace::broker::api {
 
-// Fills the gap of a frame with the same id (wire::Writer::external).
+class ProduceQueue;
+
+// Fills the gap of a frame with the same id (wire::Writer::external): first with a range of a file,
+// then with bytes from memory.
 struct FilePiece {
-    std::shared_ptr<runtime::File> file;
+    std::shared_ptr<runtime::File> file;  // may be null
     std::uint64_t position = 0;
-    std::uint32_t size = 0;
+    std::uint32_t size = 0;  // of the range in the file
+    std::vector<SharedBytes> memory = {};
 };
 
 // Implemented by the connection. Exactly one of send, send_nothing and refuse is called, once, on the loop; the connection may be gone by then.
@@ -52,6 +57,10 @@ class Exchange {
     // What the answer carries as throttle_time_ms; the connection is muted for as long (KIP-219).
     Duration throttle{};
     bool is_exempt = false;  // from request_percentage
+    // Of a Produce request, and only until its handler returns: where the request lies in memory,
+    // and the queue of the connection's Produce requests. Either may be empty.
+    runtime::FrameOrigin origin;
+    std::shared_ptr<ProduceQueue> produce_queue;
 
     quota::Client client() const {
         return {principal.name, header.client_id ? std::string_view(*header.client_id) : ""};
@@ -72,6 +81,8 @@ class Call {
     const std::string& client_host() const { return x_exchange->client_host; }
     quota::Client client() const { return x_exchange->client(); }
     std::size_t request_bytes() const { return x_exchange->request_bytes; }
+    const runtime::FrameOrigin& origin() const { return x_exchange->origin; }
+    const std::shared_ptr<ProduceQueue>& produce_queue() const { return x_exchange->produce_queue; }
 
     Duration throttle_time() const { return x_exchange->throttle; }
     // Before the answer. Of several quotas the longest throttle time counts.

@@ -279,19 +279,23 @@ void Connection::send(wire::Writer frame, std::vector<api::FilePiece>& pieces) {
         return;
     }
     const std::vector<wire::Gap> gaps = frame.gaps();
-    const Bytes bytes = frame.take();
+    const SharedBytes bytes(frame.take());
     std::size_t at = 0;
     const auto write_up_to = [&](std::size_t end) {
         if (end > at) {
-            x_stream->write(Bytes(bytes.begin() + static_cast<std::ptrdiff_t>(at),
-                                  bytes.begin() + static_cast<std::ptrdiff_t>(end)));
+            x_stream->write_shared(bytes.slice(at, end - at));
             at = end;
         }
     };
     for (const wire::Gap& gap : gaps) {
         write_up_to(gap.position);
         api::FilePiece& piece = pieces[gap.id];
-        x_stream->write_file(std::move(piece.file), piece.position, piece.size);
+        if (piece.file != nullptr) {
+            x_stream->write_file(std::move(piece.file), piece.position, piece.size);
+        }
+        for (SharedBytes& slice : piece.memory) {
+            x_stream->write_shared(std::move(slice));
+        }
     }
     write_up_to(bytes.size());
 }

@@ -8,6 +8,7 @@
 
 #include "lib/base/bytes.h"
 #include "lib/base/result.h"
+#include "lib/base/shared_bytes.h"
 #include "lib/base/time.h"
 #include "lib/runtime/file_system.h"
 
@@ -49,6 +50,22 @@ struct StreamLimits {
         64 << 20;  // above, the stream closes with too_large (a peer that does not read)
 };
 
+// What a FrameInspector has found out about one frame.
+struct FrameNote {
+    virtual ~FrameNote() = default;
+};
+// Examines the bytes after a frame's length on a network thread, so it must touch no state of the
+// stream's owner. It may return null.
+using FrameInspector = std::function<std::shared_ptr<const FrameNote>(BytesView)>;
+
+// What a stream has for a frame besides its bytes.
+struct FrameOrigin {
+    // Empty if the frame lies in memory that the stream reuses. In both cases, buffer.keep(part)
+    // returns a part of the frame that outlives on_bytes.
+    SharedBytes buffer;
+    std::shared_ptr<const FrameNote> note;  // null if the frame was not inspected
+};
+
 // Destroying a stream closes it at once; no callback follows.
 class Stream {
  public:
@@ -60,12 +77,26 @@ class Stream {
 
     // Queues bytes. All that was queued in one turn leaves with one system call at its end.
     virtual void write(Bytes bytes) = 0;
+    // Queues bytes like write. A socket sends them from their buffer, without a copy.
+    virtual void write_shared(SharedBytes bytes) {
+        write(Bytes(bytes.data(), bytes.data() + bytes.size()));
+    }
     // Queues a stretch of a file behind what is queued already; sendfile where possible. The file
     // is kept open till sent.
     virtual void write_file(std::shared_ptr<File> file, std::uint64_t offset,
                             std::uint64_t size) = 0;
     virtual std::size_t queued_bytes() const = 0;
     virtual bool write_queue_full() const = 0;
+
+    // Declares that the input consists of frames: a big-endian 32-bit length and that many bytes.
+    // The stream may then receive a large frame into a buffer of its own. A network thread hands
+    // over only whole frames, until one announces more than frame_bytes_max. Must be called before
+    // the turn in which the stream was handed over ends.
+    virtual void expect_frames(std::size_t /*frame_bytes_max*/) {}
+    // Has later frames inspected if a network thread serves the stream. Replaces the last inspector.
+    virtual void inspect_frames(const FrameInspector& /*inspect*/) {}
+    // May be called during on_bytes, for a whole frame among the bytes that are shown.
+    virtual FrameOrigin origin_of(BytesView /*frame*/) { return {}; }
 
     // While paused, nothing is read from the socket, and on_bytes is not called. An end of the peer that came meanwhile is told
     // when reading goes on, behind the bytes before it.
@@ -118,6 +149,10 @@ class Network {
     // Resolves the name off the loop and connects; the callback runs in a later turn. Errors:
     // connection_lost, timed_out.
     virtual void connect(const Endpoint& to, Duration timeout, ConnectCallback on_connected) = 0;
+    // Has a network thread serve a stream that connect has just returned, if there are such threads.
+    virtual std::unique_ptr<Stream> move_to_thread(std::unique_ptr<Stream> connected) {
+        return connected;
+    }
 };
 
 }  // namespace millrace::runtime
