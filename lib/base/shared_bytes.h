@@ -44,13 +44,14 @@ class SharedBytes {
     std::size_t x_pinned = 0;
 };
 
-// Uninitialized memory that one owner fills and then hands out as slices. Large buffers come from
-// a bounded pool of the process and return to it with their last slice.
+// Uninitialized memory that one owner fills and then hands out as slices.
+// lib/runtime/buffer_pool.h has large buffers that are used again.
 class SharedBuffer {
  public:
     SharedBuffer() = default;
-    // The capacity may be up to half more than was asked for.
     explicit SharedBuffer(std::size_t capacity);
+    SharedBuffer(std::shared_ptr<std::byte> bytes, std::size_t capacity)
+        : x_bytes(std::move(bytes)), x_capacity(capacity) {}
     SharedBuffer(SharedBuffer&&) = default;
     SharedBuffer& operator=(SharedBuffer&&) = default;
 
@@ -58,10 +59,6 @@ class SharedBuffer {
     std::size_t capacity() const { return x_bytes ? x_capacity : 0; }
     // The owner must not write to this range afterwards.
     SharedBytes share(std::size_t offset, std::size_t size) const;
-
-    // The bytes of all buffers that wait in the pool, and their limit.
-    static std::size_t pooled_bytes();
-    static constexpr std::size_t kPooledBytesMax = std::size_t{12} << 20;
 
  private:
     std::shared_ptr<std::byte> x_bytes;

@@ -2,7 +2,6 @@
 
 #include <catch2/catch.hpp>
 #include <cstring>
-#include <vector>
 
 namespace millrace::shared_bytes_test {
 namespace {
@@ -49,22 +48,6 @@ TEST_CASE("Bytes outside of a slice are copied when they are kept", "[shared_byt
         REQUIRE(kept.data() != borrowed.data());
         REQUIRE(as_text(kept.view()) == "borrowed");
     }
-}
-
-TEST_CASE("A buffer returns to a bounded pool with its last slice", "[shared_bytes]") {
-    SharedBytes slice = filled(300 * kKiB).slice(0, 1);
-    const std::byte* const start = slice.data();
-    REQUIRE(SharedBuffer(300 * kKiB).data() != start);
-    slice = {};
-    REQUIRE(SharedBuffer(290 * kKiB).data() == start);
-
-    std::vector<SharedBuffer> many;
-    many.reserve(40);
-    for (int i = 0; i < 40; ++i) {
-        many.emplace_back(1024 * kKiB);
-    }
-    many.clear();
-    REQUIRE(SharedBuffer::pooled_bytes() <= SharedBuffer::kPooledBytesMax);
 }
 
 }  // namespace

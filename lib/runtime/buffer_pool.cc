@@ -1,0 +1,102 @@
+#include "lib/runtime/buffer_pool.h"
+
+#include <sanitizer/asan_interface.h>
+
+#include <algorithm>
+#include <bit>
+#include <deque>
+#include <mutex>
+#include <vector>
+
+namespace millrace::runtime {
+namespace {
+
+// The allocator's thread caches serve smaller buffers faster than the pool.
+constexpr std::size_t kPooledFrom = std::size_t{14} * 1024;
+
+// Buffers are filled on one thread and released on another. The allocator would return them to the
+// kernel or spread them over its arenas, so the pool hands out the most recently used one instead.
+class BufferPool {
+ public:
+    struct Block {
+        std::unique_ptr<std::byte[]> bytes;
+        std::size_t capacity = 0;
+    };
+
+    // The pool is never destroyed, because threads may release buffers while the process exits.
+    static BufferPool& instance() {
+        static BufferPool& pool = *new BufferPool;
+        return pool;
+    }
+
+    Block take(std::size_t wanted) {
+        {
+            const std::lock_guard lock(x_mutex);
+            const auto found = std::find_if(x_idle.rbegin(), x_idle.rend(), [&](const Block& idle) {
+                return idle.capacity >= wanted && idle.capacity <= wanted + wanted / 2;
+            });
+            if (found != x_idle.rend()) {
+                Block block = std::move(*found);
+                x_idle.erase(std::next(found).base());
+                x_idle_bytes -= block.capacity;
+                ASAN_UNPOISON_MEMORY_REGION(block.bytes.get(), block.capacity);
+                return block;
+            }
+        }
+        // There are four sizes between two powers of two, as in the allocator.
+        const std::size_t step = std::bit_floor(wanted) / 4;
+        const std::size_t capacity = (wanted + step - 1) / step * step;
+        return {std::make_unique_for_overwrite<std::byte[]>(capacity), capacity};
+    }
+
+    void give_back(Block block) {
+        if (block.capacity > kPooledBytesMax) {
+            return;
+        }
+        ASAN_POISON_MEMORY_REGION(block.bytes.get(), block.capacity);
+        std::vector<Block> evicted;  // freed after the lock is released
+        const std::lock_guard lock(x_mutex);
+        x_idle_bytes += block.capacity;
+        x_idle.push_back(std::move(block));
+        while (x_idle_bytes > kPooledBytesMax) {
+            x_idle_bytes -= x_idle.front().capacity;
+            evicted.push_back(std::move(x_idle.front()));
+            x_idle.pop_front();
+        }
+    }
+
+    std::size_t idle_bytes() {
+        const std::lock_guard lock(x_mutex);
+        return x_idle_bytes;
+    }
+
+ private:
+    std::mutex x_mutex;
+    std::deque<Block> x_idle;  // the most recently used one is last
+    std::size_t x_idle_bytes = 0;
+};
+
+}  // namespace
+
+SharedBuffer pooled_buffer(std::size_t capacity) {
+    if (capacity < kPooledFrom) {
+        return SharedBuffer(capacity);
+    }
+    BufferPool::Block block = BufferPool::instance().take(capacity);
+    const auto give_back = [size = block.capacity](std::byte* bytes) {
+        BufferPool::instance().give_back({std::unique_ptr<std::byte[]>(bytes), size});
+    };
+    return {{block.bytes.release(), give_back}, block.capacity};
+}
+
+SharedBytes pooled_copy(BytesView bytes) {
+    const SharedBuffer buffer = pooled_buffer(bytes.size());
+    std::ranges::copy(bytes, buffer.data());
+    return buffer.share(0, bytes.size());
+}
+
+std::size_t pooled_bytes() {
+    return BufferPool::instance().idle_bytes();
+}
+
+}  // namespace millrace::runtime
