@@ -37,11 +37,12 @@ std::optional<std::int64_t> offset_in(std::string_view file, const PartitionLog&
 
 }  // namespace
 
-CheckpointWriter::CheckpointWriter(runtime::Runtime& runtime, std::string directory, Owner owner)
+CheckpointWriter::CheckpointWriter(runtime::Runtime& runtime, runtime::DiskLane lane,
+                                   std::string directory, Owner owner)
     : x_runtime(runtime),
       x_directory(std::move(directory)),
       x_owner(std::move(owner)),
-      x_lane(runtime.disk.new_lane()) {}
+      x_lane(lane) {}
 
 runtime::Task CheckpointWriter::while_working(runtime::Task work) {
     return x_life.guard([this, work = std::move(work)]() mutable {

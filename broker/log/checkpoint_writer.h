@@ -23,7 +23,8 @@ class CheckpointWriter {
         std::function<void(const Error&)> on_failure;
     };
 
-    CheckpointWriter(runtime::Runtime& runtime, std::string directory, Owner owner);
+    CheckpointWriter(runtime::Runtime& runtime, runtime::DiskLane lane, std::string directory,
+                     Owner owner);
 
     // Notes the text that a file has on the disk. Names are the constants of checkpoints.h.
     void note_stored(std::string_view name, std::string text);

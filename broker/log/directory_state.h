@@ -19,6 +19,7 @@ struct LogDirectory::State {
 
     runtime::Runtime& runtime;
     LogDirectoryOptions options;
+    DiskThreads threads;
     std::weak_ptr<State> self;
     std::unique_ptr<runtime::FileLock> lock;
     MetaProperties meta;

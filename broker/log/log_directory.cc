@@ -23,7 +23,8 @@ constexpr std::size_t kRetainedPerTurn = 8;
 LogDirectory::State::State(runtime::Runtime& on, LogDirectoryOptions with)
     : runtime(on),
       options(std::move(with)),
-      checkpoints(on, options.path,
+      threads(DiskThreads::make(on.disk)),
+      checkpoints(on, on.disk.new_lane_in(threads.background), options.path,
                   {.logs = [this] { return logs_and_futures(); },
                    .is_working = [this] { return !closed && !offline; },
                    .on_failure = [this](const Error& error) { go_offline(error); }}) {}
@@ -62,7 +63,9 @@ LogContext LogDirectory::State::log_context(OpenFiles& descriptors) {
                     // Nobody waits for it.
                     alive->checkpoints.save_recovery_points_paced(alive->logs.size());
                 }
-            }};
+            },
+            nullptr,
+            threads};
 }
 
 void LogDirectory::State::go_offline(const Error& error) {
@@ -265,14 +268,15 @@ Result<std::unique_ptr<LogDirectory>> LogDirectory::open(runtime::Runtime& runti
     if (auto* volumes = dynamic_cast<runtime::Volumes*>(&runtime.files)) {
         state->volume = TRY(volumes->open_volume(state->options.path));
     }
-    state->syncs = std::make_shared<SyncQueue>(runtime.loop, runtime.files, runtime.disk,
-                                               state->volume, state->options.sync_times);
+    state->syncs =
+        std::make_shared<SyncQueue>(runtime.loop, runtime.files, runtime.disk, state->volume,
+                                    state->options.sync_times, state->threads.syncs);
     const auto threads = static_cast<std::size_t>(
         std::clamp(state->options.recovery_threads, 1, kRecoveryThreadsMax));
     for (std::size_t i = 0; i < threads; ++i) {
         state->open_files.emplace_back(runtime.files, state->options.open_files_max / threads);
     }
-    state->removal_lane = runtime.disk.new_lane();
+    state->removal_lane = runtime.disk.new_lane_in(state->threads.background);
     TRY(state->load());
     return std::unique_ptr<LogDirectory>(new LogDirectory(std::move(state)));
 }
@@ -290,6 +294,9 @@ const std::string& LogDirectory::path() const {
 }
 const runtime::Runtime& LogDirectory::runtime() const {
     return x_state->runtime;
+}
+const DiskThreads& LogDirectory::threads() const {
+    return x_state->threads;
 }
 const MetaProperties& LogDirectory::meta() const {
     return x_state->meta;

@@ -59,6 +59,7 @@ class LogDirectory {
 
     const std::string& path() const;
     const runtime::Runtime& runtime() const;
+    const DiskThreads& threads() const;
     const MetaProperties& meta() const;
     // Writes meta.properties, unless it is offline. Errors: conflict when other ids are there, and those of the disk, which take
     // the directory offline.

@@ -91,6 +91,9 @@ const TopicPartition& PartitionLog::partition() const {
 const std::string& PartitionLog::directory() const {
     return x_state->directory;
 }
+const DiskThreads& PartitionLog::threads() const {
+    return x_state->context.threads;
+}
 const LogConfig& PartitionLog::config() const {
     return x_state->config;
 }

@@ -13,6 +13,7 @@
 #include "broker/log/compaction_job.h"
 #include "broker/log/compaction_plan.h"
 #include "broker/log/damage.h"
+#include "broker/log/disk_threads.h"
 #include "broker/log/leader_epochs.h"
 #include "broker/log/log_config.h"
 #include "lib/base/result.h"
@@ -43,6 +44,7 @@ struct LogContext {
     // Records on the disk that a log is suspect. Blocks, and may be called by any thread that loads
     // a log. If it is null, nothing is recorded.
     std::function<void(const TopicPartition&)> save_suspect = nullptr;
+    DiskThreads threads = {};
 };
 
 // Who syncs what a log has written while it was opened or closed.
@@ -116,6 +118,7 @@ class PartitionLog {
 
     const TopicPartition& partition() const;
     const std::string& directory() const;
+    const DiskThreads& threads() const;  // of its log directory
     const LogConfig& config() const;
     void set_config(LogConfig config);
     std::optional<kafka::Uuid> topic_id() const;

@@ -82,10 +82,11 @@ struct SyncQueue::Batch {
 };
 
 SyncQueue::SyncQueue(runtime::Loop& loop, runtime::FileSystem& files, runtime::DiskPool& disk,
-                     std::shared_ptr<runtime::Volume> volume, runtime::RecentLatency* times)
+                     std::shared_ptr<runtime::Volume> volume, runtime::RecentLatency* times,
+                     runtime::ThreadGroup threads)
     : x_loop(loop), x_files(files), x_disk(disk), x_volume(std::move(volume)), x_times(times) {
     for (std::size_t i = 0; i < kLanes; ++i) {
-        x_free_lanes.push_back(disk.new_lane());
+        x_free_lanes.push_back(disk.new_lane_in(threads));
     }
 }
 

@@ -42,7 +42,8 @@ class SyncQueue : public std::enable_shared_from_this<SyncQueue> {
 
     // The volume is null where there is none. It was opened before anything was written. times gets the time of each request.
     SyncQueue(runtime::Loop& loop, runtime::FileSystem& files, runtime::DiskPool& disk,
-              std::shared_ptr<runtime::Volume> volume, runtime::RecentLatency* times = nullptr);
+              std::shared_ptr<runtime::Volume> volume, runtime::RecentLatency* times = nullptr,
+              runtime::ThreadGroup threads = runtime::ThreadGroup::shared);
 
     // Each log has at most one request here, which bounds the queue.
     void submit(Request request);

@@ -7,6 +7,7 @@
 
 #include "lib/base/random.h"
 #include "lib/base/time.h"
+#include "lib/runtime/loop_monitor.h"
 
 namespace millrace::runtime {
 
@@ -40,6 +41,11 @@ class Loop {
     virtual void at_turn_end(Task task) = 0;
 
     virtual Random& random() = 0;
+
+    LoopMonitor& monitor() { return x_monitor; }
+
+ private:
+    LoopMonitor x_monitor;
 };
 
 }  // namespace millrace::runtime

@@ -10,7 +10,7 @@
 namespace millrace::runtime {
 
 struct PosixOptions {
-    unsigned disk_threads = 2;  // threads for blocking file work
+    unsigned disk_threads = 2;  // the most threads of the shared group
 };
 
 class PosixRuntime {

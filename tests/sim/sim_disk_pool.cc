@@ -1,33 +1,51 @@
 #include "tests/sim/sim_disk_pool.h"
 
-#include "lib/base/check.h"
-
 namespace millrace::sim {
 
-runtime::DiskLane SimDiskPool::new_lane() {
-    x_lanes.emplace_back();
+runtime::ThreadGroup SimDiskPool::new_group(std::string_view /*name*/, unsigned threads_max) {
+    x_groups.push_back({.idle = x_random.below(std::min(threads_max, kThreadsMax)) + 1});
+    return runtime::ThreadGroup{static_cast<std::uint32_t>(x_groups.size() - 1)};
+}
+
+runtime::DiskLane SimDiskPool::new_lane_in(runtime::ThreadGroup group) {
+    x_lanes.push_back({.group = static_cast<std::size_t>(group)});
     return runtime::DiskLane{static_cast<std::uint32_t>(x_lanes.size() - 1)};
 }
 
 void SimDiskPool::submit(runtime::DiskLane lane, runtime::Task work, runtime::Task then) {
-    const auto at = static_cast<std::size_t>(lane);
-    if (at >= x_lanes.size()) {
-        return;  // the life is over
+    if (x_ended) {
+        return;
     }
-    x_lanes[at].waiting.push_back({std::move(work), std::move(then)});
-    if (!x_lanes[at].busy) {
-        x_lanes[at].busy = true;
-        x_ready.push_back(at);
-        start_waiting();
-    }
+    const auto index = static_cast<std::size_t>(lane);
+    Lane& at = x_lanes.at(index);
+    Pieces& into = std::exchange(at.busy, true) ? at.waiting : x_groups[at.group].ready;
+    into.push_back({at.group, index, std::move(work), std::move(then)});
+    start_waiting(at.group);
 }
 
-void SimDiskPool::start_waiting() {
-    while (x_idle > 0 && !x_ready.empty()) {
-        const std::size_t lane = x_ready.front();
-        x_ready.pop_front();
-        --x_idle;
-        start(lane);
+void SimDiskPool::submit_to(runtime::ThreadGroup group, runtime::Task work, runtime::Task then) {
+    if (x_ended) {
+        return;
+    }
+    const auto index = static_cast<std::size_t>(group);
+    x_groups.at(index).ready.push_back({index, std::nullopt, std::move(work), std::move(then)});
+    start_waiting(index);
+}
+
+void SimDiskPool::end() {
+    x_ended = true;
+    x_running.clear();
+    x_groups.clear();
+    x_lanes.clear();
+}
+
+void SimDiskPool::start_waiting(std::size_t group) {
+    Group& at = x_groups[group];
+    while (at.idle > 0 && !at.ready.empty()) {
+        --at.idle;
+        const auto piece = at.ready.begin();
+        x_running.splice(x_running.end(), at.ready, piece);
+        start(piece);
     }
 }
 
@@ -38,37 +56,48 @@ Duration SimDiskPool::sync_time() {
     return std::chrono::microseconds(micros) + x_extra;
 }
 
-void SimDiskPool::start(std::size_t lane) {
+void SimDiskPool::start(Pieces::iterator piece) {
     const Duration queued = std::chrono::microseconds(x_random.between(5, 50));
     if (x_random.chance(0.5)) {
-        x_loop.turn_after(queued + sync_time(), [this, lane] {
-            x_lanes[lane].waiting.front().work();
-            if (const Duration reading = x_disk.take_read_time(); reading > Duration{}) {
-                x_loop.turn_after(reading, [this, lane] { finish(lane); });
+        x_loop.turn_after(queued + sync_time(), [this, piece] {
+            if (const Duration waited = work(piece); waited > Duration{}) {
+                x_loop.turn_after(waited, [this, piece] { finish(piece); });
             } else {
-                finish(lane);
+                finish(piece);
             }
         });
         return;
     }
-    x_loop.turn_after(queued, [this, lane] {
+    x_loop.turn_after(queued, [this, piece] {
         const std::uint64_t before = x_disk.syncs();
-        x_lanes[lane].waiting.front().work();
+        const Duration waited = work(piece);
         const Duration rest = x_disk.syncs() > before ? sync_time() : Duration{10us};
-        x_loop.turn_after(rest + x_disk.take_read_time(), [this, lane] { finish(lane); });
+        x_loop.turn_after(rest + waited, [this, piece] { finish(piece); });
     });
 }
 
-void SimDiskPool::finish(std::size_t lane) {
-    Piece piece = std::move(x_lanes[lane].waiting.front());
-    x_lanes[lane].waiting.pop_front();
-    ++x_idle;
-    x_lanes[lane].busy = !x_lanes[lane].waiting.empty();
-    if (x_lanes[lane].busy) {
-        x_ready.push_back(lane);
+Duration SimDiskPool::work(Pieces::iterator piece) {
+    const runtime::LoopMonitor::Scope worker(nullptr);
+    std::exchange(piece->work, nullptr)();
+    return x_disk.take_read_time();
+}
+
+void SimDiskPool::finish(Pieces::iterator piece) {
+    Piece done = std::move(*piece);
+    x_running.erase(piece);
+    Group& group = x_groups[done.group];
+    ++group.idle;
+    if (done.lane) {
+        Lane& lane = x_lanes[*done.lane];
+        lane.busy = !lane.waiting.empty();
+        if (lane.busy) {
+            group.ready.splice(group.ready.end(), lane.waiting, lane.waiting.begin());
+        }
     }
-    start_waiting();
-    x_loop.post(std::move(piece.then));
+    start_waiting(done.group);
+    if (done.then) {
+        x_loop.post(std::move(done.then));
+    }
 }
 
 }  // namespace millrace::sim

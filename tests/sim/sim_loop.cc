@@ -68,10 +68,13 @@ void SimLoop::at_turn_end(runtime::Task task) {
 void SimLoop::turn(runtime::Task event) {
     CHECK(!x_in_turn, "turns of a loop do not nest");
     x_in_turn = true;
-    event();
-    while (!x_turn_end.empty()) {
-        for (runtime::Task& task : std::exchange(x_turn_end, {})) {
-            task();
+    {
+        const runtime::LoopMonitor::Scope scope(&monitor());
+        std::exchange(event, nullptr)();
+        while (!x_turn_end.empty()) {
+            for (runtime::Task& task : std::exchange(x_turn_end, {})) {
+                task();
+            }
         }
     }
     if (x_turn_check) {

@@ -56,24 +56,46 @@ void ManualLoop::advance(Duration by) {
     run_until_idle();
 }
 
-void ManualDiskPool::submit(DiskLane lane, Task work, Task then) {
-    x_waiting.push_back({lane, std::move(work), std::move(then)});
+DiskLane ManualDiskPool::new_lane_in(runtime::ThreadGroup group) {
+    x_group_of_lane.push_back(group);
+    return DiskLane{static_cast<std::uint32_t>(x_group_of_lane.size() - 1)};
 }
 
-bool ManualDiskPool::run_one(DiskLane lane) {
-    const auto found = std::ranges::find(x_waiting, lane, &Piece::lane);
+void ManualDiskPool::submit(DiskLane lane, Task work, Task then) {
+    // Tests may make up the numbers of lanes.
+    const auto index = static_cast<std::size_t>(lane);
+    const auto group =
+        index < x_group_of_lane.size() ? x_group_of_lane[index] : runtime::ThreadGroup::shared;
+    x_waiting.push_back({group, lane, std::move(work), std::move(then)});
+}
+
+void ManualDiskPool::submit_to(runtime::ThreadGroup group, Task work, Task then) {
+    x_waiting.push_back({group, std::nullopt, std::move(work), std::move(then)});
+}
+
+bool ManualDiskPool::run(const std::deque<Piece>::iterator& found) {
     if (found == x_waiting.end()) {
         return false;
     }
     Piece piece = std::move(*found);
     x_waiting.erase(found);
-    piece.work();
-    x_loop.post(std::move(piece.then));
+    {
+        const runtime::LoopMonitor::Scope worker(nullptr);
+        std::exchange(piece.work, nullptr)();
+    }
+    if (piece.then) {
+        x_loop.post(std::move(piece.then));
+    }
     return true;
 }
 
+bool ManualDiskPool::run_one(DiskLane lane) {
+    return run(std::ranges::find(x_waiting, std::optional(lane), &Piece::lane));
+}
+
 bool ManualDiskPool::run_one() {
-    return !x_waiting.empty() && run_one(x_waiting.front().lane);
+    return run(std::ranges::find_if(
+        x_waiting, [this](const Piece& piece) { return !x_held.contains(piece.group); }));
 }
 
 void ManualDiskPool::run_until_idle() {

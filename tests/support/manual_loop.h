@@ -3,6 +3,8 @@
 
 #include <deque>
 #include <map>
+#include <optional>
+#include <set>
 #include <vector>
 
 #include "lib/runtime/disk_pool.h"
@@ -45,8 +47,16 @@ class ManualDiskPool : public runtime::DiskPool {
  public:
     explicit ManualDiskPool(ManualLoop& loop) : x_loop(loop) {}
 
-    runtime::DiskLane new_lane() override { return runtime::DiskLane{x_lanes++}; }
+    runtime::ThreadGroup new_group(std::string_view /*name*/, unsigned /*threads_max*/) override {
+        return runtime::ThreadGroup{++x_groups};
+    }
+    runtime::DiskLane new_lane_in(runtime::ThreadGroup group) override;
     void submit(runtime::DiskLane lane, runtime::Task work, runtime::Task then) override;
+    void submit_to(runtime::ThreadGroup group, runtime::Task work, runtime::Task then) override;
+
+    // run_one() and run_until_idle() pass over the work of a held group, as if its disk hung.
+    void hold(runtime::ThreadGroup group) { x_held.insert(group); }
+    void release(runtime::ThreadGroup group) { x_held.erase(group); }
 
     // Runs the oldest piece of a lane, or of any lane, and posts what follows. False when there is none.
     bool run_one(runtime::DiskLane lane);
@@ -58,13 +68,18 @@ class ManualDiskPool : public runtime::DiskPool {
 
  private:
     struct Piece {
-        runtime::DiskLane lane;
+        runtime::ThreadGroup group;
+        std::optional<runtime::DiskLane> lane;
         runtime::Task work;
         runtime::Task then;
     };
 
+    bool run(const std::deque<Piece>::iterator& found);
+
     ManualLoop& x_loop;
-    std::uint32_t x_lanes = 0;
+    std::uint32_t x_groups = 0;
+    std::vector<runtime::ThreadGroup> x_group_of_lane;
+    std::set<runtime::ThreadGroup> x_held;
     std::deque<Piece> x_waiting;
 };
 

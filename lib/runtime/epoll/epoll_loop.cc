@@ -70,13 +70,13 @@ void EpollLoop::post(Task task) {
         x_posted_here.push_back(std::move(task));
         return;
     }
-    bool first = false;
+    bool must_wake = false;
     {
         const std::lock_guard lock(x_mutex);
-        first = x_posted_elsewhere.empty();
+        must_wake = x_is_asleep.exchange(false);
         x_posted_elsewhere.push_back(std::move(task));
     }
-    if (first) {
+    if (must_wake) {
         // The counter is never read: an edge-triggered eventfd reports every write.
         const std::uint64_t one = 1;
         CHECK(::write(x_wake.get(), &one, sizeof one) == static_cast<ssize_t>(sizeof one));
@@ -131,10 +131,19 @@ int EpollLoop::wait_millis(Duration wait_max) {
     return static_cast<int>(to_millis(std::max(wait, Duration{}) + Duration(999'999)));
 }
 
+// Returns false if another thread has posted a task since the last turn took them.
+bool EpollLoop::fall_asleep() {
+    const std::lock_guard lock(x_mutex);
+    x_is_asleep = x_posted_elsewhere.empty();
+    return x_is_asleep;
+}
+
 void EpollLoop::serve_events(int wait) {
     std::array<epoll_event, kEventsPerWait> events{};
-    const int count = ::epoll_wait(x_epoll.get(), events.data(), kEventsPerWait, wait);
+    const int count = ::epoll_wait(x_epoll.get(), events.data(), kEventsPerWait,
+                                   wait > 0 && fall_asleep() ? wait : 0);
     CHECK(count >= 0 || errno == EINTR, "epoll_wait failed");
+    x_is_asleep.store(false, std::memory_order_relaxed);
     read_clocks();
     for (int i = 0; i < count; ++i) {
         const epoll_event& event = events[static_cast<std::size_t>(i)];
@@ -208,6 +217,7 @@ void EpollLoop::end_turn() {
 
 void EpollLoop::run_turn(Duration wait_max) {
     x_thread.store(std::this_thread::get_id(), std::memory_order_relaxed);
+    const LoopMonitor::Scope scope(&monitor());
     const int wait = wait_millis(wait_max);
     // Taken before the events: what they put off is for the next turn, behind what is flushed at the end of this one.
     const std::vector<WatchId> going_on = std::exchange(x_going_on, {});
@@ -216,6 +226,8 @@ void EpollLoop::run_turn(Duration wait_max) {
     run_posted();
     run_timers();
     end_turn();
+    const Instant end{read_clock(CLOCK_MONOTONIC)};
+    monitor().note_turn(end, end - x_now);
 }
 
 int EpollLoop::run() {

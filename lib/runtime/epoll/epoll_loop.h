@@ -77,6 +77,7 @@ class EpollLoop final : public Loop {
     Watched* find(WatchId id) const;
     void read_clocks();
     int wait_millis(Duration wait_max);
+    bool fall_asleep();
     void serve_events(int wait);
     void serve_going_on(const std::vector<WatchId>& batch);
     void run_posted();
@@ -110,6 +111,8 @@ class EpollLoop final : public Loop {
 
     std::mutex x_mutex;
     std::vector<Task> x_posted_elsewhere;  // guarded by x_mutex
+    // The loop waits for events, or is about to. Only then does a post write to the eventfd.
+    std::atomic<bool> x_is_asleep = false;
 };
 
 }  // namespace millrace::runtime

@@ -1,3 +1,4 @@
+#include <atomic>
 #include <latch>
 
 #include "lib/runtime/posix/thread_disk_pool.h"
@@ -49,6 +50,46 @@ TEST_CASE("one thread serves all lanes in turn") {
     gate.count_down();
     run_until(loop, [&] { return finished == 3; });
     REQUIRE(order == "abA");
+}
+
+TEST_CASE("a group whose threads all hang holds up no other group") {
+    EpollLoop loop;
+    std::latch gate(1);
+    std::atomic<int> hanging = 0;
+    ThreadDiskPool pool(loop, 1);
+    const ThreadGroup hung = pool.new_group("hung", 3);
+    const ThreadGroup healthy = pool.new_group("healthy", 1);
+    int released = 0;
+    for (int i = 0; i < 5; ++i) {
+        const auto hang = [&] {
+            hanging += 1;
+            loop.post([] {});
+            gate.wait();
+        };
+        pool.submit_to(hung, hang, [&] { released += 1; });
+    }
+    run_until(loop, [&] { return hanging == 3; });
+    int served = 0;
+    pool.submit_to(healthy, [] {}, [&] { served += 1; });
+    pool.submit(pool.new_lane_in(healthy), [] {}, [&] { served += 1; });
+    pool.submit(pool.new_lane(), [] {}, [&] { served += 1; });
+    run_until(loop, [&] { return served == 3; });
+    REQUIRE(hanging == 3);
+    gate.count_down();
+    run_until(loop, [&] { return released == 5; });
+}
+
+TEST_CASE("work submitted by other threads is neither lost nor left waiting") {
+    constexpr int kPieces = 5000;
+    EpollLoop loop;
+    ThreadDiskPool pool(loop, 2);
+    const ThreadGroup group = pool.new_group("second", 4);
+    int finished = 0;
+    for (int i = 0; i < kPieces; ++i) {
+        const auto pass_on = [&] { pool.submit_to(group, [] {}, [&] { finished += 1; }); };
+        pool.submit_to(ThreadGroup::shared, pass_on, nullptr);
+    }
+    run_until(loop, [&] { return finished == kPieces; });
 }
 
 TEST_CASE("a pool finishes what was submitted before it goes") {
