@@ -16,6 +16,7 @@
 #include <filesystem>
 
 #include "lib/base/check.h"
+#include "lib/runtime/direct_files.h"
 #include "lib/runtime/posix/owned_descriptor.h"
 #include "lib/runtime/posix/posix_error.h"
 #include "lib/runtime/volume.h"
@@ -201,8 +202,19 @@ class PosixVolume final : public Volume {
     bool x_is_reliable;
 };
 
-class PosixFileSystem final : public FileSystem, public Volumes {
+class PosixFileSystem final : public FileSystem, public Volumes, public DirectFiles {
  public:
+    Result<std::unique_ptr<File>> open_direct(const std::string& path,
+                                              DirectWrites writes) override {
+        const int flags = O_RDWR | (writes == DirectWrites::synced ? O_DSYNC : 0);
+        OwnedDescriptor descriptor = TRY(open_descriptor(path, flags));
+        if (::fcntl(descriptor.get(), F_SETFL, O_DIRECT) < 0) {
+            return fail(Errc::unsupported,
+                        fmt::format("cannot write {} directly: {}", path, text_of_errno(errno)));
+        }
+        return std::make_unique<PosixFile>(std::move(descriptor), path);
+    }
+
     Result<std::unique_ptr<Volume>> open_volume(const std::string& directory) override {
         OwnedDescriptor descriptor = TRY(open_descriptor(directory, O_RDONLY | O_DIRECTORY));
         return std::make_unique<PosixVolume>(std::move(descriptor), directory);
