@@ -1,0 +1,160 @@
+#include "broker/journal/format.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "lib/base/check.h"
+#include "lib/kafka/topic_name.h"
+#include "lib/wire/crc32c.h"
+#include "lib/wire/fixed_writer.h"
+#include "lib/wire/reader.h"
+#include "lib/wire/writer.h"
+
+namespace millrace::broker::journal {
+
+namespace {
+
+constexpr std::string_view kFileMagic = "MILLJRNL";
+constexpr std::uint32_t kFormatVersion = 1;
+constexpr std::size_t kChecksumBytes = 4;
+// The kind, the topic id, and five variable-length integers.
+constexpr std::size_t kEntryOverheadMax = 1 + 16 + 5 + 5 + 10 + 10 + 5;
+
+// Writes everything but the records.
+void write_entry_header(wire::Writer& out, const Entry& entry) {
+    out.uint8(static_cast<std::uint8_t>(entry.kind));
+    out.unsigned_varint(static_cast<std::uint32_t>(entry.topic.size()));
+    out.text(entry.topic);
+    out.varint(entry.partition);
+    if (entry.kind == EntryKind::append) {
+        out.bytes(entry.topic_id.bytes);
+        out.varlong(entry.segment_base);
+        out.varlong(static_cast<std::int64_t>(entry.position));
+        out.unsigned_varint(static_cast<std::uint32_t>(entry.bytes.size()));
+    }
+}
+
+std::optional<Entry> read_entry(wire::Reader& in) {
+    Entry entry;
+    entry.kind = static_cast<EntryKind>(in.uint8());
+    entry.topic = in.text(in.unsigned_varint());
+    entry.partition = in.varint();
+    std::int64_t position = 0;
+    if (entry.kind == EntryKind::append) {
+        std::ranges::copy(in.bytes(entry.topic_id.bytes.size()), entry.topic_id.bytes.begin());
+        entry.segment_base = in.varlong();
+        position = in.varlong();
+        entry.position = static_cast<std::uint64_t>(position);
+        entry.bytes = in.bytes(in.unsigned_varint());
+    } else if (entry.kind != EntryKind::forget) {
+        return std::nullopt;
+    }
+    const bool is_valid = in.ok() && entry.partition >= 0 && entry.segment_base >= 0 &&
+                          position >= 0 && kafka::check_topic_name(entry.topic);
+    return is_valid ? std::optional(entry) : std::nullopt;
+}
+
+}  // namespace
+
+std::string file_name(std::uint32_t number) {
+    return number == 0 ? "journal" : fmt::format("journal.{}", number);
+}
+
+Bytes encode_file_header(const FileHeader& header) {
+    wire::Writer out;
+    out.text(kFileMagic);
+    out.uint32(kFormatVersion);
+    out.uint64(header.journal_id);
+    out.uint32(header.number);
+    out.uint64(header.file_bytes);
+    out.uint32(wire::crc32c(out.view()));
+    return out.take();
+}
+
+Result<FileHeader> decode_file_header(BytesView block) {
+    wire::Reader in(block);
+    const std::string_view magic = in.text(kFileMagic.size());
+    const std::uint32_t version = in.uint32();
+    FileHeader header;
+    header.journal_id = in.uint64();
+    header.number = in.uint32();
+    header.file_bytes = in.uint64();
+    const std::uint32_t checksum = wire::crc32c(block.first(in.position()));
+    if (in.uint32() != checksum || !in.ok() || magic != kFileMagic) {
+        return fail(Errc::malformed, "the header of the journal file is damaged");
+    }
+    if (version != kFormatVersion) {
+        return fail(Errc::unsupported,
+                    fmt::format("the journal has version {}, and this release reads version {}",
+                                version, kFormatVersion));
+    }
+    return header;
+}
+
+std::size_t encoded_bytes_max(const Entry& entry) {
+    return kEntryOverheadMax + entry.topic.size() + entry.bytes.size();
+}
+
+void encode_frame(std::uint64_t journal_id, std::uint64_t sequence, std::uint64_t tail,
+                  std::span<const Entry> entries, std::span<std::byte> frame) {
+    std::size_t used = kFrameHeaderBytes;
+    const auto put = [&](BytesView bytes) {
+        CHECK(used + bytes.size() <= frame.size());
+        std::ranges::copy(bytes, frame.subspan(used).begin());
+        used += bytes.size();
+    };
+    wire::Writer entry_headers;
+    for (const Entry& entry : entries) {
+        const std::size_t start = entry_headers.size();
+        write_entry_header(entry_headers, entry);
+        put(entry_headers.view().subspan(start));
+        put(entry.bytes);
+    }
+    std::ranges::fill(frame.subspan(used), std::byte{});
+    const BytesView body = frame.subspan(kFrameHeaderBytes, used - kFrameHeaderBytes);
+    wire::FixedWriter<kFrameHeaderBytes - kChecksumBytes> header;
+    header.put(journal_id).put(sequence).put(tail);
+    header.put(static_cast<std::uint32_t>(body.size())).put(wire::crc32c(body));
+    used = 0;
+    put(header.view());
+    put(wire::FixedWriter<kChecksumBytes>().put(wire::crc32c(header.view())).view());
+}
+
+std::optional<FrameHeader> decode_frame_header(std::uint64_t journal_id, BytesView block) {
+    wire::Reader in(block);
+    if (block.size() < kFrameHeaderBytes || in.uint64() != journal_id) {
+        return std::nullopt;
+    }
+    FrameHeader header;
+    header.sequence = in.uint64();
+    header.tail = in.uint64();
+    header.body_bytes = in.uint32();
+    header.body_checksum = in.uint32();
+    const bool is_valid =
+        in.uint32() == wire::crc32c(block.first(kFrameHeaderBytes - kChecksumBytes)) &&
+        header.tail >= 1 && header.tail <= header.sequence &&
+        header.padded_bytes() <= kFrameBytesMax;
+    return is_valid ? std::optional(header) : std::nullopt;
+}
+
+Result<std::vector<Entry>> decode_entries(const FrameHeader& header, BytesView frame) {
+    wire::Reader whole(frame);
+    whole.skip(kFrameHeaderBytes);
+    const BytesView body = whole.bytes(header.body_bytes);
+    if (!whole.ok() || wire::crc32c(body) != header.body_checksum) {
+        return fail(Errc::malformed, fmt::format("frame {} has a wrong checksum", header.sequence));
+    }
+    std::vector<Entry> entries;
+    for (wire::Reader in(body); !in.at_end();) {
+        const auto entry = read_entry(in);
+        if (!entry) {
+            return fail(Errc::malformed,
+                        fmt::format("frame {} has an invalid entry", header.sequence));
+        }
+        entries.push_back(*entry);
+    }
+    return entries;
+}
+
+}  // namespace millrace::broker::journal
