@@ -137,6 +137,9 @@ std::int64_t PartitionLog::written_end_offset() const {
 std::int64_t PartitionLog::recovery_point() const {
     return x_state->recovery_point;
 }
+std::int64_t PartitionLog::durable_end_offset() const {
+    return x_state->recovery_point;
+}
 std::int64_t PartitionLog::high_watermark() const {
     return x_state->high_watermark;
 }
@@ -203,6 +206,10 @@ void PartitionLog::write_soon() {
 }
 
 void PartitionLog::sync_soon() {
+    want_sync(*x_state);
+}
+
+void PartitionLog::make_durable_soon() {
     want_sync(*x_state);
 }
 

@@ -130,6 +130,9 @@ class PartitionLog {
     std::int64_t log_end_offset() const;
     std::int64_t written_end_offset() const;
     std::int64_t recovery_point() const;
+    // Offsets below it survive a loss of power: they are synced in their segment or in the journal.
+    // It is at least the recovery point, and may be above the written end.
+    std::int64_t durable_end_offset() const;
     std::int64_t high_watermark() const;
     // Clamped to [log start, log end]; may fall only by truncation.
     void set_high_watermark(std::int64_t offset);
@@ -166,6 +169,8 @@ class PartitionLog {
     // asked for while the one before it runs.
     void write_soon();
     void sync_soon();
+    // Raises the durable end to the log end in the cheapest way: by the journal, or by a sync.
+    void make_durable_soon();
 
     // Size 0 at or above the upper bound. Errors: not_found when the offset is outside [log start,
     // log end]; malformed at damage, as for the searches below; io_error.

@@ -187,13 +187,13 @@ Leader::Limits Partition::limits() const {
 }
 
 std::int64_t Partition::stored_end() const {
-    return x_around.durability == Durability::synced ? x_log.recovery_point()
+    return x_around.durability == Durability::synced ? x_log.durable_end_offset()
                                                      : x_log.written_end_offset();
 }
 
 void Partition::store_soon() {
     if (x_around.durability == Durability::synced && stored_end() < x_log.log_end_offset()) {
-        x_log.sync_soon();
+        x_log.make_durable_soon();
     } else {
         x_log.write_soon();
     }

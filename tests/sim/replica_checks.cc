@@ -37,8 +37,9 @@ void ReplicaChecks::look(const std::string& machine, broker::server::Node& node)
             }
         }
         read(machine, key, *partition);
-        x_removals.stored(machine, partition->id(),
-                          std::min(partition->high_watermark(), partition->log().recovery_point()));
+        x_removals.stored(
+            machine, partition->id(),
+            std::min(partition->high_watermark(), partition->log().durable_end_offset()));
     }
     (void)x_world.disk(machine).take_read_time();  // these reads are not the broker's
 }
