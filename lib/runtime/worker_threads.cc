@@ -5,7 +5,7 @@
 namespace millrace::runtime {
 
 bool WorkerThreads::submit(Task work) {
-    const std::lock_guard lock(x_mutex);
+    std::unique_lock lock(x_mutex);
     if (x_stopping || x_waiting.size() >= x_queue_max) {
         return false;
     }
@@ -13,6 +13,7 @@ bool WorkerThreads::submit(Task work) {
     if (x_waiting.size() > x_idle && x_threads.size() < x_threads_max) {
         x_threads.emplace_back([this] { serve(); });
     }
+    lock.unlock();  // otherwise the thread wakes up only to wait for the lock
     x_work_arrived.notify_one();
     return true;
 }

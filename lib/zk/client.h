@@ -121,6 +121,8 @@ struct ClientOptions {
     // jute.maxbuffer. Larger requests answer kRequestTooLarge, and so do those of a size that keeps
     // breaking the connection (request_size_limit.h). Zero: every request is sent.
     std::size_t request_bytes_max = 0;
+    // Pings leave early, at multiples of their interval, so that many idle sessions wake a process once.
+    bool aligns_pings = false;
 };
 
 // world:anyone may do everything; and the same list but reading only.

@@ -23,7 +23,7 @@ ClientDriver::ClientDriver(runtime::Loop& loop, runtime::Network& network, Clien
       x_network(network),
       x_options(std::move(options)),
       x_session({x_options.session_timeout, x_options.servers.chroot, x_options.outstanding_max,
-                 x_options.frame_bytes_max, x_options.may_be_read_only},
+                 x_options.frame_bytes_max, x_options.may_be_read_only, x_options.aligns_pings},
                 std::move(on_event)),
       x_size_limit(x_options.request_bytes_max) {}
 

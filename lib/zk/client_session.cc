@@ -10,6 +10,11 @@ namespace {
 
 constexpr std::size_t kLengthSize = 4;
 
+Instant next_ping(Instant last_sent, Duration timeout, bool is_aligned) {
+    const Duration interval = std::max(timeout / 3, Duration(1));
+    return last_sent + (interval - (is_aligned ? last_sent.since_start % interval : Duration()));
+}
+
 }  // namespace
 
 ClientSession::ClientSession(Options options, std::function<void(SessionEvent)> on_event)
@@ -393,7 +398,8 @@ void ClientSession::on_time(Instant now) {
     }
     if (now >= x_last_heard + x_timeout * 2 / 3) {
         x_wants_drop = true;
-    } else if (x_state == State::confirmed && now >= x_last_sent + x_timeout / 3) {
+    } else if (x_state == State::confirmed &&
+               now >= next_ping(x_last_sent, x_timeout, x_options.aligns_pings)) {
         send_frame(kPingXid, OpCode::ping, {});
         x_last_sent = now;
     }
@@ -404,7 +410,8 @@ std::optional<Instant> ClientSession::deadline() const {
         return std::nullopt;
     }
     const Instant silence = x_last_heard + x_timeout * 2 / 3;
-    return x_state == State::confirmed ? std::min(silence, x_last_sent + x_timeout / 3) : silence;
+    const Instant ping = next_ping(x_last_sent, x_timeout, x_options.aligns_pings);
+    return x_state == State::confirmed ? std::min(silence, ping) : silence;
 }
 
 Bytes ClientSession::take_output(Instant now) {

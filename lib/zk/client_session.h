@@ -40,6 +40,7 @@ class ClientSession {
         std::size_t outstanding_max = 0;
         std::size_t frame_bytes_max = 0;
         bool may_be_read_only = false;
+        bool aligns_pings = false;
     };
     ClientSession(Options options, std::function<void(SessionEvent)> on_event);
 

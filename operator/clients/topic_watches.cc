@@ -33,7 +33,7 @@ class TopicWatches::Watch {
           x_login(login_of(x_access)),
           x_secure(std::move(secure)),
           x_client(runtime.loop, x_secure ? *x_secure : runtime.network,
-                   {.servers = coordinators, .login = x_login.get()},
+                   {.servers = coordinators, .login = x_login.get(), .aligns_pings = true},
                    [this](zk::SessionEvent) { miss(); }) {
         x_client.start();
         for (const std::string_view folder : kFolders) {

@@ -24,15 +24,22 @@ bool has_no_deadline(const nlohmann::json& resource) {
            std::ranges::all_of(kube::value_at(resource, {"status", "conditions"}), is_lasting);
 }
 
-// A coordinator's answer without the transaction IDs, which change with every write.
-nlohmann::json without_zxids(nlohmann::json answer) {
-    answer.erase("zxid");
-    if (const auto synced = answer.find("synced"); synced != answer.end()) {
-        for (nlohmann::json& member : *synced) {
-            member = kube::number_at(member, {"id"});
+// Compares two answers of a node, except for a coordinator's transaction IDs, which change with every write.
+bool is_same_but_for_zxids(const nlohmann::json& before, const nlohmann::json& now) {
+    const auto id_of = [](const nlohmann::json& member) { return kube::number_at(member, {"id"}); };
+    for (auto field = before.begin(); field != before.end(); ++field) {
+        const auto other = now.find(field.key());
+        if (other == now.end()) {
+            return false;
+        }
+        const bool is_same = field.key() == "synced"
+                                 ? std::ranges::equal(*field, *other, {}, id_of, id_of)
+                                 : field.key() == "zxid" || *field == *other;
+        if (!is_same) {
+            return false;
         }
     }
-    return answer;
+    return before.size() == now.size();
 }
 
 }  // namespace
@@ -95,8 +102,7 @@ bool IdleChecks::is_unchanged(const WorkKey& key, const NodeProbe::Answers& answ
     }
     const auto& [host, answer] = *answers.begin();
     const auto before = found->second.answers.find(host);
-    return before != found->second.answers.end() &&
-           without_zxids(*before->second) == without_zxids(*answer);
+    return before != found->second.answers.end() && is_same_but_for_zxids(*before->second, *answer);
 }
 
 }  // namespace millrace::kube_operator::server
