@@ -100,6 +100,7 @@ int exit_code_of(const Error& error) {
         case Errc::conflict:
         case Errc::shutting_down:
         case Errc::sealed:
+        case Errc::would_block:
             break;
     }
     return exit_disk;

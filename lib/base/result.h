@@ -24,6 +24,7 @@ enum class Errc {
     busy,              // a bounded queue or pool is full, or a lock is held
     shutting_down,     // the process refuses new work
     sealed,            // an isolated check may not open the file or the URL
+    would_block,       // the call would have to wait for a disk, and its caller must not
 };
 
 // Lower-case name of the code, as it stands above.

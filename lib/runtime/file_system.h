@@ -10,6 +10,7 @@
 
 #include "lib/base/bytes.h"
 #include "lib/base/result.h"
+#include "lib/base/time.h"
 
 namespace millrace::runtime {
 
@@ -29,6 +30,17 @@ class File {
 
     // Fills buffer from offset; fewer bytes only at the end of the file.
     virtual Result<std::size_t> read_at(std::uint64_t offset, std::span<std::byte> buffer) = 0;
+    // Fills the whole buffer from the page cache, and never waits for a disk. Returns false if that
+    // is not possible for any reason, including a file system that cannot tell; use read_at then.
+    virtual bool read_cached_at(std::uint64_t /*offset*/, std::span<std::byte> /*buffer*/) {
+        return false;
+    }
+    // A stream calls this on its own thread before it sends a range of at most 1 MiB. False means
+    // that the range is being loaded in the background, and the stream must ask again shortly.
+    virtual bool prepare_to_send(std::uint64_t /*offset*/, std::uint64_t /*size*/,
+                                 Instant /*now*/) {
+        return true;
+    }
     // Writes all bytes or fails; a part may have been written then.
     virtual Status write_at(std::uint64_t offset, BytesView bytes) = 0;
     // The pieces one after the other, in one system call where possible.

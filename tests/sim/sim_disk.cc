@@ -60,6 +60,15 @@ class SimFile : public File {
         std::copy_n(bytes.begin() + static_cast<std::ptrdiff_t>(offset), count, buffer.begin());
         return count;
     }
+    bool read_cached_at(std::uint64_t offset, std::span<std::byte> buffer) override {
+        const Bytes& bytes = x_inode->bytes;
+        if (!alive() || offset + buffer.size() > bytes.size() || x_disk.misses_cache()) {
+            return false;
+        }
+        std::copy_n(bytes.begin() + static_cast<std::ptrdiff_t>(offset), buffer.size(),
+                    buffer.begin());
+        return true;
+    }
     Status write_at(std::uint64_t offset, BytesView bytes) override {
         TRY(alive());
         if (const Status allowed = x_disk.allow_change(x_path); !allowed) {
@@ -166,7 +175,8 @@ SimDisk::SimDisk(EventQueue& events, std::uint64_t seed)
     : x_events(events),
       x_random(seed),
       x_root(std::make_shared<Inode>()),
-      x_volume_threshold(seed % 3) {
+      x_volume_threshold(seed % 3),
+      x_miss_share(seed % 4 == 0 ? 1.0 : 0.2) {
     x_root->is_directory = true;
     // What the installation made: it was there long before the first crash.
     auto data = std::make_shared<Inode>();
@@ -283,6 +293,10 @@ void SimDisk::announce_cut(const Inode& file, std::uint64_t kept_bytes) const {
     if (const std::string path = path_below(*x_root, file); !path.empty()) {
         announce({.path = path, .kept_bytes = kept_bytes});
     }
+}
+
+bool SimDisk::misses_cache() {
+    return x_random.chance(x_miss_share);
 }
 
 void SimDisk::charge_read() {

@@ -116,6 +116,7 @@ class SimDisk {
     void announce(const Removal& removal) const;
     void announce_cut(const Inode& file, std::uint64_t kept_bytes) const;
     void charge_read();
+    bool misses_cache();
     // The mount point that the path lies on; "/" when there is none.
     std::string mount_of(const std::string& path) const;
     // The folder that holds the path, and the name in it; null when there is none.
@@ -132,6 +133,7 @@ class SimDisk {
     std::vector<std::string> x_mounts;
     std::map<std::string, std::uint64_t> x_failed_writebacks;  // by mount point
     std::size_t x_volume_threshold;  // by the seed; 0: the volume is never synced as a whole
+    double x_miss_share;  // of the reads that must not wait; 1 is a file system without RWF_NOWAIT
     double x_keep_sector = 0;
     double x_damage_sector = 0;
     bool x_lying = false;

@@ -75,6 +75,7 @@ class MemoryFile : public File {
 
     Result<std::size_t> read_at(std::uint64_t offset, std::span<std::byte> buffer) override {
         TRY(alive());
+        ++x_files.x_calls.reads;
         if (offset >= x_node->bytes.size()) {
             return std::size_t{0};
         }
@@ -83,6 +84,15 @@ class MemoryFile : public File {
         std::copy_n(x_node->bytes.begin() + static_cast<std::ptrdiff_t>(offset), count,
                     buffer.begin());
         return count;
+    }
+
+    bool read_cached_at(std::uint64_t offset, std::span<std::byte> buffer) override {
+        if (x_files.x_is_cold || !alive() || offset + buffer.size() > x_node->bytes.size()) {
+            return false;
+        }
+        std::copy_n(x_node->bytes.begin() + static_cast<std::ptrdiff_t>(offset), buffer.size(),
+                    buffer.begin());
+        return true;
     }
 
     Status write_at(std::uint64_t offset, BytesView bytes) override {

@@ -38,6 +38,9 @@ class MemoryFileSystem : public runtime::FileSystem {
         std::function<std::optional<Error>(std::string_view operation, const std::string& path)>;
     void set_fault(Fault fault) { x_fault = std::move(fault); }
 
+    // While this is set, nothing is in the page cache, so read_cached_at always fails.
+    void set_cold(bool is_cold) { x_is_cold = is_cold; }
+
     // A write to the file fails after it was accepted. As on Linux, each open file hears of that at its next sync, once.
     void lose_write(const std::string& path);
 
@@ -49,6 +52,7 @@ class MemoryFileSystem : public runtime::FileSystem {
     struct Calls {
         std::uint64_t writes = 0;
         std::uint64_t syncs = 0;
+        std::uint64_t reads = 0;  // those that may wait for a disk
     };
     const Calls& calls() const { return x_calls; }
 
@@ -69,6 +73,7 @@ class MemoryFileSystem : public runtime::FileSystem {
     std::uint64_t x_generation = 0;  // goes up at a crash
     Fault x_fault;
     Calls x_calls;
+    bool x_is_cold = false;
 };
 
 }  // namespace millrace::testing

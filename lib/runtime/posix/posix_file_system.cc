@@ -14,6 +14,7 @@
 #include <array>
 #include <cstring>
 #include <filesystem>
+#include <utility>
 
 #include "lib/base/check.h"
 #include "lib/runtime/direct_files.h"
@@ -75,6 +76,14 @@ class PosixFile final : public File {
             done += static_cast<std::size_t>(count);
         }
         return done;
+    }
+
+    // A short count proves nothing: Linux 5.9 and 5.10 can return 0 before the end of the file.
+    bool read_cached_at(std::uint64_t offset, std::span<std::byte> buffer) override {
+        const iovec into{buffer.data(), buffer.size()};
+        const ssize_t count =
+            ::preadv2(x_descriptor.get(), &into, 1, static_cast<off_t>(offset), RWF_NOWAIT);
+        return std::cmp_equal(count, buffer.size());
     }
 
     Status write_at(std::uint64_t offset, BytesView bytes) override {
