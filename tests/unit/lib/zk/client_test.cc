@@ -23,12 +23,11 @@ struct Rig {
     std::vector<std::string> log;  // what callbacks saw, in order
 
     explicit Rig(const std::string& servers = "a:1", std::size_t outstanding_max = 100,
-                 sasl::Login* login = nullptr, bool aligns_pings = false) {
+                 sasl::Login* login = nullptr) {
         ClientOptions options{.servers = ConnectString::parse(servers).value(),
                               .session_timeout = 9s,
                               .outstanding_max = outstanding_max,
-                              .login = login,
-                              .aligns_pings = aligns_pings};
+                              .login = login};
         client = std::make_unique<Client>(loop, network, std::move(options),
                                           [this](SessionEvent event) { events.push_back(event); });
         client->start();
@@ -263,21 +262,6 @@ TEST_CASE("an idle client pings after a third of the timeout") {
     REQUIRE(requests[0].xid == kPingXid);
     rig.send(answer_to(kPingXid, 9));
     REQUIRE(rig.client->connected());
-}
-
-TEST_CASE("aligned pings leave at multiples of their interval") {
-    Rig rig("a:1", 100, nullptr, true);
-    rig.establish();
-    for (int ping = 0; ping < 3; ++ping) {
-        rig.loop.advance(3s - rig.loop.now().since_start % 3s - 1ms);
-        REQUIRE(rig.requests().empty());
-        rig.loop.advance(1ms);
-        REQUIRE(rig.requests().size() == 1);
-        rig.send(answer_to(kPingXid, 9));
-        rig.loop.advance(1s);
-        rig.get("/a");
-        REQUIRE(rig.requests().size() == 1);
-    }
 }
 
 TEST_CASE("pings follow the timeout the server grants and not the one asked for") {
