@@ -204,6 +204,8 @@ BROKERS = [
           lines(rate("kafka_server_kafkaserver_linux_disk_read_bytes"), name="read")),
     graph("Event loop busy", "The share of one core that the thread which handles requests uses. Near 100 %, add brokers.", "percentunit",
           lines(rate("millrace_broker_loop_cpu_seconds_total"))),
+    graph("Longest turn of the event loop", "The longest time in the last minute during which a broker handled no other request.", "s",
+          lines('millrace_broker_loop_longest_turn_seconds{@,window="60s"}')),
     graph("Connections", "The open connections of each broker, on all listeners.", "short",
           lines("kafka_server_socket_server_metrics_connection_count{@}")),
     graph("Coordinator requests, 99th percentile", "The time in which ZooKeeper answers 99 % of each broker's requests.", "ms",

@@ -276,6 +276,16 @@ void MetricsPage::write_process(runtime::MetricText& out) {
     out.text() += x_process.to_prometheus_text();
     out.single("millrace_broker_loop_cpu_seconds_total", "CPU time of the event loop.",
                process.thread_cpu_seconds);
+    const runtime::LoopMonitor& monitor = x_node.loop().monitor();
+    out.family("millrace_broker_loop_longest_turn_seconds",
+               "The longest recent turn of the event loop. All requests wait during a turn.");
+    for (const std::size_t seconds : {5UL, runtime::LoopMonitor::kWindowSecondsMax}) {
+        out.sample(runtime::label("window", fmt::format("{}s", seconds)),
+                   monitor.longest_turn(x_node.loop().now(), seconds) / 1.0s);
+    }
+    out.single("millrace_broker_loop_blocking_calls_total",
+               "File calls that could make the event loop wait for a disk; should be 0.",
+               monitor.blocking_calls());
     // Both names tell of the loop that handles requests: it is what a busy broker runs out of.
     for (const char* name : {"kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent",
                              "kafka_network_socketserver_networkprocessoravgidle_percent"}) {

@@ -12,6 +12,12 @@ namespace millrace::broker::server {
 
 namespace {
 
+// A change of the settings may name other key stores or login files. They are small and not in a
+// log directory, so the loop reads them itself.
+runtime::LoopMonitor::Scope allow_reading_security_files() {
+    return runtime::LoopMonitor::Scope(nullptr);
+}
+
 bool name_same_listeners(const Config& one, const Config& other) {
     constexpr std::array kKeys{"listeners", "advertised.listeners",
                                "listener.security.protocol.map"};
@@ -127,6 +133,7 @@ Status ListenerSet::check_security(const Config& next, const Listeners& listener
 }
 
 Status ListenerSet::check_settings(const Config& next) {
+    const auto exemption = allow_reading_security_files();
     // Stored listeners that could not be opened do not stand in the way of other settings.
     if (name_same_listeners(config(), next)) {
         return check_security(next, x_listeners);
@@ -136,6 +143,7 @@ Status ListenerSet::check_settings(const Config& next) {
 }
 
 bool ListenerSet::update() {
+    const auto exemption = allow_reading_security_files();
     if (!x_is_serving) {
         return false;
     }
@@ -168,6 +176,7 @@ bool ListenerSet::update() {
 }
 
 void ListenerSet::reconfigure_security() {
+    const auto exemption = allow_reading_security_files();
     x_tls.reconfigure(config());
     if (!x_is_serving) {
         return;

@@ -71,6 +71,11 @@ Status LogDirectories::open(const std::function<void(std::string)>& on_progress,
     return is_any_online() ? Status{} : failure;
 }
 
+void LogDirectories::close(std::function<void(bool all_closed)> then) {
+    x_runtime.loop.monitor().forbid_blocking_calls(false);
+    close_from(0, std::move(then));
+}
+
 void LogDirectories::close_from(std::size_t first, std::function<void(bool all_closed)> then) {
     if (first == x_directories.size()) {
         then(true);
@@ -121,6 +126,7 @@ std::optional<std::string> LogDirectories::stored_cluster_id() const {
 }
 
 void LogDirectories::start() {
+    x_runtime.loop.monitor().forbid_blocking_calls(true);
     for (const auto& directory : x_directories) {
         directory->start();
     }

@@ -32,13 +32,13 @@ class LogDirectories {
 
     // Blocks while logs are recovered. The arguments and errors are those of Node::start.
     Status open(const std::function<void(std::string)>& on_progress, unsigned processors);
-    // Starts retention and checkpoints.
+    // Starts retention and checkpoints. From now until close, the loop must not wait for a disk.
     void start();
     void start_cleaner();
     void settings_changed();
     void stop_cleaner() { x_cleaner.reset(); }
     // Closes one directory after the other.
-    void close(std::function<void(bool all_closed)> then) { close_from(0, std::move(then)); }
+    void close(std::function<void(bool all_closed)> then);
 
     std::vector<log::LogDirectory*> all() const;
     bool is_any_online() const;

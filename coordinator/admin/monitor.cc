@@ -405,6 +405,14 @@ void register_quota_refusals(Node& node, runtime::Metrics& metrics) {
 void register_metrics(Node& node, runtime::Metrics& metrics) {
     register_summaries(node, metrics);
     register_quota_refusals(node, metrics);
+    for (const std::size_t seconds : {5UL, runtime::LoopMonitor::kWindowSecondsMax}) {
+        metrics.gauge_callback(
+            "millrace_coordinator_loop_longest_turn_seconds",
+            "The longest recent turn of the event loop. All requests wait during a turn.",
+            {{"window", fmt::format("{}s", seconds)}}, [&node, seconds] {
+                return node.loop().monitor().longest_turn(node.loop().now(), seconds) / 1.0s;
+            });
+    }
     // One scrape reads every number; they are gathered once for all reads of a turn.
     struct Gathered {
         Instant at{Duration(-1)};

@@ -72,7 +72,11 @@ class Provider {
     // For a file, `then` runs inside the call. A refusal (4xx) is invalid_argument.
     void ask(runtime::HttpRequest request, Callback then) {
         if (is_file()) {
-            const Result<Bytes> bytes = x_files.read_file(x_path, kDocumentBytesMax);
+            const Result<Bytes> bytes = [this] {
+                // The file is small and not in a log directory, so the loop may read it.
+                const runtime::LoopMonitor::Scope may_block(nullptr);
+                return x_files.read_file(x_path, kDocumentBytesMax);
+            }();
             then(bytes ? Result<std::string>(to_text(*bytes)) : fail(bytes.error()));
             return;
         }

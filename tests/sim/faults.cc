@@ -257,7 +257,13 @@ void Faults::pause(const std::string& server) {
 
 void Faults::slow_disk(const std::string& server) {
     x_world.slow_disk(server, std::chrono::milliseconds(x_world.random().between(20, 1'500)));
-    later(length(), [this, server] { x_world.slow_disk(server, 0s); });
+    if (x_world.random().chance(0.5)) {
+        x_world.disk(server).set_call_time_max(20ms);
+    }
+    later(length(), [this, server] {
+        x_world.slow_disk(server, 0s);
+        x_world.disk(server).set_call_time_max(0s);
+    });
 }
 
 void Faults::fail_sync(const std::string& server) {

@@ -41,7 +41,7 @@ void ReplicaChecks::look(const std::string& machine, broker::server::Node& node)
             machine, partition->id(),
             std::min(partition->high_watermark(), partition->log().durable_end_offset()));
     }
-    (void)x_world.disk(machine).take_read_time();  // these reads are not the broker's
+    (void)x_world.disk(machine).take_wait_time();  // these reads are not the broker's
 }
 
 void ReplicaChecks::read(const std::string& machine, const Key& key, Partition& partition) {

@@ -70,8 +70,14 @@ class SimDisk {
     void add_mount(const std::string& name);
     // From now on some reads miss the page cache and take up to this long.
     void set_cold_read_max(Duration most) { x_cold_read_max = most; }
-    // The time that reads have taken since the last call. The caller's thread waits that long.
-    Duration take_read_time() { return std::exchange(x_read_time, {}); }
+    // From now on every call that may block takes up to this long.
+    void set_call_time_max(Duration most) { x_call_time_max = most; }
+    // Calls on the mount /data/NAME do not return before the time has passed.
+    void hang(const std::string& name, Duration length);
+    // The time that calls have waited since this was last asked. Their thread waits that long.
+    Duration take_wait_time() { return std::exchange(x_wait_time, {}); }
+    // The mounts that calls have used since this was last asked; none on a disk without mounts.
+    std::set<std::string> take_used_mounts() { return std::exchange(x_used_mounts, {}); }
     // The observer is called before the change, and must not change the disk.
     void observe_removals(std::function<void(const Removal&)> observer) {
         x_on_removal = std::move(observer);
@@ -115,6 +121,9 @@ class SimDisk {
     void damage_sector(Inode& file, std::uint64_t sector);
     void announce(const Removal& removal) const;
     void announce_cut(const Inode& file, std::uint64_t kept_bytes) const;
+    // Every call that may block begins with this.
+    void begin_call(std::string_view call, const std::string& path);
+    static std::vector<std::string> parts_of(const std::string& path);
     void charge_read();
     bool misses_cache();
     // The mount point that the path lies on; "/" when there is none.
@@ -140,7 +149,11 @@ class SimDisk {
     bool x_tears = false;
     bool x_has_battery = false;
     Duration x_cold_read_max{};
-    Duration x_read_time{};
+    Duration x_call_time_max{};
+    Duration x_wait_time{};
+    std::string x_hung_mount;
+    Instant x_hung_until{};
+    std::set<std::string> x_used_mounts;
     std::function<void(const Removal&)> x_on_removal;
     DiskFault x_fault = DiskFault::none;
     std::function<void(const std::string& path)> x_on_fault;
@@ -158,7 +171,7 @@ class SimFileSystem : public runtime::FileSystem, public runtime::Volumes {
 
     Result<std::unique_ptr<runtime::File>> open(const std::string& path,
                                                 runtime::OpenMode mode) override;
-    bool exists(const std::string& path) override { return x_disk.find(path) != nullptr; }
+    bool exists(const std::string& path) override;
     Result<std::vector<runtime::DirectoryEntry>> list(const std::string& directory) override;
     Status make_directories(const std::string& path) override;
     Status rename(const std::string& from, const std::string& to) override;

@@ -1,9 +1,12 @@
 #include "tests/sim/sim_disk_pool.h"
 
+#include <fmt/format.h>
+
 namespace millrace::sim {
 
-runtime::ThreadGroup SimDiskPool::new_group(std::string_view /*name*/, unsigned threads_max) {
-    x_groups.push_back({.idle = x_random.below(std::min(threads_max, kThreadsMax)) + 1});
+runtime::ThreadGroup SimDiskPool::new_group(std::string_view name, unsigned threads_max) {
+    x_groups.push_back({.name = std::string(name),
+                        .idle = x_random.below(std::min(threads_max, kThreadsMax)) + 1});
     return runtime::ThreadGroup{static_cast<std::uint32_t>(x_groups.size() - 1)};
 }
 
@@ -78,8 +81,17 @@ void SimDiskPool::start(Pieces::iterator piece) {
 
 Duration SimDiskPool::work(Pieces::iterator piece) {
     const runtime::LoopMonitor::Scope worker(nullptr);
+    x_disk.take_used_mounts();
     std::exchange(piece->work, nullptr)();
-    return x_disk.take_read_time();
+    Group& group = x_groups[piece->group];
+    for (const std::string& mount : x_disk.take_used_mounts()) {
+        // A disk that hangs would take these threads from all other work of the group.
+        if (group.mounts.insert(mount).second && (group.mounts.size() > 1 || piece->group == 0)) {
+            x_on_violation(
+                fmt::format("{} is used by {} threads that are not its own", mount, group.name));
+        }
+    }
+    return x_disk.take_wait_time();
 }
 
 void SimDiskPool::finish(Pieces::iterator piece) {

@@ -3,8 +3,11 @@
 #pragma once
 
 #include <deque>
+#include <functional>
 #include <list>
 #include <optional>
+#include <set>
+#include <string>
 
 #include "lib/runtime/disk_pool.h"
 #include "tests/sim/sim_disk.h"
@@ -15,8 +18,13 @@ namespace millrace::sim {
 class SimDiskPool : public runtime::DiskPool {
  public:
     // extra is added to the time of every sync and may change under the pool: slow disks.
-    SimDiskPool(SimLoop& loop, SimDisk& disk, const Duration& extra, std::uint64_t seed)
-        : x_loop(loop), x_disk(disk), x_extra(extra), x_random(seed) {
+    SimDiskPool(SimLoop& loop, SimDisk& disk, const Duration& extra, std::uint64_t seed,
+                std::function<void(std::string)> on_violation)
+        : x_loop(loop),
+          x_disk(disk),
+          x_extra(extra),
+          x_random(seed),
+          x_on_violation(std::move(on_violation)) {
         new_group("worker", kThreadsMax);
     }
 
@@ -43,7 +51,9 @@ class SimDiskPool : public runtime::DiskPool {
         bool busy = false;
     };
     struct Group {
-        std::uint64_t idle = 0;  // threads
+        std::string name;
+        std::uint64_t idle = 0;             // threads
+        std::set<std::string> mounts = {};  // that its work has used
         Pieces ready = {};
     };
 
@@ -58,6 +68,7 @@ class SimDiskPool : public runtime::DiskPool {
     SimDisk& x_disk;
     const Duration& x_extra;
     Random x_random;
+    std::function<void(std::string)> x_on_violation;
     std::deque<Group> x_groups;
     std::deque<Lane> x_lanes;
     Pieces x_running;

@@ -14,6 +14,7 @@ class SimVolume : public runtime::Volume {
           x_reported(disk.x_failed_writebacks[x_mount]) {}
 
     Status sync() override {
+        x_disk.begin_call("sync", x_path);
         if (x_generation != x_disk.x_generation || x_disk.x_dead) {
             return fail(Errc::io_error, "the machine has crashed");
         }
@@ -43,7 +44,10 @@ class SimVolume : public runtime::Volume {
         return x_disk.x_volume_threshold == 0 ? std::nullopt
                                               : std::optional(x_disk.x_volume_threshold);
     }
-    Result<std::uint64_t> total_bytes() const override { return std::uint64_t{1} << 40; }
+    Result<std::uint64_t> total_bytes() const override {
+        x_disk.begin_call("inspect", x_path);
+        return std::uint64_t{1} << 40;
+    }
 
  private:
     void write_back(SimDisk::Inode& inode, bool succeeds,

@@ -153,7 +153,7 @@ class UnorderedDeletionScenario : public RetentionScenario {
 };
 
 // Each broker has two disks, between which replicas move. A failed disk stays offline until the
-// broker is restarted.
+// broker is restarted. Now and then a disk hangs, at times for longer than a session lasts.
 class TwoDisksScenario : public WatchedScenario {
  public:
     using WatchedScenario::WatchedScenario;
@@ -163,7 +163,13 @@ class TwoDisksScenario : public WatchedScenario {
         set(settings, "log.dirs", "/data/disk1/kafka,/data/disk2/kafka");
         broker.has_spare_disk = true;
     }
-    void plan(Duration) override {
+    void plan(Duration fault_time) override {
+        repeat(fault_time, [this] {
+            const std::string broker = any_broker();
+            const std::string mount = fmt::format("disk{}", one_of(1, 2));
+            x_world.note(broker, "hangs", mount);
+            x_world.disk(broker).hang(mount, std::chrono::milliseconds(one_of(500, 7'000)));
+        });
         add_client("admin",
                    kafka_disk_mover(x_world, x_kafka, {"/data/disk1/kafka", "/data/disk2/kafka"}));
     }

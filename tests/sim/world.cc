@@ -20,7 +20,8 @@ struct World::Life {
         : loop(world.x_events, machine.wall_offset_millis, world.x_random.next()),
           network(world.x_fabric, loop, name),
           files(*machine.disk),
-          disk(loop, *machine.disk, machine.sync_extra, world.x_random.next()) {}
+          disk(loop, *machine.disk, machine.sync_extra, world.x_random.next(),
+               [&world, name](const std::string& what) { world.note(name, "wrong", what); }) {}
 
     SimLoop loop;
     SimNetwork network;
@@ -83,8 +84,8 @@ void World::start(const std::string& name) {
     });
     life.loop.set_turn_check([this, &life, disk = machine.disk.get()] {
         life.program->check();
-        // Reads on the loop hold it up.
-        life.loop.pause_until(now() + disk->take_read_time());
+        // File calls on the loop hold it up.
+        life.loop.pause_until(now() + disk->take_wait_time());
     });
     const Instant serves_from = now() + draw_start(machine);
     life.loop.pause_until(serves_from);

@@ -18,6 +18,7 @@
 
 #include "lib/base/check.h"
 #include "lib/runtime/direct_files.h"
+#include "lib/runtime/loop_monitor.h"
 #include "lib/runtime/posix/owned_descriptor.h"
 #include "lib/runtime/posix/posix_error.h"
 #include "lib/runtime/volume.h"
@@ -47,6 +48,7 @@ int flags_of(OpenMode mode) {
 }
 
 Result<OwnedDescriptor> open_descriptor(const std::string& path, int flags) {
+    note_blocking_call("open", path);
     const int descriptor =
         retry_interrupted([&] { return ::open(path.c_str(), flags | O_CLOEXEC, kFileMode); });
     if (descriptor < 0) {
@@ -59,8 +61,12 @@ class PosixFile final : public File {
  public:
     PosixFile(OwnedDescriptor descriptor, std::string path)
         : x_descriptor(std::move(descriptor)), x_path(std::move(path)) {}
+    ~PosixFile() override { note_blocking_call("close", x_path); }
+    PosixFile(const PosixFile&) = delete;
+    PosixFile& operator=(const PosixFile&) = delete;
 
     Result<std::size_t> read_at(std::uint64_t offset, std::span<std::byte> buffer) override {
+        note_blocking_call("read", x_path);
         std::size_t done = 0;
         while (done < buffer.size()) {
             const ssize_t count = retry_interrupted([&] {
@@ -87,6 +93,7 @@ class PosixFile final : public File {
     }
 
     Status write_at(std::uint64_t offset, BytesView bytes) override {
+        note_blocking_call("write", x_path);
         while (!bytes.empty()) {
             const ssize_t count = retry_interrupted([&] {
                 return ::pwrite(x_descriptor.get(), bytes.data(), bytes.size(),
@@ -104,6 +111,7 @@ class PosixFile final : public File {
     Status write_pieces_at(std::uint64_t offset, std::span<const BytesView> pieces) override;
 
     Status sync_data() override {
+        note_blocking_call("sync", x_path);
         if (retry_interrupted([&] { return ::fdatasync(x_descriptor.get()); }) < 0) {
             return fail_errno(errno, "sync", x_path);
         }
@@ -111,6 +119,7 @@ class PosixFile final : public File {
     }
 
     Status truncate(std::uint64_t size) override {
+        note_blocking_call("truncate", x_path);
         const auto length = static_cast<off_t>(size);
         if (retry_interrupted([&] { return ::ftruncate(x_descriptor.get(), length); }) < 0) {
             return fail_errno(errno, "truncate", x_path);
@@ -119,6 +128,7 @@ class PosixFile final : public File {
     }
 
     Result<std::uint64_t> size() override {
+        note_blocking_call("inspect", x_path);
         struct stat info{};
         if (::fstat(x_descriptor.get(), &info) < 0) {
             return fail_errno(errno, "inspect", x_path);
@@ -134,6 +144,7 @@ class PosixFile final : public File {
 };
 
 Status PosixFile::write_pieces_at(std::uint64_t offset, std::span<const BytesView> pieces) {
+    note_blocking_call("write", x_path);
     std::size_t skip = 0;  // bytes of the first piece that are written already
     while (!pieces.empty()) {
         std::array<iovec, kPiecesPerWrite> vector{};
@@ -186,6 +197,7 @@ class PosixVolume final : public Volume {
 
     // The fsync fails on a file system that has shut itself down, where syncfs may do nothing and succeed.
     Status sync() override {
+        note_blocking_call("sync", x_path);
         if (::syncfs(x_directory.get()) < 0 ||
             retry_interrupted([&] { return ::fsync(x_directory.get()); }) < 0) {
             return fail_errno(errno, "sync the file system of", x_path);
@@ -198,6 +210,7 @@ class PosixVolume final : public Volume {
     }
 
     Result<std::uint64_t> total_bytes() const override {
+        note_blocking_call("inspect", x_path);
         struct statvfs info{};
         if (retry_interrupted([&] { return ::fstatvfs(x_directory.get(), &info); }) < 0) {
             return fail_errno(errno, "inspect", x_path);
@@ -234,11 +247,15 @@ class PosixFileSystem final : public FileSystem, public Volumes, public DirectFi
         return std::make_unique<PosixFile>(std::move(descriptor), path);
     }
 
-    bool exists(const std::string& path) override { return ::access(path.c_str(), F_OK) == 0; }
+    bool exists(const std::string& path) override {
+        note_blocking_call("inspect", path);
+        return ::access(path.c_str(), F_OK) == 0;
+    }
 
     Result<std::vector<DirectoryEntry>> list(const std::string& directory) override;
 
     Status make_directories(const std::string& path) override {
+        note_blocking_call("make directory", path);
         std::error_code error;
         std::filesystem::create_directories(path, error);
         if (error) {
@@ -249,6 +266,7 @@ class PosixFileSystem final : public FileSystem, public Volumes, public DirectFi
 
     // The file keeps the rights of the one that it replaces: a zoo.cfg with a password in it stays its owner's.
     Status rename(const std::string& from, const std::string& to) override {
+        note_blocking_call("rename", from);
         struct stat replaced{};
         if (::stat(to.c_str(), &replaced) == 0 && S_ISREG(replaced.st_mode) &&
             ::chmod(from.c_str(), replaced.st_mode & kRights) < 0) {
@@ -261,6 +279,7 @@ class PosixFileSystem final : public FileSystem, public Volumes, public DirectFi
     }
 
     Status remove(const std::string& path) override {
+        note_blocking_call("remove", path);
         if (::remove(path.c_str()) < 0) {
             return fail_errno(errno, "remove", path);
         }
@@ -268,6 +287,7 @@ class PosixFileSystem final : public FileSystem, public Volumes, public DirectFi
     }
 
     Status remove_tree(const std::string& path) override {
+        note_blocking_call("remove", path);
         std::error_code error;
         const auto removed = std::filesystem::remove_all(path, error);
         if (error) {
@@ -285,6 +305,7 @@ class PosixFileSystem final : public FileSystem, public Volumes, public DirectFi
     }
 
     Result<std::uint64_t> free_bytes(const std::string& path) override {
+        note_blocking_call("inspect", path);
         struct statvfs info{};
         if (retry_interrupted([&] { return ::statvfs(path.c_str(), &info); }) < 0) {
             return fail_errno(errno, "inspect", path);
@@ -310,6 +331,7 @@ class PosixFileSystem final : public FileSystem, public Volumes, public DirectFi
 };
 
 Result<std::vector<DirectoryEntry>> PosixFileSystem::list(const std::string& directory) {
+    note_blocking_call("list", directory);
     const std::unique_ptr<DIR, int (*)(DIR*)> open_directory(::opendir(directory.c_str()),
                                                              &::closedir);
     if (open_directory == nullptr) {
