@@ -1,0 +1,309 @@
+// Sends prebuilt Produce requests of version 7 from one thread, so that the processors are left to
+// the brokers. The requests come from the standard input: for each connection a port and a size as
+// big-endian int32, and then that many bytes of frames. Each connection repeats its frames.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <cstdint>
+#include <cstdlib>
+#include <cstring>
+#include <ctime>
+#include <deque>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <poll.h>
+#include <sys/prctl.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+namespace {
+
+constexpr std::string_view kUsage = R"(usage: produce_load SECONDS IN_FLIGHT RATE REQUESTS < FRAMES
+  IN_FLIGHT  requests that each connection may have outstanding
+  RATE       requests per second of all connections together; 0 sends as fast as possible
+  REQUESTS   stops early after this many requests; 0 sets no limit
+At a fixed rate, a latency counts from the time at which the request was due. Prints JSON.
+)";
+
+constexpr double kResponseTimeoutSeconds = 120;
+
+[[noreturn]] void fail(std::string_view why) {
+    fmt::print(stderr, "produce_load: {}\n", why);
+    std::exit(1);
+}
+
+[[noreturn]] void fail_with_errno(std::string_view what) {
+    fail(fmt::format("{}: {}", what, std::strerror(errno)));
+}
+
+double seconds_on(clockid_t clock) {
+    timespec time{};
+    ::clock_gettime(clock, &time);
+    return static_cast<double>(time.tv_sec) + static_cast<double>(time.tv_nsec) / 1e9;
+}
+
+double now() {
+    return seconds_on(CLOCK_MONOTONIC);
+}
+
+std::string_view take(std::string_view& bytes, std::size_t size) {
+    if (size > bytes.size()) {
+        fail("a frame is truncated");
+    }
+    const std::string_view front = bytes.substr(0, size);
+    bytes.remove_prefix(size);
+    return front;
+}
+
+std::size_t take_number(std::string_view& bytes, std::size_t size) {
+    std::size_t number = 0;
+    for (const char byte : take(bytes, size)) {
+        number = number << 8U | static_cast<unsigned char>(byte);
+    }
+    return number;
+}
+
+// The size of the first frame, including its length field.
+std::size_t frame_size(std::string_view bytes) {
+    return 4 + take_number(bytes, 4);
+}
+
+void check_response(std::string_view frame) {
+    take(frame, 8);  // length and correlation id
+    for (std::size_t topics = take_number(frame, 4); topics > 0; --topics) {
+        const std::string_view topic = take(frame, take_number(frame, 2));
+        for (std::size_t partitions = take_number(frame, 4); partitions > 0; --partitions) {
+            const std::size_t partition = take_number(frame, 4);
+            if (const auto error = static_cast<std::int16_t>(take_number(frame, 2)); error != 0) {
+                fail(fmt::format("{}-{} answered with error {}", topic, partition, error));
+            }
+            take(frame, 24);  // base offset, append time and log start offset
+        }
+    }
+}
+
+class Connection {
+ public:
+    Connection(std::uint16_t port, std::string_view frames)
+        : x_socket(::socket(AF_INET, SOCK_STREAM, 0)), x_frames(frames) {
+        const sockaddr_in address{.sin_family = AF_INET,
+                                  .sin_port = htons(port),
+                                  .sin_addr = {.s_addr = htonl(INADDR_LOOPBACK)}};
+        if (::connect(x_socket, reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0) {
+            fail_with_errno(fmt::format("cannot connect to port {}", port));
+        }
+        const int on = 1;
+        ::setsockopt(x_socket, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+    }
+
+    std::size_t begun() const { return x_begun; }
+    std::size_t in_flight() const { return x_due_times.size(); }
+    bool is_sending() const { return !x_unsent.empty(); }
+    pollfd interest() const {
+        return {.fd = x_socket,
+                .events = static_cast<short>(POLLIN | (is_sending() ? POLLOUT : 0))};
+    }
+
+    void begin_request(double due) {
+        if (x_next_frames.empty()) {
+            x_next_frames = x_frames;
+        }
+        x_unsent = take(x_next_frames, frame_size(x_next_frames));
+        x_due_times.push_back(due);
+        ++x_begun;
+        send();
+    }
+
+    void send() {
+        const ssize_t sent =
+            ::send(x_socket, x_unsent.data(), x_unsent.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
+        if (sent < 0 && errno != EAGAIN) {
+            fail_with_errno("cannot send");
+        }
+        x_unsent.remove_prefix(static_cast<std::size_t>(std::max<ssize_t>(sent, 0)));
+    }
+
+    // Appends the latency of each request that has been answered.
+    void receive(std::vector<double>& latencies) {
+        std::array<char, 65536> buffer;
+        const ssize_t size = ::recv(x_socket, buffer.data(), buffer.size(), 0);
+        if (size <= 0) {
+            fail("the broker closed the connection");
+        }
+        x_input.append(buffer.data(), static_cast<std::size_t>(size));
+        const double received = now();
+        std::string_view rest = x_input;
+        while (rest.size() >= 4 && rest.size() >= frame_size(rest)) {
+            if (x_due_times.empty()) {
+                fail("the broker sent a response without a request");
+            }
+            check_response(take(rest, frame_size(rest)));
+            latencies.push_back(received - x_due_times.front());
+            x_due_times.pop_front();
+        }
+        x_input.erase(0, x_input.size() - rest.size());
+    }
+
+ private:
+    int x_socket;
+    std::string_view x_frames;
+    std::string_view x_next_frames;
+    std::string_view x_unsent;
+    std::size_t x_begun = 0;
+    std::deque<double> x_due_times;
+    std::string x_input;
+};
+
+struct Settings {
+    double seconds = 0;
+    std::size_t in_flight = 1;
+    double rate = 0;
+    std::size_t requests = 0;
+};
+
+class Load {
+ public:
+    Load(const Settings& settings, std::string_view input) : x_settings(settings) {
+        while (!input.empty()) {
+            const auto port = static_cast<std::uint16_t>(take_number(input, 4));
+            x_connections.emplace_back(port, take(input, take_number(input, 4)));
+        }
+    }
+
+    void run() {
+        const double cpu_before = seconds_on(CLOCK_PROCESS_CPUTIME_ID);
+        x_began = now();
+        while (true) {
+            const std::optional<double> next_due = send_due_requests();
+            if (!next_due && x_latencies.size() == x_begun) {
+                break;
+            }
+            wait_and_receive(next_due);
+        }
+        report(now() - x_began, seconds_on(CLOCK_PROCESS_CPUTIME_ID) - cpu_before);
+    }
+
+ private:
+    // At a fixed rate the connections take turns, at equal intervals.
+    double scheduled_time(std::size_t connection, std::size_t request) const {
+        return x_began +
+               static_cast<double>(request * x_connections.size() + connection) / x_settings.rate;
+    }
+
+    // Returns the time at which a connection that has room will have its next request.
+    std::optional<double> send_due_requests() {
+        const double end = x_began + x_settings.seconds;
+        std::optional<double> next_due;
+        for (std::size_t i = 0; i < x_connections.size(); ++i) {
+            Connection& connection = x_connections[i];
+            while (!connection.is_sending() && connection.in_flight() < x_settings.in_flight &&
+                   (x_settings.requests == 0 || x_begun < x_settings.requests)) {
+                const double time = now();
+                const double due =
+                    x_settings.rate > 0 ? scheduled_time(i, connection.begun()) : time;
+                // A broker that falls behind gets as much time again to catch up.
+                if (due >= end || time >= end + x_settings.seconds) {
+                    break;
+                }
+                if (due > time) {
+                    next_due = std::min(next_due.value_or(due), due);
+                    break;
+                }
+                connection.begin_request(due);
+                ++x_begun;
+            }
+        }
+        return next_due;
+    }
+
+    void wait_and_receive(std::optional<double> until) {
+        x_interests.clear();
+        for (const Connection& connection : x_connections) {
+            x_interests.push_back(connection.interest());
+        }
+        const double seconds = until ? std::max(*until - now(), 0.0) : kResponseTimeoutSeconds;
+        const auto nanos = static_cast<std::int64_t>(seconds * 1e9);
+        const timespec timeout{.tv_sec = nanos / 1'000'000'000, .tv_nsec = nanos % 1'000'000'000};
+        if (::ppoll(x_interests.data(), x_interests.size(), &timeout, nullptr) == 0 && !until) {
+            fail(fmt::format("no response for {} s", kResponseTimeoutSeconds));
+        }
+        for (std::size_t i = 0; i < x_connections.size(); ++i) {
+            if ((x_interests[i].revents & POLLOUT) != 0) {
+                x_connections[i].send();
+            }
+            if ((x_interests[i].revents & ~POLLOUT) != 0) {
+                x_connections[i].receive(x_latencies);
+            }
+        }
+    }
+
+    // A request that was due and never sent counts with the time that it has waited so far.
+    void add_unsent_requests() {
+        const double time = now();
+        for (std::size_t i = 0; i < x_connections.size(); ++i) {
+            for (std::size_t request = x_connections[i].begun();
+                 scheduled_time(i, request) < x_began + x_settings.seconds; ++request) {
+                x_latencies.push_back(time - scheduled_time(i, request));
+            }
+        }
+    }
+
+    void report(double seconds, double cpu_seconds) {
+        if (x_begun == 0) {
+            fail("no request was sent");
+        }
+        if (x_settings.rate > 0 && x_begun != x_settings.requests) {
+            add_unsent_requests();
+        }
+        std::ranges::sort(x_latencies);
+        const auto percentile = [this](std::size_t per_mille) {
+            return x_latencies[std::min(x_latencies.size() * per_mille / 1000,
+                                        x_latencies.size() - 1)];
+        };
+        fmt::print(R"({{"requests": {}, "unsent": {}, "seconds": {}, "cpu_seconds": {}, )"
+                   R"("p50": {}, "p99": {}, "p999": {}, "longest": {}}})"
+                   "\n",
+                   x_begun, x_latencies.size() - x_begun, seconds, cpu_seconds, percentile(500),
+                   percentile(990), percentile(999), percentile(1000));
+    }
+
+    Settings x_settings;
+    std::vector<Connection> x_connections;
+    std::vector<pollfd> x_interests;
+    std::vector<double> x_latencies;
+    std::size_t x_begun = 0;
+    double x_began = 0;
+};
+
+std::string read_standard_input() {
+    std::string input;
+    std::array<char, 65536> buffer;
+    for (ssize_t size = 0; (size = ::read(STDIN_FILENO, buffer.data(), buffer.size())) > 0;) {
+        input.append(buffer.data(), static_cast<std::size_t>(size));
+    }
+    return input;
+}
+
+}  // namespace
+
+int main(int argc, char** argv) {
+    if (argc != 5) {
+        fmt::print(stderr, "{}", kUsage);
+        return 2;
+    }
+    const Settings settings{.seconds = std::strtod(argv[1], nullptr),
+                            .in_flight = std::strtoul(argv[2], nullptr, 10),
+                            .rate = std::strtod(argv[3], nullptr),
+                            .requests = std::strtoul(argv[4], nullptr, 10)};
+    // By default a timer may be 50 us late, which would be added to every latency.
+    ::prctl(PR_SET_TIMERSLACK, 1);
+    const std::string input = read_standard_input();
+    Load(settings, input).run();
+}
