@@ -1,159 +1,48 @@
 """The rows of `make bench` about replication and many partitions: each function starts our brokers or Apache Kafka's and gives
 figures by name. Most yield them for one pair after the other: the JVMs stay warm, and idle while ours are measured. Messages
 have 1 KiB and acks=all. Both run on a coordinator of ours, and acknowledge from the page cache unless a row says "sync"."""
+import concurrent.futures
 import contextlib
 import itertools
 import json
 import math
 import os
-import pathlib
 import resource
 import statistics
 import subprocess
-import tempfile
 import time
 
+from cluster import CONNECTIONS, JVM, PROMPT_DELETION, SPREAD, WIDTH, Cluster, start_coordinator, temporary_folder
 from harness.kafka_servers import Broker, JavaBroker, kafka_logging
 from harness.waiting import eventually
-from harness.zk_client import EXISTS, NO_NODE, Client, read
-from harness.zk_servers import Server
-from kafka_load import (MESSAGE_BYTES, SECONDS, Connection, Group, create_topics, delete_topics, metadata, produce, produce_frame,
-                        record_batch, serves)
-from processes import cpu_seconds, rss_mib, thread_cpu_seconds
+from kafka_load import MESSAGE_BYTES, SECONDS, Connection, Group, create_topics, metadata, produce
+from processes import COMPILERS, rss_mib, warm_up
 
 SETTINGS = ["zookeeper.session.timeout.ms=6000", "auto.create.topics.enable=false", "auto.leader.rebalance.enable=false",
-            "group.initial.rebalance.delay.ms=1000", "log.segment.delete.delay.ms=0", "log.initial.task.delay.ms=0",
+            "group.initial.rebalance.delay.ms=1000", *PROMPT_DELETION,
             "socket.send.buffer.bytes=-1", "socket.receive.buffer.bytes=-1", "replica.socket.receive.buffer.bytes=-1"]
-# Those of Kafka's start script.
-JVM = ["java", "-Xms1g", "-Xmx1g", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", "-XX:InitiatingHeapOccupancyPercent=35"]
-WIDTH = 100  # partitions of one topic, where there are many
-SPREAD = [[0, 1, 2], [1, 2, 0], [2, 0, 1]] * 4
-CONNECTIONS = 5
 
 
 def percentile(ordered, share):
     return ordered[int(share * len(ordered))]
 
 
-class Cluster:
-    """Running brokers, of which 0 is the controller. They end with the ExitStack."""
-
-    def __init__(self, stack, binaries, jars, size, sync, settings):
-        """jars: of Apache Kafka, or None for our brokers."""
-        self.folder = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="millrace-bench-")))
-        self.zookeeper = Server([binaries / "millrace-coordinator"], self.folder / "coordinator", self.folder / "coordinator/data")
-        stack.callback(self.zookeeper.kill)
-        self.zookeeper.start()
-        self.brokers = []
-        self.serial = itertools.count()
-        for number in range(size):
-            broker = Broker([binaries / "millrace-broker"], self.folder / f"broker-{number}", self.zookeeper.address, number,
-                            [*SETTINGS, f"offsets.topic.replication.factor={size}", *settings])
-            if jars:
-                broker = JavaBroker(jars, broker)
-                broker.command = [*JVM, kafka_logging(broker.folder), "-cp", jars + "/*", "kafka.Kafka"]
-                broker.settings += ["num.recovery.threads.per.data.dir=4", *(["log.flush.interval.messages=1"] if sync else [])]
-            else:
-                broker.settings.append(f"millrace.flush.before.ack={str(sync).lower()}")
-            stack.callback(broker.kill)
-            self.brokers.append(broker)
-        self.first = self.brokers[0]
-        self.first.spawn()
-        self.wait_for("the controller is up", lambda: metadata(self.first.port, [])[0])
-        for broker in self.brokers[1:]:
-            broker.spawn()
-        self.wait_for("the brokers know each other", lambda: all(len(metadata(broker.port, [])[0]) == size for broker in self.brokers))
-
-    def wait_for(self, what, holds):
-        """Returns the time at which the condition held. Fails at once when a broker has ended by itself."""
-        def look():
-            for broker in self.brokers:
-                if broker.process and broker.process.poll() is not None:
-                    raise RuntimeError(f"broker {broker.id} ended with {broker.process.returncode}: {broker.log_text(600)}")
-            return holds()
-        eventually(look, SECONDS, 0.005, what=what, error=RuntimeError, ignore=ConnectionError)
-        return time.monotonic()
-
-    def cpu_seconds(self):
-        return sum(cpu_seconds(broker.process.pid) for broker in self.brokers if broker.process)
-
-    def has_leaders(self, topics):
-        return metadata(self.first.port, topics)[1].keys() <= {broker.id for broker in self.brokers if broker.process}
-
-    def is_served(self, topics):
-        """A Java broker leads a partition a moment before its metadata has the topic, and takes no records until then."""
-        return all(leader >= 0 and serves(self.brokers[leader].port, led) and -1 not in metadata(self.brokers[leader].port, list(led)[-1:])[1]
-                   for leader, led in metadata(self.first.port, topics)[1].items())
-
-    def wait_all(self, holds, topics):
-        """The time at which it held. Polls for one topic first: asking for all would keep the brokers from their work."""
-        return self.wait_for(f"{holds.__name__} of {len(topics)} topics", lambda: holds(topics[-1:]) and holds(topics))
-
-    def create(self, name, count, replicas):
-        """So many topics with these replicas for each partition, and one message in each partition. Returns their names."""
-        topics = [f"{name}-{number}" for number in range(count)]
-        with Connection(self.first.port) as controller:
-            for at in range(0, count, 10):
-                create_topics(controller, topics[at:at + 10], replicas)
-        self.wait_all(self.is_served, topics)
-        produce(self.streams(topics, 1, WIDTH))
-        self.settle()
-        return topics
-
-    @contextlib.contextmanager
-    def scratch(self, name, count, replicas):
-        """As create(), for one measurement: what is written does not pile up in the page cache and on the disk."""
-        topics = self.create(f"{name}-{next(self.serial)}", count, replicas)
-        yield topics
-        with Connection(self.first.port) as controller:
-            delete_topics(controller, topics)
-        self.settle()
-
-    def settle(self, seconds=20):
-        """Waits until the brokers have finished what they do in the background, at most so long, and their files are on the disk."""
-        deadline, before = time.monotonic() + seconds, -1
-        while time.monotonic() < deadline and (now := self.cpu_seconds()) - before > 0.05 * len(self.brokers):
-            before = now
-            time.sleep(0.25)
-        os.sync()
-
-    def wide(self, name, partitions):
-        """Topics of broker 0 alone."""
-        return self.create(name, partitions // WIDTH, [[0]] * WIDTH)
-
-    def streams(self, topics, messages, batches):
-        """For produce(): requests of so many batches of so many messages, which cover all partitions, on up to CONNECTIONS to each leader."""
-        batch, streams = record_batch(messages), []
-        for leader, led in metadata(self.first.port, topics)[1].items():
-            frames = [produce_frame(topic, partitions[at:at + batches], batch)
-                      for topic, partitions in led.items() for at in range(0, len(partitions), batches)]
-            streams += [(self.brokers[leader].port, frames[at::CONNECTIONS]) for at in range(min(CONNECTIONS, len(frames)))]
-        return streams
-
-    def kill(self, broker):
-        """Returns the time at which its session had ended."""
-        broker.kill()
-        with Client(self.zookeeper.port, SECONDS) as client:
-            client.open()
-            eventually(lambda: client.ask(EXISTS, read(f"/brokers/ids/{broker.id}"))[1] == NO_NODE, SECONDS, 0.001,
-                       what="the session ends", error=RuntimeError, ignore=ConnectionError)
-            return time.monotonic()
-
-    def stop(self, broker):
-        """Returns the seconds until its process had ended."""
-        began = time.monotonic()
-        broker.process.terminate()
-        eventually(lambda: broker.process.poll() is not None, SECONDS, 0.005,
-                   what="the broker ends", error=RuntimeError, ignore=ConnectionError)
-        ended = time.monotonic()
-        broker.process = None
-        return ended - began
-
-    def start_millis(self, topics):
-        """From the start of broker 0 until it serves every partition."""
-        began = time.monotonic()
-        self.first.spawn()
-        return (self.wait_all(self.is_served, topics) - began) * 1000
+def start_cluster(stack, binaries, jars, size, sync, settings):
+    """jars: of Apache Kafka, or None for our brokers."""
+    folder = temporary_folder(stack)
+    zookeeper = start_coordinator(stack, binaries, folder)
+    brokers = []
+    for number in range(size):
+        broker = Broker([binaries / "millrace-broker"], folder / f"broker-{number}", zookeeper.address, number,
+                        [*SETTINGS, f"offsets.topic.replication.factor={size}", *settings])
+        if jars:
+            broker = JavaBroker(jars, broker)
+            broker.command = [*JVM, kafka_logging(broker.folder), "-cp", jars + "/*", "kafka.Kafka"]
+            broker.settings += ["num.recovery.threads.per.data.dir=4", *(["log.flush.interval.messages=1"] if sync else [])]
+        else:
+            broker.settings.append(f"millrace.flush.before.ack={str(sync).lower()}")
+        brokers.append(broker)
+    return Cluster(stack, folder, zookeeper, brokers)
 
 
 class Brokers:
@@ -161,7 +50,7 @@ class Brokers:
         self.binaries = binaries
         self.jars = jars
         self.seconds = 1 if quick else 3
-        self.java_warm_up_seconds = 1 if quick else 20
+        self.java_warm_up_seconds = 0 if quick else 120
         self.many = 300 if quick else 10_000
         self.gigabytes = 0.1 if quick else 20
         self.repetitions = 10 if quick else 200
@@ -178,18 +67,17 @@ class Brokers:
     @contextlib.contextmanager
     def cluster(self, ours, size, sync=False, settings=()):
         with contextlib.ExitStack() as stack:
-            yield Cluster(stack, self.binaries, None if ours else self.jars, size, sync, settings)
+            yield start_cluster(stack, self.binaries, None if ours else self.jars, size, sync, settings)
 
-    def warm_up(self, ours, cluster, replicas):
-        """For the JIT: many requests and few bytes."""
-        with cluster.scratch("warm", 1, replicas) as topics:
-            produce(cluster.streams(topics, 1, 1), 1 if ours else self.java_warm_up_seconds)
+    def warm_up(self, measure, *arguments):
+        """Repeats the measurement until a JVM is warm. Our brokers run it once."""
+        warm_up((measure(*arguments) for _ in itertools.count()), self.java_warm_up_seconds)
 
     def replicated(self, ours):
         """Twelve partitions, each with a connection that has two batches of 128 messages in flight."""
         with self.cluster(ours, 3) as cached, self.cluster(ours, 3, sync=True) as synced:
             for cluster in (cached, synced):
-                self.warm_up(ours, cluster, SPREAD)
+                self.warm_up(self.replicated_load, cluster)
             while True:
                 figures = self.replicated_load(cached) | {f"sync, {name}": value for name, value in self.replicated_load(synced).items()}
                 yield figures | {"msg/s with sync / without": figures["sync, msg/s"] / figures["msg/s"]}
@@ -197,10 +85,12 @@ class Brokers:
     def replicated_load(self, cluster):
         with cluster.scratch("load", 1, SPREAD) as topics:
             _, single = produce(cluster.streams(topics, 1, 1)[:1], self.seconds)
-            streams, before = cluster.streams(topics, 128, 1), cluster.cpu_seconds()
+            streams, meter = cluster.streams(topics, 128, 1), cluster.meter()
             rate, requests = produce(streams, self.seconds, 2)
+            usage = meter.stop()
             return {"msg/s": rate * 128,
-                    "cpu s/GB": (cluster.cpu_seconds() - before) / (len(requests) * 128 * MESSAGE_BYTES) * 1e9,
+                    "cpu s/GB": usage.servers / (len(requests) * 128 * MESSAGE_BYTES) * 1e9,
+                    **usage.side_figures(),
                     "loaded RSS MiB": max(rss_mib(broker.process.pid) for broker in cluster.brokers),
                     "one in flight, p50 us": percentile(single, 0.5) * 1e6,
                     "one in flight, p99 us": percentile(single, 0.99) * 1e6}
@@ -209,32 +99,35 @@ class Brokers:
         """Requests of ten batches of one message, with the sockets on other threads. The state loop is our first thread. With many
         partitions nearly every batch costs it a write to a file; with few, those of one turn share it."""
         with self.cluster(ours, 1, settings=["num.network.threads=1"] if ours else []) as cluster:
-            self.warm_up(ours, cluster, [[0]] * WIDTH)
+            self.warm_up(self.small_batches_to, WIDTH, ours, cluster)
             while True:
-                yield self.small_batches_to(WIDTH, ours, cluster) | self.small_batches_to(10, ours, cluster)
+                yield {f"to {partitions}, {name}": value
+                       for partitions in (WIDTH, 10) for name, value in self.small_batches_to(partitions, ours, cluster).items()}
 
     def small_batches_to(self, partitions, ours, cluster):
         with cluster.scratch("load", 1, [[0]] * partitions) as topics:
-            pid, streams = cluster.first.process.pid, cluster.streams(topics, 1, 10)
-            before, loop_before = cpu_seconds(pid), thread_cpu_seconds(pid)[str(pid)]
+            streams, meter = cluster.streams(topics, 1, 10), cluster.meter()
             rate, requests = produce(streams * (CONNECTIONS // len(streams)), self.seconds, 5)
-            micros = 1e6 / (len(requests) * 10)
-            figures = {"batches/s": rate * 10, "cpu us a batch": (cpu_seconds(pid) - before) * micros}
-            if ours:
-                figures["us of the state loop"] = (thread_cpu_seconds(pid)[str(pid)] - loop_before) * micros
-        return {f"to {partitions}, {name}": value for name, value in figures.items()}
+            usage, micros = meter.stop(), 1e6 / (len(requests) * 10)
+        figures = {"batches/s": rate * 10, "cpu us a batch": usage.servers * micros, **usage.side_figures()}
+        return figures | ({"us of the state loop": usage.by_name["main"] * micros} if ours else {})
 
-    def messages_per_second(self, cluster, topics):
+    def load(self, cluster, topics):
         """In requests of ten batches of 16 messages."""
         os.sync()
-        return produce(cluster.streams(topics, 16, 10), self.seconds, 2)[0] * 160
+        streams, meter = cluster.streams(topics, 16, 10), cluster.meter()
+        return {"msg/s": produce(streams, self.seconds, 2)[0] * 160, **meter.stop().side_figures()}
+
+    def load_on_few(self, cluster):
+        with cluster.scratch("few", 1, [[0]] * WIDTH) as few:
+            return self.load(cluster, few)
 
     def memory(self, ours):
         """A new process for each pair."""
         with self.cluster(ours, 1) as cluster:
             topics = cluster.wide("load", 1000)
             idle = rss_mib(cluster.first.process.pid)
-            self.messages_per_second(cluster, topics)
+            self.load(cluster, topics)
             return {"1000 partitions, RSS MiB": idle, "loaded, RSS MiB": rss_mib(cluster.first.process.pid)}
 
     def many_partitions(self, ours):
@@ -242,17 +135,13 @@ class Brokers:
         with self.cluster(ours, 1) as small, self.cluster(ours, 1) as large:
             topics = large.wide("load", self.many)
             for cluster in (small, large):
-                self.warm_up(ours, cluster, [[0]] * WIDTH)
+                self.warm_up(self.load_on_few, cluster)
             while True:
-                with small.scratch("few", 1, [[0]] * WIDTH) as few:
-                    alone = self.messages_per_second(small, few)
-                with large.scratch("few", 1, [[0]] * WIDTH) as few:
-                    rates = {WIDTH: self.messages_per_second(large, few)}
-                rates[self.many] = self.messages_per_second(large, topics)
-                figures = {f"{WIDTH} of {WIDTH} busy, msg/s": alone}
-                for busy, rate in rates.items():
-                    figures |= {f"{busy} of {self.many} busy, msg/s": rate, f"{busy} of {self.many} busy, loss %": 100 * (1 - rate / alone)}
-                yield figures
+                alone = self.load_on_few(small)
+                loads = {f"{WIDTH} of {WIDTH}": alone}
+                for busy, load in ((WIDTH, self.load_on_few(large)), (self.many, self.load(large, topics))):
+                    loads[f"{busy} of {self.many}"] = load | {"loss %": 100 * (1 - load["msg/s"] / alone["msg/s"])}
+                yield {f"{busy} busy, {name}": value for busy, load in loads.items() for name, value in load.items()}
 
     def clean_start(self, ours):
         """Every partition was written to before the stop."""
@@ -267,18 +156,25 @@ class Brokers:
     def busy(self, ours):
         """Each partition has one message in flight. The disk is the machine's, so the time of its sync stands beside the figures."""
         with self.cluster(ours, 1, sync=True) as cluster, open(cluster.folder / "probe", "wb", buffering=0) as probe:
-            self.warm_up(ours, cluster, [[0]] * WIDTH)
             topics = cluster.wide("load", 500)
-            while True:
-                rate, latencies = produce(cluster.streams(topics, 1, WIDTH), self.seconds)
+
+            def measure():
+                streams, meter = cluster.streams(topics, 1, WIDTH), cluster.meter()
+                rate, latencies = produce(streams, self.seconds)
+                usage = meter.stop()
                 began = time.monotonic()
                 for _ in range(self.repetitions):
                     probe.write(bytes(MESSAGE_BYTES))
                     os.fdatasync(probe)
                 sync = (time.monotonic() - began) / self.repetitions
-                yield {"msg/s": rate * WIDTH, "acknowledgement, p50 ms": percentile(latencies, 0.5) * 1000,
-                       "acknowledgement, p99 ms": percentile(latencies, 0.99) * 1000,
-                       "acknowledgement, max ms": latencies[-1] * 1000, "one sync of this disk, ms": sync * 1000}
+                return {"msg/s": rate * WIDTH, "acknowledgement, p50 ms": percentile(latencies, 0.5) * 1000,
+                        "acknowledgement, p99 ms": percentile(latencies, 0.99) * 1000,
+                        "acknowledgement, max ms": latencies[-1] * 1000, "one sync of this disk, ms": sync * 1000,
+                        **usage.side_figures()}
+
+            self.warm_up(measure)
+            while True:
+                yield measure()
 
     def recovery(self, ours):
         """Ten partitions, to which a fortieth is added before each further kill; that comes right after the last acknowledgement.
@@ -315,20 +211,27 @@ class Brokers:
                                          "--topic", topics[0], "--throughput", "100", "--producer.config", settings], stdout=output)
         try:
             cluster.wait_for("the producer writes", lambda: "producer_send_success" in log.read_text())
-            seconds = cluster.stop(cluster.brokers[1])
+            with concurrent.futures.ThreadPoolExecutor(1) as thread:
+                began, stopped = time.monotonic(), thread.submit(cluster.stop, cluster.brokers[1])
+                eventually(lambda: cluster.is_led_by(2, topics[-1:]) and cluster.is_led_by(2, topics), SECONDS, 0.005,
+                           what="broker 2 takes over", error=RuntimeError)
+                handed_over = time.monotonic()
+            seconds = stopped.result()
             cluster.wait_all(cluster.is_served, topics)
             producer.terminate()
             producer.wait(SECONDS)
         finally:
             producer.kill()
         counts = json.loads(log.read_text().splitlines()[-1])
-        return {f"stop with {self.many} leaders, ms": seconds * 1000, "stop, failed messages": counts["sent"] - counts["acked"]}
+        return {f"hand-over of {self.many} leaders, ms": (handed_over - began) * 1000,
+                f"stop with {self.many} leaders, ms": seconds * 1000, "stop, failed messages": counts["sent"] - counts["acked"]}
 
     def topics_and_groups(self, ours):
         """Topics have one partition with three replicas, and count when they are served. A first round warms up."""
         with self.cluster(ours, 3) as cluster, contextlib.ExitStack() as stack:
             controller = stack.enter_context(Connection(cluster.first.port))
             group = Group(stack, cluster.first.port, 100)
+            self.warm_up(self.rebalances, cluster, group)
             rounds = (self.topics_per_second(cluster, controller) | self.rebalances(cluster, group) for _ in itertools.count())
             yield from itertools.islice(rounds, 1, None)
 
@@ -343,6 +246,8 @@ class Brokers:
         return figures
 
     def rebalances(self, cluster, group):
-        before = cluster.cpu_seconds()
-        return {"rebalance of 100, ms": statistics.median(group.rebalance() for _ in range(self.repetitions)) * 1000,
-                "rebalance of 100, cpu ms": (cluster.cpu_seconds() - before) / self.repetitions * 1000}
+        meter = cluster.meter()
+        seconds = statistics.median(group.rebalance() for _ in range(self.repetitions))
+        usage = meter.stop()
+        return {"rebalance of 100, ms": seconds * 1000, "rebalance of 100, cpu ms": usage.servers / self.repetitions * 1000,
+                "rebalance of 100, client cpu ms": usage.clients / self.repetitions * 1000, COMPILERS: usage.compiler_percent}

@@ -57,9 +57,10 @@ void on_delivery(rd_kafka_t*, const rd_kafka_message_t* message, void*) {
     ++delivered;
 }
 
-// Returns the seconds from the first call to the last acknowledgement.
+// Returns the seconds from the first acknowledgement to the last. The first message is sent alone,
+// so the time to create the topic and to find its leader is not counted.
 double produce(const Settings& settings) {
-    const auto began = Clock::now();
+    auto began = Clock::now();
     rd_kafka_conf_t* conf = rd_kafka_conf_new();
     set(conf, "bootstrap.servers", settings.bootstrap);
     set(conf, "linger.ms", "5");
@@ -76,6 +77,10 @@ double produce(const Settings& settings) {
         if (rd_kafka_produce(topic, RD_KAFKA_PARTITION_UA, RD_KAFKA_MSG_F_COPY, payload.data(),
                              payload.size(), nullptr, 0, nullptr) == 0) {
             ++sent;
+            while (delivered == 0) {
+                rd_kafka_poll(client, 100);
+                began = Clock::now();
+            }
             if (sent % 1024 == 0) {
                 rd_kafka_poll(client, 0);
             }

@@ -2,8 +2,10 @@
 names thousands of partitions is coded by hand, the rest by kafka-python. Every wait has a deadline."""
 import collections
 import concurrent.futures
+import functools
 import itertools
 import os
+import random
 import socket
 import struct
 import time
@@ -17,7 +19,9 @@ from harness.waiting import eventually
 
 SECONDS = 300
 MESSAGE_BYTES = 1024
-PRODUCE, LIST_OFFSETS, METADATA = 0, 2, 3
+PRODUCE, FETCH, LIST_OFFSETS, METADATA = 0, 1, 2, 3
+BATCH_START = struct.Struct(">qi11xi")
+CODECS = {None: 0, "lz4": 3, "zstd": 4}
 UNKNOWN_MEMBER_ID, REBALANCE_IN_PROGRESS, MEMBER_ID_REQUIRED = 25, 27, 79
 
 
@@ -39,17 +43,27 @@ def frame(key, version, body):
     return struct.pack(">i", len(header) + len(body)) + header + body
 
 
-def record_batch(messages):
-    builder = DefaultRecordBatchBuilder(2, 0, False, -1, -1, -1, 1 << 30)
+def json_lines(size, seed):
+    """Text that compresses about as well as the events of an application."""
+    draw, text = random.Random(seed), ""
+    while len(text) < size:
+        text += (f'{{"user": {draw.randrange(10**6)}, "action": "{draw.choice(["view", "click", "add_to_cart", "purchase"])}", '
+                 f'"page": "/products/{draw.randrange(10**4)}", "session": "{draw.getrandbits(32):08x}", "currency": "EUR"}}\n')
+    return text[:size].encode()
+
+
+@functools.cache
+def record_batch(messages, size=MESSAGE_BYTES, codec=None, timestamp=None):
+    builder = DefaultRecordBatchBuilder(2, CODECS[codec], False, -1, -1, -1, 1 << 30)
     for offset in range(messages):
-        builder.append(offset, None, None, os.urandom(MESSAGE_BYTES), [])
+        builder.append(offset, timestamp, None, json_lines(size, offset) if codec else os.urandom(size), [])
     return bytes(builder.build())
 
 
 def produce_frame(topic, partitions, batch):
-    """With acks=all, the batch for each of the partitions."""
+    """With acks=all, the batch for each of the partitions. Version 7 is the first that may carry zstd."""
     data = array([struct.pack(">ii", partition, len(batch)) + batch for partition in partitions])
-    return frame(PRODUCE, 3, struct.pack(">hhi", -1, -1, SECONDS * 1000) + array([string(topic) + data]))
+    return frame(PRODUCE, 7, struct.pack(">hhi", -1, -1, SECONDS * 1000) + array([string(topic) + data]))
 
 
 class Answer:
@@ -70,14 +84,16 @@ class Answer:
     def text(self):
         return self.take(f"{max(self.take('>h')[0], 0)}s")[0].decode()
 
-    def first_error(self):
-        """Of Produce 3 or ListOffsets 1, which are laid out alike; 0 when there is none."""
+    def partitions(self, form):
+        """The fields of each partition of each topic."""
         for _ in self.elements():
             self.text()
             for _ in self.elements():
-                if code := self.take(">ihqq")[1]:
-                    return code
-        return 0
+                yield self.take(form)
+
+    def first_error(self, form):
+        """0 when there is none. The error code is the second field of a partition."""
+        return next((fields[1] for fields in self.partitions(form) if fields[1]), 0)
 
 
 class Connection:
@@ -133,21 +149,49 @@ def metadata(port, topics):
     return brokers, led
 
 
+def list_offsets(port, partitions, timestamp):
+    """The error code and the offset for each of {topic: partitions}."""
+    topics = [string(topic) + array([struct.pack(">iq", number, timestamp) for number in numbers]) for topic, numbers in partitions.items()]
+    answer = ask(port, frame(LIST_OFFSETS, 1, struct.pack(">i", -1) + array(topics)))
+    return [(code, offset) for _, code, _, offset in answer.partitions(">ihqq")]
+
+
 def serves(port, partitions):
     """Whether the broker answers as the leader of all of {topic: partitions}."""
-    topics = [string(topic) + array([struct.pack(">iq", number, -1) for number in numbers]) for topic, numbers in partitions.items()]
-    return ask(port, frame(LIST_OFFSETS, 1, struct.pack(">i", -1) + array(topics))).first_error() == 0
+    return not any(code for code, _ in list_offsets(port, partitions, -1))
+
+
+def read_to_end(connection, topic, partitions):
+    """Fetches the partitions from offset 0, with the limits of the Java consumer. Returns the bytes of the batches."""
+    offsets, total = dict.fromkeys(partitions, 0), 0
+    while offsets:
+        wanted = array([struct.pack(">iqi", partition, offset, 1 << 20) for partition, offset in offsets.items()])
+        connection.socket.sendall(frame(FETCH, 4, struct.pack(">iiiib", -1, 500, 1, 50 << 20, 0) + array([string(topic) + wanted])))
+        answer = connection.answer()
+        answer.take(">i")  # throttle time
+        for partition, code, high_watermark, _, _, size in answer.partitions(">ihqqii"):
+            expect("Fetch", code)
+            end = answer.at + max(size, 0)
+            while answer.at + BATCH_START.size <= end:
+                base_offset, length, last_offset_delta = BATCH_START.unpack_from(answer.data, answer.at)
+                answer.at += 12 + length
+                if answer.at <= end:  # the last batch may be truncated
+                    offsets[partition], total = base_offset + last_offset_delta + 1, total + 12 + length
+            answer.at = end
+            if offsets[partition] >= high_watermark:
+                del offsets[partition]
+    return total
 
 
 def create_topics(controller, topics, replicas):
     """In one request on this connection. replicas: the brokers of each partition, the leader first."""
-    request = CreateTopicsRequest[0]([(topic, -1, -1, list(enumerate(replicas)), []) for topic in topics], SECONDS * 1000)
-    for topic, code in controller.send(request)().topic_errors:
+    request = CreateTopicsRequest[2]([(topic, -1, -1, list(enumerate(replicas)), []) for topic in topics], SECONDS * 1000, False)
+    for topic, code, _ in controller.send(request)().topic_errors:
         expect(f"the creation of {topic}", code)
 
 
 def delete_topics(controller, topics):
-    for topic, code in controller.send(DeleteTopicsRequest[0](topics, SECONDS * 1000))().topic_error_codes:
+    for topic, code in controller.send(DeleteTopicsRequest[1](topics, SECONDS * 1000))().topic_error_codes:
         expect(f"the deletion of {topic}", code)
 
 
@@ -162,7 +206,7 @@ def produce(streams, seconds=None, in_flight=1):
             while len(sent) > down_to:
                 answer = connection.answer()
                 latencies.append(time.monotonic() - sent.popleft())
-                expect("Produce", answer.first_error())
+                expect("Produce", answer.first_error(">ihqqq"))
 
         with Connection(port) as connection:
             for request in itertools.cycle(frames) if seconds else frames:

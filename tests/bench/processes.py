@@ -1,34 +1,115 @@
 """What processes cost, and programs that print figures."""
+import collections
 import concurrent.futures
 import contextlib
+import dataclasses
 import os
 import pathlib
+import resource
 import subprocess
+import time
 
-TICKS = os.sysconf("SC_CLK_TCK")
 PROGRAM_SECONDS = 900  # for one run of a load program
+KERNEL_THREAD = 0x200000  # PF_KTHREAD
+COMPILERS = "compilers, % of CPU"  # the name of a figure
+WARM_PERCENT = 5
 
 
 def cpu_seconds(pid):
-    """User and system."""
-    fields = pathlib.Path(f"/proc/{pid}/stat").read_text().rsplit(")", 1)[1].split()
-    return (int(fields[11]) + int(fields[12])) / TICKS
+    """User and system time of all threads, including those that have ended. The clock is that of clock_getcpuclockid(3)."""
+    return time.clock_gettime(~pid << 3 | 2)
 
 
-def thread_cpu_seconds(pid):
-    """By thread."""
+def threads_of(pid):
+    """{thread id: (name, CPU seconds)}."""
     found = {}
-    for thread in os.listdir(f"/proc/{pid}/task"):
+    for thread in pathlib.Path(f"/proc/{pid}/task").iterdir():
         with contextlib.suppress(OSError):  # it has ended meanwhile
-            found[thread] = cpu_seconds(f"{pid}/task/{thread}")
+            found[int(thread.name)] = (thread / "comm").read_text().strip(), int((thread / "schedstat").read_text().split()[0]) / 1e9
     return found
 
 
-def rss_mib(pid):
+def kernel_threads():
+    """{thread id: CPU seconds}. These threads do the write-back. A container sees none of them."""
+    found = {}
+    for pid in map(int, filter(str.isdigit, os.listdir("/proc"))):
+        with contextlib.suppress(OSError):
+            if int(pathlib.Path(f"/proc/{pid}/stat").read_text().rsplit(")", 1)[1].split()[6]) & KERNEL_THREAD:
+                found[pid] = cpu_seconds(pid)
+    return found
+
+
+def client_cpu_seconds():
+    """Of this process and of the children that it has waited for."""
+    children = resource.getrusage(resource.RUSAGE_CHILDREN)
+    return time.process_time() + children.ru_utime + children.ru_stime
+
+
+@dataclasses.dataclass(frozen=True)
+class Usage:
+    """The CPU seconds of an interval. by_name has the servers' threads, and calls the first thread of each server "main"."""
+
+    seconds: float
+    servers: float
+    by_name: dict
+    kernel: float
+    clients: float
+
+    @property
+    def compiler_percent(self):
+        compilers = sum(seconds for name, seconds in self.by_name.items() if name.startswith(("C1 Compiler", "C2 Compiler")))
+        return 100 * compilers / self.servers
+
+    def side_figures(self):
+        """What shows whether a rate is that of warm servers, and not that of their clients."""
+        return {COMPILERS: self.compiler_percent, "client, % of a core": 100 * self.clients / self.seconds}
+
+
+class Meter:
+    """Counts CPU time from its creation."""
+
+    def __init__(self, pids):
+        self.pids = list(pids)
+        self.kernel = kernel_threads()
+        self.threads = {tid: seconds for pid in self.pids for tid, (_, seconds) in threads_of(pid).items()}
+        self.servers = sum(map(cpu_seconds, self.pids))
+        self.clients = client_cpu_seconds()
+        self.began = time.monotonic()
+
+    def stop(self):
+        seconds, clients = time.monotonic() - self.began, client_cpu_seconds() - self.clients
+        servers = sum(map(cpu_seconds, self.pids)) - self.servers
+        by_name = collections.Counter()
+        for pid in self.pids:
+            for tid, (name, spent) in threads_of(pid).items():
+                by_name["main" if tid == pid else name] += spent - self.threads.get(tid, 0)
+        kernel = sum(spent - self.kernel.get(tid, 0) for tid, spent in kernel_threads().items())
+        return Usage(seconds, servers, by_name, kernel, clients)
+
+
+def warm_up(rounds, seconds):
+    """Discards figures from the iterator until the JVM's compilers take less than WARM_PERCENT of its CPU, or the time is up."""
+    deadline = time.monotonic() + seconds
+    while next(rounds).get(COMPILERS, 0) >= WARM_PERCENT and time.monotonic() < deadline:
+        pass
+
+
+def status_mib(pid, field):
     for line in pathlib.Path(f"/proc/{pid}/status").read_text().splitlines():
-        if line.startswith("VmRSS"):
+        if line.startswith(field):
             return int(line.split()[1]) / 1024
     return 0.0
+
+
+def rss_mib(pid):
+    return status_mib(pid, "VmRSS")
+
+
+def take_peak_rss_mib(pid):
+    """The highest resident memory since the last call."""
+    peak = status_mib(pid, "VmHWM")
+    pathlib.Path(f"/proc/{pid}/clear_refs").write_text("5")
+    return peak
 
 
 def output_of(command):

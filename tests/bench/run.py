@@ -1,13 +1,11 @@
 #!/usr/bin/env python3
 """Measures our servers and the Java servers in one run, in turn (ours, Java, ours, Java, …), and prints medians and the median
-of the ratios of the pairs. CPU is user plus system time of the server process, from /proc.
-
-Usage: run.py --bin DIR --zookeeper JARS --kafka JARS [--pairs N] [--quick] [--only REGEX] [--ours]. Exit 1 when a row failed.
-"""
+of the ratios of the pairs. docs/performance.md describes the method. Exits with status 1 when a row failed."""
 import argparse
 import contextlib
 import functools
 import inspect
+import itertools
 import pathlib
 import re
 import shutil
@@ -21,13 +19,21 @@ import tempfile
 import time
 import urllib.request
 
+import goals
 from brokers import Brokers
+from cluster import JVM, PROMPT_DELETION
+from comparison import Comparison
 from coordinators import Coordinators
 from harness.free_port import free_port
+from harness.slow_disk import MAKE_FILE_SYSTEM
 from harness.waiting import eventually
+from kafka_load import Connection, delete_topics
+from machine import describe_machine
 from many_topics import report_many_topics
 from operators import measure_operator, report_targets
-from processes import cpu_seconds, output_of, outputs_of, rss_mib
+from processes import COMPILERS, Meter, cpu_seconds, output_of, outputs_of, rss_mib, warm_up
+from results import Results
+from testbed import OURS, jars_of
 from tls import measure_tls
 from transactions import measure_transactions
 
@@ -87,14 +93,18 @@ class Server:
 
 class Bench:
     def __init__(self, arguments):
-        self.bin = pathlib.Path(arguments.bin)
-        self.tests = self.bin.parent / "tests"
-        self.jars = {"zookeeper": arguments.zookeeper, "kafka": arguments.kafka}
+        self.arguments = arguments
+        self.bin = arguments.bin
+        self.tests = arguments.tools
+        self.jars = {product: None if arguments.ours else getattr(arguments, product) or jars_of(product)
+                     for product in ("zookeeper", "kafka")}
+        self.results = Results()
         self.pairs = arguments.pairs
         self.only = arguments.only
         self.with_java = not arguments.ours
         self.quick = arguments.quick
         self.failed = False
+        self.has_heading = False
         self.seconds = 2 if arguments.quick else 3
         self.scale = 1 if arguments.quick else 4
         self.folder = pathlib.Path(tempfile.mkdtemp(prefix="millrace-bench-"))
@@ -105,52 +115,58 @@ class Bench:
         folder.mkdir(parents=True)
         return folder
 
-    def coordinator(self):
+    def coordinator(self, ours):
         """For brokers, Java's too."""
-        folder, port = self.fresh("zk-for-kafka"), free_port()
+        folder, port = self.fresh(f"zk-for-kafka-{ours}"), free_port()
         (folder / "zoo.cfg").write_text(
             f"dataDir={folder}/data\nclientPort={port}\ntickTime=2000\nadmin.enableServer=false\nmaxClientCnxns=0\n")
         return Server(folder, [self.bin / "millrace-coordinator", "zoo.cfg"], port, serves_sessions)
 
     def broker(self, ours, flush, coordinator):
-        folder, port = self.fresh("kafka"), free_port()
+        folder, port = self.fresh(f"kafka-{ours}"), free_port()
         chroot = f"/{'ours' if ours else 'java'}-{flush}-{port}"
         (folder / "server.properties").write_text(
             f"broker.id=0\nlisteners=PLAINTEXT://127.0.0.1:{port}\nlog.dirs={folder}/data\n"
             f"zookeeper.connect=127.0.0.1:{coordinator.port}{chroot}\noffsets.topic.replication.factor=1\n"
-            "group.initial.rebalance.delay.ms=0\nnum.partitions=1\n" +
+            "group.initial.rebalance.delay.ms=0\nnum.partitions=1\n" + "".join(f"{line}\n" for line in PROMPT_DELETION) +
             (f"millrace.flush.before.ack={str(flush).lower()}\nmillrace.admin.listener=\n" if ours else
              ("log.flush.interval.messages=1\n" if flush else "")))
         if ours:
             command = [self.bin / "millrace-broker", "server.properties"]
         else:
             (folder / "log4j.properties").write_text("log4j.rootLogger=OFF\n")
-            command = ["java", "-Xms512m", "-Xmx1g", "-XX:+UseG1GC", f"-Dlog4j.configuration=file:{folder}/log4j.properties",
+            command = [*JVM, f"-Dlog4j.configuration=file:{folder}/log4j.properties",
                        "-cp", self.jars["kafka"] + "/*", "kafka.Kafka", "server.properties"]
         return Server(folder, command, port, knows_itself)
 
     def run_broker(self, ours, flush, size):
-        coordinator = self.coordinator()
-        server = self.broker(ours, flush, coordinator)
-        try:
-            total = self.scale * (50_000_000 if size < 1000 else 250_000_000)
-            if flush:  # a Java broker takes its time
-                total //= 4
-            count = total // size
-            at = f"127.0.0.1:{server.port}"
+        """Through librdkafka, which takes more CPU than the broker. The broker stays up for all pairs."""
+        total = self.scale * (50_000_000 if size < 1000 else 250_000_000)
+        if flush:  # a Java broker takes its time
+            total //= 4
+        with contextlib.ExitStack() as stack:
+            coordinator = self.coordinator(ours)
+            stack.callback(coordinator.stop)
+            server = self.broker(ours, flush, coordinator)
+            stack.callback(server.stop)
+            rounds = (self.write_and_read(server, f"bench-{number}", total // size, size) for number in itertools.count())
             if not ours:
-                self.load("produce", at, "warm", count // 2, size)
-                self.load("consume", at, "warm", count // 2, size)
-            before = cpu_seconds(server.pid)
-            produced = self.load("produce", at, "bench", count, size)
-            middle = cpu_seconds(server.pid)
-            consumed = self.read(at, "bench", count, size)
-            after = cpu_seconds(server.pid)
-            return {"in msg/s": produced, "in cpu s/GB": (middle - before) / total * 1e9, "out msg/s": consumed,
-                    "out cpu s/GB": (after - middle) / (READERS * total) * 1e9}
-        finally:
-            server.stop()
-            coordinator.stop()
+                warm_up(rounds, 0 if self.quick else 120)
+            yield from rounds
+
+    def write_and_read(self, server, topic, count, size):
+        at = f"127.0.0.1:{server.port}"
+        both, meter = Meter([server.pid]), Meter([server.pid])
+        produced = self.load("produce", at, topic, count, size)
+        writing, meter = meter.stop(), Meter([server.pid])
+        consumed = self.read(at, topic, count, size)
+        reading, compilers = meter.stop(), both.stop().compiler_percent
+        with Connection(server.port) as controller:
+            delete_topics(controller, [topic])
+        gigabytes = count * size / 1e9
+        return {"in msg/s": produced, "in cpu s/GB": writing.servers / gigabytes, "in client cpu s/GB": writing.clients / gigabytes,
+                "out msg/s": consumed, "out cpu s/GB": reading.servers / (READERS * gigabytes),
+                "out client cpu s/GB": reading.clients / (READERS * gigabytes), COMPILERS: compilers}
 
     def load(self, what, at, topic, count, size):
         return float(output_of(self.client(what, at, topic, count, size))[0])
@@ -176,7 +192,7 @@ class Bench:
                 other.stop()
 
     def idle_broker(self, ours):
-        coordinator = self.coordinator()
+        coordinator = self.coordinator(ours)
         return self.broker(ours, True, coordinator), [coordinator]
 
     def operator(self):
@@ -204,10 +220,17 @@ class Bench:
             print(f"{title:28} FAILED ({'ours' if ours else 'Java'}): {type(error).__name__}: {error}", flush=True)
             return {}
 
+    def is_chosen(self, title):
+        """By --only. Without that option, a run has all rows, or with --headline only those of the goals."""
+        return not self.arguments.headline if self.only is None else re.search(self.only, title) is not None
+
     def compare(self, title, measure):
         """measure(ours) returns figures by name. One that is a generator yields them for each pair, from servers that it keeps."""
-        if not re.search(self.only, title):
+        if not self.is_chosen(title) and not (self.arguments.headline and title in goals.ROWS):
             return
+        if not self.has_heading:
+            self.has_heading = True
+            print(f"\n{'':28} {'':34} {'ours':>14} {'Java':>14} {'ratio':>8}", flush=True)
 
         def rounds(ours):
             while ours or self.with_java:
@@ -216,6 +239,9 @@ class Bench:
 
         with contextlib.closing(rounds(True)) as of_ours, contextlib.closing(rounds(False)) as of_java:
             pairs = [(self.attempt(title, of_ours, True), self.attempt(title, of_java, False)) for _ in range(self.pairs)]
+        for of_ours, of_java in pairs:
+            self.results.add(title, OURS.name, of_ours)
+            self.results.add(title, goals.JAVA, of_java)
         for key in dict.fromkeys(key for pair in pairs for side in pair for key in side):
             ours, java = (median([pair[side][key] for pair in pairs if key in pair[side]], 2) for side in (0, 1))
             ratio = median([one[key] / other[key] for one, other in pairs if key in one and other.get(key, 0) > 0], 3)
@@ -226,7 +252,21 @@ class Bench:
         self.compare(title, lambda ours: measure() if ours else {})
 
     def run(self):
-        print(f"{'':28} {'':34} {'ours':>14} {'Java':>14} {'ratio':>8}", flush=True)
+        machine = describe_machine(self.folder)
+        print(", ".join(f"{name}: {value}" for name, value in machine.items()), flush=True)
+        try:
+            self.failed |= not Comparison(self.arguments, self.results).run(self.is_chosen)
+            self.run_pairs()
+        finally:
+            shutil.rmtree(self.folder)
+            verdicts = goals.judge(self.results)
+            if self.arguments.json:
+                self.results.write(self.arguments.json, machine=machine, quick=self.quick, goals=verdicts)
+        if self.arguments.headline or any(verdict["value"] is not None for verdict in verdicts):
+            goals.print_verdicts(verdicts, self.arguments.headline)
+        return 1 if self.failed else 0
+
+    def run_pairs(self):
         coordinators = Coordinators(self.bin / "millrace-coordinator", self.jars["zookeeper"], self.tests / "zk_bench", self.seconds)
         self.compare("coordinator", coordinators.alone)
         self.compare("coordinator, 1 M znodes", coordinators.many_znodes)
@@ -246,21 +286,32 @@ class Bench:
         self.alone("operator, 10 clusters", operator_figures)
         if operator_figures.cache_info().currsize and not report_targets(operator_figures()):
             self.failed = True
-        if re.search(self.only, "many topics") and not report_many_topics(self.bin):
+        if self.is_chosen("many topics") and not report_many_topics(self.bin):
             self.failed = True
-        shutil.rmtree(self.folder)
-        return 1 if self.failed else 0
 
 
 def main():
-    arguments = argparse.ArgumentParser()
-    for name in ("--bin", "--zookeeper", "--kafka"):
-        arguments.add_argument(name, required=True)
-    arguments.add_argument("--pairs", type=int, default=5)
-    arguments.add_argument("--quick", action="store_true")
-    arguments.add_argument("--only", default="", help="rows in whose title this regular expression is found")
-    arguments.add_argument("--ours", action="store_true", help="leave the Java servers out")
-    return Bench(arguments.parse_args()).run()
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--bin", required=True, type=lambda path: pathlib.Path(path).absolute(), help="the directory of our programs")
+    parser.add_argument("--tools", type=pathlib.Path, help="the directory of the load programs; default: ../tests, seen from --bin")
+    parser.add_argument("--zookeeper", help="the directory of ZooKeeper's jars; default: fetched with Maven")
+    parser.add_argument("--kafka", help="the directory of the jars of Kafka 3.9; default: fetched with Maven")
+    parser.add_argument("--headline", action="store_true", help="run the rows of the goals, in addition to those of --only")
+    parser.add_argument("--only", help="rows in whose title this regular expression is found")
+    parser.add_argument("--pairs", type=int, help="default: 5, or 3 with --headline")
+    parser.add_argument("--quick", action="store_true", help="short runs and no warm-up, for a first look")
+    parser.add_argument("--ours", action="store_true", help="leave the Java servers out")
+    parser.add_argument("--json", type=pathlib.Path, help="write the figures of every pair to this file")
+    shipped = parser.add_argument_group("rows that compare the brokers as shipped")
+    shipped.add_argument("--setting", action="append", default=[], metavar="KEY=VALUE", help="a setting of our brokers")
+    shipped.add_argument("--seconds", type=float, help="the length of each measurement")
+    shipped.add_argument("--file-system", choices=MAKE_FILE_SYSTEM, default="ext4", help="of the slow disk; default: ext4")
+    arguments = parser.parse_args()
+    arguments.tools = arguments.tools or arguments.bin.parent / "tests"
+    arguments.pairs = arguments.pairs or (3 if arguments.headline else 5)
+    # Unwinds the stack, which stops the servers and removes their files.
+    signal.signal(signal.SIGTERM, lambda number, _: sys.exit(128 + number))
+    return Bench(arguments).run()
 
 
 if __name__ == "__main__":

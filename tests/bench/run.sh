@@ -1,11 +1,8 @@
 #!/usr/bin/env bash
-# Our servers beside the Java ones, in pairs. Usage: run.sh BIN_DIRECTORY [--pairs N] [--quick] [--only REGEX] [--ours]
+# Our servers beside the Java ones, in pairs. Usage: run.sh BIN_DIRECTORY [OPTION...]; the option --help lists the others.
 set -euo pipefail
-cd "$(dirname "$0")"
-zookeeper=$(../support/java_artifacts.sh zookeeper)
-kafka=$(../support/java_artifacts.sh kafka)
-bin=$(cd "../../$1" && pwd)
+tests=$(cd "$(dirname "$0")/.." && pwd)
+bin=$(cd "$tests/.." && cd "${1:?usage: run.sh BIN_DIRECTORY [OPTION...]}" && pwd)
 shift
 # The system's Python is the one that has Debian's kafka-python.
-export PYTHONPATH=${PWD%/*}
-exec /usr/bin/python3 run.py --bin "$bin" --zookeeper "$zookeeper" --kafka "$kafka" "$@"
+PYTHONPATH=$tests exec /usr/bin/python3 "$tests/bench/run.py" --bin "$bin" "$@"

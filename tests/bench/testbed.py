@@ -1,0 +1,160 @@
+"""Brokers as they are shipped: Millrace, Kafka 3.9 on a coordinator of ours, and Kafka 4 with KRaft."""
+import dataclasses
+import json
+import os
+import shutil
+import struct
+import subprocess
+import time
+
+from cluster import JVM_OPTIONS, PROMPT_DELETION, TIED, Cluster, start_coordinator, sync_file_system, temporary_folder
+from harness.free_port import free_port
+from harness.kafka_servers import Broker, JavaBroker, kafka_logging
+from harness.zk_servers import java_jars
+from processes import PROGRAM_SECONDS, Meter, output_of, take_peak_rss_mib
+
+CLUSTER_ID = "bWlsbHJhY2UtYmVuY2htaw"
+
+
+@dataclasses.dataclass(frozen=True)
+class System:
+    name: str
+    kafka_version: str | None = None
+    settings: tuple = ()
+
+
+OURS = System("Millrace")
+UNSYNCED = System("without syncs", settings=("millrace.flush.before.ack=false",))
+KAFKA_3 = System("Kafka 3.9.2", "3.9.2")
+KAFKA_4 = System("Kafka 4.4.0", "4.4.0")
+KAFKAS = (KAFKA_3, KAFKA_4)
+
+
+@dataclasses.dataclass(frozen=True)
+class Layout:
+    """The part of a cluster that a row chooses. It is the same for all systems."""
+
+    brokers: int
+    slow_disk: bool = False
+    settings: tuple = ()
+    heap: str = "1g"
+
+
+@dataclasses.dataclass(frozen=True)
+class Load:
+    """What produce_load reports. Times are in seconds."""
+
+    requests: int
+    unsent: int
+    seconds: float
+    cpu_seconds: float
+    p50: float
+    p99: float
+    p999: float
+    longest: float
+
+    def latencies(self):
+        return {"p50 ms": self.p50 * 1000, "p99 ms": self.p99 * 1000, "p99.9 ms": self.p999 * 1000, "longest ms": self.longest * 1000}
+
+
+def jars_of(product, version=None):
+    """The directory of the jars, which are fetched on first use."""
+    if (class_path := java_jars(product, version)) is None:
+        raise SystemExit("The Java servers need a JDK and Maven. Install them, or leave the Java servers out with --ours.")
+    return class_path.removesuffix("/*")
+
+
+class KraftBroker(JavaBroker):
+    """A broker that is also a controller. Its metadata log stays on the machine's own disk, as the data of a coordinator does."""
+
+    def join(self, controller_ports):
+        self.controller_ports = controller_ports
+        self.config.write_text("\n".join(self.lines()) + "\n")
+        output_of([*self.command[:-1], "kafka.tools.StorageTool", "format", "--cluster-id", CLUSTER_ID, "--config", self.config])
+
+    def lines(self):
+        voters = ",".join(f"{number}@127.0.0.1:{port}" for number, port in enumerate(self.controller_ports))
+        return [*(line for line in super().lines() if not line.startswith(("broker.id=", "listeners=", "zookeeper."))),
+                "process.roles=broker,controller", f"node.id={self.id}", f"controller.quorum.voters={voters}",
+                f"listeners=PLAINTEXT://{self.address},CONTROLLER://127.0.0.1:{self.controller_ports[self.id]}",
+                "controller.listener.names=CONTROLLER", f"metadata.log.dir={self.folder}/metadata"]
+
+
+class Testbed(Cluster):
+    """options: those of run.py. disk: the SlowDisk for the log directories, or None."""
+
+    def __init__(self, stack, options, system, layout, disk):
+        self.options = options
+        self.system = system
+        self.disk = disk
+        folder = temporary_folder(stack)
+        self.logs = temporary_folder(stack, disk.folder) if disk else folder
+        zookeeper = None if system is KAFKA_4 else start_coordinator(stack, options.bin, folder)
+        brokers = [self.make_broker(folder / f"broker-{number}", number, layout, zookeeper) for number in range(layout.brokers)]
+        if system is KAFKA_4:
+            ports = [free_port() for _ in brokers]
+            for broker in brokers:
+                broker.join(ports)
+        super().__init__(stack, folder, zookeeper, brokers)
+
+    def make_broker(self, folder, number, layout, zookeeper):
+        broker = Broker([*TIED, self.options.bin / "millrace-broker"], folder, zookeeper and zookeeper.address, number,
+                        [*PROMPT_DELETION, *layout.settings, *self.system.settings])
+        broker.data = self.logs / f"data-{number}"
+        if not self.is_java:
+            broker.settings += self.options.setting
+            return broker
+        class_path = (self.system is KAFKA_3 and self.options.kafka or jars_of("kafka", self.system.kafka_version)) + "/*"
+        broker = (JavaBroker if zookeeper else KraftBroker)(class_path, broker)
+        broker.command = [*TIED, "java", f"-Xms{layout.heap}", f"-Xmx{layout.heap}", *JVM_OPTIONS, kafka_logging(folder), "-cp", class_path,
+                          "kafka.Kafka"]
+        return broker
+
+    @property
+    def is_java(self):
+        return self.system.kafka_version is not None
+
+    def seconds(self, usual):
+        """The length of a measurement."""
+        return self.options.seconds or (2 if self.options.quick else usual)
+
+    def meter(self):
+        """Includes the coordinator, because a KRaft broker includes its controller."""
+        return Meter(server.process.pid for server in [*self.brokers, self.zookeeper] if server)
+
+    def send(self, streams, seconds, in_flight, rate=0, bytes_max=None):
+        """Runs produce_load with the result of streams(). It stops early rather than fill more than a third of the free space."""
+        room = shutil.disk_usage(self.logs).free // (3 * len(self.brokers))
+        requests_max = max(min(room, bytes_max or room) // len(streams[0][1][0]), 1)
+        frames = b"".join(struct.pack(">ii", port, sum(map(len, frames))) + b"".join(frames) for port, frames in streams)
+        done = subprocess.run([self.options.tools / "produce_load", *map(str, (seconds, in_flight, rate, requests_max))], input=frames,
+                              capture_output=True, timeout=PROGRAM_SECONDS, check=False)
+        if done.returncode != 0:
+            raise RuntimeError(f"{done.stderr.decode().strip()}\n{self.first.log_text(1000)}")
+        return Load(**json.loads(done.stdout))
+
+    def write_back(self):
+        """Returns when everything that the brokers have written is on the disk, and a slow disk has become quiet."""
+        sync_file_system(self.logs)
+        deadline, before = time.monotonic() + 30, None
+        while self.disk and (now := self.disk.counts()) != before and time.monotonic() < deadline:
+            before = now
+            time.sleep(0.3)
+            sync_file_system(self.logs)
+
+    def segment_bytes(self, topics):
+        return sum(file.stat().st_size for folder in self.folders_of(topics) for file in folder.glob("*.log"))
+
+    def files_of(self, topic, partitions):
+        return [file for partition in partitions for file in (self.first.data / f"{topic}-{partition}").iterdir()]
+
+    def take_peak_rss_mib(self):
+        return max(take_peak_rss_mib(broker.process.pid) for broker in self.brokers)
+
+
+def evict(files):
+    """Drops the files from the page cache. Pages that a process has mapped stay, as those of Kafka's indexes do."""
+    for file in files:
+        descriptor = os.open(file, os.O_RDONLY)
+        os.posix_fadvise(descriptor, 0, 0, os.POSIX_FADV_DONTNEED)
+        os.close(descriptor)
