@@ -96,7 +96,7 @@ std::size_t encoded_bytes_max(const Entry& entry) {
     return kEntryOverheadMax + entry.topic.size() + entry.bytes.size();
 }
 
-void encode_frame(std::uint64_t journal_id, std::uint64_t sequence, std::uint64_t tail,
+void encode_frame(std::uint64_t journal_id, const FrameHeader& header,
                   std::span<const Entry> entries, std::span<std::byte> frame) {
     std::size_t used = kFrameHeaderBytes;
     const auto put = [&](BytesView bytes) {
@@ -113,12 +113,12 @@ void encode_frame(std::uint64_t journal_id, std::uint64_t sequence, std::uint64_
     }
     std::ranges::fill(frame.subspan(used), std::byte{});
     const BytesView body = frame.subspan(kFrameHeaderBytes, used - kFrameHeaderBytes);
-    wire::FixedWriter<kFrameHeaderBytes - kChecksumBytes> header;
-    header.put(journal_id).put(sequence).put(tail);
-    header.put(static_cast<std::uint32_t>(body.size())).put(wire::crc32c(body));
+    wire::FixedWriter<kFrameHeaderBytes - kChecksumBytes> fields;
+    fields.put(journal_id).put(header.sequence).put(header.tail).put(header.files);
+    fields.put(static_cast<std::uint32_t>(body.size())).put(wire::crc32c(body));
     used = 0;
-    put(header.view());
-    put(wire::FixedWriter<kChecksumBytes>().put(wire::crc32c(header.view())).view());
+    put(fields.view());
+    put(wire::FixedWriter<kChecksumBytes>().put(wire::crc32c(fields.view())).view());
 }
 
 std::optional<FrameHeader> decode_frame_header(std::uint64_t journal_id, BytesView block) {
@@ -129,6 +129,7 @@ std::optional<FrameHeader> decode_frame_header(std::uint64_t journal_id, BytesVi
     FrameHeader header;
     header.sequence = in.uint64();
     header.tail = in.uint64();
+    header.files = in.uint32();
     header.body_bytes = in.uint32();
     header.body_checksum = in.uint32();
     const bool is_valid =

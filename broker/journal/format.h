@@ -20,7 +20,7 @@
 namespace millrace::broker::journal {
 
 inline constexpr std::size_t kBlockBytes = 4096;
-inline constexpr std::size_t kFrameHeaderBytes = 36;
+inline constexpr std::size_t kFrameHeaderBytes = 40;
 inline constexpr std::size_t kFrameBytesMax = 2 << 20;  // with the header and the padding
 
 constexpr std::uint64_t round_up_to_blocks(std::uint64_t bytes) {
@@ -65,6 +65,9 @@ std::size_t encoded_bytes_max(const Entry& entry);
 struct FrameHeader {
     std::uint64_t sequence = 0;
     std::uint64_t tail = 0;  // the oldest frame that replay needs; from 1 to `sequence`
+    // The number of files of the journal. A file other than the first gets frames only after a
+    // durable frame has counted it, so that replay notices when it is lost.
+    std::uint32_t files = 0;
     std::uint32_t body_bytes = 0;
     std::uint32_t body_checksum = 0;
 
@@ -75,7 +78,8 @@ struct FrameHeader {
 };
 
 // Fills all of `frame`, which must have room for the header and the entries. The rest is zeros.
-void encode_frame(std::uint64_t journal_id, std::uint64_t sequence, std::uint64_t tail,
+// The size and the checksum of the body are computed here.
+void encode_frame(std::uint64_t journal_id, const FrameHeader& header,
                   std::span<const Entry> entries, std::span<std::byte> frame);
 // Returns nothing unless the block begins with an intact frame header of this journal. Producers
 // do not know the id, so records inside an old frame cannot pass for a header.
