@@ -1,4 +1,6 @@
 """The rows of `make bench` about coordinators: each function measures ours or Java's ZooKeeper, and returns figures by name."""
+import contextlib
+import itertools
 import pathlib
 import shutil
 import tempfile
@@ -7,10 +9,10 @@ import time
 from harness.ensemble import Ensemble
 from harness.zk_client import CREATE, Client, create
 from harness.zk_servers import Server, anywhere, java_logging
-from processes import cpu_seconds, output_of, rss_mib
+from processes import Meter, cpu_seconds, output_of, rss_mib, warm_up
 
 DEFAULTS = ["tickTime=2000", "initLimit=10", "syncLimit=5", "maxSessionTimeout=40000"]
-JAVA_WARM_UP_SECONDS = 8  # the JIT gains as much as the half
+JAVA_WARM_UP_SECONDS = 90  # at most
 ZNODES = 1_000_000
 CLIENTS = 4_000
 CLIENTS_SECONDS = 8  # Java's server would need half a minute for all
@@ -19,11 +21,12 @@ NODE_EXISTS = -110  # an answer to this write was lost
 
 
 class Coordinators:
-    def __init__(self, coordinator, jars, load_program, seconds):
+    def __init__(self, coordinator, jars, load_program, seconds, quick=False):
         self.ours = [coordinator]
         self.jars = jars
         self.program = load_program
         self.seconds = seconds
+        self.warm_up_seconds = 0 if quick else JAVA_WARM_UP_SECONDS
 
     def java(self, folder):
         return ["java", "-Xmx1g", java_logging(folder, "OFF"), "-cp", self.jars + "/*",
@@ -35,11 +38,19 @@ class Coordinators:
 
     def work(self, name, servers, operation):
         """Requests per second at full load, and what one costs all servers together."""
-        pids = [server.process.pid for server in servers]
-        before, began = sum(map(cpu_seconds, pids)), time.monotonic()
+        meter = Meter(server.process.pid for server in servers)
         rate = self.load(servers, operation, 32, 16, self.seconds, 100)[0]
-        spent = (sum(map(cpu_seconds, pids)) - before) / (time.monotonic() - began)
-        return {f"{name}/s": rate, f"{name}, cpu us": spent * 1e6 / rate}
+        usage = meter.stop()
+        requests = rate * usage.seconds
+        return {f"{name}/s": rate, f"{name}, cpu us": usage.servers * 1e6 / requests,
+                f"{name}, client cpu us": usage.clients * 1e6 / requests} | usage.side_figures()
+
+    def warm_rounds(self, ours, servers, operation):
+        """Yields the figures of work() without end. Java first runs the same load until its compilers are done."""
+        rounds = (self.work(operation, servers, operation) for _ in itertools.count())
+        if not ours:
+            warm_up(rounds, self.warm_up_seconds)
+        return rounds
 
     def one_by_one(self, server):
         """The longest one shows how long the machine stalls without any snapshot."""
@@ -53,11 +64,10 @@ class Coordinators:
             before = cpu_seconds(server.process.pid)
             time.sleep(4)
             figures |= {"idle RSS MiB": rss_mib(server.process.pid), "idle cpu %": (cpu_seconds(server.process.pid) - before) / 4 * 100}
-            if not ours:
-                self.load([server], "set", 32, 16, JAVA_WARM_UP_SECONDS, 100)
-            figures |= self.work("get", [server], "get") | self.work("set", [server], "set") | self.one_by_one(server)
+            figures |= next(self.warm_rounds(ours, [server], "get")) | next(self.warm_rounds(ours, [server], "set"))
+            figures |= self.one_by_one(server)
             figures["RSS after load MiB"] = rss_mib(server.process.pid)
-            return figures | self.work("create", [server], "create")
+            return self.work("create", [server], "create") | figures  # the compilers' share stays that of the sets
 
     def many_znodes(self, ours):
         with One(self, ours) as server:
@@ -78,17 +88,26 @@ class Coordinators:
     def longest_set(self, server, connections, outstanding):
         return self.load([server], "set", connections, outstanding, self.seconds, 100)[3] / 1000
 
+    def ensemble(self, ours):
+        """Three members that are not started yet."""
+        ensemble = Ensemble(["ours"] * 3, self.ours[0], DEFAULTS)
+        if not ours:
+            for member in ensemble:
+                member.command = anywhere(self.java(member.folder))
+        return ensemble
+
+    def three_sets(self, ours):
+        """Yields the figures of durable sets with sessions on all three members, all from one ensemble."""
+        with self.ensemble(ours) as ensemble, contextlib.suppress(GeneratorExit):  # closing the generator is no failure to report
+            ensemble.start()
+            yield from self.warm_rounds(ours, list(ensemble), "set")
+
     def three(self, ours):
-        with Ensemble(["ours"] * 3, self.ours[0], DEFAULTS) as ensemble:
-            if not ours:
-                for member in ensemble:
-                    member.command = anywhere(self.java(member.folder))
+        with self.ensemble(ours) as ensemble:
             leader = ensemble.start()
             members = list(ensemble)
             followers = [member for member in members if member is not leader]
-            if not ours:
-                self.load(members, "set", 32, 16, JAVA_WARM_UP_SECONDS, 100)
-            figures = self.work("set", members, "set") | self.one_by_one(followers[0])
+            figures = next(self.warm_rounds(ours, members, "set")) | self.one_by_one(followers[0])
             figures[f"{CLIENTS} clients come, sessions/s"] = self.load(members, "connect", CLIENTS, CLIENTS_SECONDS)[0]
             figures[f"{WATCHERS} watchers, last event ms"] = self.load(members, "watch", WATCHERS)[0] / 1000
             before, began = epoch(leader), time.monotonic()

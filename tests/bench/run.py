@@ -267,7 +267,9 @@ class Bench:
         return 1 if self.failed else 0
 
     def run_pairs(self):
-        coordinators = Coordinators(self.bin / "millrace-coordinator", self.jars["zookeeper"], self.tests / "zk_bench", self.seconds)
+        coordinators = Coordinators(self.bin / "millrace-coordinator", self.jars["zookeeper"], self.tests / "zk_bench", self.seconds,
+                                    self.quick)
+        self.compare(goals.COORDINATORS, coordinators.three_sets)
         self.compare("coordinator", coordinators.alone)
         self.compare("coordinator, 1 M znodes", coordinators.many_znodes)
         self.compare("coordinators, ensemble of 3", coordinators.three)
