@@ -1,1 +1,1 @@
-millrace_module(LINK lib_base lib_wire lib_runtime lib_metrics lib_kafka PRIVATE_LINK ZLIB::ZLIB)
+millrace_module(LINK lib_base lib_wire lib_runtime lib_metrics lib_kafka broker_journal PRIVATE_LINK ZLIB::ZLIB)

@@ -5,6 +5,7 @@
 #include <charconv>
 #include <limits>
 
+#include "broker/journal/journal_directory.h"
 #include "lib/base/log.h"
 #include "lib/base/properties.h"
 
@@ -101,6 +102,19 @@ std::optional<OffsetCheckpoint> read_offset_checkpoint(runtime::FileSystem& file
     return std::move(*offsets);
 }
 
+Status add_suspects(runtime::FileSystem& files, const std::string& directory,
+                    const std::vector<TopicPartition>& partitions) {
+    if (partitions.empty()) {
+        return {};
+    }
+    const std::string path = runtime::join_path(directory, kSuspectFile);
+    auto suspects = read_offset_checkpoint(files, path).value_or(OffsetCheckpoint{});
+    for (const TopicPartition& partition : partitions) {
+        suspects.insert_or_assign(partition, 0);
+    }
+    return files.replace_file(path, as_bytes(encode_offset_checkpoint(suspects)));
+}
+
 std::string encode_partition_metadata(const kafka::Uuid& topic_id) {
     return fmt::format("version: 0\ntopic_id: {}", topic_id.to_string());
 }
@@ -134,7 +148,7 @@ std::string encode_meta_properties(const MetaProperties& meta) {
 
 Result<MetaProperties> decode_meta_properties(std::string_view text) {
     MetaProperties meta;
-    for (const Property& property : TRY(parse_properties(text))) {
+    for (const Property& property : TRY(parse_properties(journal::without_mark(text)))) {
         if (property.key == "broker.id") {
             const auto id = parse_decimal(property.value);
             if (!id || *id < 0 || *id > std::numeric_limits<std::int32_t>::max()) {

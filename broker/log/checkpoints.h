@@ -43,6 +43,10 @@ Result<OffsetCheckpoint> decode_offset_checkpoint(std::string_view text);
 std::optional<OffsetCheckpoint> read_offset_checkpoint(runtime::FileSystem& files,
                                                        const std::string& path);
 
+// Adds partitions to the file of suspects in a log directory whose logs are not loaded yet. Blocks.
+Status add_suspects(runtime::FileSystem& files, const std::string& directory,
+                    const std::vector<TopicPartition>& partitions);
+
 // "version: 0", "topic_id: …".
 std::string encode_partition_metadata(const kafka::Uuid& topic_id);
 Result<kafka::Uuid> decode_partition_metadata(std::string_view text);
@@ -55,7 +59,7 @@ struct MetaProperties {
         directory_id;  // written by brokers on their way to KRaft, kept as it is
 };
 std::string encode_meta_properties(const MetaProperties& meta);
-// Errors: malformed; unsupported for other versions.
+// Skips the mark of a journal. Errors: malformed; unsupported for other versions.
 Result<MetaProperties> decode_meta_properties(std::string_view text);
 
 // What stands in .kafka_cleanshutdown; readers look only at its presence.

@@ -3,6 +3,7 @@
 
 #include "broker/log/directory_state.h"
 #include "broker/log/file_names.h"
+#include "broker/log/journal_replay.h"
 #include "broker/log/recovery.h"
 #include "lib/base/log.h"
 #include "lib/runtime/parallel_for.h"
@@ -21,6 +22,18 @@ std::optional<std::int64_t> modified_millis_of(const std::vector<runtime::Direct
                                                std::string_view name) {
     const auto found = std::ranges::find(entries, name, &runtime::DirectoryEntry::name);
     return found == entries.end() ? std::nullopt : std::optional(found->modified_millis);
+}
+
+Status replay_and_report(runtime::FileSystem& files, const std::string& directory) {
+    const JournalReplay replay = TRY(replay_journal(files, directory, ReplayMode::apply));
+    for (const std::string& fault : replay.faults) {
+        log_error("log", "{}", fault);
+    }
+    if (replay.has_journal) {
+        log_info("log", "replayed the journal of {}: {} bytes of {} partitions", directory,
+                 replay.bytes, replay.restored.size());
+    }
+    return {};
 }
 
 }  // namespace
@@ -158,12 +171,9 @@ Status LogDirectory::State::open_logs(std::vector<Folder>& folders) {
 
 // A failure does not stop the start, which writes the file again at its end.
 void LogDirectory::State::save_suspect(const TopicPartition& partition) {
-    const std::string path = path_of(kSuspectFile);
-    auto suspects = read_offset_checkpoint(runtime.files, path).value_or(OffsetCheckpoint{});
-    suspects.insert_or_assign(partition, 0);
-    const std::string text = encode_offset_checkpoint(suspects);
-    if (const Status written = runtime.files.replace_file(path, as_bytes(text)); !written) {
-        log_warning("log", "cannot write {}: {}", path, written.error().to_string());
+    if (const Status written = add_suspects(runtime.files, options.path, {partition}); !written) {
+        log_warning("log", "cannot write {}: {}", path_of(kSuspectFile),
+                    written.error().to_string());
     }
 }
 
@@ -196,6 +206,7 @@ void LogDirectory::State::find_suspects(const OffsetCheckpoint& watermarks) {
 
 Status LogDirectory::State::load() {
     TRY(read_meta());
+    TRY(replay_and_report(runtime.files, options.path));
     const auto entries = TRY(runtime.files.list(options.path));
     TRY(take_clean_marker(entries));
     const auto read = [this](std::string_view name) {
