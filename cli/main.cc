@@ -12,6 +12,7 @@
 #include "cli/frame/command.h"
 #include "cli/kafka/records/load_tools.h"
 #include "cli/missing_tools.h"
+#include "cli/verify/recover.h"
 #include "cli/verify/verify.h"
 #include "cli/zk/connection/zoo_settings.h"
 #include "lib/base/config.h"
@@ -35,6 +36,7 @@ constexpr std::array kCommands{
     Row{"down", "", "Stop the cluster that `up` started.", local_down},
     Row{"rebalance", "", "Balance partitions across brokers, or drain brokers.", rebalance_cluster},
     Row{"verify", "", "Check the files of a stopped broker or coordinator.", verify_files},
+    Row{"recover", "", "Replay the journal of a broker that has crashed.", recover_directories},
     Row{"kubectl-millrace", "", "Inspect and operate clusters on Kubernetes.", kubectl_plugin},
     Row{"import", "", "Convert Strimzi resources or a Bitnami release.", import_resources},
     Row{"kafka-topics", "topics", "Create, list, describe, alter and delete topics.", kafka_topics},

@@ -2,8 +2,10 @@
 
 #include <set>
 
+#include "broker/journal/journal_directory.h"
 #include "broker/log/checkpoints.h"
 #include "broker/log/file_names.h"
+#include "broker/log/journal_replay.h"
 #include "cli/verify/verify.h"
 #include "cli/verify/verify_partition.h"
 
@@ -13,6 +15,31 @@ namespace {
 namespace log = broker::log;
 
 constexpr std::uint64_t kMetaBytesMax = 64 << 10;
+
+// Returns the partitions for which the directory's journal has records.
+std::set<log::TopicPartition> check_journal(runtime::FileSystem& files,
+                                            const std::string& directory, VerifyReport& report) {
+    auto replay = log::replay_journal(files, directory, log::ReplayMode::dry_run);
+    if (!replay) {
+        report.add_unreadable(replay.error());
+        return {};
+    }
+    for (const std::string& fault : replay->faults) {
+        report.add(Severity::damage, fault,
+                   "That happens when you start the broker or run 'millrace recover'. If no other "
+                   "broker has these partitions in sync, copy the log directory first.");
+    }
+    if (replay->has_journal) {
+        report.add(
+            Severity::note,
+            fmt::format("{}: the journal was not replayed, and holds {} bytes of {} partitions",
+                        directory, replay->bytes, replay->restored.size()),
+            "The broker replays it when it starts. Run 'millrace recover' before you move or "
+            "change a file, start Apache Kafka or an older release, or want the ends of "
+            "those partitions checked.");
+    }
+    return std::move(replay->restored);
+}
 
 // The checkpoints of a log directory. One that is missing or damaged is taken as empty.
 class Checkpoints {
@@ -27,6 +54,7 @@ class Checkpoints {
         x_cleaned = read(log::kCleanerFile);
         x_log_starts = read(log::kLogStartFile);
         read(log::kSuspectFile);  // only its format is checked
+        x_awaiting_replay = check_journal(files, directory, report);
     }
 
     // The checkpoints do not describe the future log of a move, nor a copy under another name.
@@ -41,6 +69,7 @@ class Checkpoints {
             facts.high_watermark = offset_in(x_high_watermarks);
             facts.log_start = offset_in(x_log_starts);
             facts.was_compacted = x_cleaned.contains(*partition);
+            facts.awaits_replay = x_awaiting_replay.contains(*partition);
         }
         return facts;
     }
@@ -74,6 +103,7 @@ class Checkpoints {
     log::OffsetCheckpoint x_high_watermarks;
     log::OffsetCheckpoint x_log_starts;
     log::OffsetCheckpoint x_cleaned;
+    std::set<log::TopicPartition> x_awaiting_replay;
 };
 
 void check_meta_properties(runtime::FileSystem& files, const std::string& directory,
@@ -118,7 +148,8 @@ void verify_log_directory(runtime::FileSystem& files, const std::string& path,
     std::vector<std::string> strays;
     for (const runtime::DirectoryEntry& entry : *entries) {
         const std::string child = runtime::join_path(path, entry.name);
-        if (!entry.is_directory || log::is_deleted_folder(entry.name)) {
+        if (!entry.is_directory || log::is_deleted_folder(entry.name) ||
+            entry.name == broker::journal::kFolderName) {
             continue;
         }
         if (log::parse_partition_folder(entry.name) || log::parse_future_folder(entry.name)) {

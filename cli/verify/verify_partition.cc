@@ -67,6 +67,10 @@ class PartitionCheck {
     bool is_recovered_at_start(std::int64_t offset) const {
         return !x_facts.was_shut_down && offset >= x_facts.recovery_point;
     }
+    // Above the recovery point a segment may have holes that the journal fills.
+    bool is_left_to_replay() const {
+        return x_facts.awaits_replay && x_next_offset >= x_facts.recovery_point;
+    }
     // Whether all offsets below `end` are deleted. They must also be synced, because recovery ends
     // the log at damage above the recovery point.
     bool is_deleted_up_to(std::int64_t end) const {
@@ -184,6 +188,10 @@ Status PartitionCheck::check_segment(SegmentWalk& walk) {
     while (walk.position < file.size()) {
         const std::uint64_t from = walk.position;
         const ProbedBatch batch = TRY(probe_batch(file, from));
+        if (batch.state != BatchState::intact && is_left_to_replay()) {
+            x_is_end_known = false;
+            return {};
+        }
         TRY(batch.state == BatchState::intact ? take_batch(file, walk, batch.header, indexes)
                                               : skip_fault(file, walk, batch));
         if (walk.damaged_stretches >= kStretchesMax && walk.position < file.size()) {
@@ -320,7 +328,7 @@ Status PartitionCheck::report_indexes(const SegmentWalk& walk, IndexCheck& index
 // key before the gap, which compaction would have removed.
 Status PartitionCheck::check_gap(FileWindow& file, const SegmentWalk& walk) {
     if (walk.is_last || !x_is_end_known || x_next_offset >= walk.offset_limit ||
-        x_last_leftover >= walk.base_offset) {
+        x_last_leftover >= walk.base_offset || is_left_to_replay()) {
         return {};
     }
     const auto orphan = x_index_bases.upper_bound(walk.base_offset);
@@ -367,7 +375,7 @@ void PartitionCheck::check_start() {
 
 void PartitionCheck::check_end() {
     const std::int64_t promised = std::max(x_facts.recovery_point, x_facts.high_watermark);
-    if (x_is_end_known && x_next_offset < promised &&
+    if (x_is_end_known && x_next_offset < promised && !is_left_to_replay() &&
         !(x_segments.empty() && x_last_leftover >= 0)) {
         const std::string last = x_segments.empty()
                                      ? x_facts.path + ": there is no segment"

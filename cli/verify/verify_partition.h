@@ -17,6 +17,7 @@ struct PartitionFacts {
     std::int64_t high_watermark = 0;  // everything below it was committed
     std::int64_t log_start = 0;       // everything below it was deleted
     bool was_compacted = false;       // the cleaner has a checkpoint for it
+    bool awaits_replay = false;       // the journal has records that its segments may lack
 };
 
 // Tells the report how much verify_partition() is going to read.

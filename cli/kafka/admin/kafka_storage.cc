@@ -6,6 +6,7 @@
 #include <map>
 #include <set>
 
+#include "broker/journal/journal_directory.h"
 #include "cli/frame/input_file.h"
 #include "cli/frame/server_process.h"
 #include "cli/kafka/admin/admin_tool.h"
@@ -52,7 +53,9 @@ constexpr Usage kStorageUsage{
 using MetaProperties = std::map<std::string, std::string>;
 
 Result<MetaProperties> read_entries(const std::string& path) {
-    auto parsed = TRY(parse_input_file(path, parse_properties));
+    auto parsed = TRY(parse_input_file(path, [](std::string_view text) {
+        return parse_properties(broker::journal::without_mark(text));
+    }));
     std::array layers{ConfigSource{.name = path, .entries = std::move(parsed), .origin = ""}};
     TRY(kafka::resolve_variables(layers, {read_text_file, own_environment()}));
     MetaProperties entries;

@@ -5,6 +5,7 @@
 #include <array>
 #include <cstdio>
 
+#include "broker/journal/journal_directory.h"
 #include "cli/kafka/records/internal_records.h"
 #include "cli/kafka/records/load_tools.h"
 #include "lib/base/java_values.h"
@@ -390,6 +391,19 @@ Status dump(const std::string& path, const LogDumpOptions& form) {
     return printer.print_offset_index(bytes, *base);
 }
 
+// Returns whether the file belongs to a log directory that has a journal.
+bool warn_of_journal(const std::string& path) {
+    const std::string directory = runtime::join_path(runtime::parent_of(path), "..");
+    if (!runtime::make_posix_file_system()->exists(broker::journal::journal_path(directory))) {
+        return false;
+    }
+    fmt::print(stderr,
+               "Warning: the newest records of this partition may be in the broker's journal only. "
+               "If the broker has crashed, run 'millrace recover {}' first.\n",
+               directory);
+    return true;
+}
+
 }  // namespace
 
 int dump_log(const Invocation& invocation) {
@@ -397,7 +411,9 @@ int dump_log(const Invocation& invocation) {
         TRY(require_options(options, {"files"}));
         const LogDumpOptions form = TRY(dump_options(options));
         const std::string files = *options.text("files");
+        bool has_warned = false;
         for (const std::string_view path : java::parse_list(files)) {
+            has_warned = has_warned || warn_of_journal(std::string(path));
             if (const Status done = dump(std::string(path), form); !done) {
                 return failure(invocation, fmt::format("{}: {}", path, done.error().message));
             }

@@ -1,0 +1,98 @@
+#include "cli/verify/recover.h"
+
+#include <algorithm>
+#include <array>
+
+#include "broker/journal/journal_directory.h"
+#include "broker/log/checkpoints.h"
+#include "broker/log/journal_replay.h"
+#include "lib/runtime/posix/posix_file_system.h"
+
+namespace millrace::cli {
+namespace {
+
+namespace log = broker::log;
+
+constexpr std::array kRecoverOptions{
+    Option{"dry-run", "", "Print what would be done, and change nothing."},
+};
+constexpr Usage kRecoverUsage{
+    .program = "millrace recover",
+    .summary =
+        "Writes the records of a crashed broker's journal into their segments and removes the "
+        "journal, so that Apache Kafka or an older release can start. A directory is an entry of "
+        "log.dirs; name all of them. A broker does the same when it starts. Exits with status 0 if "
+        "nothing is lost, 1 if records may be missing, and 2 if a directory was not recovered.",
+    .options = kRecoverOptions,
+    .operands = "directory...",
+    .examples =
+        "  millrace recover /var/lib/kafka/data\n"
+        "  millrace recover --dry-run /disk1/kafka /disk2/kafka\n",
+};
+
+Result<log::JournalReplay> recover_directory(runtime::FileSystem& files,
+                                             const std::string& directory, log::ReplayMode mode) {
+    const auto entries = TRY(files.list(directory));
+    const bool is_log_directory = std::ranges::any_of(entries, [](const auto& entry) {
+        return entry.name == log::kMetaPropertiesFile || entry.name == log::kRecoveryPointFile ||
+               entry.name == broker::journal::kFolderName;
+    });
+    if (!is_log_directory) {
+        return fail(Errc::invalid_argument, fmt::format("{} has no {}. Name an entry of log.dirs",
+                                                        directory, log::kMetaPropertiesFile));
+    }
+    // A lock file that stays behind could belong to another user, and keep the broker out.
+    const std::string lock_path = runtime::join_path(directory, log::kLockFile);
+    const bool has_lock_file = files.exists(lock_path);
+    auto lock = files.lock(lock_path);
+    if (!lock && lock.error().code == Errc::busy) {
+        return fail(Errc::busy,
+                    fmt::format("{} is in use: a running broker holds {}. Stop it first", directory,
+                                lock_path));
+    }
+    const auto held = TRY(std::move(lock));
+    auto replay = log::replay_journal(files, directory, mode);
+    if (!has_lock_file) {
+        TRY(files.remove(lock_path));
+    }
+    return replay;
+}
+
+}  // namespace
+
+int recover_directories(const Invocation& invocation) {
+    const auto options = read_options(kRecoverUsage, invocation);
+    if (!options) {
+        return options.error();
+    }
+    if (options->operands().empty()) {
+        return usage_error(invocation, "The log directory to recover is missing.");
+    }
+    const bool is_dry = options->has("dry-run");
+    const auto files = runtime::make_posix_file_system();
+    int status = exit_ok;
+    for (const std::string& directory : options->operands()) {
+        const auto replay = recover_directory(
+            *files, directory, is_dry ? log::ReplayMode::dry_run : log::ReplayMode::apply);
+        if (!replay) {
+            failure(invocation, replay.error().message);
+            status = exit_usage;
+            continue;
+        }
+        for (const std::string& fault : replay->faults) {
+            print_flushed("DAMAGE: {}\n", fault);
+            status = std::max<int>(status, exit_failed);
+        }
+        if (replay->has_journal) {
+            print_flushed("{}: {} {} bytes of {} partitions{}\n", directory,
+                          is_dry ? "would replay" : "replayed", replay->bytes,
+                          replay->restored.size(),
+                          is_dry ? "; nothing was changed" : ", and removed the journal");
+        } else {
+            print_flushed("{}: there is no journal, and nothing to do\n", directory);
+        }
+    }
+    return status;
+}
+
+}  // namespace millrace::cli
