@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <bit>
 
 #include "lib/base/check.h"
 #include "lib/kafka/topic_name.h"
@@ -18,8 +19,10 @@ namespace {
 constexpr std::string_view kFileMagic = "MILLJRNL";
 constexpr std::uint32_t kFormatVersion = 1;
 constexpr std::size_t kChecksumBytes = 4;
-// The kind, the topic id, and five variable-length integers.
-constexpr std::size_t kEntryOverheadMax = 1 + 16 + 5 + 5 + 10 + 10 + 5;
+
+std::size_t varint_bytes(std::uint64_t value) {
+    return (static_cast<std::size_t>(std::bit_width(value | 1)) + 6) / 7;
+}
 
 // Writes everything but the records.
 void write_entry_header(wire::Writer& out, const Entry& entry) {
@@ -92,8 +95,16 @@ Result<FileHeader> decode_file_header(BytesView block) {
     return header;
 }
 
-std::size_t encoded_bytes_max(const Entry& entry) {
-    return kEntryOverheadMax + entry.topic.size() + entry.bytes.size();
+// The zigzag encoding doubles a number that is not negative.
+std::size_t encoded_bytes(const Entry& entry) {
+    const std::size_t name = 1 + varint_bytes(entry.topic.size()) + entry.topic.size() +
+                             varint_bytes(2 * static_cast<std::uint64_t>(entry.partition));
+    if (entry.kind == EntryKind::forget) {
+        return name;
+    }
+    return name + entry.topic_id.bytes.size() +
+           varint_bytes(2 * static_cast<std::uint64_t>(entry.segment_base)) +
+           varint_bytes(2 * entry.position) + varint_bytes(entry.bytes.size()) + entry.bytes.size();
 }
 
 void encode_frame(std::uint64_t journal_id, const FrameHeader& header,

@@ -59,8 +59,8 @@ struct Entry {
     BytesView bytes = {};  // whole batches
 };
 
-// An upper bound of the bytes that the entry takes in a frame.
-std::size_t encoded_bytes_max(const Entry& entry);
+// The bytes that the entry takes in a frame.
+std::size_t encoded_bytes(const Entry& entry);
 
 struct FrameHeader {
     std::uint64_t sequence = 0;

@@ -1,0 +1,157 @@
+#include "broker/journal/file_set.h"
+
+#include <fmt/format.h>
+
+#include "broker/journal/journal_directory.h"
+#include "lib/base/check.h"
+#include "lib/base/log.h"
+
+namespace millrace::broker::journal {
+
+namespace {
+
+constexpr unsigned kThreads = 2;  // one writes frames while the other one fills a new file
+constexpr Duration kShortagePause = 60s;
+// The journal grows only while this many times its size stays free for the logs.
+constexpr std::uint64_t kFreeFactor = 4;
+
+bool is_shortage(const Error& error) {
+    return error.code == Errc::busy || error.code == Errc::disk_full;
+}
+
+Result<JournalFile> add_file(runtime::FileSystem& files, const std::string& directory,
+                             const FileHeader& header, std::uint64_t total_bytes) {
+    const std::uint64_t needed = header.file_bytes + total_bytes * kFreeFactor;
+    if (const std::uint64_t free = TRY(files.free_bytes(directory)); free < needed) {
+        return fail(Errc::disk_full,
+                    fmt::format("only {} bytes are free, and it needs {}", free, needed));
+    }
+    if (header.number == 0) {
+        TRY(prepare_journal(files, directory, header.journal_id));
+    }
+    return JournalFile::create(files, directory, header);
+}
+
+}  // namespace
+
+FileSet::FileSet(runtime::Runtime& runtime, std::string directory, Space& space,
+                 std::function<void(const Status&)> on_change)
+    : x_runtime(runtime),
+      x_directory(std::move(directory)),
+      x_space(space),
+      x_on_change(std::move(on_change)) {}
+
+void FileSet::run(std::move_only_function<Status()> work,
+                  std::move_only_function<void(const Status&)> then) {
+    if (!x_threads) {
+        x_threads = x_runtime.disk.new_group("disk-journal", kThreads);
+    }
+    const auto status = std::make_shared<Status>();
+    x_runtime.disk.submit_to(
+        *x_threads, [status, work = std::move(work)]() mutable { *status = work(); },
+        x_life.guard([status, then = std::move(then)]() mutable { then(*status); }));
+}
+
+void FileSet::grow() {
+    const std::uint64_t bytes = x_space.next_file_bytes();
+    if (bytes == 0 || x_is_busy || x_phase == Phase::removing ||
+        x_runtime.loop.now() < x_paused_until) {
+        return;
+    }
+    if (x_phase == Phase::absent) {
+        x_phase = Phase::creating;
+        x_id = x_runtime.loop.random().next() | 1;
+        x_buffer = std::make_shared<AlignedBuffer>();
+    }
+    x_is_busy = true;
+    const FileHeader header{x_id, static_cast<std::uint32_t>(x_files.size()), bytes};
+    const std::uint64_t total = std::max(x_space.total_bytes() + bytes, Space::kFilesMin * bytes);
+    const auto made = std::make_shared<std::shared_ptr<JournalFile>>();
+    run(
+        [&files = x_runtime.files, directory = x_directory, header, total, made]() -> Status {
+            *made = std::make_shared<JournalFile>(TRY(add_file(files, directory, header, total)));
+            return {};
+        },
+        [this, made, bytes](const Status& status) {
+            x_is_busy = false;
+            status ? added(std::move(*made), bytes) : not_added(status.error());
+        });
+}
+
+void FileSet::added(std::shared_ptr<JournalFile> file, std::uint64_t bytes) {
+    x_has_warned = false;
+    x_files.push_back(std::move(file));
+    x_space.add_file(bytes);
+    if (x_files.size() == 1) {  // it came with its first frame
+        x_space.written(x_space.place(kBlockBytes, x_space.next_sequence()));
+    }
+    if (x_files.size() == Space::kFilesMin) {
+        x_phase = Phase::ready;
+        log_info("journal", "{}: small appends now share a journal, written {}", x_directory,
+                 x_files.back()->is_direct() ? "directly" : "through the page cache");
+    }
+    x_on_change({});
+}
+
+void FileSet::not_added(const Error& error) {
+    if (!is_shortage(error)) {
+        x_on_change(fail(error));
+        return;
+    }
+    x_paused_until = x_runtime.loop.now() + kShortagePause;
+    const bool exists = x_phase == Phase::ready;
+    if (!std::exchange(x_has_warned, true)) {
+        log_warning("journal", "{}: cannot {} the journal: {}. {}", x_directory,
+                    exists ? "enlarge" : "create", error.message,
+                    exists ? "The logs are synced more often, which is slower"
+                           : "Each log is synced by itself, which is as safe but slower");
+    }
+    if (!exists) {
+        remove();
+    }
+    x_on_change({});
+}
+
+void FileSet::remove() {
+    CHECK(!x_is_busy);
+    x_is_busy = true;
+    x_phase = Phase::removing;
+    run(
+        [&files = x_runtime.files, directory = x_directory, buffer = std::move(x_buffer),
+         open = std::exchange(x_files, {})]() mutable {
+            open.clear();
+            return remove_journal(files, directory);
+        },
+        [this](const Status& status) {
+            x_is_busy = false;
+            if (status) {
+                x_phase = Phase::absent;
+                x_space.clear();
+            }
+            x_on_change(status || is_shortage(status.error()) ? Status{} : status);
+        });
+}
+
+Status FileSet::remove_now() {
+    x_files.clear();
+    return x_phase == Phase::absent ? Status{} : remove_journal(x_runtime.files, x_directory);
+}
+
+void FileSet::write(const Space::Placement& place, std::uint64_t bytes,
+                    std::span<const Entry> entries, std::shared_ptr<const void> owner,
+                    std::move_only_function<void(const Status&)> then) {
+    const std::uint64_t before_first = x_space.first_sequence() - 1;
+    const FrameHeader header{.sequence = place.sequence - before_first,
+                             .tail = place.tail - before_first,
+                             .files = place.file_count};
+    run(
+        [file = x_files.at(place.file), buffer = x_buffer, id = x_id, header,
+         position = place.position, bytes, entries, owner = std::move(owner)] {
+            const auto frame = buffer->first(bytes);
+            encode_frame(id, header, entries, frame);
+            return file->write(position, frame);
+        },
+        std::move(then));
+}
+
+}  // namespace millrace::broker::journal

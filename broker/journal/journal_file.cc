@@ -1,0 +1,93 @@
+#include "broker/journal/journal_file.h"
+
+#include <algorithm>
+#include <bit>
+#include <memory>
+
+#include "broker/journal/journal_directory.h"
+#include "lib/runtime/descriptors.h"
+#include "lib/runtime/direct_files.h"
+
+namespace millrace::broker::journal {
+
+namespace {
+
+static_assert(kBlockBytes % runtime::kDirectAlignment == 0);
+
+// A frame that is written meanwhile waits for at most so many zeros.
+constexpr std::uint64_t kFillPieceBytes = 256 << 10;
+
+Status fill(runtime::File& file, const FileHeader& header) {
+    AlignedBuffer buffer;
+    const auto piece = buffer.first(std::min(header.file_bytes, kFillPieceBytes));
+    std::ranges::copy(encode_file_header(header), piece.begin());
+    if (header.number == 0) {
+        encode_frame(header.journal_id, {.sequence = 1, .tail = 1, .files = 1}, {},
+                     piece.subspan(kBlockBytes, kBlockBytes));
+    }
+    for (std::uint64_t position = 0; position < header.file_bytes; position += piece.size()) {
+        TRY(file.write_at(position, piece.first(std::min<std::uint64_t>(
+                                        piece.size(), header.file_bytes - position))));
+        std::ranges::fill(piece.first(2 * kBlockBytes), std::byte{});
+    }
+    return file.sync_data();
+}
+
+// Returns whether the file takes direct writes. If they fail, the ordinary ones that follow show
+// whether the disk or the kind of write was the cause.
+Result<bool> fill_unused(runtime::FileSystem& files, const std::string& path,
+                         const FileHeader& header) {
+    const auto file = TRY(files.open(path, runtime::OpenMode::truncate));
+    if (runtime::is_reserved_descriptor(file->descriptor())) {
+        return fail(Errc::busy, "too few file descriptors are free; raise ulimit -n");
+    }
+    if (auto* direct_files = dynamic_cast<runtime::DirectFiles*>(&files)) {
+        const auto direct = direct_files->open_direct(path, runtime::DirectWrites::unsynced);
+        if (direct && fill(**direct, header)) {
+            return true;
+        }
+    }
+    TRY(fill(*file, header));
+    return false;
+}
+
+}  // namespace
+
+std::span<std::byte> AlignedBuffer::first(std::size_t size) {
+    if (x_bytes.size() < size + runtime::kDirectAlignment) {
+        x_bytes = Bytes(std::bit_ceil(size) + runtime::kDirectAlignment);
+    }
+    void* start = x_bytes.data();
+    std::size_t space = x_bytes.size();
+    return {static_cast<std::byte*>(std::align(runtime::kDirectAlignment, size, start, space)),
+            size};
+}
+
+Result<JournalFile> JournalFile::create(runtime::FileSystem& files, const std::string& directory,
+                                        const FileHeader& header) {
+    const std::string unused = unused_path(directory);
+    const auto is_direct = fill_unused(files, unused, header);
+    if (!is_direct) {
+        (void)files.open(unused, runtime::OpenMode::truncate);  // the logs need the room
+        return fail(is_direct.error());
+    }
+    const std::string folder = runtime::parent_of(unused);
+    const std::string path = runtime::join_path(folder, file_name(header.number));
+    if (header.number == 0) {
+        TRY(activate_journal(files, directory));
+    } else {
+        TRY(files.rename(unused, path));
+        TRY(files.sync_directory(folder));
+    }
+    auto file = *is_direct ? dynamic_cast<runtime::DirectFiles&>(files).open_direct(
+                                 path, runtime::DirectWrites::synced)
+                           : files.open(path, runtime::OpenMode::read_write);
+    return JournalFile(TRY(std::move(file)), *is_direct);
+}
+
+Status JournalFile::write(std::uint64_t position, BytesView frame) {
+    TRY(x_file->write_at(position, frame));
+    return x_is_direct ? Status{} : x_file->sync_data();
+}
+
+}  // namespace millrace::broker::journal
