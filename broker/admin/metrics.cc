@@ -156,7 +156,7 @@ void write_directories(std::vector<log::LogDirectory*> directories, runtime::Met
     out.family("millrace_broker_log_directory_stray_logs",
                "Directories with records that were set aside.");
     for (const log::LogDirectory* directory : directories) {
-        out.sample(runtime::label("directory", directory->path()), directory->stray_count());
+        out.sample(runtime::label("directory", directory->path()), directory->space().stray_count);
     }
     out.family("millrace_broker_log_directory_unassigned_logs",
                "Logs of partitions that the cluster does not know.");
@@ -165,7 +165,7 @@ void write_directories(std::vector<log::LogDirectory*> directories, runtime::Met
     }
     out.family("millrace_broker_log_directory_usable_bytes", "Free bytes of a directory's volume.");
     for (const log::LogDirectory* directory : directories) {
-        if (const auto usable = directory->usable_bytes()) {
+        if (const auto usable = directory->space().usable_bytes) {
             out.sample(runtime::label("directory", directory->path()), *usable);
         }
     }
@@ -222,15 +222,19 @@ void MetricsPage::scrape(std::shared_ptr<runtime::AdminReply> reply) {
     if (x_waiting.size() > 1) {
         return;
     }
-    if (x_node.groups() == nullptr) {
-        respond();
-    } else {
-        x_lag.collect(x_node.groups()->core(), x_node.metadata(), [this] { respond(); });
-    }
+    log::refresh_space(x_node.directories(), x_life.guard([this] {
+        if (x_node.groups() == nullptr) {
+            collect();
+        } else {
+            x_lag.collect(x_node.groups()->core(), x_node.metadata(), [this] { collect(); });
+        }
+    }));
 }
 
-void MetricsPage::respond() {
-    runtime::MetricText out;
+void MetricsPage::collect() {
+    const auto page = std::make_shared<runtime::MetricText>();
+    runtime::MetricText& out = *page;
+    LongSeries long_series = [](runtime::MetricText&) {};
     out.text().reserve(x_last_size + x_last_size / 16);
     write_process(out);
     write_sessions(x_node.sessions(), x_node.loop().now(), out);
@@ -244,7 +248,7 @@ void MetricsPage::respond() {
     if (x_node.services() != nullptr) {
         out.family("kafka_broker_info", "Always 1; the label is the id of this broker.");
         out.sample(runtime::label("id", std::to_string(x_node.broker_id())), 1);
-        write_service_metrics(*x_node.services(), out);
+        long_series = write_service_metrics(*x_node.services(), out);
     }
     if (x_node.controller() != nullptr) {
         write_controller(x_node.controller()->core(), out);
@@ -254,6 +258,13 @@ void MetricsPage::respond() {
         write_cleaner(x_node, out);
     }
     x_lag.write(out);
+    x_node.workers().submit_to(
+        runtime::ThreadGroup::shared,
+        [page, long_series = std::move(long_series)]() mutable { long_series(*page); },
+        x_life.guard([this, page] { respond(*page); }));
+}
+
+void MetricsPage::respond(runtime::MetricText& out) {
     x_last_size = out.text().size();
     runtime::AdminResponse response{.body = std::move(out.text()),
                                     .content_type = "text/plain; version=0.0.4; charset=utf-8"};

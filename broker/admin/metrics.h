@@ -9,6 +9,7 @@
 #include "broker/admin/group_lag.h"
 #include "broker/server/node.h"
 #include "lib/metrics/metrics.h"
+#include "lib/runtime/life.h"
 
 namespace millrace::broker::server {
 
@@ -20,18 +21,21 @@ class MetricsPage {
 
  private:
     void scrape(std::shared_ptr<runtime::AdminReply> reply);
-    void respond();
+    // Writes the page. A worker thread adds the series of partitions and topics.
+    void collect();
+    void respond(runtime::MetricText& out);
     void write_process(runtime::MetricText& out);
 
     Node& x_node;
     runtime::Metrics x_process;
     GroupLag x_lag;
-    std::vector<std::shared_ptr<runtime::AdminReply>> x_waiting;  // for the lag
+    std::vector<std::shared_ptr<runtime::AdminReply>> x_waiting;  // for the page that is being made
     std::size_t x_last_size = 0;
     // The idle share of the loop, and when and at what CPU time it was last computed.
     double x_idle = 1;
     Instant x_idle_at;
     double x_idle_cpu_seconds = 0;
+    runtime::Life x_life;
 };
 
 }  // namespace millrace::broker::server

@@ -15,11 +15,12 @@ using replica::TopicCounter;
 
 // One partition, read once for all its series.
 struct Row {
-    std::string labels;
+    log::TopicPartition id;
     std::int64_t size, start, end, segments, high_watermark, stable_lag, follower_lag;
     std::int64_t leader, replicas, in_sync;
     std::int64_t leads, is_preferred, under_replicated, under_min, at_min, reassigning,
         offline;  // 0 or 1
+    std::string labels = {};
 };
 
 Row row_of(const replica::Partition& partition) {
@@ -29,7 +30,7 @@ Row row_of(const replica::Partition& partition) {
     const std::int64_t in_sync = std::ssize(state.isr);
     const std::int64_t replicas = std::ssize(state.replicas);
     const auto in_sync_min = std::min<std::int64_t>(log.config().in_sync_min, replicas);
-    return {.labels = runtime::partition_labels(partition.id().topic, partition.id().partition),
+    return {.id = partition.id(),
             .size = static_cast<std::int64_t>(log.size_bytes()),
             .start = log.log_start_offset(),
             .end = log.log_end_offset(),
@@ -121,12 +122,11 @@ void write_damage(replica::ReplicaSet& replicas, runtime::MetricText& out) {
                replicas.statistics().repaired_segments);
 }
 
-void write_partitions(replica::ReplicaSet& replicas, runtime::MetricText& out) {
-    std::vector<Row> rows;
-    rows.reserve(replicas.size());
+void write_partitions(std::vector<Row>& rows, runtime::MetricText& out) {
     std::int64_t lag_max = 0;
-    for (const replica::Partition* partition : replicas.all()) {
-        lag_max = std::max(lag_max, rows.emplace_back(row_of(*partition)).follower_lag);
+    for (Row& row : rows) {
+        row.labels = runtime::partition_labels(row.id.topic, row.id.partition);
+        lag_max = std::max(lag_max, row.follower_lag);
     }
     out.single("kafka_server_replicamanager_partitioncount", "Partitions that this broker holds.",
                rows.size());
@@ -144,7 +144,6 @@ void write_partitions(replica::ReplicaSet& replicas, runtime::MetricText& out) {
             out.sample(runtime::label("clientId", fetcher) + "," + row.labels, row.follower_lag);
         }
     }
-    write_damage(replicas, out);
     write_columns(kOfReplicas, rows, out);
     std::erase_if(rows, [](const Row& row) { return row.leads == 0; });
     write_columns(kOfLeaders, rows, out);
@@ -330,9 +329,8 @@ void write_groups(const group::Coordinator& groups, runtime::MetricText& out) {
 
 }  // namespace
 
-void write_service_metrics(const api::Services& services, runtime::MetricText& out) {
-    write_partitions(services.replicas, out);
-    write_counters(services.replicas.statistics(), out);
+LongSeries write_service_metrics(const api::Services& services, runtime::MetricText& out) {
+    write_damage(services.replicas, out);
     write_requests(services.requests, services.loop.now(), out);
     write_waiting(services.requests, out);
     write_groups(services.groups.core(), out);
@@ -342,6 +340,16 @@ void write_service_metrics(const api::Services& services, runtime::MetricText& o
                services.fetch_sessions.size());
     out.single("kafka_server_fetchsessioncache_numincrementalfetchpartitionscached",
                "Partitions of all fetch sessions.", services.fetch_sessions.partitions());
+    std::vector<Row> rows;
+    rows.reserve(services.replicas.size());
+    for (const replica::Partition* partition : services.replicas.all()) {
+        rows.push_back(row_of(*partition));
+    }
+    return [rows = std::move(rows),
+            statistics = services.replicas.statistics()](runtime::MetricText& rest) mutable {
+        write_partitions(rows, rest);
+        write_counters(statistics, rest);
+    };
 }
 
 }  // namespace millrace::broker::server

@@ -48,10 +48,10 @@ DescribeLogDirsResponse::LogDir describe_log_dir(replica::ReplicaSet& replicas,
         answer.error_code = wire_code(ErrorCode::kafka_storage_error);
         return answer;
     }
-    if (const auto usable = directory.usable_bytes()) {
+    if (const auto usable = directory.space().usable_bytes) {
         answer.usable_bytes = static_cast<std::int64_t>(*usable);
     }
-    if (const auto total = directory.total_bytes()) {
+    if (const auto total = directory.space().total_bytes) {
         answer.total_bytes = static_cast<std::int64_t>(*total);
     }
     std::vector<log::PartitionLog*> logs;
@@ -139,12 +139,14 @@ void handle_alter_replica_log_dirs(Services& services, kafka::AlterReplicaLogDir
 
 void handle_describe_log_dirs(Services& services, DescribeLogDirsRequest request,
                               Call<DescribeLogDirsRequest> call) {
-    const Asked asked = read_asked(request);
-    DescribeLogDirsResponse response;
-    for (log::LogDirectory* directory : services.replicas.directories()) {
-        response.results.push_back(describe_log_dir(services.replicas, *directory, asked));
-    }
-    call.respond(response);
+    replica::ReplicaSet& replicas = services.replicas;
+    log::refresh_space(replicas.directories(), [&replicas, asked = read_asked(request), call] {
+        DescribeLogDirsResponse response;
+        for (log::LogDirectory* directory : replicas.directories()) {
+            response.results.push_back(describe_log_dir(replicas, *directory, asked));
+        }
+        call.respond(response);
+    });
 }
 
 void handle_describe_producers(Services& services, kafka::DescribeProducersRequest request,

@@ -121,10 +121,10 @@ Status LogDirectory::State::find_recovery_point(Folder& folder,
 Status LogDirectory::State::find_strays() {
     for (const auto& entry : TRY(runtime.files.list(options.path))) {
         if (entry.is_directory && is_stray_folder(entry.name)) {
-            strays.push_back(path_of(entry.name));
+            space.add_stray(path_of(entry.name));
             log_warning("log",
                         "{} holds records that were set aside; remove it if they are not needed",
-                        strays.back());
+                        path_of(entry.name));
         }
     }
     return {};

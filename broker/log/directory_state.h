@@ -26,12 +26,12 @@ struct LogDirectory::State {
     std::deque<OpenFiles> open_files;         // one for each recovery thread; a log keeps its own
     std::shared_ptr<runtime::Volume> volume;  // may be null
     std::shared_ptr<SyncQueue> syncs;
+    DirectorySpace space;
     CheckpointWriter checkpoints;
     runtime::DiskLane removal_lane{};
     Logs logs;
     Logs futures;
     std::vector<std::string> folders_to_remove;           // …-delete, found at the start
-    std::vector<std::string> strays;                      // paths of …-stray folders
     std::map<TopicPartition, std::string> stray_reasons;  // of logs that are to be set aside
     std::set<TopicPartition> retention_waits;             // for the end of a compaction
     std::uint64_t size_at_checkpoint = UINT64_MAX;        // bytes of all logs; the least since then

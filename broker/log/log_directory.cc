@@ -24,6 +24,7 @@ LogDirectory::State::State(runtime::Runtime& on, LogDirectoryOptions with)
     : runtime(on),
       options(std::move(with)),
       threads(DiskThreads::make(on.disk)),
+      space(on, threads.reads, options.path),
       checkpoints(on, on.disk.new_lane_in(threads.background), options.path,
                   {.logs = [this] { return logs_and_futures(); },
                    .is_working = [this] { return !closed && !offline; },
@@ -141,7 +142,7 @@ Status LogDirectory::State::set_aside(const TopicPartition& partition, std::stri
                 "{}: {}; its log (offsets {} to {}) is set aside as {}. Remove that directory when "
                 "its records are not needed",
                 partition.to_string(), reason, log.log_start_offset(), log.log_end_offset(), path);
-    strays.push_back(path);
+    space.add_stray(path);
     checkpoints.log_removed(entry.key(), logs.size());
     return {};
 }
@@ -278,6 +279,7 @@ Result<std::unique_ptr<LogDirectory>> LogDirectory::open(runtime::Runtime& runti
     }
     state->removal_lane = runtime.disk.new_lane_in(state->threads.background);
     TRY(state->load());
+    state->space.open(state->volume);
     return std::unique_ptr<LogDirectory>(new LogDirectory(std::move(state)));
 }
 
@@ -355,15 +357,8 @@ std::uint64_t LogDirectory::size_bytes() const {
     return size;
 }
 
-Result<std::uint64_t> LogDirectory::usable_bytes() const {
-    return x_state->runtime.files.free_bytes(x_state->options.path);
-}
-
-Result<std::uint64_t> LogDirectory::total_bytes() const {
-    if (!x_state->volume) {
-        return fail(Errc::unsupported, "the size of the file system is not known");
-    }
-    return x_state->volume->total_bytes();
+const SpaceFigures& LogDirectory::space() const {
+    return x_state->space.figures();
 }
 
 std::size_t LogDirectory::log_count() const {
@@ -403,11 +398,6 @@ void LogDirectory::mark_stray(const TopicPartition& partition, std::string reaso
 
 void LogDirectory::run_after(Duration delay, std::function<void()> work) {
     x_state->later(delay, [work = std::move(work)](State&) { work(); });
-}
-
-std::size_t LogDirectory::stray_count() const {
-    return static_cast<std::size_t>(std::ranges::count_if(
-        x_state->strays, [&](const std::string& path) { return runtime().files.exists(path); }));
 }
 
 std::size_t LogDirectory::unassigned_count() const {
@@ -494,6 +484,23 @@ void LogDirectory::close_when_idle(std::function<void(const Status&)> then) {
             alive->syncs->when_idle([state = alive.get(), then] { then(state->close()); });
         }
     });
+}
+
+void refresh_space(std::span<LogDirectory* const> directories, runtime::Task then) {
+    const auto waiting =
+        std::make_shared<std::pair<std::size_t, runtime::Task>>(1, std::move(then));
+    const auto count_down = [waiting] {
+        if (--waiting->first == 0) {
+            waiting->second();
+        }
+    };
+    for (LogDirectory* directory : directories) {
+        if (directory->online()) {
+            waiting->first += 1;
+            directory->x_state->space.refresh(count_down);
+        }
+    }
+    count_down();
 }
 
 Status check_distinct(std::span<const std::unique_ptr<LogDirectory>> directories) {

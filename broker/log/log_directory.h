@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "broker/log/checkpoints.h"
+#include "broker/log/directory_space.h"
 #include "broker/log/partition_log.h"
 #include "lib/base/result.h"
 #include "lib/metrics/recent_latency.h"
@@ -77,10 +78,8 @@ class LogDirectory {
     std::vector<PartitionLog*> all();
     std::size_t log_count() const;  // with future logs
     std::uint64_t size_bytes() const;
-    // Free space of the file system below. Errors: io_error.
-    Result<std::uint64_t> usable_bytes() const;
-    // Its size. Errors: io_error, unsupported.
-    Result<std::uint64_t> total_bytes() const;
+    // As last measured; see refresh_space.
+    const SpaceFigures& space() const;
 
     // Errors: invalid_argument (no name of a topic, or no number of a partition: both become a
     // path), already_exists, busy (no file descriptor is free; try again), and those of the disk,
@@ -93,8 +92,6 @@ class LogDirectory {
     // Makes remove keep the records of a log: it renames the folder to …-stray, where it stays
     // until a person removes it, and logs a warning with the reason.
     void mark_stray(const TopicPartition& partition, std::string reason);
-    // The number of …-stray folders that are still there.
-    std::size_t stray_count() const;
     // The number of logs that the cluster has not assigned to this broker.
     std::size_t unassigned_count() const;
 
@@ -130,10 +127,15 @@ class LogDirectory {
     void invariants() const;
 
  private:
+    friend void refresh_space(std::span<LogDirectory* const> directories, runtime::Task then);
     struct State;
     explicit LogDirectory(std::shared_ptr<State> state);
     std::shared_ptr<State> x_state;  // shared with timers, which look whether it lives
 };
+
+// Measures the space of the directories that are online, and calls then. A slow disk delays that
+// by at most DirectorySpace::kWaitMax.
+void refresh_space(std::span<LogDirectory* const> directories, runtime::Task then);
 
 // A partition may lie in one directory only: of two copies nobody knows which one counts, and Kafka does not start either.
 // Errors: conflict.

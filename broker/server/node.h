@@ -77,6 +77,7 @@ class Node {
     const log::Cleaner* cleaner() const { return x_directories.cleaner(); }
 
     runtime::Loop& loop() const { return x_runtime.loop; }
+    runtime::DiskPool& workers() const { return x_runtime.disk; }
     // In force now.
     const Config& config() const { return x_config.in_force(); }
     const settings::BrokerSettings& settings() const { return x_config.values(); }

@@ -3,6 +3,7 @@
 #include <dirent.h>
 #include <fmt/format.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <fstream>
@@ -16,7 +17,12 @@ double seconds_of(const timeval& time) {
     return static_cast<double>(time.tv_sec) + static_cast<double>(time.tv_usec) * 1e-6;
 }
 
-std::uint64_t count_entries(const char* path) {
+std::uint64_t count_descriptors() {
+    const char* const path = "/proc/self/fd";
+    // Since Linux 6.2 the size is the count. Listing 10,000 descriptors takes milliseconds.
+    if (struct stat info{}; ::stat(path, &info) == 0 && info.st_size > 0) {
+        return static_cast<std::uint64_t>(info.st_size);
+    }
     DIR* const directory = ::opendir(path);
     if (directory == nullptr) {
         return 0;
@@ -63,7 +69,7 @@ ProcessFigures read_process_figures() {
         figures.resident_bytes =
             resident_pages * static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
     }
-    figures.open_descriptors = count_entries("/proc/self/fd");
+    figures.open_descriptors = count_descriptors();
     rlimit limit{};
     if (::getrlimit(RLIMIT_NOFILE, &limit) == 0) {
         figures.descriptors_max = limit.rlim_cur;

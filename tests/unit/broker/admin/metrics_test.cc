@@ -34,7 +34,7 @@ struct Measured : broker::testing::LoneBroker {
 
     double value(const std::string& series) {
         runtime::MetricText out;
-        server::write_service_metrics(*services, out);
+        server::write_service_metrics(*services, out)(out);
         return value_in(out.text(), series);
     }
     // Two records with acks=all; returns their bytes.

@@ -236,7 +236,7 @@ TEST_CASE("a replica that the assignment names no more is deleted only by StopRe
     }
     broker.loop.advance(60s);
     REQUIRE((broker.replicas->find("t", 0) != nullptr) == (next == "LeaderAndIsr"));
-    REQUIRE(broker.directory->stray_count() == (next == "nothing" ? 1 : 0));
+    REQUIRE(broker.directory->space().stray_count == (next == "nothing" ? 1 : 0));
 }
 
 TEST_CASE("a log that a restored history contradicts is set aside") {
@@ -264,7 +264,7 @@ TEST_CASE("a log that a restored history contradicts is set aside") {
     REQUIRE(broker.ask(stop_of("t", 1), 4)->error_code == 0);
     broker.loop.advance(3600s);
     broker.disk.run_until_idle();
-    REQUIRE(broker.directory->stray_count() == 1);
+    REQUIRE(broker.directory->space().stray_count == 1);
 }
 
 TEST_CASE("the answer for a new partition waits until a file descriptor is free") {

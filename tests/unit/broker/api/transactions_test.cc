@@ -170,7 +170,7 @@ TEST_CASE("without verification a transaction can hang until a tool aborts it") 
     };
     const auto counts_late = [&](int count) {
         runtime::MetricText out;
-        server::write_service_metrics(*broker.services, out);
+        server::write_service_metrics(*broker.services, out)(out);
         return out.text().contains(fmt::format("withlatetransactionscount {}\n", count));
     };
     broker.pass(1200s);

@@ -109,7 +109,7 @@ TEST_CASE("Descriptors may run out at any step of a creation, an append, a roll 
     REQUIRE(log->topic_id() == id);
     REQUIRE(log->latest_epoch() == 11);
     REQUIRE(log->aborted_transactions(0, 12)->size() == 6);
-    REQUIRE(world.directory->stray_count() == 0);
+    REQUIRE(world.directory->space().stray_count == 0);
 }
 
 TEST_CASE("A truncation is settled only when its checkpoint has found a descriptor") {

@@ -151,7 +151,7 @@ TEST_CASE("A log with gaps between its segments keeps all records when its check
     REQUIRE(disk.log().log_end_offset() == 35);
     REQUIRE(read_all(disk, disk.log(), 10).size() == 15 * disk.batch_bytes);
     REQUIRE(disk.can_read(1));
-    REQUIRE(disk.directory->stray_count() == 0);
+    REQUIRE(disk.directory->space().stray_count == 0);
 }
 
 TEST_CASE("The checkpoint follows a roll, so that a segment removed after a crash is only a gap") {
@@ -204,7 +204,7 @@ TEST_CASE("Intact batches behind a hole above the recovery point are set aside")
     REQUIRE(disk.log().log_end_offset() == 13);
     disk.stop(false);
     disk.start();
-    REQUIRE(disk.directory->stray_count() == 1);
+    REQUIRE(disk.directory->space().stray_count == 1);
     REQUIRE(disk.stray_bytes() == (is_shortened ? 15 : 22) * disk.batch_bytes);
 }
 
@@ -506,10 +506,12 @@ TEST_CASE("A stray log outlives delays and restarts, and is counted until a pers
     disk.settle();
     REQUIRE(disk.directory->all().empty());
     REQUIRE(disk.stray_bytes() == 15 * disk.batch_bytes);
-    REQUIRE(disk.directory->stray_count() == 1);
+    REQUIRE(disk.directory->space().stray_count == 1);
     const auto entries = disk.files.list("/logs");
     REQUIRE(disk.files.remove_tree("/logs/" + entries->back().name));
-    REQUIRE(disk.directory->stray_count() == 0);
+    refresh_space(std::array{disk.directory.get()}, [] {});
+    disk.settle();
+    REQUIRE(disk.directory->space().stray_count == 0);
 }
 
 TEST_CASE("Zeros at the end of a segment are cut off, and not set aside") {
@@ -523,7 +525,7 @@ TEST_CASE("Zeros at the end of a segment are cut off, and not set aside") {
     disk.start();
     REQUIRE(disk.log().log_end_offset() == 25);
     REQUIRE(disk.log().size_bytes() == 25 * disk.batch_bytes);
-    REQUIRE(disk.directory->stray_count() == 0);
+    REQUIRE(disk.directory->space().stray_count == 0);
 }
 
 TEST_CASE("Retention goes on when the files of a segment were removed from an open log") {
