@@ -12,7 +12,7 @@ import statistics
 import subprocess
 import time
 
-from cluster import CONNECTIONS, JVM, PROMPT_DELETION, SPREAD, WIDTH, Cluster, start_coordinator, temporary_folder
+from broker_cluster import CONNECTIONS, JVM, PROMPT_DELETION, SPREAD, WIDTH, Cluster, start_coordinator, temporary_folder
 from harness.kafka_servers import Broker, JavaBroker, kafka_logging
 from harness.waiting import eventually
 from kafka_load import MESSAGE_BYTES, SECONDS, Connection, Group, create_topics, metadata, produce

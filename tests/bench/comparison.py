@@ -37,12 +37,12 @@ def full_rate(messages, in_flight, seconds=5, **options):
 
 # Neighbouring rows with the same layout share their brokers, so the JVMs stay warm. The rows with cold data leave their topics behind.
 ROWS = [
-    Row(goals.THREE_BROKERS, THREE, full_rate(128, 2, seconds=10), (OURS, UNSYNCED, *KAFKAS), 180),
+    Row(goals.THREE_BROKERS, THREE, full_rate(128, 2, seconds=10), (OURS, UNSYNCED, *KAFKAS), 240),
     *(Row(f"three brokers, {codec}", THREE, full_rate(128, 2, codec=codec)) for codec in ("lz4", "zstd")),
     Row("three brokers, batches of 16 KiB", THREE, full_rate(16, 5)),
     *(Row(f"three brokers, fixed rate of {rate}", THREE, functools.partial(loads.fixed_rate, rate=rate), warm_up_seconds=20)
       for rate in FIXED_RATES),
-    Row("three tuned brokers", TUNED, full_rate(128, 2, seconds=10), warm_up_seconds=180),
+    Row("three tuned brokers", TUNED, full_rate(128, 2, seconds=10), warm_up_seconds=240),
     Row("one broker, 100 B", ONE, full_rate(1000, 2, size=100), (OURS, UNSYNCED, *KAFKAS), 90),
     Row(goals.STATE_LOOP, THREADED, full_rate(16, 5), (OURS, UNSYNCED)),
     *(Row(f"one broker with threads, batches of {size} KiB", THREADED, full_rate(size, 5), (OURS, UNSYNCED)) for size in (1, 128)),
@@ -113,7 +113,10 @@ class Comparison:
             bed = self.bed(system, row.layout)
             rounds = row.load(bed)
             if not self.options.quick:
+                began = time.monotonic()
                 warm_up(rounds, row.warm_up_seconds)
+                if bed.is_java:
+                    print(f"({row.title}: {system.name} warmed up for {time.monotonic() - began:.0f} s)", flush=True)
             yield {}
             for figures in rounds:
                 yield figures | {goals.PEAK_MEMORY: bed.take_peak_rss_mib()}

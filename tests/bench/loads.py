@@ -4,7 +4,7 @@ import concurrent.futures
 import re
 import time
 
-from cluster import SPREAD, WIDTH
+from broker_cluster import SPREAD, WIDTH
 from kafka_load import MESSAGE_BYTES, Connection, list_offsets, produce, read_to_end, record_batch
 from machine import write_seconds
 from processes import COMPILERS
@@ -77,7 +77,7 @@ def fixed_rate(bed, rate):
     while True:
         with bed.scratch("load", 1, replicas_on(bed)) as topics:
             streams, meter = bed.streams(topics, messages, 1, PARTITIONS), bed.meter()
-            load = bed.send(streams, bed.seconds(5), 5, rate / messages)
+            load = bed.send(streams, bed.seconds(5), 5, rate / messages, lead_in=bed.seconds(5) / 5)
             usage = meter.stop()
         achieved = load.requests * messages / load.seconds
         yield {"offered msg/s": rate, RATE: achieved, STORED: achieved * MESSAGE_BYTES * len(bed.brokers) / 1e6, **load.latencies(),
@@ -107,7 +107,10 @@ def busy_partitions(bed, partitions):
     """Each request has one message for every partition, and follows the response to the previous one."""
     while True:
         with bed.scratch("busy", 1, [[0]] * partitions) as topics:
-            figures = device_load(bed, topics, bed.streams(topics, 1, partitions), partitions, 1, 1)
+            streams = bed.streams(topics, 1, partitions)
+            # The row is about the steady state, and our broker sets up its journal only under load.
+            bed.send(streams, min(bed.seconds(3), 3), 1)
+            figures = device_load(bed, topics, streams, partitions, 1, 1)
         yield figures
 
 
@@ -125,12 +128,12 @@ def beside_probe(bed, streams, seconds, work):
     with concurrent.futures.ThreadPoolExecutor(1) as thread:
         probe = thread.submit(bed.send, streams, seconds, 5, PROBE_RATE)
         figures, load = work(probe), probe.result()
-    counts = bed.disk.counts() - before
+    counts, usage = bed.disk.counts() - before, meter.stop()
     if counts.bytes_read == 0:
         raise RuntimeError("nothing was read from the disk, so the data was not cold")
     return {**{f"produce {name}": value for name, value in load.latencies().items()}, **figures,
             "MB read from the device": counts.bytes_read / 1e6, "device requests": counts.reads + counts.writes,
-            **side_figures(bed, load, meter.stop())}
+            "all clients, % of a core": 100 * usage.clients / usage.seconds, **side_figures(bed, load, usage)}
 
 
 def cold_readers(bed):

@@ -25,7 +25,9 @@
 
 namespace {
 
-constexpr std::string_view kUsage = R"(usage: produce_load SECONDS IN_FLIGHT RATE REQUESTS < FRAMES
+constexpr std::string_view kUsage =
+    R"(usage: produce_load SECONDS LEAD_IN IN_FLIGHT RATE REQUESTS < FRAMES
+  LEAD_IN    the first seconds, whose requests are left out of the latencies
   IN_FLIGHT  requests that each connection may have outstanding
   RATE       requests per second of all connections together; 0 sends as fast as possible
   REQUESTS   stops early after this many requests; 0 sets no limit
@@ -89,6 +91,11 @@ void check_response(std::string_view frame) {
     }
 }
 
+struct Sample {
+    double due = 0;
+    double answered = 0;
+};
+
 class Connection {
  public:
     Connection(std::uint16_t port, std::string_view frames)
@@ -130,8 +137,8 @@ class Connection {
         x_unsent.remove_prefix(static_cast<std::size_t>(std::max<ssize_t>(sent, 0)));
     }
 
-    // Appends the latency of each request that has been answered.
-    void receive(std::vector<double>& latencies) {
+    // Appends a sample for each request that has been answered.
+    void receive(std::vector<Sample>& samples) {
         std::array<char, 65536> buffer;
         const ssize_t size = ::recv(x_socket, buffer.data(), buffer.size(), 0);
         if (size <= 0) {
@@ -145,7 +152,7 @@ class Connection {
                 fail("the broker sent a response without a request");
             }
             check_response(take(rest, frame_size(rest)));
-            latencies.push_back(received - x_due_times.front());
+            samples.push_back({x_due_times.front(), received});
             x_due_times.pop_front();
         }
         x_input.erase(0, x_input.size() - rest.size());
@@ -163,6 +170,7 @@ class Connection {
 
 struct Settings {
     double seconds = 0;
+    double lead_in = 0;
     std::size_t in_flight = 1;
     double rate = 0;
     std::size_t requests = 0;
@@ -182,7 +190,7 @@ class Load {
         x_began = now();
         while (true) {
             const std::optional<double> next_due = send_due_requests();
-            if (!next_due && x_latencies.size() == x_begun) {
+            if (!next_due && x_samples.size() == x_begun) {
                 break;
             }
             wait_and_receive(next_due);
@@ -209,7 +217,7 @@ class Load {
                 const double due =
                     x_settings.rate > 0 ? scheduled_time(i, connection.begun()) : time;
                 // A broker that falls behind gets as much time again to catch up.
-                if (due >= end || time >= end + x_settings.seconds) {
+                if (x_begun > 0 && (due >= end || time >= end + x_settings.seconds)) {
                     break;
                 }
                 if (due > time) {
@@ -239,7 +247,7 @@ class Load {
                 x_connections[i].send();
             }
             if ((x_interests[i].revents & ~POLLOUT) != 0) {
-                x_connections[i].receive(x_latencies);
+                x_connections[i].receive(x_samples);
             }
         }
     }
@@ -250,34 +258,39 @@ class Load {
         for (std::size_t i = 0; i < x_connections.size(); ++i) {
             for (std::size_t request = x_connections[i].begun();
                  scheduled_time(i, request) < x_began + x_settings.seconds; ++request) {
-                x_latencies.push_back(time - scheduled_time(i, request));
+                x_samples.push_back({scheduled_time(i, request), time});
             }
         }
     }
 
     void report(double seconds, double cpu_seconds) {
-        if (x_begun == 0) {
-            fail("no request was sent");
-        }
         if (x_settings.rate > 0 && x_begun != x_settings.requests) {
             add_unsent_requests();
         }
-        std::ranges::sort(x_latencies);
-        const auto percentile = [this](std::size_t per_mille) {
-            return x_latencies[std::min(x_latencies.size() * per_mille / 1000,
-                                        x_latencies.size() - 1)];
+        std::vector<double> latencies;
+        for (const Sample& sample : x_samples) {
+            if (sample.due >= x_began + x_settings.lead_in) {
+                latencies.push_back(sample.answered - sample.due);
+            }
+        }
+        if (latencies.empty()) {
+            fail("no request was due after the lead-in");
+        }
+        std::ranges::sort(latencies);
+        const auto percentile = [&latencies](std::size_t per_mille) {
+            return latencies[std::min(latencies.size() * per_mille / 1000, latencies.size() - 1)];
         };
         fmt::print(R"({{"requests": {}, "unsent": {}, "seconds": {}, "cpu_seconds": {}, )"
                    R"("p50": {}, "p99": {}, "p999": {}, "longest": {}}})"
                    "\n",
-                   x_begun, x_latencies.size() - x_begun, seconds, cpu_seconds, percentile(500),
+                   x_begun, x_samples.size() - x_begun, seconds, cpu_seconds, percentile(500),
                    percentile(990), percentile(999), percentile(1000));
     }
 
     Settings x_settings;
     std::vector<Connection> x_connections;
     std::vector<pollfd> x_interests;
-    std::vector<double> x_latencies;
+    std::vector<Sample> x_samples;
     std::size_t x_begun = 0;
     double x_began = 0;
 };
@@ -294,14 +307,15 @@ std::string read_standard_input() {
 }  // namespace
 
 int main(int argc, char** argv) {
-    if (argc != 5) {
+    if (argc != 6) {
         fmt::print(stderr, "{}", kUsage);
         return 2;
     }
     const Settings settings{.seconds = std::strtod(argv[1], nullptr),
-                            .in_flight = std::strtoul(argv[2], nullptr, 10),
-                            .rate = std::strtod(argv[3], nullptr),
-                            .requests = std::strtoul(argv[4], nullptr, 10)};
+                            .lead_in = std::strtod(argv[2], nullptr),
+                            .in_flight = std::strtoul(argv[3], nullptr, 10),
+                            .rate = std::strtod(argv[4], nullptr),
+                            .requests = std::strtoul(argv[5], nullptr, 10)};
     // By default a timer may be 50 us late, which would be added to every latency.
     ::prctl(PR_SET_TIMERSLACK, 1);
     const std::string input = read_standard_input();

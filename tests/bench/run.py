@@ -20,8 +20,8 @@ import time
 import urllib.request
 
 import goals
+from broker_cluster import JVM, PROMPT_DELETION
 from brokers import Brokers
-from cluster import JVM, PROMPT_DELETION
 from comparison import Comparison
 from coordinators import Coordinators
 from harness.free_port import free_port
@@ -230,7 +230,7 @@ class Bench:
             return
         if not self.has_heading:
             self.has_heading = True
-            print(f"\n{'':28} {'':34} {'ours':>14} {'Java':>14} {'ratio':>8}", flush=True)
+            print(f"\n{'':28} {'':42} {'ours':>14} {'Java':>14} {'ratio':>8}", flush=True)
 
         def rounds(ours):
             while ours or self.with_java:
@@ -245,7 +245,7 @@ class Bench:
         for key in dict.fromkeys(key for pair in pairs for side in pair for key in side):
             ours, java = (median([pair[side][key] for pair in pairs if key in pair[side]], 2) for side in (0, 1))
             ratio = median([one[key] / other[key] for one, other in pairs if key in one and other.get(key, 0) > 0], 3)
-            print(f"{title:28} {key:34} {ours:>14} {java:>14} {ratio:>8}", flush=True)
+            print(f"{title:28} {key:42} {ours:>14} {java:>14} {ratio:>8}", flush=True)
 
     def alone(self, title, measure):
         """What has no counterpart among the Java servers."""

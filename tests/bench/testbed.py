@@ -7,7 +7,7 @@ import struct
 import subprocess
 import time
 
-from cluster import JVM_OPTIONS, PROMPT_DELETION, TIED, Cluster, start_coordinator, sync_file_system, temporary_folder
+from broker_cluster import JVM_OPTIONS, PROMPT_DELETION, TIED, Cluster, start_coordinator, sync_file_system, temporary_folder
 from harness.free_port import free_port
 from harness.kafka_servers import Broker, JavaBroker, kafka_logging
 from harness.zk_servers import java_jars
@@ -122,13 +122,13 @@ class Testbed(Cluster):
         """Includes the coordinator, because a KRaft broker includes its controller."""
         return Meter(server.process.pid for server in [*self.brokers, self.zookeeper] if server)
 
-    def send(self, streams, seconds, in_flight, rate=0, bytes_max=None):
+    def send(self, streams, seconds, in_flight, rate=0, bytes_max=None, lead_in=0):
         """Runs produce_load with the result of streams(). It stops early rather than fill more than a third of the free space."""
         room = shutil.disk_usage(self.logs).free // (3 * len(self.brokers))
         requests_max = max(min(room, bytes_max or room) // len(streams[0][1][0]), 1)
         frames = b"".join(struct.pack(">ii", port, sum(map(len, frames))) + b"".join(frames) for port, frames in streams)
-        done = subprocess.run([self.options.tools / "produce_load", *map(str, (seconds, in_flight, rate, requests_max))], input=frames,
-                              capture_output=True, timeout=PROGRAM_SECONDS, check=False)
+        command = [self.options.tools / "produce_load", *map(str, (lead_in + seconds, lead_in, in_flight, rate, requests_max))]
+        done = subprocess.run(command, input=frames, capture_output=True, timeout=PROGRAM_SECONDS, check=False)
         if done.returncode != 0:
             raise RuntimeError(f"{done.stderr.decode().strip()}\n{self.first.log_text(1000)}")
         return Load(**json.loads(done.stdout))

@@ -6,7 +6,7 @@ import socket
 import subprocess
 import tempfile
 
-from cluster import JVM
+from broker_cluster import JVM
 from harness.kafka_servers import Broker, JavaBroker, kafka_logging
 from harness.kafka_tls import Authority, TlsWire, add_listeners
 from harness.kafka_wire import API_VERSIONS

@@ -3,8 +3,8 @@ partition and acknowledge from the page cache. A commit is timed from the acknow
 import contextlib
 import itertools
 
+from broker_cluster import SPREAD
 from brokers import percentile, start_cluster
-from cluster import SPREAD
 from kafka_load import MESSAGE_BYTES
 from processes import outputs_of, warm_up
 
@@ -33,6 +33,7 @@ def measure_transactions(binaries, jars, quick):
         while True:
             alone, _ = transact(1, seconds)
             together, usage = transact(PRODUCERS, seconds)
-            yield {"1 producer, msg/s": len(alone) * MESSAGES / seconds, f"{PRODUCERS} producers, msg/s": len(together) * MESSAGES / seconds,
+            yield {"1 producer, msg/s": len(alone) * MESSAGES / seconds,
+                   f"{PRODUCERS} producers, msg/s": len(together) * MESSAGES / seconds,
                    "cpu us a transaction": usage.servers / len(together) * 1e6, **usage.side_figures(),
                    "commit, p50 us": percentile(alone, 0.5), "commit, p99 us": percentile(alone, 0.99)}

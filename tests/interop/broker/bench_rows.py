@@ -1,0 +1,79 @@
+"""Runs two rows of the benchmark for a moment, and checks that its load client reports stalls and errors. Usage: bench_rows.py BIN"""
+import concurrent.futures
+import json
+import os
+import pathlib
+import socket
+import struct
+import subprocess
+import sys
+import tempfile
+import time
+
+from harness.kafka_servers import Checks
+from harness.paths import TESTS
+
+FIXED_RATE, SLOW_DISK = "three brokers, fixed rate of 1000", "slow disk, 10 busy"
+REQUEST = struct.pack(">ii", 4, 0)
+STALL_SECONDS = 0.2
+
+
+def load_on_mock(program, error_code):
+    """Runs 100 requests in 0.2 s, one at a time, against a server that stalls before its first response."""
+    body = struct.pack(">iih1siihqqqi", 0, 1, 1, b"t", 1, 0, error_code, 0, 0, 0, 0)
+
+    def serve():
+        with listener.accept()[0] as connection:
+            connection.recv(1, socket.MSG_PEEK)
+            time.sleep(STALL_SECONDS)
+            while connection.recv(len(REQUEST), socket.MSG_WAITALL):
+                connection.sendall(struct.pack(">i", len(body)) + body)
+
+    with socket.create_server(("127.0.0.1", 0)) as listener, concurrent.futures.ThreadPoolExecutor(1) as thread:
+        listener.settimeout(30)
+        thread.submit(serve)
+        frames = struct.pack(">ii", listener.getsockname()[1], len(REQUEST)) + REQUEST
+        return subprocess.run([program, "0.2", "0", "1", "500", "0"], input=frames, capture_output=True, timeout=30, check=False)
+
+
+def check_client(checks, program):
+    load = json.loads(load_on_mock(program, 0).stdout)
+    checks.equal("every request that was due is counted", load["requests"] + load["unsent"], 100)
+    checks.check("a stall counts for all requests that were due during it", load["p50"] >= 0.4 * STALL_SECONDS, load)
+    refused = load_on_mock(program, 6)
+    checks.equal("an error ends the load", (refused.returncode, refused.stderr), (1, b"produce_load: t-0 answered with error 6\n"))
+
+
+def check_rows(checks, binaries, folder):
+    scratch, file = folder / "scratch", folder / "results.json"
+    scratch.mkdir()
+    printed = subprocess.run([TESTS / "bench/run.sh", binaries, "--ours", "--quick", "--pairs", "1", "--seconds", "0.1", "--json", file,
+                              "--only", f"^({FIXED_RATE}|{SLOW_DISK})$"],
+                             env={**os.environ, "TMPDIR": str(scratch)}, stdout=subprocess.PIPE, text=True, check=False)
+    print(printed.stdout)
+    checks.equal("the benchmark succeeds", printed.returncode, 0)
+    checks.equal("it leaves no files or mounts", list(scratch.iterdir()), [])
+    results = json.loads(file.read_text())
+    (fixed,) = results["rows"][FIXED_RATE]["Millrace"]
+    checks.check("the client keeps to the fixed rate", 0 < fixed["msg/s"] <= 1020, fixed)
+    checks.equal("only the goal that these rows measure has a verdict",
+                 [goal["goal"] for goal in results["goals"] if goal["holds"] is not None],
+                 ["a broker's memory, the highest of all rows, MiB"])
+    if "The rows on the slow disk are skipped" in printed.stdout:
+        print("not checked: the slow disk")
+        return
+    (slow,) = results["rows"][SLOW_DISK]["Millrace"]
+    checks.check("a write and an acknowledgement wait for the slow disk", min(slow["one write of the disk, ms"], slow["p50 ms"]) >= 1, slow)
+    checks.check("the device counts at least the bytes that were produced", slow["device bytes per byte"] >= 1, slow)
+
+
+def main():
+    binaries, checks = pathlib.Path(sys.argv[1]).absolute(), Checks("bench_rows")
+    check_client(checks, binaries.parent / "tests/produce_load")
+    with tempfile.TemporaryDirectory(prefix="bench-rows-") as folder:
+        check_rows(checks, binaries, pathlib.Path(folder))
+    return checks.exit_code()
+
+
+if __name__ == "__main__":
+    sys.exit(main())
