@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "broker/log/active_segment.h"
 #include "broker/log/file_names.h"
 #include "broker/log/log_state.h"
 #include "lib/base/check.h"
@@ -21,10 +22,8 @@ struct Incoming {
     BatchHeader header;
     BytesView bytes;
     std::optional<TransactionMarker> marker;
-    std::array<std::byte, kBatchHeaderBytes> patched;
-
-    // Messages of magic 0 and 1, which only a leader sends, may be smaller than a header of magic 2.
-    std::size_t patched_bytes() const { return std::min(bytes.size(), patched.size()); }
+    // The header as a leader writes it. A follower changes nothing.
+    std::optional<std::array<std::byte, kBatchHeaderBytes>> patched;
 };
 
 AppendResult refuse_append(const LogState& state, ErrorCode error, std::string message) {
@@ -44,17 +43,17 @@ void put(std::span<std::byte> at, Integer value) {
 }
 
 Incoming take_batch(const BatchHeader& header, BytesView bytes) {
-    Incoming batch{header, bytes.first(header.size), std::nullopt, {}};
+    Incoming batch{header, bytes.first(header.size), std::nullopt, std::nullopt};
     if (header.control()) {
         batch.marker = parse_marker(batch.bytes);
     }
-    std::copy_n(batch.bytes.begin(), batch.patched_bytes(), batch.patched.begin());
     return batch;
 }
 
 // Splits what a leader sent into batches and checks what every batch must fulfil.
 AppendResult split(const LogState& state, BytesView records, std::int32_t leader_epoch,
-                   std::vector<Incoming>& batches) {
+                   std::size_t checked_bytes, std::vector<Incoming>& batches) {
+    std::size_t end = 0;
     while (const auto prefix = kafka::peek_batch(records)) {
         if (prefix->size > records.size()) {
             break;
@@ -67,7 +66,8 @@ AppendResult split(const LogState& state, BytesView records, std::int32_t leader
             break;
         }
         const Incoming batch = take_batch(*header, records);
-        if (!batch_checksum_ok(batch.bytes)) {
+        end += header->size;
+        if (end > checked_bytes && !batch_checksum_ok(batch.bytes)) {
             return refuse_append(state, ErrorCode::corrupt_message, "a batch has a wrong checksum");
         }
         records = records.subspan(header->size);
@@ -91,13 +91,13 @@ AppendResult repeated(const LogState& state, const ProducerBatch& known) {
 void assign_offset(Incoming& batch, std::int64_t offset, std::int32_t leader_epoch) {
     batch.header.base_offset = offset;
     batch.header.leader_epoch = leader_epoch;
-    put(std::span(batch.patched).subspan(0), offset);
-    put(std::span(batch.patched).subspan(12), leader_epoch);
+    put(std::span(*batch.patched).subspan(0), offset);
+    put(std::span(*batch.patched).subspan(12), leader_epoch);
 }
 
 // Attributes and the greatest time lie inside the checksum.
 void write_attributes(Incoming& batch) {
-    const std::span<std::byte> bytes(batch.patched);
+    const std::span<std::byte> bytes(*batch.patched);
     put(bytes.subspan(21), batch.header.attributes);
     put(bytes.subspan(35), batch.header.max_timestamp);
     std::uint32_t crc = wire::crc32c(bytes.subspan(kCrcCoveredFrom));
@@ -124,9 +124,9 @@ bool has_room(std::int64_t base_offset, std::span<const Incoming> batches) {
     return batches.back().header.last_offset() - base_offset <= kRelativeOffsetMax;
 }
 
-Result<bool> must_roll(LogState& state, std::span<const Incoming> batches, std::uint64_t bytes) {
-    Segment& active = state.active();
-    if (!has_room(active.base_offset(), batches)) {
+bool must_roll(const LogState& state, std::span<const Incoming> batches, std::uint64_t bytes) {
+    const Segment& active = state.active();
+    if (!has_room(active.base_offset(), batches) || !active.is_appendable()) {
         return true;
     }
     if (active.size() == 0) {
@@ -143,7 +143,7 @@ Result<bool> must_roll(LogState& state, std::span<const Incoming> batches, std::
     for (const Incoming& batch : batches) {
         newest = std::max(newest, batch.header.max_timestamp);
     }
-    const std::int64_t first = TRY(active.first_timestamp());
+    const std::int64_t first = active.known_first_timestamp();
     // Less than the age itself, or every append would begin a segment.
     const std::int64_t age_max = config.segment_ms_max();
     const std::int64_t jitter_max = std::min(config.segment_jitter_ms, age_max);
@@ -158,50 +158,48 @@ Result<bool> must_roll(LogState& state, std::span<const Incoming> batches, std::
     return waited > age_max - jitter;
 }
 
-bool may_abort_transaction(const Incoming& batch) {
-    return batch.marker && !batch.marker->commit;
-}
-
-// Rolls if need be, and opens every file that the append will write to. Errors: busy (no
-// descriptor is free, and the log is in order), io_error, disk_full.
+// Rolls if need be. A segment whose indexes are not loaded is closed rather than read on the loop.
 Status prepare_segment(LogState& state, std::span<const Incoming> batches, std::uint64_t bytes) {
-    TRY(state.active().ensure_indexes(state.config.index_interval_bytes));
-    if (TRY(must_roll(state, batches, bytes))) {
-        // A segment begins where the one before it ends, whatever compaction has taken out, so that
-        // recovery can tell a lost end by the gap.
-        const std::int64_t end = state.log_end;
-        if (!has_room(end, batches)) {
-            state.log_end = batches.front().header.base_offset;
-        }
-        if (const Status rolled = roll_segment(state); !rolled) {
-            state.log_end = end;
-            return rolled;
-        }
+    Segment& active = state.active();
+    if (!active.is_appendable() && active.size() == 0 && active.base_offset() == state.log_end) {
+        TRY(active.reset_indexes());
     }
-    if (!TRY(state.active().hold_file())) {
-        return fail(Errc::busy, "only the reserve is left");
+    if (!must_roll(state, batches, bytes)) {
+        if (needs_active_end(state)) {
+            load_active_end(state, nullptr);  // its age counts from the next append on
+        }
+        return {};
     }
-    return std::ranges::any_of(batches, may_abort_transaction)
-               ? state.active().txn_index().open_for_append()
-               : Status{};
+    // A segment begins where the one before it ends, whatever compaction has taken out, so that
+    // recovery can tell a lost end by the gap.
+    const std::int64_t end = state.log_end;
+    if (!has_room(end, batches)) {
+        state.log_end = batches.front().header.base_offset;
+    }
+    const Status rolled = roll_segment(state);
+    if (!rolled) {
+        state.log_end = end;
+    }
+    return rolled;
 }
 
-// Writes checked batches to the segment, and notes them in all that the log keeps beside it.
-// Errors: those of prepare_segment.
-Status store(LogState& state, std::span<Incoming> batches) {
+// Queues checked batches for the segment, and notes them in all that the log keeps beside it.
+Status store(LogState& state, std::span<Incoming> batches, const SharedBytes& owner) {
     std::uint64_t bytes = 0;
     std::vector<BatchPieces> pieces;
     pieces.reserve(batches.size());
     for (const Incoming& batch : batches) {
-        const std::size_t patched_bytes = batch.patched_bytes();
-        pieces.push_back({batch.header, BytesView(batch.patched).first(patched_bytes),
-                          batch.bytes.subspan(patched_bytes)});
+        const BytesView patched = batch.patched ? BytesView(*batch.patched) : BytesView();
+        pieces.push_back({batch.header, patched, batch.bytes.subspan(patched.size())});
         bytes += batch.header.size;
     }
     TRY(prepare_segment(state, batches, bytes));
     Segment& active = state.active();
     std::uint64_t position = active.size();
-    TRY(active.append(pieces, state.config.index_interval_bytes, state.now_millis()));
+    const bool is_leader = batches.front().patched.has_value();  // its end has readers
+    TRY(active.append(pieces, state.config.index_interval_bytes, state.now_millis(), owner,
+                      is_leader));
+    state.flushing.has_appended = true;
     if (state.recovery_point >= state.log_end) {
         state.unsynced_since = state.context.loop.now();
     }
@@ -217,11 +215,10 @@ Status store(LogState& state, std::span<Incoming> batches) {
         }
         position += batch.header.size;
     }
-    active.txn_index().close();
     state.log_end = batches.back().header.next_offset();
     state.positions.note({state.log_end, active.base_offset(), position});
     state.flushing.epochs_dirty |= new_epoch;
-    want_write(state);
+    want_turn(state);
     const std::int64_t unsynced = state.log_end - state.recovery_point;
     if (unsynced >= state.config.flush_messages) {
         want_sync(state);
@@ -230,10 +227,6 @@ Status store(LogState& state, std::span<Incoming> batches) {
 }
 
 AppendResult not_stored(LogState& state, const Status& done) {
-    if (done.error().code == Errc::busy) {
-        return refuse_append(state, ErrorCode::kafka_storage_error,
-                             "the broker has no file descriptor left");
-    }
     (void)fail_log(state, done.error());
     return refuse_append(state, ErrorCode::kafka_storage_error, done.error().to_string());
 }
@@ -244,20 +237,6 @@ AppendResult stored(const LogState& state, std::span<const Incoming> batches) {
     result.last_offset = batches.back().header.last_offset();
     result.log_start_offset = state.log_start;
     return result;
-}
-
-// Creates the files of a segment at the log end. The snapshot of the producers goes out with the
-// sync of the closed segment.
-Result<std::shared_ptr<Segment>> create_next_segment(LogState& state) {
-    if (state.producers.has_transactions()) {
-        // An empty index spares the next start the search for aborted transactions.
-        TRY(state.active().txn_index().open_for_append());
-        state.active().txn_index().close();
-    }
-    auto segment = TRY(Segment::create(state.context.open_files, state.directory, state.log_end,
-                                       state.now_millis()));
-    TRY(save_snapshot_now(state, state.log_end));
-    return segment;
 }
 
 }  // namespace
@@ -313,12 +292,13 @@ AppendResult append_records(LogState& state, const LeaderAppend& append) {
             return repeated(state, *verdict.duplicate);
         }
     }
+    std::copy_n(records.begin(), kBatchHeaderBytes, batch.patched.emplace().begin());
     const bool append_time = state.config.timestamp_type == TimestampType::log_append_time;
     if (is_client || append_time) {
         assign_times(batch, state.config, append_time ? now : valid.max_timestamp);
     }
     assign_offset(batch, state.log_end, append.leader_epoch);
-    if (const Status done = store(state, std::span(&batch, 1)); !done) {
+    if (const Status done = store(state, std::span(&batch, 1), append.owner); !done) {
         return not_stored(state, done);
     }
     AppendResult result = stored(state, std::span(&batch, 1));
@@ -326,12 +306,14 @@ AppendResult append_records(LogState& state, const LeaderAppend& append) {
     return result;
 }
 
-AppendResult append_replicated(LogState& state, BytesView records, std::int32_t leader_epoch) {
+AppendResult append_replicated(LogState& state, BytesView records, std::int32_t leader_epoch,
+                               const SharedBytes& owner, std::size_t checked_bytes) {
     if (state.failure) {
         return refuse_append(state, ErrorCode::kafka_storage_error, state.failure->to_string());
     }
     std::vector<Incoming> batches;
-    if (AppendResult result = split(state, records, leader_epoch, batches); !result.ok()) {
+    if (AppendResult result = split(state, records, leader_epoch, checked_bytes, batches);
+        !result.ok()) {
         return result;
     }
     std::erase_if(
@@ -357,26 +339,30 @@ AppendResult append_replicated(LogState& state, BytesView records, std::int32_t 
             state, ErrorCode::offset_out_of_range,
             fmt::format("no segment holds batches from offset {} to {}", first, expected));
     }
-    if (const Status done = store(state, batches); !done) {
+    if (const Status done = store(state, batches, owner); !done) {
         return not_stored(state, done);
     }
     return stored(state, batches);
 }
 
 Status roll_segment(LogState& state) {
-    TRY(state.active().seal());
-    state.flushing.folder_dirty = true;
-    auto segment = create_next_segment(state);
-    if (!segment) {
-        // Appends may go on in the old segment, and an empty one must not be left in their way.
-        if (segment.error().code == Errc::busy && !state.segments.contains(state.log_end)) {
-            TRY(Segment::adopt(state.context.open_files, state.directory, state.log_end, {})
-                    ->remove_files());
-            TRY(remove_snapshots(state, [&](std::int64_t at) { return at == state.log_end; }));
-        }
-        return fail(segment.error());
+    Segment& closed = state.active();
+    if (closed.size() > 0 && closed.base_offset() == state.log_end) {
+        return fail(Errc::malformed,
+                    fmt::format("{} has {} bytes but no offsets, and a new segment would replace "
+                                "it; check the log directory with `millrace verify`",
+                                closed.path(kLogSuffix), closed.size()));
     }
-    state.segments[state.log_end] = std::move(*segment);
+    TRY(closed.seal());
+    state.flushing.folder_dirty = true;
+    if (state.producers.has_transactions()) {
+        // An empty index spares the next start the search for aborted transactions.
+        TRY(closed.txn_index().create_if_empty());
+    }
+    auto segment = TRY(Segment::create(*state.queue, state.log_end, state.now_millis()));
+    // The snapshot of the producers goes out with the sync of the closed segment.
+    TRY(save_snapshot_now(state, state.log_end));
+    state.segments[state.log_end] = std::move(segment);
     state.segment_jitter_seed = state.context.loop.random().next();
     want_sync(state);
     return {};

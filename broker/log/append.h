@@ -7,6 +7,7 @@
 
 #include "broker/log/validation.h"
 #include "lib/base/bytes.h"
+#include "lib/base/shared_bytes.h"
 #include "lib/kafka/error_code.h"
 
 namespace millrace::broker::log {
@@ -22,6 +23,8 @@ struct LeaderAppend {
     AppendOrigin origin = AppendOrigin::client;
     // A client's batch that was validated before the call, on another thread; records is not looked at then.
     const ValidBatch* validated = nullptr;
+    // The buffer that holds the batch, which spares a large one the copy. May be empty.
+    SharedBytes owner = {};
 };
 
 struct AppendResult {

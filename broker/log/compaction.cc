@@ -14,7 +14,6 @@ namespace millrace::broker::log {
 
 namespace {
 
-constexpr std::size_t kCompactionFilesMax = 8;
 constexpr Duration kDescriptorPause = 100ms;
 constexpr Duration kPauseMax = 5s;  // the rate may have changed since
 constexpr std::uint64_t kPieceInflatedMax = 128 << 20;
@@ -70,7 +69,8 @@ Compaction::Compaction(LogState& log, const CompactionPlan& plan, CompactionJob 
       x_now_millis(log.now_millis()),
       x_secret({x_loop.random().next(), x_loop.random().next()}),
       x_keys_end(plan.first_dirty),
-      x_open_files(log.context.files, kCompactionFilesMax) {}
+      x_output_queue(std::make_shared<FileQueue>(log.context.writer.open_files(), log.directory)),
+      x_log_queue(log.queue) {}
 
 void Compaction::start() {
     run(&Compaction::prepare, &Compaction::collect);
@@ -78,7 +78,7 @@ void Compaction::start() {
 
 void Compaction::run(Work work, Next next) {
     x_disk.submit(
-        x_job.lane, [self = shared_from_this(), work] { self->x_status = ((*self).*work)(); },
+        x_job.lane, [self = shared_from_this(), work] { self->x_status = self->perform(work); },
         [self = shared_from_this(), work, next] {
             // The swap of segments cannot be given up half-way, so it waits for a descriptor.
             if (work == &Compaction::sync_folder && !self->x_status &&
@@ -89,6 +89,17 @@ void Compaction::run(Work work, Next next) {
                 self->go_on(next);
             }
         });
+}
+
+// The steps count on the renames that the loop has queued before them.
+Status Compaction::perform(Work work) {
+    if (work == &Compaction::prepare || work == &Compaction::make_output ||
+        work == &Compaction::sync_folder) {
+        TRY(x_log_queue->drain());
+    }
+    const Status status = (this->*work)();
+    const Status written = x_output_queue->drain();
+    return status ? written : status;
 }
 
 void Compaction::run_paced(Work work, Next next) {
@@ -355,9 +366,8 @@ Status Compaction::make_output() {
                     fmt::format("a new segment may need {} bytes, and {} are free", bytes, free));
     }
     x_unsynced = 0;
-    x_output =
-        TRY(Segment::create(x_open_files, x_directory, x_sources[x_group_first].facts.base_offset,
-                            x_now_millis, std::string(kCleanedSuffix)));
+    x_output = TRY(Segment::create(*x_output_queue, x_sources[x_group_first].facts.base_offset,
+                                   x_now_millis, std::string(kCleanedSuffix)));
     return {};
 }
 
@@ -408,15 +418,14 @@ Status Compaction::write_output(const Survivors::Kept& kept) {
     x_unsynced += kept.bytes.size();
     if (x_unsynced >= kCompactionSyncBytes) {
         x_unsynced = 0;
-        TRY(x_output->write_out());
-        return TRY(x_output->file())->sync_data();
+        return x_output->log_file()->sync_data();
     }
     return {};
 }
 
 Status Compaction::store_output() {
     TRY(x_output->seal());
-    for (const auto& file : TRY(x_output->files_to_sync(true))) {
+    for (const auto& file : x_output->files_to_sync(true)) {
         TRY(file->sync_data());
     }
     return sync_folder();
@@ -430,8 +439,8 @@ Status Compaction::sync_folder() {
 Status Compaction::offer(LogState& log) {
     SegmentFiles files = x_output->sealed_files();
     files.modified_millis = x_sources[x_group_end - 1].facts.modified_millis;
-    x_replacement = Segment::adopt(log.context.open_files, x_directory, x_output->base_offset(),
-                                   files, std::string(kSwapSuffix));
+    x_replacement =
+        Segment::adopt(*log.queue, x_output->base_offset(), files, std::string(kSwapSuffix));
     TRY(x_output->change_suffix(std::string(kSwapSuffix)));
     x_output.reset();
     log.replacement = x_replacement;

@@ -38,6 +38,7 @@ class Compaction : public std::enable_shared_from_this<Compaction> {
 
     // On the loop.
     void run(Work work, Next next);
+    Status perform(Work work);
     void run_paced(Work work, Next next);
     void go_on(Next next);
     void end(const Result<CompactionReport>& report);
@@ -101,7 +102,8 @@ class Compaction : public std::enable_shared_from_this<Compaction> {
     std::size_t x_group_first = 0;
     std::size_t x_group_end = 0;
     std::optional<Survivors> x_survivors;
-    OpenFiles x_open_files;                  // of the output, for one thread at a time
+    std::shared_ptr<FileQueue> x_output_queue;  // never started; for one thread at a time
+    std::shared_ptr<FileQueue> x_log_queue;
     std::shared_ptr<Segment> x_output;       // .cleaned
     std::uint64_t x_unsynced = 0;            // bytes of it
     std::shared_ptr<Segment> x_replacement;  // .swap

@@ -140,9 +140,9 @@ Status LogDirectory::State::open_logs(std::vector<Folder>& folders) {
             configs[folder.partition.topic] = options.config_of(folder.partition.topic);
         }
     }
-    const auto open_one = [&](std::size_t index, std::size_t thread) -> Status {
+    const auto open_one = [&](std::size_t index, std::size_t /*thread*/) -> Status {
         Folder& folder = folders[index];
-        LogContext context = log_context(open_files[thread]);
+        LogContext context = log_context();
         context.save_suspect = [this](const TopicPartition& partition) {
             runtime::run_exclusively([&] { save_suspect(partition); });
         };
@@ -157,7 +157,10 @@ Status LogDirectory::State::open_logs(std::vector<Folder>& folders) {
         }
     };
     tell_progress(0);
-    TRY(runtime::parallel_for(folders.size(), open_files.size(), open_one, tell_progress));
+    constexpr std::int32_t kRecoveryThreadsMax = 64;
+    const auto loaders =
+        static_cast<std::size_t>(std::clamp(options.recovery_threads, 1, kRecoveryThreadsMax));
+    TRY(runtime::parallel_for(folders.size(), loaders, open_one, tell_progress));
     for (Folder& folder : folders) {
         if (folder.hints.clean && folder.log->log_end_offset() < folder.hints.recovery_point) {
             log_warning("log", "{} ends at offset {}, but it ended at {} when it was closed",

@@ -1,12 +1,11 @@
 // What the parts of a log directory share. Included by log_directory.cc, directory_load.cc and future_logs.cc only.
 #pragma once
 
-#include <deque>
 #include <set>
 
 #include "broker/log/checkpoint_writer.h"
+#include "broker/log/file_writer.h"
 #include "broker/log/log_directory.h"
-#include "broker/log/open_files.h"
 #include "broker/log/sync_queue.h"
 
 namespace millrace::broker::log {
@@ -23,7 +22,7 @@ struct LogDirectory::State {
     std::weak_ptr<State> self;
     std::unique_ptr<runtime::FileLock> lock;
     MetaProperties meta;
-    std::deque<OpenFiles> open_files;         // one for each recovery thread; a log keeps its own
+    std::shared_ptr<FileWriter> writer;
     std::shared_ptr<runtime::Volume> volume;  // may be null
     std::shared_ptr<SyncQueue> syncs;
     DirectorySpace space;
@@ -44,7 +43,7 @@ struct LogDirectory::State {
     }
     std::string deleted_path_of(const TopicPartition& partition);
     std::vector<PartitionLog*> logs_and_futures() const;
-    LogContext log_context(OpenFiles& descriptors);
+    LogContext log_context();
 
     Status load();
     Status read_meta();
@@ -59,6 +58,7 @@ struct LogDirectory::State {
 
     Status create(Logs& into, const TopicPartition& partition, const std::string& name,
                   std::optional<kafka::Uuid> topic_id);
+    static Status rename_now(PartitionLog& log, const std::string& folder);
     Status remove(Logs& from, const TopicPartition& partition);
     Status set_aside(const TopicPartition& partition, std::string_view reason);
     Status sync_entries() { return offline_on_error(runtime.files.sync_directory(options.path)); }

@@ -1,6 +1,6 @@
-// The ends of a log on their way to the disk: appends of one turn are written at its end, and whatever is appended while a sync
-// runs is covered by the next one. It is the scheme of runtime::GroupCommit; a log needs its own because each sync covers another
-// set of files.
+// Moves the ends of a log. The appends of one turn are handed to a thread at its end, which writes
+// them and, if that is wanted, syncs them in the same job. Whatever is appended while a sync runs
+// is covered by the next one.
 #include <fmt/format.h>
 #include <algorithm>
 
@@ -17,6 +17,9 @@ namespace {
 
 constexpr std::int64_t kDescriptorPauseMinMs = 10;
 constexpr std::int64_t kDescriptorPauseMaxMs = 100;
+// Followers get this many unwritten bytes from memory. For more they wait for the write, so that
+// sendfile saves the copy.
+constexpr std::size_t kReadableUnwrittenBytesMax = 48 << 10;
 
 // What one sync covers.
 struct SyncJob {
@@ -24,11 +27,9 @@ struct SyncJob {
     std::vector<std::int64_t> snapshots;
     std::int64_t end_offset = 0;
     std::uint64_t generation = 0;
-    bool is_partial = false;  // it ends before the active segment
 };
 
-Result<SyncJob> make_job(LogState& state) {
-    TRY(state.active().write_out());
+SyncJob make_job(LogState& state) {
     SyncJob job;
     job.end_offset = state.log_end;
     job.generation = state.flushing.generation;
@@ -50,61 +51,53 @@ Result<SyncJob> make_job(LogState& state) {
     return job;
 }
 
-// Cuts a job down to its first closed segment, which needs few descriptors.
-void shorten(const LogState& state, SyncJob& job) {
-    job.closed.resize(1);
-    job.end_offset = state.end_of_segment(state.segments.find(job.closed.front()->base_offset()));
-    std::erase_if(job.snapshots, [&](std::int64_t offset) { return offset > job.end_offset; });
-    job.is_partial = true;
-}
-
 SyncWork take_epochs(LogState& state) {
     SyncWork work;
+    work.queue = state.queue;
+    work.last_operation = state.queue->progress().queued;
     if (std::exchange(state.flushing.epochs_dirty, false)) {
-        work.replacement = SyncWork::Replacement{state.path_of(kLeaderEpochFile),
+        work.replacement = SyncWork::Replacement{std::string(kLeaderEpochFile),
                                                  encode_leader_epochs(state.epochs)};
     }
     return work;
 }
 
-Result<std::vector<std::shared_ptr<runtime::File>>> open_files_of(LogState& state,
-                                                                  const SyncJob& job) {
-    std::vector<std::shared_ptr<runtime::File>> files;
+SyncWork take_work(LogState& state, const SyncJob& job) {
+    SyncWork work = take_epochs(state);
     for (const auto& segment : job.closed) {
-        std::ranges::move(TRY(segment->files_to_sync(true)), std::back_inserter(files));
+        std::ranges::move(segment->files_to_sync(true), std::back_inserter(work.files));
     }
-    std::ranges::move(TRY(state.active().files_to_sync(state.is_closed)),
-                      std::back_inserter(files));
+    std::ranges::move(state.active().files_to_sync(state.is_closed),
+                      std::back_inserter(work.files));
     for (const std::int64_t offset : job.snapshots) {
-        files.push_back(
-            TRY(state.context.files.open(state.path_of(segment_file_name(offset, kSnapshotSuffix)),
-                                         runtime::OpenMode::read_write)));
+        work.small_files.push_back(segment_file_name(offset, kSnapshotSuffix));
     }
-    return files;
+    if (std::exchange(state.flushing.topic_id_dirty, false)) {
+        work.small_files.emplace_back(kPartitionMetadataFile);
+    }
+    work.syncs_folder = std::exchange(state.flushing.folder_dirty, false);
+    work.syncs_parent = std::exchange(state.flushing.parent_dirty, false);
+    return work;
 }
 
-// Shortens the job when descriptors are short. After an error nothing is taken.
-Result<SyncWork> take_work(LogState& state, SyncJob& job) {
-    auto files = open_files_of(state, job);
-    if (!files && files.error().code == Errc::busy && job.closed.size() > 1) {
-        shorten(state, job);
-        files = open_files_of(state, job);
+// Moves the written end and the readable end. Returns whether one of them has moved.
+bool note_written(LogState& state) {
+    const FileQueue::Progress progress = state.queue->progress();
+    const std::pair before{state.written_end, state.readable_end};
+    auto& marks = state.flushing.marks;
+    if (state.log_end > (marks.empty() ? state.written_end : marks.back().end_offset)) {
+        marks.push_back({progress.queued, state.log_end});
     }
-    if (!files) {
-        return fail(files.error());
+    const auto waiting =
+        std::ranges::upper_bound(marks, progress.done, {}, &FlushState::Mark::operation);
+    if (waiting != marks.begin()) {
+        state.written_end = std::prev(waiting)->end_offset;
+        marks.erase(marks.begin(), waiting);
     }
-    SyncWork work = take_epochs(state);
-    work.files = std::move(*files);
-    if (std::exchange(state.flushing.topic_id_dirty, false)) {
-        work.closed_files.push_back(state.path_of(kPartitionMetadataFile));
-    }
-    if (std::exchange(state.flushing.folder_dirty, false)) {
-        work.folders.push_back(state.directory);
-    }
-    if (std::exchange(state.flushing.parent_dirty, false)) {
-        work.folders.push_back(runtime::parent_of(state.directory));
-    }
-    return work;
+    state.readable_end = progress.unwritten_bytes <= kReadableUnwrittenBytesMax
+                             ? state.log_end
+                             : std::max(state.readable_end, state.written_end);
+    return before != std::pair{state.written_end, state.readable_end};
 }
 
 void note_synced(LogState& state, const SyncJob& job) {
@@ -179,65 +172,102 @@ void finish_sync(LogState& state, const std::optional<SyncJob>& job, Taken taken
         return;
     }
     if (job) {
-        flushing.sync_wanted |= job->is_partial;
         note_synced(state, *job);
         if (!job->closed.empty() && state.context.save_recovery_points) {
             // Recovery can tell damage from a torn write only below the checkpoint.
             state.context.save_recovery_points(nullptr);
         }
+    }
+    if (note_written(state) || job) {
         tell_progress(state);
     }
     start_next(state);
 }
 
 bool can_submit(const LogState& state) {
-    return !state.flushing.sync_running && !state.failure && !state.is_loading && !state.is_closed;
+    return !state.flushing.sync_running && !state.failure && !state.is_loading &&
+           !state.is_closed && !state.queue->is_held();
 }
 
 // Without a job only the leader epochs are written.
-void submit(LogState& state, SyncWork work, std::optional<SyncJob> job) {
+void submit(LogState& state, SyncWork work, std::optional<SyncJob> job, bool had_topic_id) {
     state.flushing.sync_running = true;
     const Taken taken{.epochs = work.replacement.has_value(),
-                      .topic_id = !work.closed_files.empty(),
-                      .folders = !work.folders.empty(),
-                      .parent = !work.folders.empty() && work.folders.back() != state.directory};
-    state.context.syncs.submit(
-        {std::move(work), state.self, [&state, taken, job = std::move(job)](const Status& status) {
-             finish_sync(state, job, taken, status);
-         }});
+                      .topic_id = had_topic_id,
+                      .folders = work.syncs_folder,
+                      .parent = work.syncs_parent};
+    SyncQueue::Request request{std::move(work), state.self,
+                               [&state, taken, job = std::move(job)](const Status& status) {
+                                   finish_sync(state, job, taken, status);
+                                   state.queue->collect();
+                               }};
+    if (state.has_followers && state.readable_end < state.log_end) {
+        request.on_written = [queue = state.queue] { queue->collect(); };
+    }
+    state.context.syncs.submit(std::move(request));
 }
 
 void start_sync(LogState& state) {
     if (!can_submit(state)) {
         return;
     }
-    auto job = make_job(state);
-    auto work = job ? take_work(state, *job) : Result<SyncWork>(fail(job.error()));
-    if (!work && work.error().code == Errc::busy) {
-        wait_for_descriptors(state, work.error());
-        return;
-    }
-    if (!work) {
-        (void)fail_log(state, work.error());
-        return;
-    }
+    SyncJob job = make_job(state);
+    const bool had_topic_id = state.flushing.topic_id_dirty;
+    SyncWork work = take_work(state, job);
     state.flushing.sync_wanted = false;
-    submit(state, std::move(*work), std::move(*job));
+    submit(state, std::move(work), std::move(job), had_topic_id);
+}
+
+// A sync that is wanted writes too, so the queue gets a job of its own only if somebody waits for
+// the write alone.
+void start_write(LogState& state) {
+    FlushState& flushing = state.flushing;
+    const bool is_awaited = std::exchange(flushing.write_wanted, false);
+    const FileQueue::Progress progress = state.queue->progress();
+    FileWriter& writer = state.context.writer;
+    if (!is_awaited && flushing.sync_wanted) {
+        return;
+    }
+    if (progress.is_idle()) {
+        return;
+    }
+    if (!is_awaited && flushing.is_journaled && writer.budget()->may_gather() &&
+        progress.unwritten_bytes < FileQueue::kGatheredBytesMax) {
+        writer.write_later(*state.queue);
+    } else {
+        writer.write_soon(*state.queue);
+    }
 }
 
 void end_turn(LogState& state) {
-    const std::shared_ptr<LogState> keep = state.self.lock();
     state.flushing.turn_scheduled = false;
-    if (state.failure) {
+    if (state.failure || state.is_closed) {
         return;
     }
-    if (const Status written = state.active().write_out(); !written) {
-        (void)fail_log(state, written.error());
-        return;
-    }
-    state.written_end = state.log_end;
+    start_write(state);
+    note_written(state);
     tell_progress(state);
     start_next(state);
+}
+
+// Runs when a thread has drained the queue.
+void on_queue_progress(LogState& state, const Status& status) {
+    if (state.failure || state.is_closed) {
+        return;
+    }
+    if (!status) {
+        (void)fail_log(state, status.error());
+        return;
+    }
+    if (note_written(state)) {
+        const std::shared_ptr<LogFile> file = state.active().log_file();
+        const bool is_syncing = state.flushing.sync_running || state.flushing.sync_wanted;
+        if (const auto range = is_syncing ? std::nullopt : file->take_write_back()) {
+            state.context.writer.write_back(file, range->begin, range->end);
+        }
+        tell_progress(state);
+    }
+    start_next(state);  // a sync may have waited for the end of a hold
 }
 
 }  // namespace
@@ -245,6 +275,7 @@ void end_turn(LogState& state) {
 std::unexpected<Error> fail_log(LogState& state, const Error& error) {
     if (!state.failure) {
         state.failure = error;
+        state.context.writer.wake_waiters();
         state.context.loop.post([weak = state.self] {
             if (const auto alive = weak.lock()) {
                 tell_progress(*alive);
@@ -266,7 +297,16 @@ void tell_progress(const LogState& state) {
     }
 }
 
-void want_write(LogState& state) {
+void start_queueing(LogState& state) {
+    state.written_end = state.readable_end = state.log_end;
+    state.queue->start_queueing(state.context.writer, [weak = state.self](const Status& status) {
+        if (const auto alive = weak.lock()) {
+            on_queue_progress(*alive, status);
+        }
+    });
+}
+
+void want_turn(LogState& state) {
     if (std::exchange(state.flushing.turn_scheduled, true)) {
         return;
     }
@@ -277,26 +317,37 @@ void want_write(LogState& state) {
     });
 }
 
+void want_write(LogState& state) {
+    state.flushing.write_wanted = true;
+    want_turn(state);
+}
+
 void want_sync(LogState& state) {
     state.flushing.sync_wanted = true;
-    want_write(state);
+    want_turn(state);
 }
 
 void save_epochs(LogState& state) {
     state.flushing.epochs_dirty = true;
     if (can_submit(state)) {
-        submit(state, take_epochs(state), std::nullopt);
+        submit(state, take_epochs(state), std::nullopt, false);
     }
 }
 
+// After an error the flags are still set, so a call that lacked a descriptor can be repeated.
 Status sync_all(LogState& state, SyncBy sync_by) {
-    SyncJob job = TRY(make_job(state));
-    const SyncWork work = sync_by == SyncBy::log ? TRY(take_work(state, job)) : take_epochs(state);
-    TRY(work.run(state.context.files));
-    state.flushing.folder_dirty = state.flushing.parent_dirty = state.flushing.topic_id_dirty =
-        false;
+    FlushState& flushing = state.flushing;
+    const FlushState before = flushing;
+    const SyncJob job = make_job(state);
+    const SyncWork work = sync_by == SyncBy::log ? take_work(state, job) : take_epochs(state);
+    flushing = before;
+    TRY(work.write());
+    TRY(work.sync_each(state.context.files));
+    flushing.folder_dirty = flushing.parent_dirty = false;
+    flushing.topic_id_dirty = flushing.epochs_dirty = false;
     note_synced(state, job);
-    return job.is_partial ? sync_all(state, sync_by) : Status{};
+    note_written(state);
+    return {};
 }
 
 }  // namespace millrace::broker::log

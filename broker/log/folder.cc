@@ -30,14 +30,12 @@ Result<std::optional<std::int64_t>> end_of_swap(LogState& state, std::int64_t ba
     };
     SegmentFiles files;
     files.log_bytes = size_of(name + std::string(kSwapSuffix)).value_or(0);
-    const auto swap = Segment::adopt(state.context.open_files, state.directory, base_offset, files,
-                                     std::string(kSwapSuffix));
+    const auto swap = Segment::adopt(*state.queue, base_offset, files, std::string(kSwapSuffix));
     std::int64_t end = base_offset;
     SegmentWalk walk(*swap);
     while (const auto header = TRY(walk.next())) {
         end = header->next_offset();
     }
-    state.context.open_files.forget(swap->path(kLogSuffix));
     return swap->damage() && size_of(name) ? std::nullopt : std::optional(end);
 }
 

@@ -69,7 +69,7 @@ Status LogDirectory::State::sync_entries_or_retry() {
 Status LogDirectory::promote_future(const TopicPartition& partition) {
     State& state = *x_state;
     TRY(state.offline_on_error(
-        state.futures.at(partition)->rename_folder(state.path_of(partition.to_string()))));
+        State::rename_now(*state.futures.at(partition), state.path_of(partition.to_string()))));
     TRY(state.sync_entries());
     state.logs.insert(state.futures.extract(partition));
     return {};
@@ -82,16 +82,18 @@ Status LogDirectory::replace_with_future(const TopicPartition& partition, LogDir
     State& old = *source.x_state;
     PartitionLog& current = *old.logs.at(partition);
     // The renames below cannot stop half-way, so they begin only when there are descriptors.
-    Status ready = state.open_files.front().check_room(state.path_of(kRecoveryPointFile));
+    Status ready = current.drain();
+    TRY(!ready && ready.error().code == Errc::busy ? ready : old.offline_on_error(ready));
+    ready = state.runtime.files.sync_directory(state.options.path);
     ready = ready ? state.futures.at(partition)->complete_copy_of(current) : ready;
     TRY(!ready && ready.error().code == Errc::busy ? ready : state.offline_on_error(ready));
     const std::string folder = current.directory();
     const std::string gone = old.deleted_path_of(partition);
-    TRY(old.offline_on_error(current.rename_folder(gone)));
+    TRY(old.offline_on_error(State::rename_now(current, gone)));
     TRY(old.sync_entries());
     if (const Status promoted = promote_future(partition); !promoted) {
         // The old log serves on. If the new name has reached the failed disk, check_distinct refuses the next start with it.
-        TRY(old.offline_on_error(current.rename_folder(folder)));
+        TRY(old.offline_on_error(State::rename_now(current, folder)));
         TRY(old.sync_entries());
         return promoted;
     }

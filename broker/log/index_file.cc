@@ -10,12 +10,12 @@ namespace {
 constexpr std::size_t kTailBytesMax = 4096;
 }
 
-IndexFile::IndexFile(OpenFiles& open_files, std::string path, std::size_t entry_bytes)
-    : x_open_files(open_files), x_path(std::move(path)), x_entry_bytes(entry_bytes) {}
+IndexFile::IndexFile(std::shared_ptr<LogFile> file, std::size_t entry_bytes)
+    : x_file(std::move(file)), x_entry_bytes(entry_bytes) {}
 
 Status IndexFile::adopt(std::uint64_t file_bytes) {
     if (file_bytes % x_entry_bytes != 0) {
-        return fail(Errc::malformed, fmt::format("{} has {} bytes, no multiple of {}", x_path,
+        return fail(Errc::malformed, fmt::format("{} has {} bytes, no multiple of {}", path(),
                                                  file_bytes, x_entry_bytes));
     }
     x_stored = file_bytes / x_entry_bytes;
@@ -25,8 +25,7 @@ Status IndexFile::adopt(std::uint64_t file_bytes) {
 }
 
 Status IndexFile::reset() {
-    x_open_files.forget(x_path);
-    TRY(x_open_files.files().open(x_path, runtime::OpenMode::truncate));
+    TRY(x_file->create());
     x_stored = 0;
     x_tail.clear();
     x_last.clear();
@@ -38,11 +37,7 @@ Status IndexFile::append(BytesView entry) {
     CHECK(entry.size() == x_entry_bytes);
     x_tail.insert(x_tail.end(), entry.begin(), entry.end());
     x_last.assign(entry.begin(), entry.end());
-    if (x_tail.size() + x_entry_bytes <= kTailBytesMax) {
-        return {};
-    }
-    const Status written = write_tail();
-    return written || written.error().code == Errc::busy ? Status{} : written;
+    return x_tail.size() + x_entry_bytes <= kTailBytesMax ? Status{} : write_tail();
 }
 
 Result<Bytes> IndexFile::entry(std::size_t at) const {
@@ -58,15 +53,14 @@ Result<Bytes> IndexFile::entry(std::size_t at) const {
         std::copy(from, from + static_cast<std::ptrdiff_t>(x_entry_bytes), bytes.begin());
         return bytes;
     }
-    const auto opened = x_open_files.open(x_path);
-    if (!opened && opened.error().code == Errc::not_found) {
+    const auto read = x_file->read_at(at * x_entry_bytes, bytes);
+    if (!read && read.error().code == Errc::not_found) {
         x_is_damaged = true;
-        return fail(Errc::malformed, fmt::format("{} is missing", x_path));
+        return fail(Errc::malformed, fmt::format("{} is missing", path()));
     }
-    const auto file = TRY(opened);
-    if (TRY(file->read_at(at * x_entry_bytes, bytes)) != x_entry_bytes) {
+    if (TRY(read) != x_entry_bytes) {
         x_is_damaged = true;
-        return fail(Errc::malformed, fmt::format("{} is shorter than it was", x_path));
+        return fail(Errc::malformed, fmt::format("{} is shorter than it was", path()));
     }
     if (is_last) {
         x_last = bytes;
@@ -108,14 +102,12 @@ Status IndexFile::truncate(std::size_t count) {
     }
     x_tail.clear();
     x_stored = count;
-    const auto file = TRY(x_open_files.open(x_path));
-    return file->truncate(x_stored * x_entry_bytes);
+    return x_file->truncate(x_stored * x_entry_bytes);
 }
 
 Status IndexFile::write_tail() {
     if (!x_tail.empty()) {
-        const auto file = TRY(x_open_files.open(x_path));
-        TRY(file->write_at(x_stored * x_entry_bytes, x_tail));
+        TRY(x_file->write_at(x_stored * x_entry_bytes, x_tail));
         x_stored += x_tail.size() / x_entry_bytes;
         x_tail.clear();
     }

@@ -6,7 +6,7 @@
 #include <functional>
 #include <string>
 
-#include "broker/log/open_files.h"
+#include "broker/log/log_file.h"
 #include "lib/base/bytes.h"
 #include "lib/base/result.h"
 
@@ -14,7 +14,7 @@ namespace millrace::broker::log {
 
 class IndexFile {
  public:
-    IndexFile(OpenFiles& open_files, std::string path, std::size_t entry_bytes);
+    IndexFile(std::shared_ptr<LogFile> file, std::size_t entry_bytes);
 
     // Takes over a file of file_bytes bytes. Errors: malformed when that is not a multiple of an entry.
     Status adopt(std::uint64_t file_bytes);
@@ -22,8 +22,7 @@ class IndexFile {
     Status reset();
 
     std::size_t count() const { return x_stored + x_tail.size() / x_entry_bytes; }
-    // Opens no file that it cannot do without: when no descriptor is free, the entry stays in
-    // memory. Errors: io_error, disk_full.
+    // Errors: io_error, disk_full.
     Status append(BytesView entry);
     // Copies entry number `at`. Errors: io_error, malformed when the file is shorter than it was.
     Result<Bytes> entry(std::size_t at) const;
@@ -39,15 +38,14 @@ class IndexFile {
     // Writes what is in memory; the file then has exactly count() entries. Errors: io_error, disk_full.
     Status write_tail();
 
-    const std::string& path() const { return x_path; }
-    void set_path(std::string path) { x_path = std::move(path); }
+    std::string path() const { return x_file->path(); }
+    const std::shared_ptr<LogFile>& file() const { return x_file; }
 
  private:
-    OpenFiles& x_open_files;
-    std::string x_path;
+    std::shared_ptr<LogFile> x_file;
     std::size_t x_entry_bytes;
     std::size_t x_stored = 0;  // entries in the file
-    Bytes x_tail;              // at most kTailBytesMax, unless descriptors are short
+    Bytes x_tail;              // at most kTailBytesMax
     mutable Bytes x_last;      // the last entry, once known: an append compares with it
     mutable bool x_is_damaged = false;
 };

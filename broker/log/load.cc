@@ -56,8 +56,7 @@ Status load_topic_id(LogState& state) {
 }
 
 Status start_segment(LogState& state, std::int64_t base_offset) {
-    auto segment = TRY(Segment::create(state.context.open_files, state.directory, base_offset,
-                                       state.now_millis()));
+    auto segment = TRY(Segment::create(*state.queue, base_offset, state.now_millis()));
     state.segments[base_offset] = std::move(segment);
     state.flushing.folder_dirty = true;
     return {};
@@ -196,8 +195,7 @@ Status load_log(LogState& state, const LoadHints& hints) {
     }
     FolderContent content = TRY(tidy_folder(state));
     for (const auto& [base_offset, files] : content.segments) {
-        state.segments[base_offset] =
-            Segment::adopt(state.context.open_files, state.directory, base_offset, files);
+        state.segments[base_offset] = Segment::adopt(*state.queue, base_offset, files);
     }
     state.snapshots = std::move(content.snapshots);
     content.has_epochs = content.has_epochs && TRY(load_epochs(state));
@@ -219,21 +217,17 @@ Status load_log(LogState& state, const LoadHints& hints) {
 }
 
 Status save_epochs_now(LogState& state) {
-    const std::string text = encode_leader_epochs(state.epochs);
-    const std::string path = state.path_of(kLeaderEpochFile);
+    const std::string name(kLeaderEpochFile);
     // Not synced here: recovery finds epochs in the batches.
-    const std::string fresh = path + ".tmp";
-    const auto file = TRY(state.context.files.open(fresh, runtime::OpenMode::truncate));
-    TRY(file->write_at(0, as_bytes(text)));
+    TRY(state.queue->write_file(name + ".tmp", to_bytes(encode_leader_epochs(state.epochs))));
     state.flushing.folder_dirty = true;
-    return state.context.files.rename(fresh, path);
+    return state.queue->rename(name + ".tmp", name);
 }
 
 Status save_snapshot_now(LogState& state, std::int64_t offset) {
-    const std::string path = state.path_of(segment_file_name(offset, kSnapshotSuffix));
-    const auto file = TRY(state.context.files.open(path, runtime::OpenMode::truncate));
     state.snapshots[offset] = false;
-    return file->write_at(0, encode_producer_snapshot(state.producers));
+    return state.queue->write_file(segment_file_name(offset, kSnapshotSuffix),
+                                   encode_producer_snapshot(state.producers));
 }
 
 Status remove_snapshots(LogState& state, const std::function<bool(std::int64_t)>& drop) {
@@ -242,11 +236,7 @@ Status remove_snapshots(LogState& state, const std::function<bool(std::int64_t)>
             ++at;
             continue;
         }
-        const std::string path = state.path_of(segment_file_name(at->first, kSnapshotSuffix));
-        if (const Status removed = state.context.files.remove(path);
-            !removed && removed.error().code != Errc::not_found) {
-            return removed;
-        }
+        TRY(state.queue->remove(segment_file_name(at->first, kSnapshotSuffix)));
         state.flushing.folder_dirty = true;
         at = state.snapshots.erase(at);
     }

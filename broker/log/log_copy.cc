@@ -60,9 +60,6 @@ Status append_to_copy(PartitionLog& copy, BytesView batches) {
         TRY(copy.truncate_fully_and_start_at(first->base_offset));
     }
     const AppendResult result = copy.append_as_follower(batches, INT32_MAX);
-    if (result.error == kafka::ErrorCode::kafka_storage_error && !copy.failed()) {
-        return fail(Errc::busy, result.message);  // no descriptor is free
-    }
     if (!result.ok() || copy.log_end_offset() <= end) {
         return fail(Errc::malformed, fmt::format("offset {} cannot be copied: {}", end,
                                                  result.ok() ? "no whole batch" : result.message));

@@ -13,7 +13,6 @@ namespace millrace::broker::log {
 
 namespace {
 
-constexpr std::int32_t kRecoveryThreadsMax = 64;
 constexpr std::int64_t kFlushCheckMs = 1000;
 // Retention opens up to kRetentionLooksAhead indexes of a partition: so many partitions are enough for one turn of the loop.
 constexpr std::size_t kRetainedPerTurn = 8;
@@ -44,13 +43,13 @@ std::vector<PartitionLog*> LogDirectory::State::logs_and_futures() const {
     return all;
 }
 
-LogContext LogDirectory::State::log_context(OpenFiles& descriptors) {
+LogContext LogDirectory::State::log_context() {
     return {runtime.loop,
             runtime.files,
             runtime.disk,
             removal_lane,
             *syncs,
-            descriptors,
+            *writer,
             [weak = self](const Error& error) {
                 if (const auto alive = weak.lock()) {
                     alive->go_offline(error);
@@ -99,9 +98,9 @@ Status LogDirectory::State::offline_on_error(Status status) {
 Status LogDirectory::State::create(Logs& into, const TopicPartition& partition,
                                    const std::string& name, std::optional<kafka::Uuid> topic_id) {
     const std::string folder = path_of(name);
-    auto log = PartitionLog::open(log_context(open_files[logs.size() % open_files.size()]),
-                                  partition, folder, options.config_of(partition.topic),
-                                  {.jitter_seed = runtime.loop.random().next()});
+    auto log =
+        PartitionLog::open(log_context(), partition, folder, options.config_of(partition.topic),
+                           {.jitter_seed = runtime.loop.random().next()});
     if (log && topic_id) {
         if (const Status named = (*log)->set_topic_id(*topic_id); !named) {
             log = fail(named.error());
@@ -115,6 +114,11 @@ Status LogDirectory::State::create(Logs& into, const TopicPartition& partition,
     return {};
 }
 
+Status LogDirectory::State::rename_now(PartitionLog& log, const std::string& folder) {
+    TRY(log.rename_folder(folder));
+    return log.drain();
+}
+
 Status LogDirectory::State::remove(Logs& from, const TopicPartition& partition) {
     const auto entry = from.extract(partition);
     if (entry.empty()) {
@@ -122,7 +126,7 @@ Status LogDirectory::State::remove(Logs& from, const TopicPartition& partition) 
     }
     PartitionLog& log = *entry.mapped();
     log.discard();
-    TRY(offline_on_error(log.rename_folder(deleted_path_of(partition))));
+    TRY(offline_on_error(rename_now(log, deleted_path_of(partition))));
     remove_folder_later(log.directory(), log.config().file_delete_delay_ms);
     checkpoints.log_removed(entry.key(), logs.size());
     return {};
@@ -137,7 +141,7 @@ Status LogDirectory::State::set_aside(const TopicPartition& partition, std::stri
     const std::string path =
         path_of(stray_folder_name(partition, kafka::Uuid::make(runtime.loop.random())));
     log.discard();
-    TRY(offline_on_error(log.rename_folder(path)));
+    TRY(offline_on_error(rename_now(log, path)));
     log_warning("log",
                 "{}: {}; its log (offsets {} to {}) is set aside as {}. Remove that directory when "
                 "its records are not needed",
@@ -272,11 +276,10 @@ Result<std::unique_ptr<LogDirectory>> LogDirectory::open(runtime::Runtime& runti
     state->syncs =
         std::make_shared<SyncQueue>(runtime.loop, runtime.files, runtime.disk, state->volume,
                                     state->options.sync_times, state->threads.syncs);
-    const auto threads = static_cast<std::size_t>(
-        std::clamp(state->options.recovery_threads, 1, kRecoveryThreadsMax));
-    for (std::size_t i = 0; i < threads; ++i) {
-        state->open_files.emplace_back(runtime.files, state->options.open_files_max / threads);
-    }
+    state->writer = std::make_shared<FileWriter>(
+        runtime.loop, runtime.files, runtime.disk,
+        FileWriter::Options{state->threads, state->options.open_files_max,
+                            state->options.directories});
     state->removal_lane = runtime.disk.new_lane_in(state->threads.background);
     TRY(state->load());
     state->space.open(state->volume);
@@ -438,6 +441,8 @@ void LogDirectory::start() {
         at.save_recovery_points_when_grown();
         at.retain_after_compactions();
     });
+    const std::int64_t idle_ms = to_millis(FileWriter::kIdleTime);
+    state.every(idle_ms, idle_ms, [](State& at) { at.writer->close_idle_files(); });
 }
 
 Status LogDirectory::write_checkpoints() {
@@ -481,7 +486,9 @@ void LogDirectory::close_when_idle(std::function<void(const Status&)> then) {
     x_state->closed = true;
     x_state->checkpoints.when_idle([weak = x_state->self, then = std::move(then)] {
         if (const auto alive = weak.lock()) {
-            alive->syncs->when_idle([state = alive.get(), then] { then(state->close()); });
+            alive->writer->when_idle([state = alive.get(), then] {
+                state->syncs->when_idle([state, then] { then(state->close()); });
+            });
         }
     });
 }

@@ -34,6 +34,7 @@ struct LogDirectoryOptions {
     // Recovery points are also written when the logs have grown by so many bytes: a start after a crash checks what came since.
     std::uint64_t checkpoint_bytes = 64 << 20;
     std::size_t open_files_max = 4096;
+    std::size_t directories = 1;  // of the broker; each gets its share of the memory for appends
     // Records are acknowledged before they are synced: after an unclean stop every log is suspect.
     bool acknowledges_unsynced = false;
     std::int32_t recovery_threads = 1;  // that load partitions side by side; taken as 1 to 64

@@ -10,8 +10,8 @@
 #include <string>
 #include <vector>
 
+#include "broker/log/file_writer.h"
 #include "broker/log/leader_epochs.h"
-#include "broker/log/open_files.h"
 #include "broker/log/partition_log.h"
 #include "broker/log/producer_state.h"
 #include "broker/log/retention.h"
@@ -39,6 +39,16 @@ class RecentPositions {
 
 // What is to be written and synced, and the sync that runs.
 struct FlushState {
+    // When the queue has performed this operation, the log is written up to the offset.
+    struct Mark {
+        std::uint64_t operation = 0;
+        std::int64_t end_offset = 0;
+    };
+    std::vector<Mark> marks;
+    bool write_wanted = false;  // somebody waits for the written end
+    bool is_journaled = false;  // the journal has the appends, so small ones may be gathered
+    bool has_appended = false;  // since the last sweep of the cache
+    bool has_cache = false;     // at the last sweep
     bool sync_running = false;
     bool turn_scheduled = false;   // the end of this turn writes and syncs
     bool sync_wanted = false;      // by the end of the turn, or when the sync that runs is over
@@ -55,6 +65,9 @@ using SegmentMap = std::map<std::int64_t, std::shared_ptr<Segment>>;
 
 struct LogState {
     LogState(LogContext log_context, TopicPartition id, std::string folder, LogConfig log_config);
+    ~LogState();
+    LogState(const LogState&) = delete;
+    LogState& operator=(const LogState&) = delete;
 
     LogContext context;
     TopicPartition partition;
@@ -62,10 +75,12 @@ struct LogState {
     LogConfig config;
     std::optional<kafka::Uuid> topic_id;
 
+    std::shared_ptr<FileQueue> queue;  // every change to the files of the log
     SegmentMap segments;
     std::int64_t log_start = 0;
     std::int64_t log_end = 0;
     std::int64_t written_end = 0;
+    std::int64_t readable_end = 0;
     std::int64_t recovery_point = 0;
     std::int64_t high_watermark = 0;
     std::optional<std::int64_t> cleaned_to;  // where the last compaction ended
@@ -85,6 +100,10 @@ struct LogState {
     std::shared_ptr<Segment> replacement;
     // A truncation that the leader has ordered and that waits for the repair of damage before it.
     std::optional<std::int64_t> pending_cut;
+    // Set while the end of the active segment is being loaded (active_segment.h).
+    std::shared_ptr<std::vector<runtime::Task>> end_waiters;
+    bool has_followers = false;
+    bool is_discarded = false;  // its queue is completed even after the log is gone
     bool is_suspect = false;
     bool is_compacting = false;  // or being repaired; retention waits
     bool is_moving = false;      // compaction waits
@@ -108,10 +127,15 @@ std::unexpected<Error> fail_log(LogState& state, const Error& error);
 
 // append.cc: the one way records enter. flush.cc, truncate.cc and recovery.cc: as their names say.
 AppendResult append_records(LogState& state, const LeaderAppend& append);
-AppendResult append_replicated(LogState& state, BytesView records, std::int32_t leader_epoch);
+AppendResult append_replicated(LogState& state, BytesView records, std::int32_t leader_epoch,
+                               const SharedBytes& owner, std::size_t checked_bytes);
+// Errors: malformed (the active segment has bytes but no offsets).
 Status roll_segment(LogState& state);
 
+// Hands the queue over to the threads of the log directory, once the log is loaded.
+void start_queueing(LogState& state);
 // At the end of this turn, which tells the owner of the log in any case.
+void want_turn(LogState& state);
 void want_write(LogState& state);
 void want_sync(LogState& state);
 void tell_progress(const LogState& state);

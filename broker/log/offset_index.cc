@@ -7,8 +7,8 @@
 
 namespace millrace::broker::log {
 
-OffsetIndex::OffsetIndex(OpenFiles& open_files, std::string path, std::int64_t base_offset)
-    : x_file(open_files, std::move(path), kEntryBytes), x_base_offset(base_offset) {}
+OffsetIndex::OffsetIndex(std::shared_ptr<LogFile> file, std::int64_t base_offset)
+    : x_file(std::move(file), kEntryBytes), x_base_offset(base_offset) {}
 
 Status OffsetIndex::adopt(std::uint64_t file_bytes, std::uint64_t log_bytes) {
     TRY(x_file.adopt(file_bytes));

@@ -21,7 +21,7 @@ class OffsetIndex {
  public:
     static constexpr std::size_t kEntryBytes = 8;
 
-    OffsetIndex(OpenFiles& open_files, std::string path, std::int64_t base_offset);
+    OffsetIndex(std::shared_ptr<LogFile> file, std::int64_t base_offset);
 
     // Errors: malformed when the entries cannot be those of this segment, as the zeros of a preallocated file after a crash.
     Status adopt(std::uint64_t file_bytes, std::uint64_t log_bytes);

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "broker/log/active_segment.h"
 #include "broker/log/checkpoints.h"
 #include "broker/log/compaction.h"
 #include "broker/log/file_names.h"
@@ -21,10 +22,27 @@ std::unexpected<Error> fail_unless_busy(LogState& state, const Error& error) {
     return error.code == Errc::busy ? fail(error) : fail_log(state, error);
 }
 
-// A cut cannot stop half-way, so it begins only when there are descriptors for it.
+// A cut reads several files and cannot stop half-way, so it begins only when there are descriptors.
 Status check_room_for_cut(LogState& state) {
-    const Status room = state.context.open_files.check_room(state.active().path(kLogSuffix));
-    return room ? room : fail_unless_busy(state, room.error());
+    constexpr std::size_t kFiles = 6;
+    TRY(state.queue->drain());
+    std::vector<std::unique_ptr<runtime::File>> held;
+    while (held.size() < kFiles) {
+        held.push_back(TRY(
+            state.context.files.open(state.active().path(kLogSuffix), runtime::OpenMode::read)));
+    }
+    return {};
+}
+
+// The transaction and group coordinators append without waiting for load_active_end.
+Status load_end_if_needed(LogState& state) {
+    Segment& active = state.active();
+    if (!active.is_appendable() && !state.producers.has_transactions() &&
+        !state.partition.topic.starts_with("__")) {
+        return {};
+    }
+    const Status loaded = active.load_end();
+    return loaded || loaded.error().code == Errc::io_error ? loaded : Status{};
 }
 
 }  // namespace
@@ -34,7 +52,12 @@ LogState::LogState(LogContext log_context, TopicPartition id, std::string folder
     : context(std::move(log_context)),
       partition(std::move(id)),
       directory(std::move(folder)),
-      config(log_config) {}
+      config(log_config),
+      queue(std::make_shared<FileQueue>(context.writer.open_files(), directory)) {}
+
+LogState::~LogState() {
+    queue->detach(is_discarded);
+}
 
 SegmentMap::iterator LogState::floor_segment(std::int64_t offset) {
     const auto behind = segments.upper_bound(offset);
@@ -80,7 +103,8 @@ Result<std::unique_ptr<PartitionLog>> PartitionLog::open(LogContext context,
     if (state->cleaned_to.value_or(0) > state->log_end) {
         state->cleaned_to.reset();  // what comes there from now on was never compacted
     }
-    state->written_end = state->log_end;
+    TRY(load_end_if_needed(*state));
+    start_queueing(*state);
     state->is_loading = false;
     return std::unique_ptr<PartitionLog>(new PartitionLog(std::move(state)));
 }
@@ -114,10 +138,8 @@ Status PartitionLog::set_topic_id(const kafka::Uuid& id) {
                     fmt::format("{} has topic id {}, not {}", state.partition.to_string(),
                                 state.topic_id->to_string(), id.to_string()));
     }
-    const std::string text = encode_partition_metadata(id);
-    const std::string path = state.path_of(kPartitionMetadataFile);
-    const auto file = TRY(state.context.files.open(path, runtime::OpenMode::truncate));
-    TRY(file->write_at(0, as_bytes(text)));
+    TRY(state.queue->write_file(std::string(kPartitionMetadataFile),
+                                to_bytes(encode_partition_metadata(id))));
     state.flushing.folder_dirty = true;
     state.flushing.topic_id_dirty = true;
     state.topic_id = id;
@@ -133,6 +155,12 @@ std::int64_t PartitionLog::log_end_offset() const {
 }
 std::int64_t PartitionLog::written_end_offset() const {
     return x_state->written_end;
+}
+std::int64_t PartitionLog::readable_end_offset() const {
+    return x_state->readable_end;
+}
+void PartitionLog::set_has_followers(bool has_followers) {
+    x_state->has_followers = has_followers;
 }
 std::int64_t PartitionLog::recovery_point() const {
     return x_state->recovery_point;
@@ -192,9 +220,34 @@ AppendResult PartitionLog::append_as_leader(const LeaderAppend& append) {
     return append_records(*x_state, append);
 }
 
-AppendResult PartitionLog::append_as_follower(BytesView records, std::int32_t leader_epoch) {
+AppendResult PartitionLog::append_as_follower(BytesView records, std::int32_t leader_epoch,
+                                              const SharedBytes& owner, std::size_t checked_bytes) {
     x_state->pending_cut.reset();
-    return append_replicated(*x_state, records, leader_epoch);
+    return append_replicated(*x_state, records, leader_epoch, owner, checked_bytes);
+}
+
+bool PartitionLog::is_backlogged() const {
+    const LogState& state = *x_state;
+    return !state.failure && !state.is_closed &&
+           (state.context.writer.budget()->is_backlogged() || needs_active_end(state));
+}
+
+void PartitionLog::when_writable(runtime::Task then) {
+    if (!is_backlogged()) {
+        x_state->context.loop.post(std::move(then));
+    } else if (needs_active_end(*x_state)) {
+        load_active_end(*x_state, std::move(then));
+    } else {
+        x_state->context.writer.when_room(std::move(then));
+    }
+}
+
+void PartitionLog::after_queued(std::move_only_function<void(const Status&)> then) {
+    x_state->queue->after(std::move(then));
+}
+
+Status PartitionLog::drain() {
+    return x_state->queue->drain();
 }
 
 bool PartitionLog::is_settled() const {
@@ -236,15 +289,15 @@ EpochEnd PartitionLog::end_of_epoch(std::int32_t epoch) const {
 }
 
 Status PartitionLog::truncate_to(std::int64_t end_offset) {
-    if (end_offset < x_state->log_end) {
-        TRY(check_room_for_cut(*x_state));
+    if (const Status room = end_offset < x_state->log_end ? check_room_for_cut(*x_state) : Status{};
+        !room) {
+        return fail_unless_busy(*x_state, room.error());
     }
     const Status done = truncate_log(*x_state, end_offset);
     return done || x_state->pending_cut ? done : fail_unless_busy(*x_state, done.error());
 }
 
 Status PartitionLog::truncate_fully_and_start_at(std::int64_t offset) {
-    TRY(check_room_for_cut(*x_state));
     const Status done = restart_log_at(*x_state, offset);
     return done ? done : fail_log(*x_state, done.error());
 }
@@ -295,6 +348,10 @@ void PartitionLog::expire_producers(std::int64_t producer_id_expiration_ms) {
 
 void PartitionLog::flush_when_due() {
     LogState& state = *x_state;
+    const bool is_busy = std::exchange(state.flushing.has_appended, false);
+    if (std::exchange(state.flushing.has_cache, is_busy) && !is_busy) {
+        state.active().log_file()->drop_cache();
+    }
     if (state.config.flush_ms == kNoLimit || state.recovery_point >= state.log_end) {
         return;
     }
@@ -397,7 +454,6 @@ Status PartitionLog::complete_copy_of(const PartitionLog& original) {
     }
     state.log_start = from.log_start;
     state.high_watermark = from.high_watermark;
-    state.written_end = state.log_end;
     state.cleaned_to = from.cleaned_to;
     state.is_suspect = from.is_suspect;
     // The records tell nothing of an epoch without appends, or of a producer whose batches are deleted.
@@ -409,17 +465,14 @@ Status PartitionLog::complete_copy_of(const PartitionLog& original) {
 
 Status PartitionLog::rename_folder(const std::string& directory) {
     LogState& state = *x_state;
-    TRY(state.context.files.rename(state.directory, directory));
     state.directory = directory;
-    for (const auto& [base_offset, segment] : state.segments) {
-        segment->set_directory(directory);
-    }
-    return {};
+    return state.queue->rename_folder(directory);
 }
 
 void PartitionLog::swap_files(PartitionLog& copy) {
     std::swap(x_state, copy.x_state);
     std::swap(x_state->on_progress, copy.x_state->on_progress);
+    std::swap(x_state->has_followers, copy.x_state->has_followers);
     want_write(*x_state);  // requests may wait for a sync of the old files
 }
 
@@ -437,6 +490,8 @@ Status PartitionLog::close(SyncBy sync_by) {
         return fail(*state.failure);
     }
     state.is_closed = true;
+    state.queue->stop_starting();
+    TRY(state.queue->drain());
     if (is_as_found()) {
         return {};
     }
@@ -452,6 +507,7 @@ Status PartitionLog::close(SyncBy sync_by) {
 
 void PartitionLog::discard() {
     x_state->context.on_failure = nullptr;
+    x_state->is_discarded = true;
     (void)fail_log(*x_state, {Errc::not_found, "the log was deleted"});
 }
 
@@ -463,15 +519,14 @@ void PartitionLog::invariants() const {
     CHECK(state.log_start <= state.log_end);
     CHECK(state.recovery_point <= state.log_end);
     CHECK(state.cleaned_to.value_or(0) <= state.log_end);
-    CHECK(state.written_end <= state.log_end);
+    CHECK(state.written_end <= state.readable_end && state.readable_end <= state.log_end);
     CHECK(state.segments.rbegin()->first <= state.log_end);
     // Otherwise a roll would replace the file.
     CHECK(state.active().size() == 0 || state.active().base_offset() < state.log_end);
     CHECK(state.segments.begin()->first <= state.log_start);
     for (const auto& [base_offset, segment] : state.segments) {
         CHECK(segment->base_offset() == base_offset);
-        CHECK(segment->pending_bytes() <= segment->size());
-        CHECK(segment.get() == &state.active() || segment->pending_bytes() == 0);
+        CHECK(*segment->log_file()->size() == segment->size());
     }
     state.epochs.invariants();
     CHECK(state.epochs.entries().empty() ||

@@ -24,7 +24,7 @@
 
 namespace millrace::broker::log {
 
-class OpenFiles;
+class FileWriter;
 class StretchCheck;
 class SyncQueue;
 struct LogState;
@@ -36,7 +36,7 @@ struct LogContext {
     runtime::DiskPool& disk;
     runtime::DiskLane lane;  // removes its files; may be shared with other logs
     SyncQueue& syncs;
-    OpenFiles& open_files;
+    FileWriter& writer;
     // Told once, on the loop, when a write or a sync failed: the log takes no more appends then.
     std::function<void(const Error&)> on_failure;
     // Writes the recovery points of the log directory and calls then, on the loop, when they are durable. None: nobody keeps them.
@@ -108,7 +108,7 @@ struct ActiveProducer {
 class PartitionLog {
  public:
     // Loads or makes the folder; recovers it when the hints say so. Blocks. Errors: io_error, disk_full, malformed.
-    // While the loop waits, logs with different OpenFiles may be opened on different threads.
+    // While the loop waits, logs may be opened on different threads.
     static Result<std::unique_ptr<PartitionLog>> open(LogContext context, TopicPartition partition,
                                                       std::string directory, LogConfig config,
                                                       const LoadHints& hints);
@@ -130,6 +130,9 @@ class PartitionLog {
     std::int64_t log_end_offset() const;
     std::int64_t written_end_offset() const;
     std::int64_t recovery_point() const;
+    // Followers are woken for the offsets below it: they are written, or cheap to send from memory.
+    std::int64_t readable_end_offset() const;
+    void set_has_followers(bool has_followers);
     // Offsets below it survive a loss of power: they are synced in their segment or in the journal.
     // It is at least the recovery point, and may be above the written end.
     std::int64_t durable_end_offset() const;
@@ -151,13 +154,22 @@ class PartitionLog {
     bool is_suspect() const;
     void set_suspect(bool is_suspect);
 
-    // Assigns offsets and appends. Answers before anything is durable, and before small appends reach the page cache.
+    // Assigns offsets and appends. The write is only queued.
     AppendResult append_as_leader(const LeaderAppend& append);
     // Appends what the leader of an epoch sent, unchanged. Batches wholly below the log end are skipped; one that begins below it is
     // offset_out_of_range. A gap is fine: the leader's log may be compacted. The last batch may be cut short, as a leader does when
     // more waits than was asked for; it is left out, and so is everything from a batch of a later epoch on, which that leader cannot
-    // have written.
-    AppendResult append_as_follower(BytesView records, std::int32_t leader_epoch);
+    // have written. owner is as in LeaderAppend. The checksums in checked_bytes are known to be right.
+    AppendResult append_as_follower(BytesView records, std::int32_t leader_epoch,
+                                    const SharedBytes& owner = {}, std::size_t checked_bytes = 0);
+    // Whether appends should wait: the log directory has too many unwritten bytes, or the active
+    // segment is not loaded yet. An append is never refused for that.
+    bool is_backlogged() const;
+    // Calls then in a later turn when that may have changed, also if the log fails or is deleted.
+    void when_writable(runtime::Task then);
+    // Calls then in a later turn when the changes that are queued now have reached the files.
+    void after_queued(std::move_only_function<void(const Status&)> then);
+    Status drain();  // performs the queued changes now, and blocks
     // False after a truncation until the lower recovery point is on the disk: what follows may be appended only then. A crash would
     // begin its recovery behind records that were never synced. The owner is told of progress when it is true again.
     bool is_settled() const;

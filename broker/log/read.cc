@@ -191,7 +191,6 @@ Result<ReadResult> read_batches(LogState& state, const ReadRequest& request) {
         return nothing_at(request.offset);
     }
     Segment& segment = *start->segment->second;
-    TRY(segment.write_out());
     Stop stop = TRY(stop_at_bound(state, start->segment, bound));
     const bool is_limited = stop.position > start->position + request.max_bytes;
     if (is_limited) {
@@ -204,8 +203,10 @@ Result<ReadResult> read_batches(LogState& state, const ReadRequest& request) {
     if (stop.position <= start->position) {
         return nothing_at(request.offset);
     }
-    auto file = TRY(segment.file());
-    TRY(state.context.open_files.check_lendable(*file));
+    if (segment.log_file()->written_bytes() < stop.position) {
+        TRY(state.queue->drain());
+    }
+    auto file = TRY(segment.log_file()->open());
     ReadResult result{.file = std::move(file),
                       .position = start->position,
                       .size = static_cast<std::uint32_t>(stop.position - start->position),

@@ -11,6 +11,7 @@ namespace {
 // Loads the newest snapshot at or below an offset, and returns its offset. Damaged ones are
 // removed.
 Result<std::int64_t> load_newest_snapshot(LogState& state, std::int64_t offset) {
+    TRY(state.queue->drain());  // the snapshots may still be queued
     state.producers.clear();
     constexpr std::uint64_t kSnapshotBytesMax = 1U << 30;
     for (auto at = state.snapshots.upper_bound(offset); at != state.snapshots.begin();) {

@@ -14,33 +14,50 @@ namespace {
 // A search hops over bodies; a small window costs least there.
 constexpr std::size_t kSearchWindowBytes = 4096;
 constexpr std::int64_t kUnknownEnd = std::numeric_limits<std::int64_t>::max();
-constexpr std::string_view kAllSuffixes[] = {kLogSuffix, kOffsetIndexSuffix, kTimeIndexSuffix,
-                                             kTxnIndexSuffix};
-}  // namespace
 
-Segment::Segment(OpenFiles& open_files, std::string directory, std::int64_t base_offset,
-                 std::string suffix)
-    : x_open_files(open_files),
-      x_directory(std::move(directory)),
-      x_suffix(std::move(suffix)),
-      x_base_offset(base_offset),
-      x_offset_index(open_files, path(kOffsetIndexSuffix), base_offset),
-      x_time_index(open_files, path(kTimeIndexSuffix), base_offset),
-      x_txn_index(open_files, path(kTxnIndexSuffix)) {}
-
-std::string Segment::path(std::string_view suffix) const {
-    return runtime::join_path(x_directory, segment_file_name(x_base_offset, suffix) + x_suffix);
+std::size_t txn_entries_of(const SegmentFiles& files) {
+    return files.txn_index_bytes.value_or(0) / TxnIndex::kEntryBytes;
 }
 
-Result<std::shared_ptr<Segment>> Segment::create(OpenFiles& open_files, std::string directory,
-                                                 std::int64_t base_offset, std::int64_t now_millis,
-                                                 std::string suffix) {
-    std::shared_ptr<Segment> segment(
-        new Segment(open_files, std::move(directory), base_offset, std::move(suffix)));
+// Batches that follow each other in one buffer become one part.
+void add_part(std::vector<BytesView>& parts, BytesView part) {
+    if (!parts.empty() && parts.back().data() + parts.back().size() == part.data()) {
+        parts.back() = {parts.back().data(), parts.back().size() + part.size()};
+    } else if (!part.empty()) {
+        parts.push_back(part);
+    }
+}
+
+}  // namespace
+
+Segment::Segment(FileQueue& queue, std::int64_t base_offset, const SegmentFiles& files,
+                 std::string suffix)
+    : x_suffix(std::move(suffix)),
+      x_base_offset(base_offset),
+      x_log(queue.adopt(name(kLogSuffix), files.log_bytes)),
+      x_size(files.log_bytes),
+      x_offset_index(queue.adopt(name(kOffsetIndexSuffix), files.offset_index_bytes.value_or(0)),
+                     base_offset),
+      x_time_index(queue.adopt(name(kTimeIndexSuffix), files.time_index_bytes.value_or(0)),
+                   base_offset),
+      x_txn_index(queue.adopt(name(kTxnIndexSuffix), txn_entries_of(files) * TxnIndex::kEntryBytes),
+                  txn_entries_of(files)),
+      x_found(files),
+      x_modified_millis(files.modified_millis) {}
+
+std::string Segment::name(std::string_view kind) const {
+    return segment_file_name(x_base_offset, kind) + x_suffix;
+}
+
+std::string Segment::path(std::string_view suffix) const {
+    return runtime::join_path(x_log->queue().folder(), name(suffix));
+}
+
+Result<std::shared_ptr<Segment>> Segment::create(FileQueue& queue, std::int64_t base_offset,
+                                                 std::int64_t now_millis, std::string suffix) {
+    std::shared_ptr<Segment> segment(new Segment(queue, base_offset, {}, std::move(suffix)));
     // A leftover of a segment that was cut away at this offset is of no use any more.
-    open_files.forget(segment->path(kLogSuffix));
-    // Closed again: a partition that nobody writes to holds no descriptor.
-    TRY(open_files.files().open(segment->path(kLogSuffix), runtime::OpenMode::truncate));
+    TRY(segment->x_log->create());
     TRY(segment->reset_indexes());
     TRY(segment->x_txn_index.reset());
     segment->x_created_millis = now_millis;
@@ -48,84 +65,43 @@ Result<std::shared_ptr<Segment>> Segment::create(OpenFiles& open_files, std::str
     return segment;
 }
 
-std::shared_ptr<Segment> Segment::adopt(OpenFiles& open_files, std::string directory,
-                                        std::int64_t base_offset, const SegmentFiles& files,
-                                        std::string suffix) {
-    std::shared_ptr<Segment> segment(
-        new Segment(open_files, std::move(directory), base_offset, std::move(suffix)));
-    segment->x_size = files.log_bytes;
-    segment->x_modified_millis = files.modified_millis;
-    segment->x_found = files;
+std::shared_ptr<Segment> Segment::adopt(FileQueue& queue, std::int64_t base_offset,
+                                        const SegmentFiles& files, std::string suffix) {
+    std::shared_ptr<Segment> segment(new Segment(queue, base_offset, files, std::move(suffix)));
     segment->x_synced = true;
-    segment->x_txn_index.adopt(files.txn_index_bytes.value_or(0));
     return segment;
 }
 
 Result<std::shared_ptr<runtime::File>> Segment::file() const {
-    if (x_file) {
-        return x_file;
+    // A file that this process has created may exist only in the queue so far.
+    if (x_created_millis < 0 || x_log->written_bytes() > 0) {
+        TRY(x_log->check_exists());
     }
-    return x_open_files.open(path(kLogSuffix));
-}
-
-Result<bool> Segment::hold_file() {
-    if (!x_file) {
-        x_file = TRY(x_open_files.open_to_keep(path(kLogSuffix)));
-    }
-    return x_file != nullptr;
+    return x_log;
 }
 
 Status Segment::append(std::span<const BatchPieces> batches, std::int32_t index_interval_bytes,
-                       std::int64_t now_millis) {
+                       std::int64_t now_millis, const SharedBytes& owner, bool is_cached) {
     CHECK(x_indexes_ready, "a segment is appended to only after its indexes are loaded");
-    if (!x_file) {
-        x_file = TRY(x_open_files.files().open(path(kLogSuffix), runtime::OpenMode::read_write));
-    }
     std::uint64_t bytes = 0;
+    std::vector<BytesView> parts;
+    parts.reserve(2);
     for (const BatchPieces& batch : batches) {
         CHECK(batch.header.size == batch.first.size() + batch.rest.size());
         TRY(index_batch({batch.header, x_size + bytes}, index_interval_bytes));
         bytes += batch.header.size;
+        add_part(parts, batch.first);
+        add_part(parts, batch.rest);
     }
-    if (x_pending.size() + bytes <= kPendingBytesMax) {
-        for (const BatchPieces& batch : batches) {
-            x_pending.insert(x_pending.end(), batch.first.begin(), batch.first.end());
-            x_pending.insert(x_pending.end(), batch.rest.begin(), batch.rest.end());
-        }
-    } else {
-        std::vector<BytesView> pieces;
-        pieces.reserve(1 + batches.size() * 2);
-        pieces.emplace_back(x_pending);
-        for (const BatchPieces& batch : batches) {
-            pieces.push_back(batch.first);
-            pieces.push_back(batch.rest);
-        }
-        TRY(x_file->write_pieces_at(x_size - x_pending.size(), pieces));
-        x_pending.clear();
-    }
+    TRY(x_log->append(parts, owner, is_cached));
     x_size += bytes;
     x_modified_millis = now_millis;
     x_synced = false;
     return {};
 }
 
-Status Segment::write_out() {
-    if (x_pending.empty()) {
-        return {};
-    }
-    const auto log_file = TRY(file());
-    TRY(log_file->write_at(x_size - x_pending.size(), x_pending));
-    x_pending.clear();
-    if (x_pending.capacity() > kSearchWindowBytes * 4) {
-        x_pending.shrink_to_fit();  // an idle partition must not keep a busy one's buffer
-    }
-    return {};
-}
-
 Result<BatchCursor> Segment::cursor(std::uint64_t position, std::size_t window_bytes) {
-    TRY(write_out());
-    const auto log_file = TRY(file());
-    BatchCursor walk(log_file, position, x_size, window_bytes);
+    BatchCursor walk(TRY(file()), position, x_size, window_bytes);
     walk.report_to([this](const BatchFault& fault) { return note_damage(fault); });
     return walk;
 }
@@ -263,46 +239,30 @@ Result<std::int64_t> Segment::first_timestamp() {
             x_first_timestamp = header->max_timestamp;
         } else if (walk.fault()) {
             (void)note_damage(*walk.fault());  // appends must go on behind it
+            x_first_timestamp = -1;
         }
     }
     return x_first_timestamp.value_or(-1);
 }
 
-void Segment::set_directory(const std::string& directory) {
-    for (const std::string_view suffix : kAllSuffixes) {
-        x_open_files.forget(path(suffix));
-    }
-    x_directory = directory;
-    x_offset_index.file().set_path(path(kOffsetIndexSuffix));
-    x_time_index.file().set_path(path(kTimeIndexSuffix));
-    x_txn_index.set_path(path(kTxnIndexSuffix));
+std::array<std::pair<std::string_view, LogFile*>, 4> Segment::all_files() const {
+    return {{{kLogSuffix, x_log.get()},
+             {kOffsetIndexSuffix, x_offset_index.file().file().get()},
+             {kTimeIndexSuffix, x_time_index.file().file().get()},
+             {kTxnIndexSuffix, x_txn_index.file().get()}}};
 }
 
 Status Segment::change_suffix(const std::string& suffix) {
-    TRY(write_out());
-    for (const std::string_view kind : kAllSuffixes) {
-        const std::string from = path(kind);
-        x_open_files.forget(from);
-        const std::string to =
-            runtime::join_path(x_directory, segment_file_name(x_base_offset, kind) + suffix);
-        if (const Status renamed = x_open_files.files().rename(from, to);
-            !renamed && renamed.error().code != Errc::not_found) {
-            return renamed;
-        }
+    for (const auto& [kind, file] : all_files()) {
+        TRY(file->rename(segment_file_name(x_base_offset, kind) + suffix));
     }
     x_suffix = suffix;
-    set_directory(x_directory);
     return {};
 }
 
 Status Segment::remove_files() {
-    for (const std::string_view kind : kAllSuffixes) {
-        const std::string file_path = path(kind);
-        x_open_files.forget(file_path);
-        if (const Status removed = x_open_files.files().remove(file_path);
-            !removed && removed.error().code != Errc::not_found) {
-            return removed;
-        }
+    for (const auto& [kind, file] : all_files()) {
+        TRY(file->remove());
     }
     return {};
 }

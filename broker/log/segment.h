@@ -1,7 +1,8 @@
-// One segment: the .log file and its three indexes. The active segment keeps small appends in memory until write_out, so that
-// one system call takes what arrives in one turn of the loop.
+// One segment: the .log file and its three indexes. Changes go through the log's FileQueue. A copy
+// shares the files, and may be searched on another thread while the original is appended to.
 #pragma once
 
+#include <array>
 #include <memory>
 #include <optional>
 #include <string>
@@ -39,28 +40,23 @@ struct BatchSearch {
 // A batch to append: the header as it is to be on the disk, patched by the caller, and the rest.
 struct BatchPieces {
     BatchHeader header;
-    BytesView first;  // what was changed of it, or all
+    BytesView first;  // the bytes that were patched; may be empty
     BytesView rest;
 };
 
 class Segment {
  public:
-    static constexpr std::size_t kPendingBytesMax = 32 << 10;
-
     // Makes the files. suffix is "" or ".cleaned". Errors: already_exists, io_error, disk_full.
-    static Result<std::shared_ptr<Segment>> create(OpenFiles& open_files, std::string directory,
-                                                   std::int64_t base_offset,
+    static Result<std::shared_ptr<Segment>> create(FileQueue& queue, std::int64_t base_offset,
                                                    std::int64_t now_millis,
                                                    std::string suffix = "");
     // Takes over files that are there; opens none of them yet. suffix is "" or ".swap".
-    static std::shared_ptr<Segment> adopt(OpenFiles& open_files, std::string directory,
-                                          std::int64_t base_offset, const SegmentFiles& files,
-                                          std::string suffix = "");
+    static std::shared_ptr<Segment> adopt(FileQueue& queue, std::int64_t base_offset,
+                                          const SegmentFiles& files, std::string suffix = "");
 
     std::int64_t base_offset() const { return x_base_offset; }
     std::uint64_t size() const { return x_size; }
     std::int64_t modified_millis() const { return x_modified_millis; }
-    std::uint64_t pending_bytes() const { return x_pending.size(); }
     std::size_t offset_index_entries() const { return x_offset_index.file().count(); }
     std::size_t time_index_entries() const { return x_time_index.file().count(); }
     // Of the larger index, also when they are not loaded.
@@ -68,16 +64,24 @@ class Segment {
     TxnIndex& txn_index() { return x_txn_index; }
     const TxnIndex& txn_index() const { return x_txn_index; }
     std::string path(std::string_view suffix) const;
-    // The .log file. Errors: not_found, io_error.
+    const std::shared_ptr<LogFile>& log_file() const { return x_log; }
+    // The .log file, which is opened to see that it exists. Errors: not_found, io_error, busy.
     Result<std::shared_ptr<runtime::File>> file() const;
 
-    // Opens the .log file for the appends to come. False: no descriptor can be spared now. Errors: not_found, io_error.
-    Result<bool> hold_file();
-    // Batches in offset order. now_millis dates the file. Errors: io_error, disk_full; the segment must not be used then.
+    // Batches in offset order. now_millis dates the file. The last two arguments are those of
+    // LogFile::append. Errors: io_error, disk_full; the segment must not be used then.
     Status append(std::span<const BatchPieces> batches, std::int32_t index_interval_bytes,
-                  std::int64_t now_millis);
-    // Hands pending bytes to the page cache.
-    Status write_out();
+                  std::int64_t now_millis, const SharedBytes& owner = {}, bool is_cached = false);
+
+    // Whether the ends of the indexes are loaded, which append needs.
+    bool is_appendable() const { return x_indexes_ready; }
+    // Whether load_end has nothing left to do, or has failed.
+    bool is_end_loaded() const;
+    // Loads the ends of the indexes and the first timestamp, and changes no file. Blocks.
+    // Errors: malformed (the indexes need a rebuild), not_found, io_error, busy.
+    Status load_end();
+    // Takes over what load_end has found in a copy. Null means that it has failed.
+    void take_end(const Segment* copy);
 
     // The damage with the lowest position that was found since the file was opened.
     const std::optional<BatchFault>& damage() const { return x_damage; }
@@ -96,7 +100,7 @@ class Segment {
     // The first batch that ends behind the position `limit`, walking on from a batch that starts
     // at `from`; or the damage before it, which is recorded.
     Result<BatchSearch> search_position(std::uint64_t from, std::uint64_t limit);
-    // Walks the batches from a position on; pending bytes are written first. A fault that next()
+    // Walks the batches from a position on. A fault that next()
     // meets goes to note_damage, so the cursor must not outlive the segment.
     Result<BatchCursor> cursor(std::uint64_t position, std::size_t window_bytes = 64 << 10);
     // Where a search for a timestamp at or above may begin.
@@ -107,6 +111,8 @@ class Segment {
     const TimestampOffset& largest_timestamp() const { return x_largest; }
     // Of the first batch; -1 when there is none, or when it is damaged.
     Result<std::int64_t> first_timestamp();
+    // Never reads: -1 also when it is not loaded.
+    std::int64_t known_first_timestamp() const { return x_first_timestamp.value_or(-1); }
     // Where the batch of the last index entry starts; 0 without entries.
     Result<std::uint64_t> last_indexed_position() const;
     // When the segment was made by this process; -1 for one found on the disk.
@@ -127,18 +133,19 @@ class Segment {
     // Nothing was changed since a sync covered it with its indexes, or since it was found on the disk.
     bool synced() const { return x_synced; }
     void set_synced(bool synced) { x_synced = synced; }
-    // The files that a sync must cover. Errors: io_error.
-    Result<std::vector<std::shared_ptr<runtime::File>>> files_to_sync(bool with_indexes);
+    // The files that a sync must cover.
+    std::vector<std::shared_ptr<LogFile>> files_to_sync(bool with_indexes) const;
 
     // Renames every file by replacing the suffix behind its name, e.g. "" by ".deleted".
     Status change_suffix(const std::string& suffix);
     // Removes every file. Those that are gone already do not matter.
     Status remove_files();
-    void set_directory(const std::string& directory);
 
  private:
-    Segment(OpenFiles& open_files, std::string directory, std::int64_t base_offset,
+    Segment(FileQueue& queue, std::int64_t base_offset, const SegmentFiles& files,
             std::string suffix);
+    std::string name(std::string_view kind) const;
+    std::array<std::pair<std::string_view, LogFile*>, 4> all_files() const;
     Status rebuild_indexes(std::int32_t index_interval_bytes);
     Status load_index_ends();
     Result<bool> is_batch_of(const OffsetPosition& entry);
@@ -146,18 +153,16 @@ class Segment {
     Result<BatchSearch> search_from(const OffsetPosition& start, std::int64_t offset,
                                     std::int64_t end_offset);
 
-    OpenFiles& x_open_files;
-    std::string x_directory;
     std::string x_suffix;
     std::int64_t x_base_offset;
-    std::shared_ptr<runtime::File> x_file;  // held while appends go on
-    std::uint64_t x_size = 0;               // with pending bytes
-    Bytes x_pending;                        // the last bytes, at most kPendingBytesMax
+    std::shared_ptr<LogFile> x_log;
+    std::uint64_t x_size = 0;  // with the bytes that are queued
     OffsetIndex x_offset_index;
     TimeIndex x_time_index;
     TxnIndex x_txn_index;
     SegmentFiles x_found;  // as adopted
     bool x_indexes_ready = false;
+    bool x_has_end_failed = false;
     bool x_synced = false;
     std::uint64_t x_bytes_since_index = 0;
     TimestampOffset x_largest;

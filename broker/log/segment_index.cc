@@ -104,6 +104,38 @@ Status Segment::load_index_ends() {
     return {};
 }
 
+bool Segment::is_end_loaded() const {
+    return x_has_end_failed || (x_indexes_ready && (x_first_timestamp || x_size == 0));
+}
+
+Status Segment::load_end() {
+    if (!x_indexes_ready) {
+        TRY(load_index_ends());
+    }
+    TRY(first_timestamp());
+    return {};
+}
+
+// A segment is not appended to while its indexes are not loaded, so those of the copy are current.
+void Segment::take_end(const Segment* copy) {
+    x_has_end_failed = copy == nullptr;
+    if (copy == nullptr) {
+        return;
+    }
+    if (!std::exchange(x_indexes_ready, true)) {
+        x_offset_index = copy->x_offset_index;
+        x_time_index = copy->x_time_index;
+        x_bytes_since_index = copy->x_bytes_since_index;
+        x_largest = copy->x_largest;
+    }
+    if (!x_first_timestamp) {
+        x_first_timestamp = copy->x_first_timestamp;
+    }
+    if (!x_damage) {
+        x_damage = copy->x_damage;
+    }
+}
+
 Status Segment::ensure_indexes(std::int32_t index_interval_bytes) {
     const bool is_damaged = x_offset_index.file().is_damaged() || x_time_index.file().is_damaged();
     if (x_indexes_ready && !is_damaged) {
@@ -143,12 +175,10 @@ Status Segment::rebuild_indexes(std::int32_t index_interval_bytes) {
 
 Status Segment::truncate(std::uint64_t position, std::int64_t end_offset) {
     CHECK(x_indexes_ready);
-    TRY(write_out());
     TRY(x_offset_index.truncate_to(end_offset));
     TRY(x_time_index.truncate_to(end_offset));
     TRY(x_txn_index.truncate_to(end_offset));
-    const auto log_file = TRY(file());
-    TRY(log_file->truncate(position));
+    TRY(x_log->truncate(position));
     x_size = position;
     x_synced = false;
     x_found = {};
@@ -167,14 +197,13 @@ Status Segment::truncate(std::uint64_t position, std::int64_t end_offset) {
 }
 
 Status Segment::seal() {
-    TRY(write_out());
+    x_log->drop_cache();
     if (!x_indexes_ready) {
         return {};
     }
     TRY(x_time_index.append(x_largest));
     TRY(x_offset_index.file().write_tail());
     TRY(x_time_index.file().write_tail());
-    x_file.reset();
     return {};
 }
 
@@ -195,14 +224,13 @@ std::uint64_t Segment::index_bytes() const {
     return std::max(files.offset_index_bytes.value_or(0), files.time_index_bytes.value_or(0));
 }
 
-Result<std::vector<std::shared_ptr<runtime::File>>> Segment::files_to_sync(bool with_indexes) {
-    std::vector<std::shared_ptr<runtime::File>> files;
-    files.push_back(TRY(file()));
+std::vector<std::shared_ptr<LogFile>> Segment::files_to_sync(bool with_indexes) const {
+    std::vector<std::shared_ptr<LogFile>> files{x_log};
     if (with_indexes) {
-        files.push_back(TRY(x_open_files.open(path(kOffsetIndexSuffix))));
-        files.push_back(TRY(x_open_files.open(path(kTimeIndexSuffix))));
+        files.push_back(x_offset_index.file().file());
+        files.push_back(x_time_index.file().file());
         if (x_txn_index.count() > 0) {
-            files.push_back(TRY(x_open_files.open(path(kTxnIndexSuffix))));
+            files.push_back(x_txn_index.file());
         }
     }
     return files;

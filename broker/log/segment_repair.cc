@@ -12,7 +12,6 @@ namespace millrace::broker::log {
 namespace {
 
 constexpr std::size_t kPieceBytes = 1 << 20;
-constexpr std::size_t kRepairFilesMax = 8;
 // Other logs that sync on this disk wait for at most this much of the new segment.
 constexpr std::uint64_t kRepairSyncBytes = 8 << 20;
 
@@ -60,6 +59,7 @@ void SegmentRepair::start(LogState& log, RepairJob job) {
 SegmentRepair::SegmentRepair(LogState& log, SegmentMap::iterator damaged, RepairJob job)
     : x_log(log.self),
       x_disk(log.context.disk),
+      x_files(log.context.files),
       x_job(std::move(job)),
       x_directory(log.directory),
       x_config(log.config),
@@ -72,11 +72,16 @@ SegmentRepair::SegmentRepair(LogState& log, SegmentMap::iterator damaged, Repair
       x_damage_position(damaged->second->damage()->position),
       x_end(std::min(x_old.end_offset, x_pending_cut.value_or(x_old.end_offset))),
       x_next_offset(x_old.base_offset),
-      x_open_files(log.context.files, kRepairFilesMax) {}
+      x_output_queue(std::make_shared<FileQueue>(log.context.writer.open_files(), log.directory)) {}
 
 void SegmentRepair::run(Work work) {
     x_disk.submit(
-        x_job.lane, [self = shared_from_this(), work] { self->x_status = ((*self).*work)(); },
+        x_job.lane,
+        [self = shared_from_this(), work] {
+            const Status status = ((*self).*work)();
+            const Status written = self->x_output_queue->drain();
+            self->x_status = status ? written : status;
+        },
         [self = shared_from_this()] { self->go_on(); });
 }
 
@@ -117,9 +122,9 @@ Status SegmentRepair::install(LogState& log) {
     files.modified_millis = x_old.modified_millis;
     files.txn_index_bytes = segment->txn_index().count() * TxnIndex::kEntryBytes;
     const std::shared_ptr<Segment> output = std::exchange(x_output, nullptr);
+    TRY(log.queue->drain());
     TRY(output->change_suffix(""));
-    segment->set_directory(log.directory);  // closes the descriptors of the old files
-    segment = Segment::adopt(log.context.open_files, log.directory, x_old.base_offset, files);
+    segment = Segment::adopt(*log.queue, x_old.base_offset, files);
     log.positions.clear();
     log.flushing.folder_dirty = true;
     if (log.cleaned_to) {  // the other replica may have kept records that were removed here
@@ -147,13 +152,13 @@ void SegmentRepair::end(const Status& status) {
 }
 
 Status SegmentRepair::prepare() {
-    const std::uint64_t free = TRY(x_open_files.files().free_bytes(x_directory));
+    const std::uint64_t free = TRY(x_files.free_bytes(x_directory));
     if (free < x_old.size + x_old.size / 4) {  // appends go on meanwhile
         return fail(Errc::disk_full,
                     fmt::format("a new segment needs {} bytes, and {} are free", x_old.size, free));
     }
-    x_output = TRY(Segment::create(x_open_files, x_directory, x_old.base_offset,
-                                   x_old.modified_millis, std::string(kCleanedSuffix)));
+    x_output = TRY(Segment::create(*x_output_queue, x_old.base_offset, x_old.modified_millis,
+                                   std::string(kCleanedSuffix)));
     return {};
 }
 
@@ -240,13 +245,12 @@ Status SegmentRepair::write(const BatchHeader& header, BytesView batch) {
         return {};
     }
     x_unsynced_bytes = 0;
-    TRY(x_output->write_out());
-    return TRY(x_output->file())->sync_data();
+    return x_output->log_file()->sync_data();
 }
 
 Status SegmentRepair::complete() {
     TRY(x_output->seal());
-    for (const auto& file : TRY(x_output->files_to_sync(true))) {
+    for (const auto& file : x_output->files_to_sync(true)) {
         TRY(file->sync_data());
     }
     x_step = Step::install;

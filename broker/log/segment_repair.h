@@ -40,6 +40,7 @@ class SegmentRepair : public std::enable_shared_from_this<SegmentRepair> {
 
     const std::weak_ptr<LogState> x_log;
     runtime::DiskPool& x_disk;
+    runtime::FileSystem& x_files;
     const RepairJob x_job;
     const std::string x_directory;
     const LogConfig x_config;
@@ -59,7 +60,7 @@ class SegmentRepair : public std::enable_shared_from_this<SegmentRepair> {
     std::int64_t x_next_offset;
     Bytes x_fetched;
     bool x_has_fetched = false;
-    OpenFiles x_open_files;  // of the new segment, for one thread at a time
+    std::shared_ptr<FileQueue> x_output_queue;  // never started; for one thread at a time
     std::shared_ptr<Segment> x_output;
     std::uint64_t x_unsynced_bytes = 0;
     Step x_step = Step::copy_own;

@@ -11,28 +11,53 @@ namespace {
 constexpr int kPauseFactor = 20;
 constexpr int kAverageOver = 8;
 
-Status write_temporary(runtime::FileSystem& files, const SyncWork::Replacement& replacement) {
-    const auto file = TRY(files.open(replacement.path + ".tmp", runtime::OpenMode::truncate));
-    return file->write_at(0, as_bytes(replacement.text));
+Status write_temporary(runtime::FileSystem& files, const SyncWork& work) {
+    return work.queue->in_folder([&](const std::string& folder) -> Status {
+        const std::string path = runtime::join_path(folder, work.replacement->name);
+        const auto file = TRY(files.open(path + ".tmp", runtime::OpenMode::truncate));
+        return file->write_at(0, as_bytes(work.replacement->text));
+    });
+}
+
+Status rename_temporary(runtime::FileSystem& files, const SyncWork& work) {
+    return work.queue->in_folder([&](const std::string& folder) {
+        const std::string path = runtime::join_path(folder, work.replacement->name);
+        return files.rename(path + ".tmp", path);
+    });
+}
+
+Status sync_small_file(runtime::FileSystem& files, const std::string& path) {
+    return TRY(files.open(path, runtime::OpenMode::read_write))->sync_data();
 }
 
 }  // namespace
 
-Status SyncWork::run(runtime::FileSystem& file_system) const {
+// Operations that were queued after the sync was asked for may have to wait.
+Status SyncWork::write() const {
+    const Status drained = queue->drain();
+    const bool waits = !drained && drained.error().code == Errc::busy;
+    return waits && queue->progress().done >= last_operation ? Status{} : drained;
+}
+
+Status SyncWork::sync_each(runtime::FileSystem& file_system) const {
     if (replacement) {
-        TRY(file_system.replace_file(replacement->path, as_bytes(replacement->text)));
+        TRY(queue->in_folder([&](const std::string& folder) {
+            return file_system.replace_file(runtime::join_path(folder, replacement->name),
+                                            as_bytes(replacement->text));
+        }));
     }
     for (const auto& file : files) {
-        TRY(file->sync_data());
+        TRY(file->sync_written());
     }
-    for (const std::string& path : closed_files) {
-        const auto file = TRY(file_system.open(path, runtime::OpenMode::read_write));
-        TRY(file->sync_data());
-    }
-    for (const std::string& folder : folders) {
-        TRY(file_system.sync_directory(folder));
-    }
-    return {};
+    return queue->in_folder([&](const std::string& folder) -> Status {
+        for (const std::string& name : small_files) {
+            TRY(ignore_missing(sync_small_file(file_system, runtime::join_path(folder, name))));
+        }
+        if (syncs_folder) {
+            TRY(file_system.sync_directory(folder));
+        }
+        return syncs_parent ? file_system.sync_directory(runtime::parent_of(folder)) : Status{};
+    });
 }
 
 // Requests that go to the disk pool together. Only the pool touches it until it is done.
@@ -47,33 +72,42 @@ struct SyncQueue::Batch {
     runtime::DiskLane lane{};
     Instant begun{};
 
-    void run(runtime::FileSystem& files) {
+    // All writes come first, so that one commit of the file system's journal can cover them.
+    void run(runtime::Loop& loop, runtime::FileSystem& files) {
         if (!volume_status) {
             return;
+        }
+        for (auto& [request, status] : entries) {
+            status = request.work.write();
+            if (request.on_written) {
+                loop.post(std::move(request.on_written));
+            }
         }
         if (volume) {
             volume_status = run_by_volume(files);
             return;
         }
         for (auto& [request, status] : entries) {
-            if (!request.owner.expired()) {
-                status = request.work.run(files);
+            if (!request.owner.expired() && status) {
+                status = request.work.sync_each(files);
             }
         }
     }
 
     Status run_by_volume(runtime::FileSystem& files) {
         for (auto& [request, status] : entries) {
-            if (request.work.replacement && !request.owner.expired()) {
-                status = write_temporary(files, *request.work.replacement);
+            if (request.work.replacement && !request.owner.expired() && status) {
+                status = write_temporary(files, request.work);
+            }
+            for (const auto& file : request.work.files) {
+                file->note_sync();
             }
         }
         TRY(volume->sync());
         bool has_renamed = false;
         for (auto& [request, status] : entries) {
             if (request.work.replacement && !request.owner.expired() && status) {
-                const std::string& path = request.work.replacement->path;
-                status = files.rename(path + ".tmp", path);
+                status = rename_temporary(files, request.work);
                 has_renamed = true;
             }
         }
@@ -92,7 +126,14 @@ SyncQueue::SyncQueue(runtime::Loop& loop, runtime::FileSystem& files, runtime::D
 
 void SyncQueue::submit(Request request) {
     x_waiting.push_back(std::move(request));
-    pump();
+    if (!std::exchange(x_is_pump_scheduled, true)) {
+        x_loop.at_turn_end([weak = weak_from_this()] {
+            if (const auto alive = weak.lock()) {
+                alive->x_is_pump_scheduled = false;
+                alive->pump();
+            }
+        });
+    }
 }
 
 void SyncQueue::when_idle(runtime::Task then) {
@@ -144,7 +185,7 @@ void SyncQueue::start(std::size_t count, bool by_volume) {
     x_running += count;
     x_volume_is_syncing = by_volume;
     x_disk.submit(
-        batch->lane, [batch, files = &x_files] { batch->run(*files); },
+        batch->lane, [batch, loop = &x_loop, files = &x_files] { batch->run(*loop, *files); },
         [batch, weak = weak_from_this()] {
             if (const auto alive = weak.lock()) {
                 alive->finish(*batch);

@@ -7,8 +7,8 @@
 
 namespace millrace::broker::log {
 
-TimeIndex::TimeIndex(OpenFiles& open_files, std::string path, std::int64_t base_offset)
-    : x_file(open_files, std::move(path), kEntryBytes), x_base_offset(base_offset) {}
+TimeIndex::TimeIndex(std::shared_ptr<LogFile> file, std::int64_t base_offset)
+    : x_file(std::move(file), kEntryBytes), x_base_offset(base_offset) {}
 
 Status TimeIndex::adopt(std::uint64_t file_bytes) {
     TRY(x_file.adopt(file_bytes));

@@ -17,7 +17,7 @@ class TimeIndex {
  public:
     static constexpr std::size_t kEntryBytes = 12;
 
-    TimeIndex(OpenFiles& open_files, std::string path, std::int64_t base_offset);
+    TimeIndex(std::shared_ptr<LogFile> file, std::int64_t base_offset);
 
     // Errors: malformed when the entries cannot be those of this segment.
     Status adopt(std::uint64_t file_bytes);

@@ -26,14 +26,17 @@ void remove_later(LogState& state, const std::vector<std::shared_ptr<Segment>>& 
         if (!alive) {
             return;  // the folder is gone, or was closed: what is left goes at the next load
         }
-        alive->context.disk.submit(
-            alive->context.lane,
-            [files = &alive->context.files, paths] {
-                for (const std::string& path : paths) {
-                    (void)files->remove(path);  // absent indexes are fine
-                }
-            },
-            [] {});
+        // The files have these names only when the queue has renamed them.
+        alive->queue->after([context = alive->context, paths](const Status&) {
+            context.disk.submit(
+                context.lane,
+                [files = &context.files, paths] {
+                    for (const std::string& path : paths) {
+                        (void)files->remove(path);  // absent indexes are fine
+                    }
+                },
+                nullptr);
+        });
     });
 }
 
@@ -53,7 +56,9 @@ void save_recovery_point(LogState& state) {
 void after_cut(LogState& state, std::int64_t end_offset) {
     ++state.flushing.generation;
     state.positions.clear();
-    state.written_end = state.log_end;
+    state.flushing.marks.clear();
+    state.written_end = std::min(state.written_end, state.log_end);
+    state.readable_end = std::min(state.readable_end, state.log_end);
     if (state.cleaned_to) {
         state.cleaned_to = std::min(*state.cleaned_to, end_offset);
     }
@@ -158,8 +163,7 @@ Status truncate_log(LogState& state, std::int64_t end_offset) {
 Status restart_log_at(LogState& state, std::int64_t offset) {
     TRY(drop_segments(state, state.segments.begin(), state.segments.end()));
     TRY(remove_snapshots(state, [](std::int64_t) { return true; }));
-    auto segment =
-        TRY(Segment::create(state.context.open_files, state.directory, offset, state.now_millis()));
+    auto segment = TRY(Segment::create(*state.queue, offset, state.now_millis()));
     state.segments[offset] = std::move(segment);
     state.log_start = offset;
     state.log_end = offset;

@@ -21,23 +21,15 @@ void write_entry(wire::Writer& out, const AbortedEntry& entry) {
 
 }  // namespace
 
-Status TxnIndex::open_for_append() {
-    if (x_count == 0) {
-        TRY(x_open_files.files().open(x_path, runtime::OpenMode::create));
-    }
-    x_file = TRY(x_open_files.open(x_path));
-    return {};
+Status TxnIndex::create_if_empty() {
+    return x_count == 0 ? x_file->create() : Status{};
 }
 
 Status TxnIndex::append(const AbortedEntry& entry) {
     wire::Writer out;
     write_entry(out, entry);
-    const bool was_open = x_file != nullptr;
-    if (!was_open) {
-        TRY(open_for_append());
-    }
-    const auto file = was_open ? x_file : std::exchange(x_file, nullptr);
-    TRY(file->write_at(x_count * kEntryBytes, out.view()));
+    TRY(create_if_empty());
+    TRY(x_file->write_at(x_count * kEntryBytes, out.view()));
     ++x_count;
     return {};
 }
@@ -47,8 +39,7 @@ Status TxnIndex::replace(const std::vector<AbortedEntry>& entries) {
     for (const AbortedEntry& entry : entries) {
         write_entry(out, entry);
     }
-    x_open_files.forget(x_path);
-    TRY(x_open_files.files().replace_file(x_path, out.view()));
+    TRY(x_file->replace(out.view()));
     x_count = entries.size();
     return {};
 }
@@ -58,15 +49,14 @@ Result<std::vector<AbortedEntry>> TxnIndex::read(std::size_t position, std::size
     if (position >= x_count) {
         return entries;
     }
-    const auto file = TRY(x_open_files.open(x_path));
     Bytes bytes(std::min(count, x_count - position) * kEntryBytes);
-    bytes.resize(TRY(file->read_at(position * kEntryBytes, bytes)));
+    bytes.resize(TRY(x_file->read_at(position * kEntryBytes, bytes)));
     wire::Reader in(bytes);
     while (in.remaining() >= kEntryBytes) {
         const std::int16_t version = in.int16();
         if (version != 0) {
             return fail(Errc::malformed,
-                        fmt::format("{} has an entry of version {}", x_path, version));
+                        fmt::format("{} has an entry of version {}", path(), version));
         }
         AbortedEntry entry;
         entry.producer_id = in.int64();
@@ -95,9 +85,7 @@ Result<std::size_t> TxnIndex::position_of(std::int64_t offset) const {
 
 Status TxnIndex::reset() {
     x_count = 0;
-    x_open_files.forget(x_path);
-    const Status removed = x_open_files.files().remove(x_path);
-    return removed || removed.error().code == Errc::not_found ? Status{} : removed;
+    return x_file->remove();
 }
 
 Status TxnIndex::truncate_to(std::int64_t offset) {
@@ -106,9 +94,8 @@ Status TxnIndex::truncate_to(std::int64_t offset) {
         return reset();
     }
     if (keep < x_count) {
-        const auto file = TRY(x_open_files.open(x_path));
         x_count = keep;
-        TRY(file->truncate(x_count * kEntryBytes));
+        TRY(x_file->truncate(x_count * kEntryBytes));
     }
     return {};
 }

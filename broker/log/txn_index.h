@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "broker/log/open_files.h"
+#include "broker/log/log_file.h"
 
 namespace millrace::broker::log {
 
@@ -22,20 +22,17 @@ class TxnIndex {
  public:
     static constexpr std::size_t kEntryBytes = 34;
 
-    TxnIndex(OpenFiles& open_files, std::string path)
-        : x_open_files(open_files), x_path(std::move(path)) {}
+    // A torn last entry must be left out of the size of the file.
+    TxnIndex(std::shared_ptr<LogFile> file, std::size_t count)
+        : x_file(std::move(file)), x_count(count) {}
 
-    // Takes over a file of this size; a torn last entry is left out. 0: there is none.
-    void adopt(std::uint64_t file_bytes) { x_count = file_bytes / kEntryBytes; }
     std::size_t count() const { return x_count; }
 
-    // Opens the file, and creates it if need be. append needs no descriptor until close is called.
-    // Errors: io_error, disk_full, busy.
-    Status open_for_append();
-    void close() { x_file.reset(); }
-    // Replaces the file atomically and durably. Blocks. Errors: io_error, disk_full.
+    // Creates the file if the index has no entries. Errors: io_error, disk_full.
+    Status create_if_empty();
+    // Replaces the file atomically and durably. Errors: io_error, disk_full.
     Status replace(const std::vector<AbortedEntry>& entries);
-    // Goes to the page cache at once. Errors: io_error, disk_full.
+    // Errors: io_error, disk_full.
     Status append(const AbortedEntry& entry);
     // Errors: io_error, malformed for an unknown version.
     Result<std::vector<AbortedEntry>> all() const { return read(0, x_count); }
@@ -48,14 +45,12 @@ class TxnIndex {
     // Keeps the entries whose marker is below the offset.
     Status truncate_to(std::int64_t offset);
 
-    const std::string& path() const { return x_path; }
-    void set_path(std::string path) { x_path = std::move(path); }
+    std::string path() const { return x_file->path(); }
+    const std::shared_ptr<LogFile>& file() const { return x_file; }
 
  private:
-    OpenFiles& x_open_files;
-    std::string x_path;
-    std::size_t x_count = 0;
-    std::shared_ptr<runtime::File> x_file;  // between open_for_append and close
+    std::shared_ptr<LogFile> x_file;
+    std::size_t x_count;
 };
 
 }  // namespace millrace::broker::log

@@ -35,6 +35,7 @@ Result<bool> Partition::apply(const Leadership& leadership) {
     const bool is_new_epoch = leadership.leader_epoch > x_leadership.leader_epoch;
     const bool is_new_isr = leadership.partition_epoch > x_leadership.partition_epoch;
     x_leadership = leadership;
+    x_log.set_has_followers(leads() && leadership.replicas.size() > 1);
     if (!leads()) {
         // A sole replica keeps what it has appended, also while nobody leads for a moment.
         if (follows() || leadership.replicas.size() > 1) {
@@ -156,7 +157,8 @@ void Partition::check_followers() {
     }
 }
 
-log::AppendResult Partition::append_fetched(BytesView records, std::int64_t leader_high_watermark) {
+log::AppendResult Partition::append_fetched(BytesView records, std::int64_t leader_high_watermark,
+                                            const SharedBytes& owner, std::size_t checked_bytes) {
     log::AppendResult result;
     if (!records.empty()) {
         // Records can be deleted up to the middle of a batch, which the leader sends whole: a log without records begins with it.
@@ -167,7 +169,7 @@ log::AppendResult Partition::append_fetched(BytesView records, std::int64_t lead
             (void)x_log.truncate_fully_and_start_at(
                 first->base_offset);  // a failure is the append's
         }
-        result = x_log.append_as_follower(records, x_leadership.leader_epoch);
+        result = x_log.append_as_follower(records, x_leadership.leader_epoch, owner, checked_bytes);
         if (!result.ok()) {
             return result;
         }
@@ -209,8 +211,8 @@ void Partition::on_progress() {
     if (!x_leader.isr().empty()) {  // it leads, or has led alone and nobody has followed
         decide();
     }
-    if (*alive && x_told_end != x_log.written_end_offset()) {
-        x_told_end = x_log.written_end_offset();
+    if (*alive && x_told_end != x_log.readable_end_offset()) {
+        x_told_end = x_log.readable_end_offset();
         tell(x_watchers, News::log_end);
     }
     if (*alive && (std::exchange(x_told_stored, stored_end()) != stored_end() || is_stored())) {

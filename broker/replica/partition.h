@@ -107,7 +107,8 @@ class Partition {
     // Asks for that; News::stored tells when it is so.
     void store_soon();
     // What the leader sent, with its high watermark. The error is that of the append.
-    log::AppendResult append_fetched(BytesView records, std::int64_t leader_high_watermark);
+    log::AppendResult append_fetched(BytesView records, std::int64_t leader_high_watermark,
+                                     const SharedBytes& owner = {}, std::size_t checked_bytes = 0);
 
     // A new leader does not know at once how far its predecessor had come: its high watermark may be behind (KIP-207).
     bool knows_end() const { return x_leader.knows_end(); }

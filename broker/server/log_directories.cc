@@ -25,6 +25,7 @@ Status LogDirectories::open(const std::function<void(std::string)>& on_progress,
     for (const std::string& path : settings().log_directories) {
         log::LogDirectoryOptions options;
         options.path = path;
+        options.directories = settings().log_directories.size();
         options.config_of = x_hooks.config_of;
         options.is_assigned = x_hooks.is_assigned;
         options.retention_check_ms = settings().retention_check_ms;

@@ -3,7 +3,7 @@
 // Checksums are set right before the bytes are read, so that inputs get behind them.
 #include "broker/log/checkpoints.h"
 #include "broker/log/file_names.h"
-#include "broker/log/open_files.h"
+#include "broker/log/file_writer.h"
 #include "broker/log/partition_log.h"
 #include "broker/log/producer_state.h"
 #include "broker/log/sync_queue.h"
@@ -27,14 +27,15 @@ struct World {
     testing::ManualLoop loop;
     testing::ManualDiskPool disk{loop};
     std::shared_ptr<SyncQueue> syncs = std::make_shared<SyncQueue>(loop, files, disk, nullptr);
-    OpenFiles open_files{files, 64};
+    std::shared_ptr<FileWriter> writer =
+        std::make_shared<FileWriter>(loop, files, disk, FileWriter::Options{.open_files_max = 64});
     bool failed = false;
 
     Result<std::unique_ptr<PartitionLog>> open(const LoadHints& hints) {
         LogConfig config;
         config.segment_bytes = 4096;
         config.index_interval_bytes = 128;
-        return PartitionLog::open({loop, files, disk, runtime::DiskLane{0}, *syncs, open_files,
+        return PartitionLog::open({loop, files, disk, runtime::DiskLane{0}, *syncs, *writer,
                                    [this](const Error&) { failed = true; }},
                                   {"t", 0}, kFolder, config, hints);
     }
@@ -109,7 +110,7 @@ void check_log(World& world, std::unique_ptr<PartitionLog> log) {
     const std::int64_t end = log->log_end_offset();
     const std::int64_t start = log->log_start_offset();
     log.reset();
-    world.open_files.forget_folder(kFolder);
+    world.writer->open_files()->close_all();
     const auto again = world.open({true, end, start, end});
     CHECK(again && (*again)->log_end_offset() == end, "an orderly end loses nothing");
     (*again)->invariants();

@@ -204,7 +204,7 @@ TEST_CASE("A compacted log holds the last record of each key, and every offset c
         REQUIRE(count <= 1);
     }
     REQUIRE(log->close());
-    world.open_files.forget_folder("/logs/t-0");
+    world.writer->open_files()->close_all();
     auto again = world.open(compacted(), {.clean = true, .high_watermark = log->log_end_offset()});
     check(world, *again, model);
 }
@@ -263,7 +263,7 @@ TEST_CASE("A compaction may end at any step, and the log is whole") {
         if (loses_power) {
             world.files.crash();
         }
-        world.open_files.forget_folder("/logs/t-0");
+        world.writer->open_files()->close_all();
         auto log = world.open(compacted(),
                               {.recovery_point = last % 2 == 0 ? 0 : end, .high_watermark = end});
         REQUIRE(log->log_end_offset() == end);
@@ -423,10 +423,11 @@ TEST_CASE("A compaction needs little more room than its largest new segment") {
     };
     World world;
     SmallDisk files;
-    OpenFiles open_files(files, 64);
+    const auto writer = std::make_shared<FileWriter>(world.loop, files, world.disk,
+                                                     FileWriter::Options{.open_files_max = 64});
     const auto syncs = std::make_shared<SyncQueue>(world.loop, files, world.disk, nullptr);
-    const LogContext context{world.loop, files,      world.disk,  runtime::DiskLane{0},
-                             *syncs,     open_files, [](auto&) {}};
+    const LogContext context{world.loop, files,   world.disk,  runtime::DiskLane{0},
+                             *syncs,     *writer, [](auto&) {}};
     auto log = *PartitionLog::open(context, {"t", 0}, "/logs/t-0", compacted(), {});
     Random random(12);
     Model model;

@@ -57,15 +57,17 @@ struct Shortage : World {
 
 TEST_CASE("A file that a reader still holds is not opened a second time") {
     World world;
-    OpenFiles files(world.files, 1);
-    world.files.put("/a", {});
-    world.files.put("/b", {});
-    const auto held = GENERATE(false, true) ? *files.open("/a") : *files.open_to_keep("/a");
-    REQUIRE(files.open("/b"));
-    REQUIRE(*files.open("/a") == held);
-    REQUIRE(*files.open_to_keep("/a") == held);
-    files.forget("/a");
-    REQUIRE(*files.open("/a") != held);
+    world.files.put("/logs/a", {});
+    world.files.put("/logs/b", {});
+    const auto queue =
+        std::make_shared<FileQueue>(std::make_shared<OpenFiles>(world.files, 1), "/logs");
+    const auto first = queue->adopt("a", 0);
+    const auto second = queue->adopt("b", 0);
+    const auto held = *first->open();
+    REQUIRE(second->open());
+    REQUIRE(*first->open() == held);
+    REQUIRE(first->create());
+    REQUIRE(*first->open() != held);
 }
 
 TEST_CASE("Descriptors may run out at any step of a creation, an append, a roll or a sync") {
@@ -131,7 +133,7 @@ TEST_CASE("A truncation is settled only when its checkpoint has found a descript
             "0\n1\nt 0 1\n");
 }
 
-TEST_CASE("Retention and truncation do not begin without descriptors, and fail no directory") {
+TEST_CASE("Retention and truncation wait for descriptors, and fail no directory") {
     Shortage world;
     PartitionLog& log = **world.directory->create({"t", 0}, std::nullopt);
     for (int i = 0; i < 10; ++i) {
@@ -141,14 +143,15 @@ TEST_CASE("Retention and truncation do not begin without descriptors, and fail n
     world.settle();
     world.scarce.opens_left = 0;
     REQUIRE(log.truncate_to(2).error().code == Errc::busy);
-    REQUIRE(log.truncate_fully_and_start_at(20).error().code == Errc::busy);
-    REQUIRE(log.apply_retention().error().code == Errc::busy);
+    REQUIRE(log.apply_retention().value());
+    REQUIRE(log.truncate_fully_and_start_at(20));
     world.wait();
     REQUIRE(world.directory->online());
+    REQUIRE(world.scarce.exists("/logs/t-0/00000000000000000000.log"));
     world.scarce.opens_left.reset();
-    REQUIRE(read_all(world, log, 0).size() == 10 * make_batch().size());
-    REQUIRE(log.apply_retention().value());
-    REQUIRE(log.log_start_offset() == 10);
+    world.wait();
+    REQUIRE_FALSE(world.scarce.exists("/logs/t-0/00000000000000000000.log"));
+    REQUIRE(world.scarce.exists("/logs/t-0/00000000000000000020.log"));
 }
 
 TEST_CASE("A truncation waits when descriptors run out while it searches for its position") {

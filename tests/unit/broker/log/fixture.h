@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
+#include "broker/log/file_writer.h"
 #include "broker/log/log_directory.h"
-#include "broker/log/open_files.h"
 #include "broker/log/partition_log.h"
 #include "broker/log/sync_queue.h"
 #include "lib/kafka/record.h"
@@ -36,18 +36,16 @@ struct World {
     millrace::testing::ManualDiskPool disk{loop};
     NoNetwork network;
     runtime::Runtime runtime{loop, network, files, disk};
-    OpenFiles open_files{files, 64};
+    std::shared_ptr<FileWriter> writer =
+        std::make_shared<FileWriter>(loop, files, disk, FileWriter::Options{.open_files_max = 64});
     std::shared_ptr<SyncQueue> syncs = std::make_shared<SyncQueue>(loop, files, disk, nullptr);
     std::vector<std::string> failures;
 
     LogContext context() {
-        return {loop,
-                files,
-                disk,
-                runtime::DiskLane{0},
-                *syncs,
-                open_files,
-                [this](const Error& error) { failures.push_back(error.message); }};
+        return {
+            loop, files, disk, runtime::DiskLane{0}, *syncs, *writer, [this](const Error& error) {
+                failures.push_back(error.message);
+            }};
     }
     // A log in /logs/t-0. Fails the test when it does not open.
     std::unique_ptr<PartitionLog> open(const LogConfig& config = {}, const LoadHints& hints = {}) {
@@ -62,7 +60,7 @@ struct World {
     // As a power failure: what is open is of no use any more.
     void crash() {
         files.crash();
-        open_files.forget_folder("/logs/t-0");
+        writer->open_files()->close_all();
     }
 };
 

@@ -218,7 +218,7 @@ TEST_CASE("A reader that keeps up with the writer is spared the check", "[damage
 TEST_CASE("A segment file that is removed from an open log is damaged", "[damage]") {
     Replica replica;
     REQUIRE(replica.files.remove(Replica::path_of(20)));
-    replica.open_files.forget_folder("/logs/t-0");
+    replica.writer->open_files()->close_all();
     REQUIRE(replica.consume(0) == 20);
     REQUIRE(replica.log->offset_for_timestamp(1030, kEnd).error().code == Errc::malformed);
     REQUIRE(replica.consume(40) == kEnd);
@@ -230,8 +230,9 @@ TEST_CASE("A segment file that is removed from an open log is damaged", "[damage
 TEST_CASE("An offset index that is removed from an open log is built again", "[damage]") {
     Replica replica;
     REQUIRE(replica.files.remove(Replica::path_of(20, kOffsetIndexSuffix)));
-    replica.open_files.forget_folder("/logs/t-0");
+    replica.writer->open_files()->close_all();
     REQUIRE(replica.consume(25, 200) == kEnd);
+    replica.settle();
     REQUIRE(replica.files.read_file(Replica::path_of(20, kOffsetIndexSuffix), 1 << 20));
     REQUIRE(replica.log->damage().empty());
 }

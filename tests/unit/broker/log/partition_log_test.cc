@@ -191,12 +191,15 @@ TEST_CASE("A repeated batch is answered with its first offset and not written") 
 TEST_CASE("Appends of one turn reach the page cache with one write") {
     World world;
     auto log = world.open();
+    append(*log, make_batch());  // begins epoch 0, which has a file of its own
     world.settle();
     const auto before = world.files.calls().writes;
     for (int i = 0; i < 10; ++i) {
         append(*log, make_batch());
     }
     world.loop.run_until_idle();
+    REQUIRE(world.files.calls().writes == before);
+    world.settle();
     REQUIRE(world.files.calls().writes == before + 1);
 }
 
@@ -218,7 +221,7 @@ TEST_CASE("One sync covers all that waited while the sync before it ran") {
     store();
     store();
     world.loop.run_until_idle();
-    REQUIRE(seen == std::vector<std::pair<std::int64_t, std::int64_t>>{{2, 0}, {4, 0}});
+    REQUIRE(seen == std::vector<std::pair<std::int64_t, std::int64_t>>{{1, 0}, {1, 0}});
     REQUIRE(world.disk.run_one());
     world.loop.run_until_idle();
     REQUIRE(seen.back() == std::pair<std::int64_t, std::int64_t>{4, 2});

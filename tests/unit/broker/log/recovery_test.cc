@@ -51,7 +51,7 @@ const std::string kFirstLog = kFolder + "00000000000000000000.log";
 
 // As a loss of power may: the last batch of the first segment is gone. Returns where the second one begins.
 std::int64_t lose_end_of_first_segment(World& world) {
-    world.open_files.forget_folder("/logs/t-0");
+    world.writer->open_files()->close_all();
     Bytes bytes = world.files.contents(kFirstLog);
     const std::size_t batch = make_batch().size();
     const std::size_t batches = bytes.size() / batch;
@@ -87,7 +87,7 @@ TEST_CASE("An untouched folder ends at its snapshot only where the checkpoint sa
     auto log = world.open(
         small_segments(),
         {.clean = true, .recovery_point = checkpoint, .high_watermark = 30, .is_untouched = true});
-    REQUIRE(world.open_files.open_count() == (checkpoint == 30 ? 0 : 3));
+    REQUIRE(world.writer->open_files()->open_count() == (checkpoint == 30 ? 0 : 3));
     REQUIRE(log->active_producers().front().last_sequence == 29);
     REQUIRE(append(*log, make_batch()).first_offset == 30);
     REQUIRE(log->offset_of_max_timestamp().value().value().offset ==
@@ -122,6 +122,7 @@ TEST_CASE("Zeros behind the entries of an index are noticed though the marker sa
     auto log = world.open(small_segments(), {.clean = true, .recovery_point = 30});
     REQUIRE(log->read({7, 30, 10, true})->base_offset <= 7);
     log->set_high_watermark(30);
+    world.settle();
     REQUIRE(to_hex(world.files.contents(kFolder + "00000000000000000000.index")) ==
             to_hex(golden("idx.00000000000000000000.index")));
 }
@@ -315,10 +316,10 @@ TEST_CASE("What a process that died has written is on the disk before it is show
     {
         auto log = world.open(small_segments());
         fill(*log, 30);
-        world.loop.run_until_idle();
+        REQUIRE(log->drain());
         REQUIRE(log->recovery_point() == 0);
     }
-    world.open_files.forget_folder("/logs/t-0");
+    world.writer->open_files()->close_all();
     REQUIRE(world.open(small_segments())->log_end_offset() == 30);
     world.crash();
     REQUIRE(world.open(small_segments())->log_end_offset() == 30);
@@ -387,7 +388,7 @@ TEST_CASE("A follower of a compacted log is whole after a crash") {
         REQUIRE(log->segment_count() == 2);
         world.settle();
     }
-    world.open_files.forget_folder("/logs/t-0");
+    world.writer->open_files()->close_all();
     REQUIRE(world.open(config)->log_end_offset() == second + 10);
 }
 
@@ -506,7 +507,7 @@ TEST_CASE("After an orderly end a log remembers its newest time, whatever comes 
         world.settle();
         REQUIRE(log->close());
     }
-    world.open_files.forget_folder("/logs/t-0");
+    world.writer->open_files()->close_all();
     auto log = world.open({}, {.clean = true, .recovery_point = 1, .high_watermark = 1});
     REQUIRE(append(*log, make_batch({.timestamp = 5000})).ok());
     const auto found = log->offset_for_timestamp(8000, 2);

@@ -89,7 +89,7 @@ TEST_CASE("A failed sync of the volume counts for every log that waited") {
     world.whole.on_volume_sync = [] { return Status(fail(Errc::io_error, "broken")); };
     SECTION("for appends") {
         world.store(kLogs);
-        REQUIRE(world.count_synced_to(2) == SyncQueue::kLanes);
+        REQUIRE(world.count_synced_to(2) == 0);
         REQUIRE_FALSE(world.directory->online());
     }
     SECTION("for closing") {
