@@ -55,7 +55,8 @@ struct FrameNote {
     virtual ~FrameNote() = default;
 };
 // Examines the bytes after a frame's length on a network thread, so it must touch no state of the
-// stream's owner. It may return null.
+// stream's owner. It may return null. The note may point into the bytes, which are those that the
+// handler is shown.
 using FrameInspector = std::function<std::shared_ptr<const FrameNote>(BytesView)>;
 
 // What a stream has for a frame besides its bytes.
@@ -64,6 +65,7 @@ struct FrameOrigin {
     // returns a part of the frame that outlives on_bytes.
     SharedBytes buffer;
     std::shared_ptr<const FrameNote> note;  // null if the frame was not inspected
+    bool has_more = false;  // further frames have arrived, and are shown by later calls
 };
 
 // Destroying a stream closes it at once; no callback follows.

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cstring>
 #include <deque>
 
 #include "lib/base/check.h"
@@ -26,6 +27,8 @@ constexpr std::size_t kEncryptedMax = 4 * kEncryptedAhead;
 constexpr std::size_t kChunkBytes = 64 * 1024;
 // The stretch of a file from which the kernel sends. Producers, tools and readers of a trickle never get one, and pay nothing.
 constexpr std::uint64_t kKernelStretchMin = 16 * 1024;
+// The most plain text in one record of TLS.
+constexpr std::size_t kRecordPlainMax = 16 * 1024;
 // How long an alert may take to leave.
 constexpr Duration kAlertTime = 1s;
 
@@ -34,6 +37,7 @@ class PlainQueue {
  public:
     struct Piece {
         Bytes bytes;
+        SharedBytes shared;                   // instead of the bytes
         std::shared_ptr<runtime::File> file;  // instead of the bytes
         std::uint64_t offset = 0;
         std::uint64_t size = 0;  // from the offset on
@@ -46,15 +50,19 @@ class PlainQueue {
             x_pieces.push_back(std::move(piece));
         }
     }
-    // Moves the first bytes into a buffer of this thread, which holds them until the next call. Errors: io_error.
-    Result<BytesView> take_chunk() {
+    // Moves the first bytes into a buffer of this thread, which holds them until the next call.
+    // The result is empty while the first file is being loaded. Errors: io_error.
+    Result<BytesView> take_chunk(Instant now) {
         thread_local Bytes buffer(kChunkBytes);
         std::span<std::byte> room = buffer;
         while (!room.empty() && !x_pieces.empty()) {
             Piece& piece = x_pieces.front();
             const std::size_t count = std::min(room.size(), piece.size);
             if (!piece.file) {
-                std::memcpy(room.data(), piece.bytes.data() + piece.offset, count);
+                const BytesView bytes = piece.shared.empty() ? piece.bytes : piece.shared.view();
+                std::memcpy(room.data(), bytes.data() + piece.offset, count);
+            } else if (!piece.file->prepare_to_send(piece.offset, count, now)) {
+                break;
             } else if (TRY(piece.file->read_at(piece.offset, room.first(count))) != count) {
                 return fail(Errc::io_error, "a file ends before the part that is to be sent");
             }
@@ -73,6 +81,8 @@ class PlainQueue {
         for (Piece& piece : x_pieces) {
             if (piece.file) {
                 stream.write_file(std::move(piece.file), piece.offset, piece.size);
+            } else if (!piece.shared.empty()) {
+                stream.write_shared(piece.shared.slice(piece.offset, piece.size));
             } else {
                 piece.bytes.erase(piece.bytes.begin(),
                                   piece.bytes.begin() + static_cast<std::ptrdiff_t>(piece.offset));
@@ -96,7 +106,7 @@ class TlsStream final : public Stream, private runtime::HalfCloseHandler {
     TlsStream(const TlsStream&) = delete;
     TlsStream& operator=(const TlsStream&) = delete;
 
-    // Makes this a client's end. settled is called once, when the handshake is done or the stream has ended.
+    // Makes this a client's end. settled may be null. It is called once, when the handshake is done or the stream has ended.
     void connect(const Endpoint& server, std::move_only_function<void(const Status&)> settled);
     const Session* session() const { return x_session ? &*x_session : nullptr; }
 
@@ -109,6 +119,10 @@ class TlsStream final : public Stream, private runtime::HalfCloseHandler {
         const std::size_t size = bytes.size();
         enqueue({.bytes = std::move(bytes), .size = size});
     }
+    void write_shared(SharedBytes bytes) override {
+        const std::size_t size = bytes.size();
+        enqueue({.shared = std::move(bytes), .size = size});
+    }
     void write_file(std::shared_ptr<runtime::File> file, std::uint64_t offset,
                     std::uint64_t size) override {
         if (x_sender == Sender::engine && size >= kKernelStretchMin) {
@@ -120,6 +134,13 @@ class TlsStream final : public Stream, private runtime::HalfCloseHandler {
         return x_output.size() + (x_below ? x_below->queued_bytes() : 0);
     }
     bool write_queue_full() const override { return queued_bytes() > x_limits.output_bytes_high; }
+    void expect_frames(std::size_t /*frame_bytes_max*/) override {
+        x_has_frames = true;
+        set_limits(x_limits);
+    }
+    runtime::FrameOrigin origin_of(BytesView /*frame*/) override {
+        return {.buffer = x_input.shared()};
+    }
     void pause_reading() override {
         x_paused = true;
         update_reading();
@@ -168,7 +189,8 @@ class TlsStream final : public Stream, private runtime::HalfCloseHandler {
         return x_phase == Phase::open && x_handler != nullptr && !x_paused && !x_closing;
     }
     void update_reading();
-    // These three may end in a call of the handler, which may destroy the stream.
+    // These four may end in a call of the handler, which may destroy the stream.
+    void receive_and_deliver(BytesView bytes);
     void deliver();
     void send();
     void finish(const Status& why);
@@ -176,6 +198,7 @@ class TlsStream final : public Stream, private runtime::HalfCloseHandler {
     void enqueue(PlainQueue::Piece piece);
     void schedule_sending();
     Status encrypt_ahead();
+    void wait_for_file();
     void hand_over();
     void pass_output();
     // Closes the stream below behind what the engine has to say, and reports the outcome then.
@@ -200,12 +223,15 @@ class TlsStream final : public Stream, private runtime::HalfCloseHandler {
     Sender x_sender = Sender::engine;
     Status x_outcome;                                   // from draining on
     runtime::TimerId x_timer = runtime::TimerId::none;  // of the handshake, or of an alert
+    bool x_is_client = false;
+    bool x_has_frames = false;
     bool x_has_opened = false;
     bool x_paused = false;
     bool x_closing = false;
     bool x_input_ended = false;
     bool x_end_told = false;
     bool x_sending_scheduled = false;
+    bool x_waits_for_file = false;
     bool x_was_full = false;  // on_writable is owed
     runtime::Life x_life;
 };
@@ -232,6 +258,7 @@ TlsStream::TlsStream(runtime::Loop& loop, std::unique_ptr<Stream> below,
 void TlsStream::connect(const Endpoint& server,
                         std::move_only_function<void(const Status&)> settled) {
     x_settled = std::move(settled);
+    x_is_client = true;
     x_engine.emplace(*x_context, server);
     x_phase = Phase::handshake;
     on_bytes({});
@@ -239,6 +266,8 @@ void TlsStream::connect(const Endpoint& server,
 
 void TlsStream::set_limits(const runtime::StreamLimits& limits) {
     x_limits = limits;
+    // One step of on_bytes may go past a frame by its own bytes and by a record that began earlier.
+    x_input.expect_frames(x_has_frames ? limits.input_bytes_max : 0, 2 * kRecordPlainMax);
     if (x_below) {
         // At most half of the owner's limit: while on_writable is owed, one is due from below.
         x_below->set_limits(
@@ -257,16 +286,33 @@ std::size_t TlsStream::on_bytes(BytesView bytes) {
     } else if (!*passes) {
         x_below->pause_reading();
         return 0;
-    } else if (Status received = receive(bytes); !received) {
-        drain(std::move(received));
     } else {
+        receive_and_deliver(bytes);
+    }
+    return bytes.size();
+}
+
+// Frames are decrypted in steps, so that a large one lands in its own buffer and does not overrun it.
+void TlsStream::receive_and_deliver(BytesView bytes) {
+    for (bool goes_on = true; goes_on;) {
+        const bool has_steps = x_has_frames && is_reading();
+        const std::size_t step = std::max(x_input.missing(), kRecordPlainMax);
+        const BytesView part = bytes.first(has_steps ? std::min(step, bytes.size()) : bytes.size());
+        bytes = bytes.subspan(part.size());
+        if (Status received = receive(part); !received) {
+            drain(std::move(received));
+            return;
+        }
         pass_output();
         if (x_engine && x_engine->must_close()) {
             close();
         }
+        goes_on = false;
+        auto if_alive = x_life.guard(
+            [&] { goes_on = !bytes.empty() && x_phase < Phase::draining && !x_input_ended; });
         deliver();
+        if_alive();
     }
-    return bytes.size();
 }
 
 Result<bool> TlsStream::pass_gate(BytesView bytes) {
@@ -371,10 +417,11 @@ Status TlsStream::broken_handshake(std::string_view how) const {
     if (x_phase != Phase::handshake) {
         return {};
     }
-    return fail(Errc::connection_lost,
-                fmt::format("TLS handshake failed: {}; {}", how,
-                            x_settled ? "check that the port speaks TLS, and see the server's log"
-                                      : "the client may not trust this certificate; see its log"));
+    return fail(
+        Errc::connection_lost,
+        fmt::format("TLS handshake failed: {}; {}", how,
+                    x_is_client ? "check that the port speaks TLS, and see the server's log"
+                                : "the client may not trust this certificate; see its log"));
 }
 
 void TlsStream::on_closed(const Status& why) {
@@ -436,7 +483,11 @@ Status TlsStream::encrypt_ahead() {
         x_output.move_to(*x_below);
     }
     while (x_output.size() > 0 && !x_below->write_queue_full()) {
-        const BytesView chunk = TRY(x_output.take_chunk());
+        const BytesView chunk = TRY(x_output.take_chunk(x_loop.now()));
+        if (chunk.empty()) {
+            wait_for_file();
+            break;
+        }
         if (x_engine) {
             TRY(x_engine->encrypt(chunk));
             pass_output();
@@ -445,6 +496,15 @@ Status TlsStream::encrypt_ahead() {
         }
     }
     return {};
+}
+
+void TlsStream::wait_for_file() {
+    if (!std::exchange(x_waits_for_file, true)) {
+        x_loop.run_after(1ms, x_life.guard([this] {
+            x_waits_for_file = false;
+            send();
+        }));
+    }
 }
 
 void TlsStream::hand_over() {
@@ -513,6 +573,15 @@ std::unique_ptr<Stream> make_server_stream(runtime::Loop& loop, std::unique_ptr<
                                            ServerOptions options) {
     return std::make_unique<TlsStream>(loop, std::move(accepted), std::move(context),
                                        std::move(options));
+}
+
+std::unique_ptr<Stream> make_client_stream(runtime::Loop& loop, std::unique_ptr<Stream> connected,
+                                           std::shared_ptr<const Context> context,
+                                           const Endpoint& server, Duration timeout) {
+    auto stream = std::make_unique<TlsStream>(loop, std::move(connected), std::move(context),
+                                              ServerOptions{.handshake_timeout = timeout});
+    stream->connect(server, nullptr);
+    return stream;
 }
 
 void connect_stream(runtime::Loop& loop, std::unique_ptr<Stream> connected,

@@ -51,6 +51,14 @@ void connect_stream(runtime::Loop& loop, std::unique_ptr<runtime::Stream> connec
                     std::shared_ptr<const Context> context, const runtime::Endpoint& server,
                     Duration timeout, runtime::Network::ConnectCallback done);
 
+// Like connect_stream, but returns the client's end at once. What is written waits for the
+// handshake, and on_closed reports its failure.
+std::unique_ptr<runtime::Stream> make_client_stream(runtime::Loop& loop,
+                                                    std::unique_ptr<runtime::Stream> connected,
+                                                    std::shared_ptr<const Context> context,
+                                                    const runtime::Endpoint& server,
+                                                    Duration timeout);
+
 // The session of a stream made here. nullptr for any other stream, for a plain client of a unified port, and during the handshake.
 const Session* session_of(const runtime::Stream& stream);
 

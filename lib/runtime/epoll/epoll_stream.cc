@@ -17,6 +17,8 @@ namespace {
 
 // In-place room used at most for one read of a long frame, so that one stream cannot hold a turn for long.
 constexpr std::size_t kRoomPerRead = 256 * 1024;
+// How much of a large frame is received before it has its buffer, and therefore copied.
+constexpr std::size_t kFrameHead = 1024;
 
 }  // namespace
 
@@ -52,6 +54,16 @@ void EpollStream::set_handler(StreamHandler* handler) {
     if (x_readable) {
         schedule_reading();
     }
+}
+
+void EpollStream::set_limits(const StreamLimits& limits) {
+    x_limits = limits;
+    x_rest.expect_frames(x_has_frames ? limits.input_bytes_max : 0, kFrameHead);
+}
+
+void EpollStream::expect_frames(std::size_t /*frame_bytes_max*/) {
+    x_has_frames = true;
+    set_limits(x_limits);
 }
 
 void EpollStream::on_events(std::uint32_t events) {
@@ -97,7 +109,7 @@ void EpollStream::read_and_show() {
     BytesView bytes = x_rest.view();
     bool fresh = std::exchange(x_rest_unseen, false) && !bytes.empty();
     if (x_readable) {
-        if (const auto received = receive_behind_rest()) {
+        if (const auto received = x_rest.empty() ? receive_without_rest() : receive_behind_rest()) {
             bytes = *received;
             fresh = true;
         }
@@ -130,23 +142,34 @@ void EpollStream::end_input() {
     }
 }
 
+std::optional<BytesView> EpollStream::receive_without_rest() {
+    std::span<std::byte> room = x_loop.read_buffer();
+    room = x_had_large_frame ? room.first(kFrameHead) : room;
+    const ssize_t count = count_received(
+        retry_interrupted([&] { return ::recv(x_socket.get(), room.data(), room.size(), 0); }),
+        room.size());
+    if (count <= 0) {
+        return std::nullopt;
+    }
+    const BytesView bytes = room.first(static_cast<std::size_t>(count));
+    const bool is_large = x_rest.begins_large_frame(bytes);
+    if (std::exchange(x_had_large_frame, is_large) && is_large && x_readable) {
+        x_rest.append(bytes);
+        (void)receive_behind_rest();
+        return x_rest.view();
+    }
+    return bytes;
+}
+
 std::optional<BytesView> EpollStream::receive_behind_rest() {
     const std::span<std::byte> shared = x_loop.read_buffer();
-    if (x_rest.empty()) {
-        const ssize_t count =
-            count_received(retry_interrupted([&] {
-                               return ::recv(x_socket.get(), shared.data(), shared.size(), 0);
-                           }),
-                           shared.size());
-        if (count <= 0) {
-            return std::nullopt;
-        }
-        return BytesView(shared.data(), static_cast<std::size_t>(count));
-    }
+    const bool fills_frame = x_rest.missing() > 0;
+    x_had_large_frame = fills_frame;
     std::span<std::byte> room = x_rest.room();
     room = room.first(std::min(room.size(), kRoomPerRead));
     // What does not fit in place is copied behind the rest, so it is not asked for when the place is large.
-    const std::size_t elsewhere = room.size() >= kRoomPerRead / 4 ? 0 : shared.size();
+    const std::size_t elsewhere =
+        fills_frame || room.size() >= kRoomPerRead / 4 ? 0 : shared.size();
     std::array<iovec, 2> vector{{{room.data(), room.size()}, {shared.data(), elsewhere}}};
     const ssize_t received =
         count_received(retry_interrupted([&] { return ::readv(x_socket.get(), vector.data(), 2); }),
@@ -220,6 +243,13 @@ void EpollStream::write(Bytes bytes) {
     }
 }
 
+void EpollStream::write_shared(SharedBytes bytes) {
+    if (x_phase == Phase::open && !x_failure) {
+        x_output.add_shared(std::move(bytes));
+        note_written();
+    }
+}
+
 void EpollStream::write_file(std::shared_ptr<File> file, std::uint64_t offset, std::uint64_t size) {
     if (x_phase == Phase::open && !x_failure) {
         x_output.add_file(std::move(file), offset, size);
@@ -270,14 +300,19 @@ void EpollStream::on_flush() {
         return;
     }
     if (!x_blocked && !x_output.empty()) {
-        const Result<SendOutcome> outcome = x_output.send(x_socket.get());
+        const Result<SendOutcome> outcome = x_output.send(x_socket.get(), x_loop.now());
         if (!outcome) {
             finish(fail(outcome.error()));
             return;
         }
         x_blocked = *outcome == SendOutcome::blocked;
-        if (x_blocked && x_encrypts) {
+        if ((x_blocked && x_encrypts) || *outcome == SendOutcome::loading) {
             push_records(x_socket.get());
+        }
+        if (*outcome == SendOutcome::loading) {
+            x_flush_scheduled = true;
+            x_loop.run_after(1ms,
+                             [&loop = x_loop, watch = x_watch] { loop.flush_at_turn_end(watch); });
         }
         if (*outcome == SendOutcome::budget_spent) {
             // The next turn's end, not this one's: others come first.

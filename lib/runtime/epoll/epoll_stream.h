@@ -30,11 +30,14 @@ class EpollStream final : public Stream, public KernelTlsStream, private Watched
     Released release();
 
     void set_handler(StreamHandler* handler) override;
-    void set_limits(const StreamLimits& limits) override { x_limits = limits; }
+    void set_limits(const StreamLimits& limits) override;
     void write(Bytes bytes) override;
+    void write_shared(SharedBytes bytes) override;
     void write_file(std::shared_ptr<File> file, std::uint64_t offset, std::uint64_t size) override;
     std::size_t queued_bytes() const override { return x_output.size(); }
     bool write_queue_full() const override { return x_output.size() > x_limits.output_bytes_high; }
+    void expect_frames(std::size_t frame_bytes_max) override;
+    FrameOrigin origin_of(BytesView /*frame*/) override { return {.buffer = x_rest.shared()}; }
     void pause_reading() override;
     void resume_reading() override;
     void close() override;
@@ -58,6 +61,7 @@ class EpollStream final : public Stream, public KernelTlsStream, private Watched
     void read_and_show();
     // The rest and what came behind it, or nothing. Sets x_readable, x_end_seen and x_failure.
     std::optional<BytesView> receive_behind_rest();
+    std::optional<BytesView> receive_without_rest();
     ssize_t count_received(ssize_t count, std::size_t room);
     // False when the stream was destroyed or closed by the handler.
     bool show(BytesView bytes);
@@ -77,7 +81,9 @@ class EpollStream final : public Stream, public KernelTlsStream, private Watched
     OutputQueue x_output;
     Phase x_phase = Phase::open;
     bool x_paused = false;
-    bool x_readable = false;    // an event came, and the socket has not been read empty since
+    bool x_has_frames = false;
+    bool x_had_large_frame = false;  // the next frame is probably large, too
+    bool x_readable = false;         // an event came, and the socket has not been read empty since
     bool x_peer_ended = false;  // the peer will send no more; the end may stand behind unread bytes
     bool x_end_seen = false;    // the end has been read
     bool x_half_closed = false;  // the handler knows of the end, and may still write

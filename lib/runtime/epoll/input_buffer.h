@@ -1,29 +1,40 @@
-// Received bytes that were not consumed yet, as one stretch. Grows with what arrives, never to an announced length.
+// Received bytes that were not consumed yet, as one stretch. The buffer grows with what arrives.
+// Only a large frame gets its memory in advance, and only within a budget of the process.
 #pragma once
 
-#include <algorithm>
-#include <cstring>
+#include <cstddef>
 #include <memory>
 #include <span>
 
-#include "lib/base/bytes.h"
+#include "lib/base/shared_bytes.h"
 
 namespace millrace::runtime {
 
+// The size of the length that precedes each frame.
+inline constexpr std::size_t kLengthBytes = 4;
+
+// The bytes of the frame at the start, including its length; 0 if the length is incomplete.
+std::size_t frame_size(BytesView bytes);
+
 class InputBuffer {
  public:
+    // A smaller frame costs less to copy than to receive with system calls of its own.
+    static constexpr std::size_t kLargeFrame = std::size_t{48} * 1024;
+    // The memory that all buffers of the process may reserve for frames that have hardly begun.
+    static constexpr std::size_t kReservedBytesMax = std::size_t{32} << 20;
+
+    InputBuffer() = default;
+    ~InputBuffer() { end_reservation(); }
+    InputBuffer(const InputBuffer&) = delete;
+    InputBuffer& operator=(const InputBuffer&) = delete;
+
     bool empty() const { return x_begin == x_end; }
     std::size_t size() const { return x_end - x_begin; }
-    BytesView view() const { return {x_bytes.get() + x_begin, size()}; }
+    BytesView view() const { return {x_bytes + x_begin, size()}; }
 
-    // Room behind the bytes, for receiving in place; `commit` makes it part of them. The bytes are moved to the front when that costs
-    // less than the room it gives.
-    std::span<std::byte> room() {
-        if (x_begin > size()) {
-            move_to_front();
-        }
-        return {x_bytes.get() + x_end, x_capacity - x_end};
-    }
+    // Room behind the bytes, for receiving in place; `commit` makes it part of them. The bytes are
+    // moved to the front when that costs less than the room it gives.
+    std::span<std::byte> room();
     // Makes the room at least count bytes.
     void reserve(std::size_t count) {
         if (count > x_capacity - x_end) {
@@ -31,62 +42,40 @@ class InputBuffer {
         }
     }
     void commit(std::size_t count) { x_end += count; }
+    // New memory is made for at least `expected` bytes, which are likely to be held before long.
+    void append(BytesView bytes, std::size_t expected = 0);
+    void consume(std::size_t count);
 
-    // Memory that has to be made is for `expected` bytes at least: what is likely to be held before long.
-    void append(BytesView bytes, std::size_t expected = 0) {
-        if (bytes.empty()) {
-            return;
-        }
-        if (bytes.size() > x_capacity - x_end) {
-            make_room(bytes.size(), expected);
-        }
-        std::memcpy(x_bytes.get() + x_end, bytes.data(), bytes.size());
-        x_end += bytes.size();
+    // From now on, append and consume move the start of a large frame into a pooled buffer that
+    // holds the whole frame and `slack` more bytes. Frames above size_max get no such buffer.
+    void expect_frames(std::size_t size_max, std::size_t slack) {
+        x_frame_size_max = size_max;
+        x_slack = slack;
     }
-
-    void consume(std::size_t count) {
-        x_begin += count;
-        if (!empty()) {
-            return;
-        }
-        x_begin = 0;
-        x_end = 0;
-        if (x_capacity > kKeptWhenEmpty) {
-            x_bytes.reset();
-            x_capacity = 0;
-        }
-    }
+    bool begins_large_frame(BytesView bytes) const;
+    // How many bytes the frame in a pooled buffer still lacks; 0 if there is no such frame.
+    std::size_t missing() const;
+    // All bytes if they lie in a pooled buffer, and otherwise nothing.
+    SharedBytes shared() const { return x_frame.data() ? x_frame.share(0, x_end) : SharedBytes(); }
 
  private:
-    static constexpr std::size_t kKeptWhenEmpty = 4096;
+    void make_room(std::size_t count, std::size_t expected);
+    void move_to_front();
+    // Replaces the content with these bytes, if they begin a frame that gets a pooled buffer.
+    bool move_to_frame_buffer(BytesView bytes);
+    void end_reservation();
 
-    void make_room(std::size_t count, std::size_t expected) {
-        // Moved to the front when that frees half of the memory, otherwise moved to twice the memory.
-        if (x_begin >= x_capacity / 2 && size() + count <= x_capacity) {
-            move_to_front();
-            return;
-        }
-        const std::size_t capacity = std::max({2 * size(), size() + count, expected});
-        auto bytes = std::make_unique_for_overwrite<std::byte[]>(capacity);
-        if (!empty()) {
-            std::memcpy(bytes.get(), x_bytes.get() + x_begin, size());
-        }
-        x_bytes = std::move(bytes);
-        x_capacity = capacity;
-        x_end = size();
-        x_begin = 0;
-    }
-
-    void move_to_front() {
-        std::memmove(x_bytes.get(), x_bytes.get() + x_begin, size());
-        x_end = size();
-        x_begin = 0;
-    }
-
-    std::unique_ptr<std::byte[]> x_bytes;
+    // The memory is one of these two. Bytes in x_frame start at its front and are never moved or
+    // overwritten, because slices may refer to them.
+    std::unique_ptr<std::byte[]> x_plain;
+    SharedBuffer x_frame;
+    std::byte* x_bytes = nullptr;
     std::size_t x_capacity = 0;
     std::size_t x_begin = 0;
     std::size_t x_end = 0;
+    std::size_t x_frame_size_max = 0;
+    std::size_t x_slack = 0;
+    std::size_t x_reserved = 0;  // this buffer's part of kReservedBytesMax
 };
 
 }  // namespace millrace::runtime

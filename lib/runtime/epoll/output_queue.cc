@@ -3,6 +3,7 @@
 #include <sys/sendfile.h>
 #include <sys/socket.h>
 #include <sys/uio.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <array>
@@ -12,10 +13,14 @@
 namespace millrace::runtime {
 namespace {
 
-constexpr std::size_t kPiecesPerCall = 64;
+constexpr std::size_t kPiecesPerCall = 256;
 constexpr std::size_t kJoinedPieceMax = 1024;
 constexpr std::size_t kJoinedMax = 32 * 1024;
 constexpr std::size_t kBytesPerTurn = 1 << 20;
+// A shorter stretch of a file costs less to read than to send with a system call of its own.
+constexpr std::size_t kShortFilePiece = std::size_t{8} * 1024;
+// No more stretches are read when this much is ready to be sent.
+constexpr std::size_t kLoadedAhead = std::size_t{256} * 1024;
 // A file without a descriptor is read in pieces of this size.
 constexpr std::size_t kFilePiece = 64 * 1024;
 // The moved-over front of the vector is cut off beyond this many sent pieces.
@@ -27,21 +32,33 @@ bool is_full(int number) {
 
 }  // namespace
 
+bool OutputQueue::join(BytesView bytes) {
+    if (empty() || bytes.size() > kJoinedPieceMax) {
+        return false;
+    }
+    Piece& last = x_pieces.back();
+    if (last.bytes.empty() || last.bytes.size() + bytes.size() > kJoinedMax) {
+        return false;
+    }
+    last.bytes.insert(last.bytes.end(), bytes.begin(), bytes.end());
+    last.size += bytes.size();
+    return true;
+}
+
 void OutputQueue::add(Bytes bytes) {
-    if (bytes.empty()) {
-        return;
-    }
-    x_size += bytes.size();
-    if (!empty() && bytes.size() <= kJoinedPieceMax) {
-        Piece& last = x_pieces.back();
-        if (last.file == nullptr && last.bytes.size() + bytes.size() <= kJoinedMax) {
-            last.bytes.insert(last.bytes.end(), bytes.begin(), bytes.end());
-            last.size += bytes.size();
-            return;
-        }
-    }
     const std::size_t size = bytes.size();
-    x_pieces.push_back({std::move(bytes), nullptr, 0, size});
+    x_size += size;
+    if (size > 0 && !join(bytes)) {
+        x_pieces.push_back({std::move(bytes), nullptr, 0, size});
+    }
+}
+
+void OutputQueue::add_shared(SharedBytes bytes) {
+    const std::size_t size = bytes.size();
+    x_size += size;
+    if (size > 0 && !join(bytes.view())) {
+        x_pieces.push_back({.size = size, .shared = std::move(bytes)});
+    }
 }
 
 void OutputQueue::add_file(std::shared_ptr<File> file, std::uint64_t offset, std::uint64_t size) {
@@ -57,15 +74,22 @@ void OutputQueue::clear() {
     x_size = 0;
 }
 
-Result<SendOutcome> OutputQueue::send(int socket) {
+Result<SendOutcome> OutputQueue::send(int socket, Instant now) {
     std::size_t sent = 0;
     while (!empty()) {
         if (sent >= kBytesPerTurn) {
             return SendOutcome::budget_spent;
         }
+        if (const Piece& first = x_pieces[x_first];
+            first.file != nullptr &&
+            !first.file->prepare_to_send(first.offset,
+                                         std::min<std::uint64_t>(first.size, kBytesPerTurn), now)) {
+            return SendOutcome::loading;
+        }
         if (x_pieces[x_first].file != nullptr && x_pieces[x_first].file->descriptor() < 0) {
             TRY(load_file_piece());
         }
+        load_short_file_pieces(now);
         const bool is_file = x_pieces[x_first].file != nullptr;
         const std::size_t count = is_file ? TRY(send_file(socket)) : TRY(send_bytes(socket));
         if (count == 0) {
@@ -77,6 +101,31 @@ Result<SendOutcome> OutputQueue::send(int socket) {
     return SendOutcome::all_sent;
 }
 
+// The read waits for a disk exactly when sendfile would. A stretch that cannot be read is left to
+// sendfile, which reports the error after the bytes before it have been sent.
+void OutputQueue::load_short_file_pieces(Instant now) {
+    const std::size_t end = std::min(x_pieces.size(), x_first + kPiecesPerCall);
+    std::size_t ready = 0;
+    for (std::size_t i = x_first; i < end && ready < kLoadedAhead; ++i) {
+        Piece& piece = x_pieces[i];
+        ready += piece.size;
+        if (piece.file == nullptr) {
+            continue;
+        }
+        if (piece.size > kShortFilePiece || piece.file->descriptor() < 0 ||
+            !piece.file->prepare_to_send(piece.offset, piece.size, now)) {
+            return;
+        }
+        const SharedBuffer buffer(piece.size);
+        const ssize_t count = ::pread(piece.file->descriptor(), buffer.data(), piece.size,
+                                      static_cast<off_t>(piece.offset));
+        if (count != static_cast<ssize_t>(piece.size)) {
+            return;
+        }
+        piece = {.size = piece.size, .shared = buffer.share(0, piece.size)};
+    }
+}
+
 Result<std::size_t> OutputQueue::send_bytes(int socket) {
     std::array<iovec, kPiecesPerCall> vector;
     std::size_t used = 0;
@@ -86,7 +135,7 @@ Result<std::size_t> OutputQueue::send_bytes(int socket) {
         if (piece.file != nullptr) {
             break;
         }
-        vector[used++] = {piece.bytes.data() + piece.offset, piece.size};
+        vector[used++] = {const_cast<std::byte*>(piece.data()), piece.size};
     }
     msghdr message{};
     message.msg_iov = vector.data();

@@ -1,4 +1,4 @@
-// What waits to be sent on a socket: owned bytes and stretches of files, in order.
+// What waits to be sent on a socket: owned bytes, shared bytes and stretches of files, in order.
 #pragma once
 
 #include <cstdint>
@@ -7,6 +7,8 @@
 
 #include "lib/base/bytes.h"
 #include "lib/base/result.h"
+#include "lib/base/shared_bytes.h"
+#include "lib/base/time.h"
 #include "lib/runtime/file_system.h"
 
 namespace millrace::runtime {
@@ -15,12 +17,15 @@ enum class SendOutcome {
     all_sent,
     blocked,       // the socket takes no more; it reports when it does
     budget_spent,  // enough for one turn
+    loading,       // File::prepare_to_send asks to try again shortly
 };
 
 class OutputQueue {
  public:
-    // Short pieces are joined: one system call carries at most 64.
+    // Short pieces are joined, because one system call carries at most 256.
     void add(Bytes bytes);
+    void add_shared(SharedBytes bytes);
+    // A short stretch is read when it is due, so that it leaves in one call with its neighbours.
     void add_file(std::shared_ptr<File> file, std::uint64_t offset, std::uint64_t size);
 
     bool empty() const { return x_first == x_pieces.size(); }
@@ -30,7 +35,7 @@ class OutputQueue {
 
     // Sends until the socket is full or the budget of one turn is spent. Errors: connection_lost, io_error (also when a file
     // is shorter than its stretch).
-    Result<SendOutcome> send(int socket);
+    Result<SendOutcome> send(int socket, Instant now);
 
  private:
     struct Piece {
@@ -38,8 +43,16 @@ class OutputQueue {
         std::shared_ptr<File> file;  // null for bytes
         std::uint64_t offset = 0;    // of what is left, in bytes or in the file
         std::uint64_t size = 0;      // what is left
+        SharedBytes shared = {};     // instead of bytes
+
+        const std::byte* data() const {
+            return (shared.empty() ? bytes.data() : shared.data()) + offset;
+        }
     };
 
+    // Appends short bytes to the last piece if that has room.
+    bool join(BytesView bytes);
+    void load_short_file_pieces(Instant now);
     // Bytes sent; 0 when the socket is full.
     Result<std::size_t> send_bytes(int socket);
     Result<std::size_t> send_file(int socket);
