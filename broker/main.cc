@@ -303,17 +303,12 @@ int serve(runtime::PosixRuntime& posix, const Config& config,
           std::span<const ConfigSource> sources) {
     const runtime::Runtime& plain = posix.get();
     const server::Node* running = nullptr;  // set before the first connection
-    runtime::ThreadedNetworkOptions options;
-    options.threads = [&running, processors = runtime::available_processors()] {
+    const auto thread_count = [&running, processors = runtime::available_processors()] {
         return server::network_thread_count(running->settings().network_threads,
                                             running->config().is_set("num.network.threads"),
                                             processors);
     };
-    options.whole_frames = [limit = settings::fill(config).request_bytes_max](BytesView bytes) {
-        return server::whole_frames(bytes, limit);
-    };
-    const auto network =
-        runtime::make_threaded_network(plain.loop, plain.network, std::move(options));
+    const auto network = runtime::make_threaded_network(plain.loop, plain.network, thread_count);
     server::Node node({plain.loop, *network, plain.files, plain.disk}, config,
                       [&posix](int exit_code) { posix.stop(exit_code); });
     running = &node;

@@ -1,30 +1,40 @@
-// Work that would keep the loop too long, done on the threads that also serve the disks: records that have to be inflated or
-// compressed.
+// Runs work that would keep the loop too long on worker threads: records that have to be inflated
+// or compressed.
 #pragma once
 
-#include <memory>
-#include <vector>
+#include <array>
 
 #include "lib/runtime/disk_pool.h"
+#include "lib/runtime/life.h"
 
 namespace millrace::broker::api {
 
 class Offload {
  public:
     explicit Offload(runtime::DiskPool& pool);
-    ~Offload();
-    Offload(const Offload&) = delete;
-    Offload& operator=(const Offload&) = delete;
 
-    // Runs work on a thread, then `then` on the loop. Pieces may overtake each other. When this object is gone, `then` does not
-    // run any more. Each connection has one piece under way at most (Exchange::hold_requests).
+    // Runs work on a thread, then `then` on the loop. Pieces may overtake each other. When this
+    // object is gone, `then` does not run any more. Each connection has at most one piece of Produce
+    // and one piece of Fetch under way.
     void run(runtime::Task work, runtime::Task then);
+    // Returns a task that does nothing once this object, and with it the broker, is gone.
+    runtime::Task guard(runtime::Task task) const { return x_life.guard(std::move(task)); }
+
+    // How many more bytes the loop may inflate itself in the turn that began at `now`. A small batch
+    // takes less time than the way to a thread and back. The caller subtracts what it uses.
+    std::size_t& loop_budget(Instant now);
 
  private:
+    struct Lane {
+        runtime::DiskLane id{};
+        std::size_t pieces = 0;
+    };
+
     runtime::DiskPool& x_pool;
-    std::vector<runtime::DiskLane> x_lanes;
-    std::size_t x_next_lane = 0;
-    std::shared_ptr<bool> x_alive;
+    std::array<Lane, 4> x_lanes;  // few, because each may hold an inflated batch of 128 MiB
+    Instant x_budget_turn;
+    std::size_t x_loop_budget = 0;
+    runtime::Life x_life;
 };
 
 }  // namespace millrace::broker::api

@@ -16,6 +16,10 @@ using kafka::ErrorCode;
 namespace {
 
 constexpr std::size_t kRecordBytesMin = 7;
+// Setting up a codec takes about as long as inflating this much.
+constexpr std::size_t kCodecSetupBytes = 1024;
+// validate_quickly gives up on a batch that inflates to more, and does not try one above a quarter.
+constexpr std::size_t kQuickInflatedMax = std::size_t{64} * 1024;
 
 ValidBatch refuse_batch(ErrorCode error, std::string message) {
     ValidBatch refused;
@@ -171,6 +175,22 @@ ValidBatch check_records(const kafka::BatchView& batch, const TopicPartition& pa
     return valid;
 }
 
+bool suits_topic(const BatchScan& scan, const kafka::RecordRules& rules) {
+    return !(rules.key_required && scan.has_null_key) && scan.min_timestamp >= rules.earliest &&
+           scan.max_timestamp <= rules.latest;
+}
+
+std::optional<BatchScan> scan_small_batch(BytesView records, std::size_t& inflate_budget) {
+    if (records.size() > kQuickInflatedMax / 4) {
+        return std::nullopt;
+    }
+    const std::size_t granted = std::min(inflate_budget, kQuickInflatedMax);
+    std::size_t left = granted;
+    const std::optional<BatchScan> scan = scan_batch(records, left);
+    inflate_budget -= granted - left;
+    return scan;
+}
+
 }  // namespace
 
 ValidBatch validate_batch(BytesView records, const TopicPartition& partition,
@@ -195,10 +215,55 @@ ValidBatch validate_batch(BytesView records, const TopicPartition& partition,
     return check_records(*batch, partition, config, rules_of(*header, config, now_millis));
 }
 
-bool is_slow_to_validate(BytesView records, const LogConfig& config) {
-    const auto header = parse_batch_header(records);
-    return header && (header->compressed() ||
-                      config.compression.value_or(kafka::Codec::none) != kafka::Codec::none);
+std::optional<BatchScan> scan_batch(BytesView records, std::size_t& inflate_budget) {
+    const auto batch = kafka::BatchView::parse(records);
+    const bool is_compressed = batch && batch->codec() != kafka::Codec::none;
+    if (!batch || (is_compressed && inflate_budget <= kCodecSetupBytes) ||
+        !batch->checksum_holds()) {
+        return std::nullopt;
+    }
+    Bytes inflated;
+    if (is_compressed) {
+        inflate_budget -= kCodecSetupBytes;
+        Result<Bytes> out = kafka::decompress(batch->codec(), batch->records(), inflate_budget);
+        inflate_budget -= out ? out->size() : inflate_budget;
+        if (!out) {
+            return std::nullopt;
+        }
+        inflated = std::move(*out);
+    }
+    const kafka::RecordScan scan =
+        kafka::scan_records(is_compressed ? inflated : batch->records(), batch->record_count(),
+                            {.base_timestamp = batch->base_timestamp()});
+    if (!scan.damage.empty() || !scan.is_numbered) {
+        return std::nullopt;
+    }
+    return BatchScan{batch->bytes(), scan.min_timestamp, scan.max_timestamp, scan.has_null_key};
+}
+
+std::optional<ValidBatch> validate_quickly(BytesView records, const TopicPartition& partition,
+                                           const LogConfig& config, std::int64_t now_millis,
+                                           const BatchScan* scan, std::size_t& inflate_budget) {
+    const auto batch = kafka::BatchView::parse(records);
+    if (!batch || config.compression.value_or(batch->codec()) != batch->codec()) {
+        return std::nullopt;
+    }
+    const bool is_compressed = batch->codec() != kafka::Codec::none;
+    std::optional<BatchScan> own_scan;
+    if (scan == nullptr && is_compressed) {
+        own_scan = scan_small_batch(records, inflate_budget);
+        scan = own_scan ? &*own_scan : nullptr;
+    }
+    const auto header = scan != nullptr ? parse_batch_header(records) : std::nullopt;
+    if (header && header->size == records.size() &&
+        check_header(*header, config).error == ErrorCode::none &&
+        suits_topic(*scan, rules_of(*header, config, now_millis))) {
+        return ValidBatch{.bytes = records, .max_timestamp = scan->max_timestamp};
+    }
+    if (is_compressed) {
+        return std::nullopt;
+    }
+    return validate_batch(records, partition, config, now_millis);
 }
 
 }  // namespace millrace::broker::log

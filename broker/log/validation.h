@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -36,7 +37,24 @@ struct ValidBatch {
 ValidBatch validate_batch(BytesView records, const TopicPartition& partition,
                           const LogConfig& config, std::int64_t now_millis);
 
-// Whether that takes longer than a look at the records: they have to be inflated or compressed.
-bool is_slow_to_validate(BytesView records, const LogConfig& config);
+// What is known of a flawless batch without its topic's settings. Its checksum is correct, and its
+// records are well formed and numbered from 0.
+struct BatchScan {
+    BytesView bytes;
+    std::int64_t min_timestamp = 0;  // as in kafka::RecordScan
+    std::int64_t max_timestamp = -1;
+    bool has_null_key = false;
+};
+
+// Reads every byte of the batch at the start of `records`. Returns nothing if the batch has a flaw,
+// or if it inflates to more than the budget. The work of inflating is subtracted from the budget.
+std::optional<BatchScan> scan_batch(BytesView records, std::size_t& inflate_budget);
+
+// Returns the result of validate_batch if that needs no compressing, and no inflating beyond a
+// small batch within the budget. Otherwise it returns nothing, as it does for messages of magic 0
+// and 1. With a scan of these bytes, a batch that suits its topic is accepted by its header alone.
+std::optional<ValidBatch> validate_quickly(BytesView records, const TopicPartition& partition,
+                                           const LogConfig& config, std::int64_t now_millis,
+                                           const BatchScan* scan, std::size_t& inflate_budget);
 
 }  // namespace millrace::broker::log

@@ -6,6 +6,8 @@
 #include <array>
 #include <limits>
 
+#include "broker/api/produce_queue.h"
+#include "broker/api/produce_scan.h"
 #include "broker/network/authenticator.h"
 #include "lib/base/check.h"
 #include "lib/base/ip_address.h"
@@ -120,6 +122,10 @@ Connection::Connection(api::Services& services, std::unique_ptr<runtime::Stream>
     }
     ++x_counters.opened;
     limit_input();
+    x_stream->expect_frames(std::max(frame_bytes_max(), options.request_bytes_max));
+    if (x_authenticator == nullptr) {
+        x_stream->inspect_frames(api::scan_produce_frame);
+    }
     x_stream->set_handler(this);
 }
 
@@ -148,6 +154,7 @@ Connection::~Connection() {
 std::size_t Connection::on_bytes(BytesView bytes) {
     x_last_active = x_services.loop.now();
     std::size_t consumed = 0;
+    bool stream_has_more = false;
     while (takes_requests()) {
         const BytesView rest = bytes.subspan(consumed);
         wire::Reader reader(rest);
@@ -167,17 +174,43 @@ std::size_t Connection::on_bytes(BytesView bytes) {
         if (reader.remaining() < size) {
             break;
         }
+        const BytesView frame = rest.subspan(kafka::kFrameLengthSize, size);
+        x_awaits_produce_queue = follows_queued_produce(frame);
+        if (x_awaits_produce_queue) {
+            break;
+        }
         consumed += kafka::kFrameLengthSize + size;
         x_counters.bytes_in += kafka::kFrameLengthSize + size;
-        handle_frame(rest.subspan(kafka::kFrameLengthSize, size));
+        runtime::FrameOrigin origin = x_stream->origin_of(frame);
+        stream_has_more = origin.has_more;
+        handle_frame(frame, std::move(origin));
     }
-    const bool is_queued = consumed < bytes.size() && !x_ended && !takes_requests();
-    x_queued_since = is_queued ? std::optional(x_last_active) : std::nullopt;
+    if ((consumed < bytes.size() || stream_has_more) && !x_ended && !takes_requests()) {
+        x_queued_since = x_last_active;
+    } else if (!stream_has_more || x_ended) {
+        x_queued_since.reset();
+    }
     update_reading();
     return x_ended ? bytes.size() : consumed;
 }
 
-void Connection::handle_frame(BytesView frame) {
+bool Connection::follows_queued_produce(BytesView frame) const {
+    return x_produce_queue != nullptr && !x_produce_queue->empty() &&
+           wire::Reader(frame).int16() != kafka::ProduceRequest::kApiKey;
+}
+
+std::shared_ptr<api::ProduceQueue> Connection::produce_queue() {
+    if (x_produce_queue == nullptr) {
+        x_produce_queue = std::make_shared<api::ProduceQueue>(x_services, [this, alive = x_alive] {
+            if (*alive) {
+                update_reading();
+            }
+        });
+    }
+    return x_produce_queue;
+}
+
+void Connection::handle_frame(BytesView frame, runtime::FrameOrigin origin) {
     ++x_counters.requests;
     if (x_authenticator != nullptr && handle_login(frame)) {
         return;
@@ -200,7 +233,14 @@ void Connection::handle_frame(BytesView frame) {
     slot->request_bytes = frame.size();
     slot->queued = x_last_active - x_queued_since.value_or(x_last_active);
     x_slots.push_back(slot);
+    if (slot->header.key == kafka::ApiKey::produce) {
+        slot->origin = std::move(origin);
+        slot->produce_queue = produce_queue();
+    }
     api::dispatch(x_services, slot, request->body);
+    // A request that waits for its acknowledgement must not keep its bytes in memory.
+    slot->origin = {};
+    slot->produce_queue = nullptr;
     // Before the answer too: requests that are already on their way would pass the quota.
     mute(slot->throttle);
 }
@@ -216,6 +256,7 @@ bool Connection::handle_login(BytesView frame) {
     if (!was_known && x_authenticator->identity() != nullptr) {
         x_services.loop.cancel(std::exchange(x_login_timer, runtime::TimerId::none));
         x_login_buffer.reset();
+        x_stream->inspect_frames(api::scan_produce_frame);
     }
     if (!was_known) {
         limit_input();
@@ -385,6 +426,10 @@ void Connection::hold_requests(bool hold) {
 }
 
 bool Connection::takes_requests() const {
+    if (x_produce_queue != nullptr && !x_produce_queue->empty() &&
+        (x_awaits_produce_queue || x_produce_queue->is_full())) {
+        return false;
+    }
     return !x_ended && x_holds == 0 && x_unmute == runtime::TimerId::none &&
            x_slots.size() < x_options.requests_max && !x_stream->write_queue_full();
 }

@@ -68,7 +68,10 @@ class Connection : public runtime::HalfCloseHandler {
  private:
     class Slot;
 
-    void handle_frame(BytesView frame);
+    void handle_frame(BytesView frame, runtime::FrameOrigin origin);
+    // Whether the request must wait until the Produce requests before it have been appended.
+    bool follows_queued_produce(BytesView frame) const;
+    std::shared_ptr<api::ProduceQueue> produce_queue();
     // False if the frame is an ordinary request of a client that may make it.
     bool handle_login(BytesView frame);
     void fail_login(const Error& why, std::optional<wire::Writer> answer);
@@ -95,7 +98,9 @@ class Connection : public runtime::HalfCloseHandler {
     std::unique_ptr<LoginBuffer> x_login_buffer;     // null without SASL, and after the login
     // The end of the time for a login, or of the pause after one that has failed.
     runtime::TimerId x_login_timer = runtime::TimerId::none;
-    std::deque<std::shared_ptr<Slot>> x_slots;  // in the order of the requests
+    std::deque<std::shared_ptr<Slot>> x_slots;           // in the order of the requests
+    std::shared_ptr<api::ProduceQueue> x_produce_queue;  // null before the first Produce request
+    bool x_awaits_produce_queue = false;  // the next request waits until that queue is empty
     Instant x_last_active;
     std::optional<Instant> x_queued_since;
     bool x_paused = false;

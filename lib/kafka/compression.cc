@@ -18,7 +18,10 @@ namespace millrace::kafka {
 
 namespace {
 
-constexpr std::size_t kOutputStart = 16 * 1024;
+// The first room for inflated bytes is this many times the input, within the two limits.
+constexpr std::size_t kUsualInflation = 4;
+constexpr std::size_t kOutputStartMin = 1024;
+constexpr std::size_t kOutputStartMax = 1 << 20;
 constexpr int kGzipWindow = 15 + 16;  // largest window, gzip header
 
 // The frame around snappy blocks that snappy-java made and every Kafka client kept:
@@ -30,7 +33,9 @@ constexpr std::size_t kXerialBlockSize = 32 * 1024;
 // Room for bytes that come out of a codec, doubled as it fills, up to a limit.
 class Output {
  public:
-    explicit Output(std::size_t bytes_max) : x_bytes_max(bytes_max) {}
+    explicit Output(std::size_t bytes_max, std::size_t input_bytes = 0)
+        : x_bytes_max(bytes_max),
+          x_start(std::clamp(kUsualInflation * input_bytes, kOutputStartMin, kOutputStartMax)) {}
 
     // Where the codec may write next; false when the limit is reached and no byte is free.
     bool make_room() {
@@ -40,7 +45,7 @@ class Output {
         if (x_bytes.size() >= x_bytes_max) {
             return false;
         }
-        x_bytes.resize(std::min(x_bytes_max, std::max(kOutputStart, x_bytes.size() * 2)));
+        x_bytes.resize(std::min(x_bytes_max, std::max(x_start, x_bytes.size() * 2)));
         return true;
     }
     std::byte* free_start() { return x_bytes.data() + x_used; }
@@ -57,6 +62,7 @@ class Output {
 
  private:
     std::size_t x_bytes_max;
+    std::size_t x_start;
     Bytes x_bytes;
     std::size_t x_used = 0;
 };
@@ -90,7 +96,7 @@ struct InflateEnd {
 };
 
 Result<Bytes> gunzip(BytesView bytes, std::size_t output_bytes_max) {
-    Output out(output_bytes_max);
+    Output out(output_bytes_max, bytes.size());
     z_stream stream{};
     CHECK(inflateInit2(&stream, kGzipWindow) == Z_OK);
     const std::unique_ptr<z_stream, InflateEnd> closer(&stream);
@@ -210,7 +216,7 @@ Result<Bytes> unlz4(BytesView bytes, std::size_t output_bytes_max) {
     LZ4F_dctx* raw = nullptr;
     CHECK(LZ4F_isError(LZ4F_createDecompressionContext(&raw, LZ4F_VERSION)) == 0);
     const std::unique_ptr<LZ4F_dctx, Lz4Free> context(raw);
-    Output out(output_bytes_max);
+    Output out(output_bytes_max, bytes.size());
     std::size_t wanted = 1;  // what the library expects next; 0 at the end of a frame
     while (!bytes.empty() || wanted != 0) {
         const bool room = out.make_room();
@@ -250,7 +256,7 @@ struct ZstdFree {
 Result<Bytes> unzstd(BytesView bytes, std::size_t output_bytes_max) {
     const std::unique_ptr<ZSTD_DStream, ZstdFree> stream(ZSTD_createDStream());
     CHECK(stream != nullptr, "out of memory");
-    Output out(output_bytes_max);
+    Output out(output_bytes_max, bytes.size());
     ZSTD_inBuffer in{bytes.data(), bytes.size(), 0};
     std::size_t wanted = 1;
     while (in.pos < in.size || wanted != 0) {

@@ -143,6 +143,10 @@ RecordScan scan_records(BytesView records, std::int32_t count, const RecordRules
             return scan;
         }
         scan.max_timestamp = std::max(scan.max_timestamp, timestamp);
+        if (timestamp != -1) {
+            scan.min_timestamp = std::min(scan.min_timestamp, timestamp);
+        }
+        scan.has_null_key |= key_size < 0;
         const bool key_is_missing = rules.key_required && key_size < 0;
         const bool is_untimely =
             timestamp != -1 && (timestamp < rules.earliest || timestamp > rules.latest);

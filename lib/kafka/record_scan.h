@@ -32,8 +32,11 @@ struct RecordScan {
 
     std::string_view damage;          // why the batch is refused; empty if it is well formed
     std::int64_t max_timestamp = -1;  // ms; -1: no record has a time
-    bool is_numbered = true;          // the offset deltas are 0, 1, 2 …
-    std::vector<BrokenRule> broken;   // the first kBrokenMax, by index
+    // The least time in ms, among the records that have one.
+    std::int64_t min_timestamp = std::numeric_limits<std::int64_t>::max();
+    bool has_null_key = false;
+    bool is_numbered = true;         // the offset deltas are 0, 1, 2 …
+    std::vector<BrokenRule> broken;  // the first kBrokenMax, by index
 };
 
 // records are those of a batch, inflated; count is what its header says.

@@ -1,4 +1,4 @@
-// A network whose accepted sockets are read and written by network threads, each with a loop of its own. Streams and their handlers
+// A network whose sockets are read and written by network threads, each with a loop of its own. Streams and their handlers
 // stay on the owner's loop. What one loop has for another is posted once, at the end of its turn.
 #pragma once
 
@@ -10,24 +10,22 @@
 
 namespace millrace::runtime {
 
-struct ThreadedNetworkOptions {
-    // How many threads take new connections; 0 leaves them on the owner's loop. Asked there for each one. A connection stays on its
-    // thread for life.
-    std::function<unsigned()> threads;
-    // How many of the leading bytes a handler can act on: its whole frames. The rest stays with the network thread until more has
-    // come. Called on the network threads.
-    std::function<std::size_t(BytesView)> whole_frames;
-};
-
-// loop and network are those of a PosixRuntime and outlive the result, which outlives its listeners and streams. A network thread
-// reads up to 256 KiB and one frame ahead of a paused handler. Outgoing connections stay on the owner's loop.
+// `threads` is asked on the owner's loop for each new connection: how many threads take them. With
+// 0, the connection stays on that loop. Outgoing connections stay there, too, unless they are passed
+// to move_to_thread. A connection never changes its thread.
+//
+// The handler of a stream calls expect_frames, and is shown one frame at a time, which it consumes
+// unless it pauses. A network thread reads about 512 KiB and one frame ahead of a paused handler.
+//
+// loop and network are those of a PosixRuntime and outlive the result, which outlives its
+// listeners. A stream that outlives the result may only be destroyed.
 std::unique_ptr<Network> make_threaded_network(Loop& loop, Network& network,
-                                               ThreadedNetworkOptions options);
+                                               std::function<unsigned()> threads);
 
 // Makes a stream that lies over another one, such as TLS.
 using MakeLayer = std::function<std::unique_ptr<Stream>(Loop&, std::unique_ptr<Stream>)>;
-// Puts a layer over a stream that has just been accepted, by any network, and has no handler yet. make runs where the socket is
+// Puts a layer over a stream that has just been accepted or connected, by any network, and has no handler yet. make runs where the socket is
 // served: on its network thread, later, or else at once on this loop.
-std::unique_ptr<Stream> add_layer(Loop& loop, std::unique_ptr<Stream> accepted, MakeLayer make);
+std::unique_ptr<Stream> add_layer(Loop& loop, std::unique_ptr<Stream> stream, MakeLayer make);
 
 }  // namespace millrace::runtime

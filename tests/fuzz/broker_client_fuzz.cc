@@ -5,6 +5,7 @@
 // must open again.
 #include <ctime>
 
+#include "broker/api/produce_scan.h"
 #include "broker/log/file_names.h"
 #include "broker/network/connection.h"
 #include "lib/base/check.h"
@@ -184,6 +185,8 @@ class World {
             const auto size = static_cast<std::size_t>(length);
             const auto frame =
                 kafka::parse_request_frame(rest.subspan(kafka::kFrameLengthSize, size));
+            // A network thread would see the frame first.
+            (void)api::scan_produce_frame(rest.subspan(kafka::kFrameLengthSize, size));
             if (frame && has_answer(*frame)) {
                 client.asked.push_back({frame->header, size});
             }

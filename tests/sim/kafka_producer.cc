@@ -60,13 +60,20 @@ class ProducerProgram : public Program {
         return values;
     }
 
-    Bytes build(const kafka::BatchOptions& options, const std::vector<std::string>& values) {
+    // Some batches are compressed, and a few inflate to so much that they wait for a worker thread
+    // of the broker while later ones arrive.
+    Bytes build(kafka::BatchOptions options, const std::vector<std::string>& values) {
+        const std::string padding(x_made % 20 == 0 ? 70'000 : 0, ' ');
+        options.codec = x_made % 5 == 0 ? kafka::Codec::lz4 : kafka::Codec::none;
         kafka::RecordBatchBuilder builder{options};
         for (const std::string& value : values) {
             kafka::Record record;
             record.timestamp = x_loop.wall_now().millis;
             record.key = as_bytes(value);
             record.value = as_bytes(value);
+            if (!padding.empty() && &value == &values.front()) {
+                record.headers.push_back({"padding", as_bytes(padding)});
+            }
             builder.add(record);
         }
         return builder.build();

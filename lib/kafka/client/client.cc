@@ -5,8 +5,10 @@
 #include <algorithm>
 
 #include "lib/base/check.h"
+#include "lib/kafka/client/fetch_checksums.h"
 #include "lib/kafka/error_code.h"
 #include "lib/kafka/unwritable.h"
+#include "lib/runtime/threaded_network.h"
 #include "lib/sasl/mechanism.h"
 #include "lib/tls/network.h"
 
@@ -43,7 +45,9 @@ struct Client::Connection final : runtime::StreamHandler {
     explicit Connection(Client& of) : client(&of) {}
 
     std::size_t on_bytes(BytesView bytes) override {
-        return client == nullptr ? bytes.size() : client->take_bytes(bytes);
+        const std::size_t consumed = client == nullptr ? bytes.size() : client->take_bytes(bytes);
+        origin = {};
+        return consumed;
     }
     void on_closed(const Status& why) override {
         if (client != nullptr) {
@@ -54,6 +58,8 @@ struct Client::Connection final : runtime::StreamHandler {
 
     Client* client;
     std::unique_ptr<runtime::Stream> stream;
+    runtime::FrameOrigin origin;                    // of the response that is being delivered
+    std::optional<std::int16_t> inspected_version;  // of Fetch
 };
 
 Client::Client(runtime::Loop& loop, runtime::Network& network, runtime::Endpoint to,
@@ -108,26 +114,55 @@ std::optional<VersionRange> Client::offered(ApiKey key) const {
 
 void Client::connect() {
     x_state = State::connecting;
-    const auto take_stream =
-        [this, life = std::weak_ptr(x_life)](Result<std::unique_ptr<runtime::Stream>> stream) {
-            if (life.expired()) {
-                return;
-            }
-            if (!stream) {
-                lose(stream.error());
-                return;
-            }
-            x_connection = std::make_unique<Connection>(*this);
-            x_connection->stream = std::move(*stream);
-            x_connection->stream->set_handler(x_connection.get());
-            runtime::StreamLimits limits;
-            limits.input_bytes_max = x_options.response_bytes_max + kFrameLengthSize;
-            x_connection->stream->set_limits(limits);
-            greet();
-        };
-    const auto secured =
-        x_options.tls ? tls::make_network(x_loop, x_network, x_options.tls) : nullptr;
+    const auto take_stream = [this, life = std::weak_ptr(x_life)](
+                                 Result<std::unique_ptr<runtime::Stream>> stream) {
+        if (life.expired()) {
+            return;
+        }
+        if (!stream) {
+            lose(stream.error());
+            return;
+        }
+        x_connection = std::make_unique<Connection>(*this);
+        x_connection->stream =
+            x_options.fetches_for_replica ? move_to_thread(std::move(*stream)) : std::move(*stream);
+        x_connection->stream->set_handler(x_connection.get());
+        runtime::StreamLimits limits;
+        limits.input_bytes_max = x_options.response_bytes_max + kFrameLengthSize;
+        x_connection->stream->set_limits(limits);
+        if (x_options.fetches_for_replica) {
+            x_connection->stream->expect_frames(x_options.response_bytes_max);
+        }
+        greet();
+    };
+    const auto secured = x_options.tls && !x_options.fetches_for_replica
+                             ? tls::make_network(x_loop, x_network, x_options.tls)
+                             : nullptr;
     (secured ? *secured : x_network).connect(x_endpoint, x_options.connect_timeout, take_stream);
+}
+
+// TLS runs where the socket is served. The first request waits for the handshake.
+std::unique_ptr<runtime::Stream> Client::move_to_thread(std::unique_ptr<runtime::Stream> socket) {
+    socket = x_network.move_to_thread(std::move(socket));
+    if (!x_options.tls) {
+        return socket;
+    }
+    return runtime::add_layer(x_loop, std::move(socket),
+                              [context = x_options.tls->current(), server = x_endpoint,
+                               timeout = x_options.connect_timeout](
+                                  runtime::Loop& loop, std::unique_ptr<runtime::Stream> below) {
+                                  return tls::make_client_stream(loop, std::move(below), context,
+                                                                 server, timeout);
+                              });
+}
+
+ReceivedRecords Client::received(BytesView records) const {
+    if (x_connection == nullptr) {
+        return {};
+    }
+    const runtime::FrameOrigin& origin = x_connection->origin;
+    const auto* checksums = static_cast<const FetchChecksums*>(origin.note.get());
+    return {origin.buffer, checksums != nullptr ? checksums->checked_bytes(records) : 0};
 }
 
 void Client::greet() {
@@ -339,6 +374,12 @@ void Client::transmit(Pending pending) {
         fail_later(std::move(pending.request), written.error());
         return;
     }
+    if (x_options.fetches_for_replica && pending.request.key == ApiKey::fetch &&
+        std::exchange(x_connection->inspected_version, *version) != *version) {
+        x_connection->stream->inspect_frames([version = *version](BytesView response) {
+            return verify_fetch_checksums(response, version);
+        });
+    }
     x_connection->stream->write(frame.take());
     if (pending.request.answered) {
         x_in_flight.push_back(std::move(pending));
@@ -368,7 +409,9 @@ std::size_t Client::take_bytes(BytesView bytes) {
         if (reader.remaining() < frame_size) {
             break;
         }
-        const Status taken = take_frame(reader.bytes(frame_size));
+        const BytesView frame = reader.bytes(frame_size);
+        x_connection->origin = x_connection->stream->origin_of(frame);
+        const Status taken = take_frame(frame);
         if (life.expired()) {
             return bytes.size();  // the callback ended the connection, or this client
         }

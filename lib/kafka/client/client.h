@@ -49,6 +49,15 @@ struct ClientOptions {
     bool negotiate = true;
     // Null: no SASL. The login is repeated before the broker's session lifetime ends (KIP-368).
     std::shared_ptr<sasl::Login> login;
+    // For a follower: a network thread, if the network has any, serves the connection and verifies
+    // the checksums in Fetch responses.
+    bool fetches_for_replica = false;
+};
+
+// What a client knows of the records in the Fetch response that it is delivering.
+struct ReceivedRecords {
+    SharedBytes owner;  // may be empty; owner.keep(records) outlives the callback in any case
+    std::size_t checked_bytes = 0;  // the batches within so many first bytes have correct checksums
 };
 
 // An answer before it is decoded. body is valid during the callback only.
@@ -96,6 +105,9 @@ class Client {
     }
     void send_raw(RawRequest request);
 
+    // Called in the callback of a FetchRequest, with one partition's records or their first bytes.
+    ReceivedRecords received(BytesView records) const;
+
     // Drops the connection; whatever is pending fails with connection_lost.
     void disconnect();
 
@@ -117,6 +129,7 @@ class Client {
     };
 
     void connect();
+    std::unique_ptr<runtime::Stream> move_to_thread(std::unique_ptr<runtime::Stream> socket);
     void greet();
     void negotiate(std::int16_t version);
     void take_versions(RawAnswer answer);

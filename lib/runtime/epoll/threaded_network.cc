@@ -1,14 +1,16 @@
-// A connection has two halves that share no memory: a ProxyStream on the owner's loop and a Relay on a network thread. They name each
+// A connection has two halves that share only immutable bytes: a ProxyStream on the owner's loop and a Relay on a network thread. They name each
 // other by an id, so a message for a half that is gone is dropped. Credits bound the bytes between them in both directions.
 #include "lib/runtime/threaded_network.h"
 
 #include <pthread.h>
 
 #include <algorithm>
+#include <deque>
 #include <map>
 #include <thread>
 
 #include "lib/base/check.h"
+#include "lib/runtime/buffer_pool.h"
 #include "lib/runtime/epoll/epoll_stream.h"
 #include "lib/runtime/half_close.h"
 #include "lib/runtime/life.h"
@@ -18,6 +20,22 @@ namespace {
 
 // Bytes handed over and not yet consumed, at which a socket is no longer read.
 constexpr std::size_t kReadAhead = 256 * 1024;
+// What a frame counts besides its bytes, so that tiny frames are bounded, too.
+constexpr std::size_t kFrameOverhead = 128;
+
+struct ReceivedFrame {
+    SharedBytes bytes;
+    std::shared_ptr<const FrameNote> note;
+};
+
+// One call of write, write_shared or write_file.
+struct QueuedWrite {
+    Bytes bytes;
+    SharedBytes shared;
+    std::shared_ptr<File> file;
+    std::uint64_t offset = 0;
+    std::uint64_t size = 0;
+};
 
 // Messages from one loop to the halves on another, in order.
 template <class Half>
@@ -34,10 +52,14 @@ class Mailbox {
             x_from.at_turn_end(x_life.guard([this] { post(); }));
         }
         x_batch.emplace_back(id, std::move(message));
+        ++x_changes;
     }
+    // While this number stays the same, the last message is neither followed nor posted.
+    std::uint64_t changes() const { return x_changes; }
 
  private:
     void post() {
+        ++x_changes;
         x_to.post(x_life.guard([this, batch = std::exchange(x_batch, {})]() mutable {
             for (auto& [id, message] : batch) {
                 if (Half* half = x_find(id)) {
@@ -51,6 +73,7 @@ class Mailbox {
     Loop& x_to;
     const std::function<Half*(std::uint64_t)> x_find;
     std::vector<std::pair<std::uint64_t, Message>> x_batch;
+    std::uint64_t x_changes = 0;
     Life x_life;  // ends on the owner's loop, after the network thread
 };
 
@@ -58,14 +81,13 @@ class Relay;
 class ProxyStream;
 
 struct NetworkThread {
-    NetworkThread(Loop& owner_loop, std::function<std::size_t(BytesView)> framing);
+    explicit NetworkThread(Loop& owner_loop);
     ~NetworkThread();
     NetworkThread(const NetworkThread&) = delete;
     NetworkThread& operator=(const NetworkThread&) = delete;
 
     // Of the network thread.
     EpollLoop loop;
-    const std::function<std::size_t(BytesView)> whole_frames;
     std::map<std::uint64_t, std::unique_ptr<Relay>> relays;
     Mailbox<ProxyStream> to_proxies;
 
@@ -94,12 +116,12 @@ class Relay final : public HalfCloseHandler {
         x_credit_min = limits.output_bytes_high;
         x_stream->set_limits(limits);
     }
-    void note_written(std::size_t bytes) {
-        x_uncredited += bytes;
-        if (x_uncredited >= x_credit_min && !x_stream->write_queue_full()) {
-            on_writable();
-        }
+    void expect_frames(std::size_t frame_bytes_max) {
+        x_frame_bytes_max = frame_bytes_max;
+        x_stream->expect_frames(frame_bytes_max);
     }
+    void inspect_frames(FrameInspector inspect) { x_inspect = std::move(inspect); }
+    void write(std::vector<QueuedWrite>& writes);
     void credit_input(std::size_t bytes) {
         x_unconsumed -= bytes;
         if (x_unconsumed < kReadAhead) {
@@ -126,6 +148,10 @@ class Relay final : public HalfCloseHandler {
     NetworkThread& x_thread;
     std::uint64_t x_id;
     std::unique_ptr<Stream> x_stream;
+    FrameInspector x_inspect;
+    std::size_t x_frame_bytes_max = 0;
+    bool x_is_overlong =
+        false;  // a frame is too large; the handler is shown it and all that follows
     std::size_t x_unconsumed = 0;  // input that the proxy has not credited
     std::size_t x_uncredited = 0;  // output that the proxy still counts as queued
     std::size_t x_credit_min = 0;
@@ -133,11 +159,8 @@ class Relay final : public HalfCloseHandler {
 
 class ProxyStream final : public Stream {
  public:
-    ProxyStream(NetworkThread& thread, std::uint64_t id, EpollStream& accepted);
-    ~ProxyStream() override {
-        x_thread.proxies.erase(x_id);
-        send([](Relay& relay) { relay.remove(); });
-    }
+    ProxyStream(NetworkThread& thread, std::uint64_t id, EpollStream& socket);
+    ~ProxyStream() override;
     ProxyStream(const ProxyStream&) = delete;
     ProxyStream& operator=(const ProxyStream&) = delete;
 
@@ -151,18 +174,23 @@ class ProxyStream final : public Stream {
     }
     void write(Bytes bytes) override {
         const std::size_t size = bytes.size();
-        note_queued(size);
-        send([bytes = std::move(bytes), size](Relay& relay) mutable {
-            relay.stream().write(std::move(bytes));
-            relay.note_written(size);
-        });
+        queue({.bytes = std::move(bytes), .size = size});
+    }
+    void write_shared(SharedBytes bytes) override {
+        const std::size_t size = bytes.size();
+        queue({.shared = std::move(bytes), .size = size});
     }
     void write_file(std::shared_ptr<File> file, std::uint64_t offset, std::uint64_t size) override {
-        note_queued(size);
-        send([file = std::move(file), offset, size](Relay& relay) mutable {
-            relay.stream().write_file(std::move(file), offset, size);
-            relay.note_written(size);
-        });
+        queue({.file = std::move(file), .offset = offset, .size = size});
+    }
+    void expect_frames(std::size_t frame_bytes_max) override {
+        send([frame_bytes_max](Relay& relay) { relay.expect_frames(frame_bytes_max); });
+    }
+    void inspect_frames(const FrameInspector& inspect) override {
+        send([inspect](Relay& relay) { relay.inspect_frames(inspect); });
+    }
+    FrameOrigin origin_of(BytesView /*frame*/) override {
+        return {x_input.front().bytes, x_input.front().note, x_input.size() > 1};
     }
     // Exact to a quarter of output_bytes_high.
     std::size_t queued_bytes() const override { return x_queued; }
@@ -184,8 +212,11 @@ class ProxyStream final : public Stream {
         send([make = std::move(make)](Relay& relay) { relay.add_layer(make); });
     }
 
+    // The network is being destroyed, while a task that never ran may still hold this stream.
+    void detach() { x_is_detached = true; }
+
     // Messages of the relay. The handler may destroy the stream in each.
-    void receive(Bytes frames);
+    void receive(std::vector<ReceivedFrame>& frames);
     void end_input() {
         x_end_pending = true;
         deliver();
@@ -207,24 +238,25 @@ class ProxyStream final : public Stream {
     void send(Mailbox<Relay>::Message message) {
         x_thread.to_relays.send(x_id, std::move(message));
     }
-    void note_queued(std::size_t bytes) {
-        x_queued += bytes;
-        x_was_full = x_was_full || write_queue_full();
-    }
+    void queue(QueuedWrite write);
     bool is_reading() const { return x_handler != nullptr && !x_paused && !x_closing; }
     void schedule_delivery() {
         x_thread.owner.post(x_life.guard([this] { deliver(); }));
     }
     void deliver();
-    void consume(std::size_t bytes);
+    // False when the handler has left the frame or destroyed the stream.
+    bool show_frame();
 
     NetworkThread& x_thread;
     std::uint64_t x_id;
     Endpoint x_peer;
     Endpoint x_local;
     StreamHandler* x_handler = nullptr;
-    Bytes x_input;
-    std::size_t x_consumed = 0;    // of x_input
+    std::deque<ReceivedFrame> x_input;
+    // The content of the last message with writes. It may be extended while the mailbox's changes()
+    // is x_writes_open_at.
+    std::vector<QueuedWrite>* x_writes = nullptr;
+    std::uint64_t x_writes_open_at = 0;
     std::size_t x_uncredited = 0;  // consumed without the relay knowing
     std::size_t x_queued = 0;
     std::size_t x_output_high = StreamLimits{}.output_bytes_high;
@@ -233,12 +265,13 @@ class ProxyStream final : public Stream {
     bool x_closing = false;
     bool x_end_pending = false;  // the end of the input stands behind x_input
     bool x_was_full = false;     // on_writable is owed
+    bool x_is_detached = false;
+    bool* x_destroyed = nullptr;  // set by the destructor while the handler runs
     Life x_life;
 };
 
-NetworkThread::NetworkThread(Loop& owner_loop, std::function<std::size_t(BytesView)> framing)
-    : whole_frames(std::move(framing)),
-      to_proxies(loop, owner_loop,
+NetworkThread::NetworkThread(Loop& owner_loop)
+    : to_proxies(loop, owner_loop,
                  [this](std::uint64_t id) {
                      const auto found = proxies.find(id);
                      return found == proxies.end() ? nullptr : found->second;
@@ -254,25 +287,61 @@ NetworkThread::NetworkThread(Loop& owner_loop, std::function<std::size_t(BytesVi
 }
 
 NetworkThread::~NetworkThread() {
-    CHECK(proxies.empty(), "streams go before their network");
+    for (const auto& [id, proxy] : proxies) {
+        proxy->detach();
+    }
     loop.post([this] { loop.stop(0); });
     thread.join();
 }
 
-std::size_t Relay::on_bytes(BytesView bytes) {
-    const BytesView whole = bytes.first(x_thread.whole_frames(bytes));
-    if (whole.empty()) {
-        return 0;
+void Relay::write(std::vector<QueuedWrite>& writes) {
+    for (QueuedWrite& write : writes) {
+        x_uncredited += write.size;
+        if (write.file != nullptr) {
+            x_stream->write_file(std::move(write.file), write.offset, write.size);
+        } else if (!write.shared.empty()) {
+            x_stream->write_shared(std::move(write.shared));
+        } else {
+            x_stream->write(std::move(write.bytes));
+        }
     }
-    x_thread.to_proxies.send(
-        x_id, [frames = Bytes(whole.begin(), whole.end())](ProxyStream& proxy) mutable {
-            proxy.receive(std::move(frames));
+    if (x_uncredited >= x_credit_min && !x_stream->write_queue_full()) {
+        on_writable();
+    }
+}
+
+// Each frame gets a buffer of its own, so that the state loop can keep it without a copy.
+std::size_t Relay::on_bytes(BytesView bytes) {
+    std::vector<ReceivedFrame> frames;
+    BytesView rest = bytes;
+    // So many frames exceed kReadAhead by their overhead, so the rest is shown again after the pause.
+    while (!rest.empty() && frames.size() < 2 * kReadAhead / kFrameOverhead) {
+        const std::size_t announced = frame_size(rest);
+        x_is_overlong = x_is_overlong || announced > x_frame_bytes_max + kLengthBytes;
+        const std::size_t size = x_is_overlong ? rest.size() : announced;
+        if (size == 0 || size > rest.size()) {
+            break;
+        }
+        const BytesView frame = rest.first(size);
+        const SharedBytes buffer =
+            size >= InputBuffer::kLargeFrame ? x_stream->origin_of(frame).buffer : SharedBytes();
+        ReceivedFrame& received = frames.emplace_back(
+            buffer.contains(frame) ? buffer.slice(frame) : pooled_copy(frame), nullptr);
+        if (x_inspect && !x_is_overlong) {
+            received.note = x_inspect(received.bytes.view().subspan(kLengthBytes));
+        }
+        x_unconsumed += size + kFrameOverhead;
+        rest = rest.subspan(size);
+    }
+    if (!frames.empty()) {
+        x_thread.to_proxies.send(x_id, [frames = std::move(frames)](ProxyStream& proxy) mutable {
+            proxy.receive(frames);
         });
-    x_unconsumed += whole.size();
+    }
     if (x_unconsumed >= kReadAhead) {
         x_stream->pause_reading();
     }
-    return whole.size();
+    return bytes.size() - rest.size();
 }
 
 void Relay::on_end_of_input() {
@@ -289,11 +358,11 @@ void Relay::on_writable() {
     });
 }
 
-ProxyStream::ProxyStream(NetworkThread& thread, std::uint64_t id, EpollStream& accepted)
-    : x_thread(thread), x_id(id), x_peer(accepted.peer()), x_local(accepted.local()) {
+ProxyStream::ProxyStream(NetworkThread& thread, std::uint64_t id, EpollStream& socket)
+    : x_thread(thread), x_id(id), x_peer(socket.peer()), x_local(socket.local()) {
     thread.proxies.emplace(id, this);
     // Ahead of every message: those are posted at the end of the turn.
-    thread.loop.post([&thread, id, released = accepted.release()]() mutable {
+    thread.loop.post([&thread, id, released = socket.release()]() mutable {
         auto stream = EpollStream::make(thread.loop, std::move(released.socket), released.peer);
         if (stream) {
             thread.relays.emplace(id, std::make_unique<Relay>(thread, id, std::move(*stream)));
@@ -304,40 +373,63 @@ ProxyStream::ProxyStream(NetworkThread& thread, std::uint64_t id, EpollStream& a
     });
 }
 
-void ProxyStream::receive(Bytes frames) {
-    if (x_input.empty()) {
-        x_input = std::move(frames);
-    } else {
-        x_input.erase(x_input.begin(),
-                      x_input.begin() + static_cast<std::ptrdiff_t>(std::exchange(x_consumed, 0)));
-        x_input.insert(x_input.end(), frames.begin(), frames.end());
+ProxyStream::~ProxyStream() {
+    if (x_destroyed != nullptr) {
+        *x_destroyed = true;
     }
+    if (!x_is_detached) {
+        x_thread.proxies.erase(x_id);
+        send([](Relay& relay) { relay.remove(); });
+    }
+}
+
+void ProxyStream::queue(QueuedWrite write) {
+    x_queued += write.size;
+    x_was_full = x_was_full || write_queue_full();
+    if (x_writes == nullptr || x_writes_open_at != x_thread.to_relays.changes()) {
+        auto writes = std::make_unique<std::vector<QueuedWrite>>();
+        x_writes = writes.get();
+        send([writes = std::move(writes)](Relay& relay) { relay.write(*writes); });
+        x_writes_open_at = x_thread.to_relays.changes();
+    }
+    x_writes->push_back(std::move(write));
+}
+
+void ProxyStream::receive(std::vector<ReceivedFrame>& frames) {
+    std::ranges::move(frames, std::back_inserter(x_input));
     deliver();
 }
 
-void ProxyStream::deliver() {
-    if (!is_reading()) {
-        return;
+bool ProxyStream::show_frame() {
+    const std::size_t size = x_input.front().bytes.size();
+    bool destroyed = false;
+    x_destroyed = &destroyed;
+    const std::size_t consumed = x_handler->on_bytes(x_input.front().bytes.view());
+    if (destroyed) {
+        return false;
     }
-    if (!std::exchange(x_started, true)) {
-        send([](Relay& relay) { relay.stream().resume_reading(); });
+    x_destroyed = nullptr;
+    CHECK(consumed == size || consumed == 0, "a handler consumes whole frames");
+    if (consumed > 0) {
+        x_input.pop_front();
+        x_uncredited += size + kFrameOverhead;
     }
-    auto then = x_life.guard([this](std::size_t bytes) { consume(bytes); });
-    then(x_input.empty() ? 0 : x_handler->on_bytes(BytesView(x_input).subspan(x_consumed)));
-}
-
-void ProxyStream::consume(std::size_t bytes) {
-    x_consumed += bytes;
-    CHECK(x_consumed <= x_input.size(), "a handler consumed more than it was shown");
-    if (x_consumed == x_input.size()) {
-        x_input = Bytes();
-        x_consumed = 0;
-    }
-    x_uncredited += bytes;
     if (x_uncredited >= kReadAhead / 2) {
         send([credit = std::exchange(x_uncredited, 0)](Relay& relay) {
             relay.credit_input(credit);
         });
+    }
+    return consumed > 0;
+}
+
+void ProxyStream::deliver() {
+    if (is_reading() && !std::exchange(x_started, true)) {
+        send([](Relay& relay) { relay.stream().resume_reading(); });
+    }
+    while (is_reading() && !x_input.empty()) {
+        if (!show_frame()) {
+            return;
+        }
     }
     if (is_reading() && std::exchange(x_end_pending, false)) {
         if (auto* handler = dynamic_cast<HalfCloseHandler*>(x_handler)) {
@@ -350,58 +442,57 @@ void ProxyStream::consume(std::size_t bytes) {
 
 class ThreadedNetwork final : public Network {
  public:
-    ThreadedNetwork(Loop& loop, Network& network, ThreadedNetworkOptions options)
-        : x_loop(loop), x_network(network), x_options(std::move(options)) {}
+    ThreadedNetwork(Loop& loop, Network& network, std::function<unsigned()> threads)
+        : x_loop(loop), x_network(network), x_thread_count(std::move(threads)) {}
 
     Result<std::unique_ptr<Listener>> bind(const Endpoint& at, const ListenOptions& options,
                                            AcceptCallback on_accept) override {
         return x_network.bind(
             at, options, [this, on_accept = std::move(on_accept)](std::unique_ptr<Stream> stream) {
-                on_accept(assign(std::move(stream)));
+                on_accept(move_to_thread(std::move(stream)));
             });
     }
     void connect(const Endpoint& to, Duration timeout, ConnectCallback on_connected) override {
         x_network.connect(to, timeout, std::move(on_connected));
     }
-
- private:
-    // To the thread with the fewest connections.
-    std::unique_ptr<Stream> assign(std::unique_ptr<Stream> stream) {
-        const unsigned count = x_options.threads();
+    // Chooses the thread with the fewest connections.
+    std::unique_ptr<Stream> move_to_thread(std::unique_ptr<Stream> stream) override {
+        const unsigned count = x_thread_count();
         if (count == 0) {
             return stream;
         }
         while (x_threads.size() < count) {
-            x_threads.push_back(std::make_unique<NetworkThread>(x_loop, x_options.whole_frames));
+            x_threads.push_back(std::make_unique<NetworkThread>(x_loop));
         }
         const auto least =
             std::ranges::min_element(x_threads.begin(), x_threads.begin() + count, {},
                                      [](const auto& thread) { return thread->proxies.size(); });
-        auto* accepted = dynamic_cast<EpollStream*>(stream.get());
-        CHECK(accepted != nullptr, "only sockets can move to other threads");
-        return std::make_unique<ProxyStream>(**least, x_next_id++, *accepted);
+        auto* socket = dynamic_cast<EpollStream*>(stream.get());
+        CHECK(socket != nullptr, "only sockets can move to other threads");
+        return std::make_unique<ProxyStream>(**least, x_next_id++, *socket);
     }
 
+ private:
     Loop& x_loop;
     Network& x_network;
-    ThreadedNetworkOptions x_options;
+    std::function<unsigned()> x_thread_count;
     std::vector<std::unique_ptr<NetworkThread>> x_threads;
     std::uint64_t x_next_id = 1;
 };
 
 }  // namespace
 
-std::unique_ptr<Stream> add_layer(Loop& loop, std::unique_ptr<Stream> accepted, MakeLayer make) {
-    if (auto* const proxy = dynamic_cast<ProxyStream*>(accepted.get())) {
+std::unique_ptr<Stream> add_layer(Loop& loop, std::unique_ptr<Stream> stream, MakeLayer make) {
+    if (auto* const proxy = dynamic_cast<ProxyStream*>(stream.get())) {
         proxy->add_layer(std::move(make));
-        return accepted;
+        return stream;
     }
-    return make(loop, std::move(accepted));
+    return make(loop, std::move(stream));
 }
 
 std::unique_ptr<Network> make_threaded_network(Loop& loop, Network& network,
-                                               ThreadedNetworkOptions options) {
-    return std::make_unique<ThreadedNetwork>(loop, network, std::move(options));
+                                               std::function<unsigned()> threads) {
+    return std::make_unique<ThreadedNetwork>(loop, network, std::move(threads));
 }
 
 }  // namespace millrace::runtime

@@ -212,6 +212,42 @@ TEST_CASE("the answer names the records that are the reason of a refusal") {
     REQUIRE(world.partition().log().log_end_offset() == 0);
 }
 
+TEST_CASE("a scan leads to the same verdict as a full validation") {
+    Random random(11);
+    int accepted_by_scan = 0;
+    for (int i = 0; i < 400; ++i) {
+        std::vector<OneRecord> records = kThree;
+        OneRecord& odd = records[random.below(3)];
+        odd.keyed = random.chance(0.7);
+        odd.time_delta =
+            std::array<std::int64_t, 6>{0, -100, -101, 100, 101, -kNow - 1}[random.below(6)];
+        odd.offset_delta += random.chance(0.1) ? 1 : 0;
+        Bytes batch =
+            batch_of(encode(records), {.codec = random.chance(0.5) ? Codec::none : Codec::lz4,
+                                       .count = random.chance(0.1) ? 2 : 3});
+        if (random.chance(0.2)) {
+            batch[random.below(batch.size())] ^= std::byte{1};
+        }
+        log::LogConfig config;
+        config.timestamp_before_max_ms = config.timestamp_after_max_ms = 100;
+        config.cleanup_compact = random.chance(0.5);
+        config.max_message_bytes = random.chance(0.1) ? 70 : 1000;
+
+        std::size_t budget = 1 << 20;
+        const auto scan = log::scan_batch(batch, budget);
+        const auto quick =
+            log::validate_quickly(batch, {}, config, kNow, scan ? &*scan : nullptr, budget);
+        if (quick) {
+            const log::ValidBatch full = log::validate_batch(batch, {}, config, kNow);
+            REQUIRE(quick->error == full.error);
+            REQUIRE(quick->max_timestamp == full.max_timestamp);
+            REQUIRE(as_text(quick->bytes) == as_text(full.bytes));
+            accepted_by_scan += scan && full.error == ErrorCode::none ? 1 : 0;
+        }
+    }
+    REQUIRE(accepted_by_scan > 50);
+}
+
 TEST_CASE("compression.type is what the log gets") {
     World world;
     log::LogConfig config;

@@ -4,7 +4,6 @@
 #include <catch2/catch.hpp>
 
 #include "broker/network/connection.h"
-#include "broker/network/network_threads.h"
 #include "lib/kafka/record.h"
 #include "lib/runtime/epoll/epoll_network.h"
 #include "lib/runtime/epoll/socket.h"
@@ -120,10 +119,8 @@ TEST_CASE("everything is taken that a producer without acks sent before it close
     runtime::EpollLoop loop;
     runtime::EpollNetwork sockets(loop);
     const unsigned threads = GENERATE(0U, 2U);
-    const auto network = runtime::make_threaded_network(
-        loop, sockets,
-        {[threads] { return threads; },
-         [](BytesView bytes) { return whole_frames(bytes, 1 << 20); }});
+    const auto network =
+        runtime::make_threaded_network(loop, sockets, [threads] { return threads; });
     TrafficCounters counters;
     std::unique_ptr<Connection> connection;
     bool has_ended = false;

@@ -1,7 +1,9 @@
 #include "lib/runtime/epoll/epoll_network.h"
 #include "lib/runtime/half_close.h"
 #include "lib/runtime/posix/thread_disk_pool.h"
+#include "lib/runtime/threaded_network.h"
 #include "lib/tls/network.h"
+#include "tests/unit/lib/runtime/frame_echo.h"
 #include "tests/unit/lib/runtime/turns.h"
 #include "tests/unit/lib/tls/fixture.h"
 
@@ -101,6 +103,35 @@ TEST_CASE_METHOD(Link, "both ends know their peer, also in a resumed session") {
     REQUIRE(connect(*network_of(pki.settings(""))));
     exchange();
     REQUIRE_FALSE(session_of(*server.stream)->peer);
+}
+
+TEST_CASE_METHOD(Link, "frames stay intact through TLS, with and without network threads") {
+    const unsigned threads = GENERATE(0U, 2U);
+    const auto network = runtime::make_threaded_network(loop, plain, [threads] { return threads; });
+    runtime::FrameEcho echo(loop);
+    runtime::FrameEcho sender(loop);
+    echo.echoes = true;
+    echo.pause_chance = 0.1;
+    const auto accepting = *network->listen({"127.0.0.1", 0}, {}, [&](auto accepted) {
+        echo.take(runtime::add_layer(
+            loop, std::move(accepted),
+            [context = pki.load(pki.settings("server"))](runtime::Loop& on, auto below) {
+                return make_server_stream(on, std::move(below), context);
+            }));
+    });
+    std::vector<std::string> sent;
+    network->connect(accepting->local(), 20s, [&](Result<std::unique_ptr<Stream>> connected) {
+        sender.take(runtime::add_layer(loop, network->move_to_thread(std::move(*connected)),
+                                       [context = pki.load(pki.settings("")),
+                                        at = accepting->local()](runtime::Loop& on, auto below) {
+                                           return make_client_stream(on, std::move(below), context,
+                                                                     at, 20s);
+                                       }));
+        sent = runtime::send_mixed_frames(*sender.stream);
+    });
+    until([&] { return !sent.empty() && sender.frames.size() == sent.size(); });
+    REQUIRE(echo.holds(sent));
+    REQUIRE(sender.holds(sent));
 }
 
 TEST_CASE_METHOD(Link, "a server with another name is refused unless the check is off") {
