@@ -84,7 +84,8 @@ void ProduceOutcome::append(const ProducedBatch& batch) {
     const log::AppendResult appended =
         batch.partition->append({.records = batch.records,
                                  .leader_epoch = batch.partition->leadership().leader_epoch,
-                                 .validated = &*batch.valid},
+                                 .validated = &*batch.valid,
+                                 .owner = batch.owner},
                                 waits_for_all ? replica::Acks::all : replica::Acks::leader,
                                 [self = shared_from_this(), index](ErrorCode error) {
                                     std::erase(self->x_unreplicated, index);

@@ -17,11 +17,6 @@ using kafka::ErrorCode;
 constexpr Duration kRoomWaitMin = 5s;
 constexpr Duration kRoomWaitMax = 60s;
 
-bool is_backlogged(const log::PartitionLog&) {
-    return false;
-}
-void when_writable(log::PartitionLog&, runtime::Task) {}
-
 // One batch for a worker thread. It shares only immutable bytes with the loop.
 struct ValidationJob {
     ProducedBatch* batch = nullptr;  // for the loop only
@@ -64,7 +59,7 @@ void keep_records(ProducedBatch& batch) {
 }  // namespace
 
 bool ProduceQueue::can_append_now(const ProducedBatch& batch) const {
-    return batch.valid && !is_backlogged(batch.partition->log()) &&
+    return batch.valid && !batch.partition->log().is_backlogged() &&
            !(batch.transactional &&
              x_services.transactions.verifier().is_needed(*batch.transactional));
 }
@@ -157,7 +152,7 @@ bool ProduceQueue::find_partition(Request& request, ProducedBatch& batch) {
 bool ProduceQueue::find_room(Request& request) {
     for (; request.with_room < request.batches.size(); ++request.with_room) {
         ProducedBatch& batch = request.batches[request.with_room];
-        if (!find_partition(request, batch) || !is_backlogged(batch.partition->log())) {
+        if (!find_partition(request, batch) || !batch.partition->log().is_backlogged()) {
             continue;
         }
         if (x_services.loop.now() < request.deadline) {
@@ -182,8 +177,8 @@ void ProduceQueue::wait_for_room(log::PartitionLog& log, Instant deadline) {
     // Only the timer keeps the queue alive, because a disk that hangs never calls back.
     x_room_timer = x_services.loop.run_at(
         deadline, x_services.offload.guard([resume, self = shared_from_this()] { resume(self); }));
-    when_writable(
-        log, x_services.offload.guard([resume, self = weak_from_this()] { resume(self.lock()); }));
+    log.when_writable(
+        x_services.offload.guard([resume, self = weak_from_this()] { resume(self.lock()); }));
 }
 
 void ProduceQueue::verify_and_append_first() {

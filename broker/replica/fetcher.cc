@@ -336,7 +336,9 @@ void Fetcher::append(Entry& entry, Partition& partition,
                      const kafka::FetchResponse::Topic::Partition& answer) {
     const BytesView sent = answer.records.bytes;
     const BytesView records = entry.second.core.trusted(sent, partition.log().latest_epoch());
-    const log::AppendResult result = partition.append_fetched(records, answer.high_watermark);
+    const kafka::ReceivedRecords received = x_client->received(records);
+    const log::AppendResult result = partition.append_fetched(
+        records, answer.high_watermark, received.owner, received.checked_bytes);
     if (!result.ok() ||
         (!sent.empty() && partition.log().log_end_offset() == entry.second.offset)) {
         log_warning("replica", "{}: what broker {} sent at offset {} cannot be appended: {}",

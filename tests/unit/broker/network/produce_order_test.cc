@@ -125,6 +125,37 @@ TEST_CASE("waiting requests are appended although their connection has gone") {
     REQUIRE(broker.log().log_end_offset() == 2);
 }
 
+TEST_CASE("a producer is not read while its log directory has no room") {
+    Broker broker;
+    broker.disk.hold(broker.log().threads().writes);
+    broker.disk.hold(broker.log().threads().syncs);
+    Producer filler(broker);
+    while (!broker.log().is_backlogged()) {
+        filler.send(Codec::none, 1'000'000);
+        REQUIRE(filler.wire->unread.empty());
+    }
+    const std::int64_t end = broker.log().log_end_offset();
+    Producer producer(broker);
+    producer.send(Codec::none, 10);
+    producer.send(Codec::none, 10);
+    broker.disk.run_until_idle();
+    REQUIRE(producer.wire->paused);
+    REQUIRE(broker.log().log_end_offset() == end);
+
+    Results expected{end, end + 1};
+    SECTION("until the disk catches up") {
+        broker.loop.advance(29s);
+    }
+    SECTION("and its request times out if the disk hangs") {
+        broker.loop.advance(30s);
+        expected = {-static_cast<std::int64_t>(kafka::ErrorCode::request_timed_out), end};
+    }
+    broker.disk.release(broker.log().threads().writes);
+    broker.disk.release(broker.log().threads().syncs);
+    broker.disk.run_until_idle();
+    REQUIRE(producer.results() == expected);
+}
+
 TEST_CASE("a network thread vouches only for flawless batches that inflate in proportion") {
     const auto scanned = [](const Bytes& batch) {
         const Bytes frame = produce_frame(batch);
