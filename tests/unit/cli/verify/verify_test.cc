@@ -1,6 +1,7 @@
 #include "cli/verify/verify.h"
 #include "broker/log/file_names.h"
 #include "lib/kafka/record.h"
+#include "tests/support/written_journal.h"
 #include "tests/unit/coordinator/storage/history.h"
 
 namespace millrace::cli::verify_test {
@@ -132,6 +133,30 @@ struct CoordinatorDisk : Disk {
 };
 
 }  // namespace
+
+TEST_CASE("verify: what the journal will restore is no damage, and a damaged journal is") {
+    BrokerDisk disk;
+    disk.crash_at(25);
+    disk.write("/d/replication-offset-checkpoint", "0\n1\nt 0 30\n");
+    const Bytes whole = disk.files.contents(BrokerDisk::path(20));
+    disk.cut(BrokerDisk::path(20), GENERATE(kBatchBytes, kBatchBytes + 7));
+    REQUIRE(disk.damages() == 1);
+
+    testing::WrittenJournal journal(disk.files, "/d");
+    const std::size_t frame = journal.write({{.topic = "t",
+                                              .segment_base = 20,
+                                              .position = 8 * kBatchBytes,
+                                              .bytes = BytesView(whole).last(2 * kBatchBytes)}});
+    journal.write({});
+    REQUIRE(disk.damages() == 0);
+    REQUIRE(disk.shown.contains("millrace recover"));
+    REQUIRE_FALSE(disk.shown.contains("not the directory of a partition"));
+
+    disk.flip(BrokerDisk::path(20), 100);
+    REQUIRE(disk.damages() == 1);
+    journal.flip_byte(frame + 100);
+    REQUIRE(disk.damages() == 3);
+}
 
 TEST_CASE("verify finds nothing in an intact log directory") {
     BrokerDisk disk;
