@@ -350,6 +350,19 @@ def broker_files():
                            "00000000000000000007.snapshot", "99999999999999999999.log", "t--1", "-0"]))
 
 
+def journal_files():
+    def step(kind, partition, number, content=b""):
+        return choose(kind, choose(partition, bytes([number]) + piece(content)))
+
+    appends = step(0, 0, 0, b"first-") + step(0, 1, 0, b"other-") + step(0, 0, 6, b"second")
+    entry = b"\x01\x01t\x00" + bytes(16) + b"\x00\x00\x03abc"
+    return {"appends": appends, "wrapped": appends * 3, "forgotten": appends + step(1, 0, 0) + step(4, 0, 0, b"new"),
+            "entries": step(2, 0, 0, entry + b"\x02\x01t\x02"), "damaged": appends + step(3, 0, 50, b"ab"),
+            "torn": appends + step(3, 0, 50, b"abcd"), "damaged-header": appends + step(3, 0, 9),
+            "misfits": step(0, 2, 0, b"nobody") + step(0, 0, 9, b"behind"),
+            "unmarked": appends + step(4, 0, 0, b"new") + step(5, 0, 0, b"version=0\n")}
+
+
 def short(content):
     data = content.encode()
     return struct.pack(">h", len(data)) + data
@@ -542,7 +555,7 @@ def main():
     from text_corpus import TEXTS
     makers = [tls_stores, kafka_records, kafka_client, kafka_frames, zk_texts, zk_logins, acl_nodes, http_request, config_files, coordinator_files, coordinator_client,
               snapshot_stream, zab_messages, coordinator_leader, coordinator_learner, observer_master, broker_client, broker_files, broker_records,
-              sasl_logins]
+              sasl_logins, journal_files]
     corpora = {maker.__name__: maker() for maker in makers} | TEXTS
     for target, seeds in corpora.items():
         (folder / target).mkdir(parents=True, exist_ok=True)
