@@ -5,13 +5,13 @@
 
 #include <functional>
 #include <memory>
-#include <mutex>
 #include <string>
 #include <vector>
 
 #include "broker/log/memory_budget.h"
 #include "broker/log/open_files.h"
 #include "lib/base/shared_bytes.h"
+#include "lib/runtime/locks.h"
 
 namespace millrace::broker::log {
 
@@ -117,16 +117,16 @@ class FileQueue : public std::enable_shared_from_this<FileQueue> {
     bool x_is_stalled = false;   // FileWriter will try again
 
     // This is the only lock that the loop takes, and it is never held during a call to the disk.
-    mutable std::mutex x_mutex;
+    mutable runtime::Mutex x_mutex;
     std::string x_folder;
     std::vector<Entry> x_entries;
     Progress x_progress;
     Status x_status;
 
     // These are held during calls to the disk, and taken in this order.
-    std::mutex x_draining;
-    std::mutex x_moving;  // the directory keeps its name
-    std::mutex x_naming;  // all files keep their names
+    runtime::Mutex x_draining;
+    runtime::Mutex x_moving;  // the directory keeps its name
+    runtime::Mutex x_naming;  // all files keep their names
     std::string x_disk_folder;
 };
 

@@ -4,12 +4,12 @@
 #pragma once
 
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "broker/log/file_queue.h"
+#include "lib/runtime/locks.h"
 
 namespace millrace::broker::log {
 
@@ -108,7 +108,8 @@ class LogFile final : public runtime::File, public std::enable_shared_from_this<
 
     std::shared_ptr<FileQueue> x_queue;
 
-    mutable std::mutex x_mutex;  // never held during a call to the disk; taken before the queue's
+    mutable runtime::Mutex
+        x_mutex;  // never held during a call to the disk; taken before the queue's
     std::string x_name;
     std::uint64_t x_size;
     std::uint64_t x_written;       // below this, the file on the disk has the right bytes

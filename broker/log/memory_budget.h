@@ -1,9 +1,10 @@
 // The memory that the records of one log directory take on their way to its files and in its cache.
 #pragma once
 
-#include <atomic>
 #include <cstddef>
 #include <cstdint>
+
+#include "lib/runtime/locks.h"
 
 namespace millrace::broker::log {
 
@@ -27,8 +28,8 @@ struct MemoryBudget {
 
     const std::size_t copied_max;
     const std::size_t unwritten_max;
-    std::atomic<std::size_t> copied = 0;     // the buffers of small appends, written or not
-    std::atomic<std::size_t> unwritten = 0;  // the bytes of all queued writes
+    runtime::Atomic<std::size_t> copied = 0;     // the buffers of small appends, written or not
+    runtime::Atomic<std::size_t> unwritten = 0;  // the bytes of all queued writes
 };
 
 }  // namespace millrace::broker::log

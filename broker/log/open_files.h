@@ -3,15 +3,14 @@
 // (runtime/descriptors.h). Any thread may use it.
 #pragma once
 
-#include <atomic>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <string>
 
 #include "lib/base/result.h"
 #include "lib/runtime/file_closer.h"
 #include "lib/runtime/file_system.h"
+#include "lib/runtime/locks.h"
 
 namespace millrace::broker::log {
 
@@ -22,10 +21,10 @@ class OpenFiles {
         std::shared_ptr<runtime::File> file;
         std::uint64_t number = 0;  // its place in the cache
         bool is_reserved = false;  // it took the reserve, and must be closed soon
-        std::atomic<bool> is_used = true;
+        runtime::Atomic<bool> is_used = true;
         // The kernel may forget a failed write-back once the file is closed, so a file with
         // unsynced records is not closed merely because it is idle.
-        std::atomic<bool> is_unsynced = false;
+        runtime::Atomic<bool> is_unsynced = false;
     };
 
     // Without a closer, a file is closed on the thread that drops it.
@@ -52,7 +51,7 @@ class OpenFiles {
     runtime::FileSystem& x_files;
     std::size_t x_open_max;
     std::weak_ptr<runtime::FileCloser> x_closer;
-    mutable std::mutex x_mutex;  // never held while a file is opened or closed
+    mutable runtime::Mutex x_mutex;  // never held while a file is opened or closed
     Cache x_cache;
     std::uint64_t x_opened = 0;
     std::uint64_t x_clock_hand = 0;

@@ -15,6 +15,7 @@
 #include "broker/log/damage.h"
 #include "broker/log/disk_threads.h"
 #include "broker/log/leader_epochs.h"
+#include "broker/log/load_hints.h"
 #include "broker/log/log_config.h"
 #include "lib/base/result.h"
 #include "lib/kafka/uuid.h"
@@ -45,24 +46,6 @@ struct LogContext {
     // a log. If it is null, nothing is recorded.
     std::function<void(const TopicPartition&)> save_suspect = nullptr;
     DiskThreads threads = {};
-};
-
-// Who syncs what a log has written while it was opened or closed.
-enum class SyncBy {
-    log,
-    caller,  // syncs the volume, before the log is used or its recovery point is written down
-};
-
-// What the checkpoints of the log directory know about a folder.
-struct LoadHints {
-    bool clean = false;  // the directory was closed in order: nothing is scanned
-    std::int64_t recovery_point = 0;
-    std::int64_t log_start_offset = 0;
-    std::int64_t high_watermark = 0;
-    std::optional<std::int64_t> cleaned_to = std::nullopt;
-    SyncBy sync_by = SyncBy::log;
-    std::uint64_t jitter_seed = 0;  // random, for segment.jitter.ms
-    bool is_untouched = false;  // no file has come or gone since the directory was closed in order
 };
 
 struct ReadRequest {

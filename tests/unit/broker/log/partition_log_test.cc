@@ -188,21 +188,6 @@ TEST_CASE("A repeated batch is answered with its first offset and not written") 
     REQUIRE(log->log_end_offset() == 3);
 }
 
-TEST_CASE("Appends of one turn reach the page cache with one write") {
-    World world;
-    auto log = world.open();
-    append(*log, make_batch());  // begins epoch 0, which has a file of its own
-    world.settle();
-    const auto before = world.files.calls().writes;
-    for (int i = 0; i < 10; ++i) {
-        append(*log, make_batch());
-    }
-    world.loop.run_until_idle();
-    REQUIRE(world.files.calls().writes == before);
-    world.settle();
-    REQUIRE(world.files.calls().writes == before + 1);
-}
-
 TEST_CASE("One sync covers all that waited while the sync before it ran") {
     World world;
     auto log = world.open();

@@ -1,0 +1,225 @@
+// How the appends of logs reach their files without a file call on the loop.
+#include "broker/log/log_state.h"
+#include "tests/unit/broker/log/fixture.h"
+
+namespace write_path_test {
+
+using namespace millrace;
+using namespace millrace::broker::log;
+using namespace millrace::broker::log::testing;
+
+namespace {
+
+struct Directory : World {
+    explicit Directory(LogConfig with = {}) : config(with) { start(); }
+    void start() {
+        directory.reset();
+        LogDirectoryOptions options;
+        options.path = "/logs";
+        options.directories = 24;  // 1 MiB may be unwritten
+        options.config_of = [this](const std::string&) { return config; };
+        directory = LogDirectory::open(runtime, std::move(options)).value();
+    }
+    void restart() {
+        settle();
+        REQUIRE(directory->close());
+        start();
+    }
+    // A log with one batch, so that its epoch is stored.
+    PartitionLog& create(std::int32_t partition = 0) {
+        REQUIRE(directory->create({"t", partition}, std::nullopt));
+        append(log(partition), make_batch());
+        settle();
+        return log(partition);
+    }
+    PartitionLog& log(std::int32_t partition = 0) const {
+        return *directory->find({"t", partition});
+    }
+    // Counts the reads of files and the changes to them from now on.
+    void count_calls() {
+        reads_before = files.calls().reads;
+        files.set_fault([this](std::string_view, const std::string&) -> std::optional<Error> {
+            ++changes;
+            return std::nullopt;
+        });
+    }
+    std::uint64_t calls() const { return changes + files.calls().reads - reads_before; }
+
+    LogConfig config;
+    std::unique_ptr<LogDirectory> directory;
+    std::uint64_t changes = 0;
+    std::uint64_t reads_before = 0;
+};
+
+}  // namespace
+
+TEST_CASE("Appends, rolls and aborts make no file call on the loop") {
+    Directory world({.segment_bytes = 300, .index_interval_bytes = 1});
+    PartitionLog& log = world.create();
+    world.count_calls();
+    REQUIRE(log.set_topic_id(kafka::Uuid::make(world.loop.random())));
+    for (int i = 0; i < 10; ++i) {
+        REQUIRE(append(log, make_batch({}, {9, 0, i, true}), i).ok());
+        REQUIRE(append(log, make_marker(9, 0, false), i, AppendOrigin::coordinator).ok());
+        log.sync_soon();
+        world.loop.run_until_idle();
+    }
+    REQUIRE(log.segment_count() > 3);
+    REQUIRE(world.calls() == 0);
+    REQUIRE(log.written_end_offset() == 1);
+    world.settle();
+    REQUIRE(log.written_end_offset() == 21);
+    world.files.crash();
+    world.start();
+    REQUIRE(world.log().log_end_offset() == 21);
+    REQUIRE(world.log().aborted_transactions(0, 21)->size() == 10);
+}
+
+TEST_CASE("The appends of one turn take one job for all logs, and one write for each") {
+    Directory world;
+    for (int i = 0; i < 20; ++i) {
+        world.create(i);
+    }
+    const auto before = world.files.calls().writes;
+    for (int i = 0; i < 200; ++i) {
+        append(world.log(i % 20), make_batch());
+    }
+    world.loop.run_until_idle();
+    REQUIRE(world.disk.waiting() == 1);
+    world.settle();
+    REQUIRE(world.files.calls().writes == before + 20);
+}
+
+TEST_CASE("A write and its sync are one job") {
+    Directory world;
+    PartitionLog& log = world.create();
+    append(log, make_batch());
+    log.sync_soon();
+    world.loop.run_until_idle();
+    REQUIRE(world.disk.waiting() == 1);
+    REQUIRE(world.disk.run_one());
+    world.loop.run_until_idle();
+    REQUIRE(log.written_end_offset() == 2);
+    REQUIRE(log.recovery_point() == 2);
+}
+
+TEST_CASE("A write that somebody waits for does not wait for a sync") {
+    Directory world;
+    PartitionLog& log = world.create();
+    world.disk.hold(log.threads().syncs);
+    REQUIRE(log.roll());
+    append(log, make_batch());
+    log.write_soon();
+    world.settle();
+    REQUIRE(log.written_end_offset() == 2);
+    REQUIRE(log.recovery_point() == 0);
+}
+
+TEST_CASE("Followers are woken for small appends at once, and for large ones after the write") {
+    Directory world;
+    PartitionLog& log = world.create();
+    log.set_has_followers(true);
+    append(log, make_batch());
+    world.loop.run_until_idle();
+    REQUIRE(log.readable_end_offset() == 2);
+    world.settle();
+    append(log, make_batch({.value_bytes = 100'000}));
+    log.sync_soon();
+    world.loop.run_until_idle();
+    REQUIRE(log.readable_end_offset() == 2);
+    std::vector<std::pair<std::int64_t, std::int64_t>> seen;
+    log.set_on_progress(
+        [&] { seen.emplace_back(log.readable_end_offset(), log.recovery_point()); });
+    world.settle();
+    REQUIRE(seen == std::vector<std::pair<std::int64_t, std::int64_t>>{{3, 0}, {3, 3}});
+}
+
+TEST_CASE("A directory with too many unwritten bytes holds its writers back") {
+    Directory world;
+    PartitionLog& log = world.create();
+    PartitionLog& other = world.create(1);
+    const Bytes batch = make_batch({.value_bytes = 400'000});
+    for (int i = 0; i < 3; ++i) {
+        REQUIRE_FALSE(log.is_backlogged());
+        REQUIRE(append(log, batch).ok());
+    }
+    REQUIRE(other.is_backlogged());
+    std::vector<int> woken;
+    other.when_writable([&] { woken.push_back(1); });
+    log.when_writable([&] { woken.push_back(2); });
+    world.loop.run_until_idle();
+    REQUIRE(woken.empty());
+    SECTION("until they are written") {
+        world.settle();
+    }
+    SECTION("until the log fails") {
+        other.take_offline({Errc::io_error, "broken"});
+        world.loop.run_until_idle();
+    }
+    REQUIRE(woken == std::vector{1, 2});
+    REQUIRE_FALSE(other.is_backlogged());
+}
+
+TEST_CASE("A failed write takes the directory offline, and moves no end") {
+    Directory world;
+    PartitionLog& log = world.create();
+    world.files.set_fault([](std::string_view operation, const std::string&) {
+        return operation == "write" ? std::optional(Error{Errc::disk_full, "full"}) : std::nullopt;
+    });
+    REQUIRE(append(log, make_batch()).ok());
+    GENERATE(false, true) ? log.sync_soon() : log.write_soon();
+    world.settle();
+    REQUIRE_FALSE(world.directory->online());
+    REQUIRE(log.written_end_offset() == 1);
+    REQUIRE(log.recovery_point() == 0);
+}
+
+TEST_CASE("The first append after a clean start reads nothing on the loop") {
+    Directory world({.segment_ms = 5000, .index_interval_bytes = 1});
+    append(world.create(), make_batch({.timestamp = 2000}));
+    world.restart();
+    PartitionLog& log = world.log();
+    REQUIRE(log.is_backlogged());
+    SECTION("a writer that waits goes on in the active segment, until that is old") {
+        bool is_woken = false;
+        log.when_writable([&] { is_woken = !log.is_backlogged(); });
+        world.settle();
+        REQUIRE(is_woken);
+        world.count_calls();
+        REQUIRE(append(log, make_batch({.timestamp = 3000})).ok());
+        REQUIRE(log.segment_count() == 1);
+        REQUIRE(append(log, make_batch({.timestamp = 7000})).ok());
+    }
+    SECTION("a writer that does not wait begins a segment") {
+        world.count_calls();
+        REQUIRE(append(log, make_batch({.timestamp = 3000})).ok());
+    }
+    REQUIRE(world.calls() == 0);
+    REQUIRE(log.segment_count() == 2);
+    world.restart();
+    REQUIRE((*world.log().offset_for_timestamp(1500, kNoLimit))->offset == 1);
+    REQUIRE((*world.log().offset_for_timestamp(2500, kNoLimit))->offset == 2);
+}
+
+TEST_CASE("A follower verifies only the checksums that were not verified before") {
+    World world;
+    const auto log = world.open();
+    Bytes batch = make_batch();
+    batch.back() ^= std::byte{1};
+    REQUIRE_FALSE(log->append_as_follower(batch, 0, {}, batch.size() - 1).ok());
+    REQUIRE(log->append_as_follower(batch, 0, {}, batch.size()).ok());
+}
+
+TEST_CASE("A roll does not replace a segment that has bytes but no offsets") {
+    World world;
+    world.files.put("/logs/t-0/00000000000000000007.log", to_bytes("damaged"));
+    LogState state(world.context(), {"t", 0}, "/logs/t-0", {});
+    SegmentFiles files;
+    files.log_bytes = 7;
+    state.segments[7] = Segment::adopt(*state.queue, 7, files);
+    state.log_end = 7;
+    REQUIRE_FALSE(roll_segment(state));
+    REQUIRE(to_text(world.files.contents("/logs/t-0/00000000000000000007.log")) == "damaged");
+}
+
+}  // namespace write_path_test
