@@ -46,7 +46,7 @@ def read_curves(path: pathlib.Path) -> dict[str, list[Point]]:
 def draw(curves: dict[str, list[Point]], path: pathlib.Path) -> None:
     # With a fixed salt and without a date, the same figures give the same file.
     matplotlib.rcParams.update({"svg.fonttype": "none", "svg.hashsalt": "millrace", "font.size": 9})
-    figure = Figure(figsize=(9, 3.6), layout="constrained")
+    figure = Figure(figsize=(10.5, 3.6), layout="constrained")
     panels = figure.subplots(1, len(PERCENTILES), sharey=True)
     for panel, percentile in zip(panels, PERCENTILES, strict=True):
         name = f"{percentile} ms"
@@ -63,7 +63,7 @@ def draw(curves: dict[str, list[Point]], path: pathlib.Path) -> None:
         panel.grid(alpha=0.3)
         panel.spines[["top", "right"]].set_visible(False)
     panels[0].set_ylabel("produce latency, ms")
-    panels[0].legend(frameon=False)
+    panels[-1].legend(frameon=False, loc="upper left", bbox_to_anchor=(1, 1))
     figure.supxlabel("Lines are medians, and bands span all runs. A hollow marker means that the brokers did not keep up.", fontsize=8)
     figure.savefig(path, metadata={"Date": None})
 

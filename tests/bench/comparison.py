@@ -114,7 +114,7 @@ class Comparison:
             rounds = row.load(bed)
             if not self.options.quick:
                 began = time.monotonic()
-                warm_up(rounds, row.warm_up_seconds)
+                warm_up(rounds, self.options.warm_up or row.warm_up_seconds)
                 if bed.is_java:
                     print(f"({row.title}: {system.name} warmed up for {time.monotonic() - began:.0f} s)", flush=True)
             yield {}

@@ -32,7 +32,9 @@ def replicas_on(bed):
 
 
 def side_figures(bed, load, usage):
-    return {"client, % of a core": 100 * load.cpu_seconds / load.seconds, **({COMPILERS: usage.compiler_percent} if bed.is_java else {})}
+    return {"client, % of a core": 100 * load.cpu_seconds / load.seconds,
+            "other processes, % of a core": 100 * usage.others / usage.seconds, "idle, % of a core": 100 * usage.idle / usage.seconds,
+            **({COMPILERS: usage.compiler_percent} if bed.is_java else {})}
 
 
 def thread_shares(bed, usage):

@@ -39,6 +39,12 @@ def kernel_threads():
     return found
 
 
+def idle_seconds():
+    """Of all processors together, including the time that they waited for a disk."""
+    fields = pathlib.Path("/proc/stat").read_text().split(maxsplit=6)
+    return (int(fields[4]) + int(fields[5])) / os.sysconf("SC_CLK_TCK")
+
+
 def client_cpu_seconds():
     """Of this process and of the children that it has waited for."""
     children = resource.getrusage(resource.RUSAGE_CHILDREN)
@@ -54,6 +60,12 @@ class Usage:
     by_name: dict
     kernel: float
     clients: float
+    idle: float
+
+    @property
+    def others(self):
+        """What is left for the machine's other processes, the slow disk among them. It is exact only to a clock tick."""
+        return max(self.seconds * os.cpu_count() - self.idle - self.servers - self.kernel - self.clients, 0)
 
     @property
     def compiler_percent(self):
@@ -74,17 +86,18 @@ class Meter:
         self.threads = {tid: seconds for pid in self.pids for tid, (_, seconds) in threads_of(pid).items()}
         self.servers = sum(map(cpu_seconds, self.pids))
         self.clients = client_cpu_seconds()
+        self.idle = idle_seconds()
         self.began = time.monotonic()
 
     def stop(self):
-        seconds, clients = time.monotonic() - self.began, client_cpu_seconds() - self.clients
+        seconds, idle, clients = time.monotonic() - self.began, idle_seconds() - self.idle, client_cpu_seconds() - self.clients
         servers = sum(map(cpu_seconds, self.pids)) - self.servers
         by_name = collections.Counter()
         for pid in self.pids:
             for tid, (name, spent) in threads_of(pid).items():
                 by_name["main" if tid == pid else name] += spent - self.threads.get(tid, 0)
         kernel = sum(spent - self.kernel.get(tid, 0) for tid, spent in kernel_threads().items())
-        return Usage(seconds, servers, by_name, kernel, clients)
+        return Usage(seconds, servers, by_name, kernel, clients, idle)
 
 
 def warm_up(rounds, seconds):

@@ -98,7 +98,7 @@ fuse_lowlevel_ops operations() {
 }
 
 void serve(fuse_session* session, Disk& disk) {
-    fuse_buf buffer{};
+    fuse_buf buffer{};  // NOLINT(bugprone-invalid-enum-default-initialization): no flags
     while (fuse_session_exited(session) == 0) {
         const auto nanos = disk.complete_due().count();
         const timespec timeout{.tv_sec = nanos / 1'000'000'000, .tv_nsec = nanos % 1'000'000'000};
