@@ -349,8 +349,13 @@ Status LogFile::sync_written() {
         const Status failed = fail(descriptor.error());
         return is_dropped ? ignore_missing(failed) : failed;
     }
-    note_sync();
-    return (*descriptor)->file->sync_data();
+    Descriptor& open = **descriptor;
+    const std::lock_guard syncing(open.syncing);
+    if (open.sync_status) {
+        note_sync();
+        open.sync_status = open.file->sync_data();
+    }
+    return open.sync_status;
 }
 
 void LogFile::note_sync() {

@@ -25,6 +25,10 @@ class OpenFiles {
         // The kernel may forget a failed write-back once the file is closed, so a file with
         // unsynced records is not closed merely because it is idle.
         runtime::Atomic<bool> is_unsynced = false;
+        // The kernel reports a failed write-back to only one of two syncs, so they take turns and
+        // the failure is kept.
+        runtime::Mutex syncing;
+        Status sync_status;
     };
 
     // Without a closer, a file is closed on the thread that drops it.
