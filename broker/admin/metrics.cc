@@ -140,6 +140,35 @@ void write_logins(const std::map<std::string, ListenerLogins>& listeners,
           [](const auto& logins) { return logins.expired_connections; });
 }
 
+void write_journals(const std::vector<log::LogDirectory*>& directories, runtime::MetricText& out) {
+    using journal::Figures;
+    struct Metric {
+        std::string_view name;
+        std::string_view help;
+        std::uint64_t Figures::* figure;
+    };
+    static constexpr Metric kMetrics[] = {
+        {"size_bytes", "Size of a directory's journal; 0 when it has none.", &Figures::size_bytes},
+        {"used_bytes", "Part of the journal that is free only after syncs of logs.",
+         &Figures::used_bytes},
+        {"writes_total", "Writes to the journal.", &Figures::writes},
+        {"appends_total", "Entries with records that were written to the journal.",
+         &Figures::appends},
+        {"written_bytes_total", "Bytes written to the journal, with padding.",
+         &Figures::written_bytes},
+        {"checkpoint_syncs_total", "Syncs of logs that made room in the journal.",
+         &Figures::checkpoint_syncs},
+        {"full_total", "Appends that waited for a sync because the journal was full.",
+         &Figures::full}};
+    for (const auto& [name, help, figure] : kMetrics) {
+        out.family(std::string("millrace_broker_journal_").append(name), help);
+        for (const log::LogDirectory* directory : directories) {
+            out.sample(runtime::label("directory", directory->path()),
+                       directory->journal_figures().*figure);
+        }
+    }
+}
+
 void write_directories(std::vector<log::LogDirectory*> directories, runtime::MetricText& out) {
     out.family("kafka_log_logmanager_logdirectoryoffline", "1 when a log directory has failed.");
     for (const log::LogDirectory* directory : directories) {
@@ -149,6 +178,7 @@ void write_directories(std::vector<log::LogDirectory*> directories, runtime::Met
         std::erase_if(directories, [](const auto* directory) { return !directory->online(); });
     out.single("kafka_log_logmanager_offlinelogdirectorycount", "Log directories that failed.",
                offline);
+    write_journals(directories, out);
     out.family("millrace_broker_log_directory_size_bytes", "Bytes of the logs in a directory.");
     for (const log::LogDirectory* directory : directories) {
         out.sample(runtime::label("directory", directory->path()), directory->size_bytes());

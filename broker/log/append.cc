@@ -4,6 +4,7 @@
 
 #include "broker/log/active_segment.h"
 #include "broker/log/file_names.h"
+#include "broker/log/journal_link.h"
 #include "broker/log/log_state.h"
 #include "lib/base/check.h"
 #include "lib/kafka/record_batch.h"
@@ -199,8 +200,9 @@ Status store(LogState& state, std::span<Incoming> batches, const SharedBytes& ow
     const bool is_leader = batches.front().patched.has_value();  // its end has readers
     TRY(active.append(pieces, state.config.index_interval_bytes, state.now_millis(), owner,
                       is_leader));
+    journal_append(state, pieces, position);
     state.flushing.has_appended = true;
-    if (state.recovery_point >= state.log_end) {
+    if (durable_end(state) >= state.log_end) {
         state.unsynced_since = state.context.loop.now();
     }
     const std::vector<EpochStart>& epochs = state.epochs.entries();
@@ -219,9 +221,9 @@ Status store(LogState& state, std::span<Incoming> batches, const SharedBytes& ow
     state.positions.note({state.log_end, active.base_offset(), position});
     state.flushing.epochs_dirty |= new_epoch;
     want_turn(state);
-    const std::int64_t unsynced = state.log_end - state.recovery_point;
+    const std::int64_t unsynced = state.log_end - durable_end(state);
     if (unsynced >= state.config.flush_messages) {
-        want_sync(state);
+        want_durable(state);
     }
     return {};
 }

@@ -8,6 +8,7 @@
 
 #include "broker/log/batch_records.h"
 #include "broker/log/file_names.h"
+#include "broker/log/journal_link.h"
 #include "lib/base/check.h"
 
 namespace millrace::broker::log {
@@ -36,7 +37,7 @@ Result<CompactionPlan> compaction_plan_of(LogState& log) {
     const LogConfig& config = log.config;
     const CompactionBounds bounds{
         .log_start = log.log_start,
-        .stable_end = std::min(log.last_stable_offset(), log.recovery_point),
+        .stable_end = std::min(log.last_stable_offset(), replaceable_end(log)),
         .cleaned_to = log.cleaned_to,
         .now_millis = log.now_millis()};
     std::vector<SegmentFacts> facts;

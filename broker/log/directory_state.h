@@ -3,6 +3,7 @@
 
 #include <set>
 
+#include "broker/journal/journal.h"
 #include "broker/log/checkpoint_writer.h"
 #include "broker/log/file_writer.h"
 #include "broker/log/log_directory.h"
@@ -25,6 +26,7 @@ struct LogDirectory::State {
     std::shared_ptr<FileWriter> writer;
     std::shared_ptr<runtime::Volume> volume;  // may be null
     std::shared_ptr<SyncQueue> syncs;
+    std::shared_ptr<journal::Journal> journal;  // null if it is switched off
     DirectorySpace space;
     CheckpointWriter checkpoints;
     runtime::DiskLane removal_lane{};

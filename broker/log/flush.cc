@@ -6,6 +6,7 @@
 
 #include "broker/log/checkpoints.h"
 #include "broker/log/file_names.h"
+#include "broker/log/journal_link.h"
 #include "broker/log/log_state.h"
 #include "broker/log/sync_queue.h"
 #include "lib/base/limited_log.h"
@@ -173,6 +174,7 @@ void finish_sync(LogState& state, const std::optional<SyncJob>& job, Taken taken
     }
     if (job) {
         note_synced(state, *job);
+        journal_sync_ended(state);
         if (!job->closed.empty() && state.context.save_recovery_points) {
             // Recovery can tell damage from a torn write only below the checkpoint.
             state.context.save_recovery_points(nullptr);
@@ -215,6 +217,7 @@ void start_sync(LogState& state) {
     const bool had_topic_id = state.flushing.topic_id_dirty;
     SyncWork work = take_work(state, job);
     state.flushing.sync_wanted = false;
+    journal_sync_began(state);
     submit(state, std::move(work), std::move(job), had_topic_id);
 }
 

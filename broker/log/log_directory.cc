@@ -65,7 +65,8 @@ LogContext LogDirectory::State::log_context() {
                 }
             },
             nullptr,
-            threads};
+            threads,
+            journal};
 }
 
 void LogDirectory::State::go_offline(const Error& error) {
@@ -75,6 +76,9 @@ void LogDirectory::State::go_offline(const Error& error) {
     log_error("log", "log directory {} goes offline: {}", options.path, error.to_string());
     for (PartitionLog* log : logs_and_futures()) {
         log->take_offline(error);
+    }
+    if (journal) {
+        journal->abandon(error);
     }
     if (options.on_offline) {
         options.on_offline(error);
@@ -253,6 +257,9 @@ LogDirectory::LogDirectory(std::shared_ptr<State> state) : x_state(std::move(sta
 
 LogDirectory::~LogDirectory() {
     x_state->closed = true;
+    if (x_state->journal) {
+        x_state->journal->abandon({Errc::shutting_down, "the log directory is closed"});
+    }
 }
 
 Result<std::unique_ptr<LogDirectory>> LogDirectory::open(runtime::Runtime& runtime,
@@ -281,6 +288,11 @@ Result<std::unique_ptr<LogDirectory>> LogDirectory::open(runtime::Runtime& runti
         FileWriter::Options{state->threads, state->options.open_files_max,
                             state->options.directories});
     state->removal_lane = runtime.disk.new_lane_in(state->threads.background);
+    if (state->options.journal.is_enabled && !state->options.acknowledges_unsynced) {
+        state->journal = std::make_shared<journal::Journal>(
+            runtime, state->options.path, state->options.journal, state->options.sync_times,
+            state->log_context().on_failure);
+    }
     TRY(state->load());
     state->space.open(state->volume);
     return std::unique_ptr<LogDirectory>(new LogDirectory(std::move(state)));
@@ -362,6 +374,10 @@ std::uint64_t LogDirectory::size_bytes() const {
 
 const SpaceFigures& LogDirectory::space() const {
     return x_state->space.figures();
+}
+
+journal::Figures LogDirectory::journal_figures() const {
+    return x_state->journal ? x_state->journal->figures() : journal::Figures{};
 }
 
 std::size_t LogDirectory::log_count() const {
@@ -461,6 +477,9 @@ Status LogDirectory::State::close() {
         TRY(volume->sync());
     }
     TRY(checkpoints.write_all());
+    if (journal) {
+        TRY(journal->remove());
+    }
     TRY(runtime.files.replace_file(path_of(kCleanShutdownFile), as_bytes(clean_shutdown_text())));
     lock.reset();
     return {};
@@ -487,7 +506,10 @@ void LogDirectory::close_when_idle(std::function<void(const Status&)> then) {
     x_state->checkpoints.when_idle([weak = x_state->self, then = std::move(then)] {
         if (const auto alive = weak.lock()) {
             alive->writer->when_idle([state = alive.get(), then] {
-                state->syncs->when_idle([state, then] { then(state->close()); });
+                runtime::Task close = [state, then] {
+                    state->syncs->when_idle([state, then] { then(state->close()); });
+                };
+                state->journal ? state->journal->stop(std::move(close)) : close();
             });
         }
     });
@@ -530,6 +552,9 @@ void LogDirectory::invariants() const {
     for (const auto& [partition, log] : x_state->logs) {
         CHECK(log->partition() == partition);
         log->invariants();
+    }
+    if (x_state->journal) {
+        x_state->journal->invariants();
     }
 }
 

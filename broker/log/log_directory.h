@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/journal/options.h"
 #include "broker/log/checkpoints.h"
 #include "broker/log/directory_space.h"
 #include "broker/log/partition_log.h"
@@ -37,6 +38,7 @@ struct LogDirectoryOptions {
     std::size_t directories = 1;  // of the broker; each gets its share of the memory for appends
     // Records are acknowledged before they are synced: after an unclean stop every log is suspect.
     bool acknowledges_unsynced = false;
+    journal::Options journal;           // there is none with acknowledges_unsynced
     std::int32_t recovery_threads = 1;  // that load partitions side by side; taken as 1 to 64
     // Gets the time of each sync of a log. May be null; outlives the directory.
     runtime::RecentLatency* sync_times = nullptr;
@@ -79,6 +81,7 @@ class LogDirectory {
     std::vector<PartitionLog*> all();
     std::size_t log_count() const;  // with future logs
     std::uint64_t size_bytes() const;
+    journal::Figures journal_figures() const;
     // As last measured; see refresh_space.
     const SpaceFigures& space() const;
 

@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/journal/journal.h"
 #include "broker/log/file_writer.h"
 #include "broker/log/leader_epochs.h"
 #include "broker/log/partition_log.h"
@@ -91,6 +92,7 @@ struct LogState {
     LeaderEpochs epochs;
     RecentPositions positions;
     FlushState flushing;
+    journal::Journal::LogPtr journaled;  // made at its first use (journal_link.h)
     std::optional<Error> failure;
     bool is_closed = false;  // its files belong to whoever opens the folder next
     std::function<void()> on_progress;

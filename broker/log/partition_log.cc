@@ -8,6 +8,7 @@
 #include "broker/log/checkpoints.h"
 #include "broker/log/compaction.h"
 #include "broker/log/file_names.h"
+#include "broker/log/journal_link.h"
 #include "broker/log/log_state.h"
 #include "broker/log/segment_repair.h"
 #include "lib/base/check.h"
@@ -166,7 +167,7 @@ std::int64_t PartitionLog::recovery_point() const {
     return x_state->recovery_point;
 }
 std::int64_t PartitionLog::durable_end_offset() const {
-    return x_state->recovery_point;
+    return durable_end(*x_state);
 }
 std::int64_t PartitionLog::high_watermark() const {
     return x_state->high_watermark;
@@ -263,7 +264,7 @@ void PartitionLog::sync_soon() {
 }
 
 void PartitionLog::make_durable_soon() {
-    want_sync(*x_state);
+    want_durable(*x_state);
 }
 
 void PartitionLog::set_on_progress(std::function<void()> tell) {
@@ -352,7 +353,7 @@ void PartitionLog::flush_when_due() {
     if (std::exchange(state.flushing.has_cache, is_busy) && !is_busy) {
         state.active().log_file()->drop_cache();
     }
-    if (state.config.flush_ms == kNoLimit || state.recovery_point >= state.log_end) {
+    if (state.config.flush_ms == kNoLimit || durable_end(state) >= state.log_end) {
         return;
     }
     if (to_millis(state.context.loop.now() - state.unsynced_since) >= state.config.flush_ms) {
@@ -465,6 +466,7 @@ Status PartitionLog::complete_copy_of(const PartitionLog& original) {
 
 Status PartitionLog::rename_folder(const std::string& directory) {
     LogState& state = *x_state;
+    leave_journal(state, state.log_end);
     state.directory = directory;
     return state.queue->rename_folder(directory);
 }
@@ -517,7 +519,7 @@ void PartitionLog::invariants() const {
     CHECK(state.log_start <= state.high_watermark || state.log_start == 0);
     CHECK(state.high_watermark <= state.log_end);
     CHECK(state.log_start <= state.log_end);
-    CHECK(state.recovery_point <= state.log_end);
+    CHECK(durable_end(state) <= state.log_end);
     CHECK(state.cleaned_to.value_or(0) <= state.log_end);
     CHECK(state.written_end <= state.readable_end && state.readable_end <= state.log_end);
     CHECK(state.segments.rbegin()->first <= state.log_end);

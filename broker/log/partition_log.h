@@ -23,6 +23,10 @@
 #include "lib/runtime/file_system.h"
 #include "lib/runtime/loop.h"
 
+namespace millrace::broker::journal {
+class Journal;
+}
+
 namespace millrace::broker::log {
 
 class FileWriter;
@@ -46,6 +50,7 @@ struct LogContext {
     // a log. If it is null, nothing is recorded.
     std::function<void(const TopicPartition&)> save_suspect = nullptr;
     DiskThreads threads = {};
+    std::shared_ptr<journal::Journal> journal = nullptr;  // null if it is switched off
 };
 
 struct ReadRequest {

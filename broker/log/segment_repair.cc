@@ -6,6 +6,7 @@
 #include <limits>
 
 #include "broker/log/file_names.h"
+#include "broker/log/journal_link.h"
 
 namespace millrace::broker::log {
 
@@ -33,7 +34,7 @@ Result<SegmentMap::iterator> segment_to_repair(LogState& log, std::int64_t base_
                                                      : fail_log(log, rolled.error());
         }
     }
-    if (log.recovery_point < log.end_of_segment(at) || log.flushing.cut_unsaved) {
+    if (replaceable_end(log) < log.end_of_segment(at) || log.flushing.cut_unsaved) {
         want_sync(log);
         return fail(Errc::busy, "the segment is being synced");
     }

@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 
 #include "broker/log/file_names.h"
+#include "broker/log/journal_link.h"
 #include "broker/log/log_state.h"
 #include "broker/log/retention.h"
 #include "lib/base/check.h"
@@ -97,6 +98,7 @@ Result<Cut> find_cut(LogState& state, SegmentMap::iterator at, std::int64_t end_
 
 Status apply_cut(LogState& state, SegmentMap::iterator behind, const Cut& cut) {
     const auto [position, new_end] = cut;
+    leave_journal(state, new_end);
     TRY(drop_segments(state, behind, state.segments.end()));
     Segment& active = state.active();
     TRY(active.truncate(position, new_end));
@@ -161,6 +163,7 @@ Status truncate_log(LogState& state, std::int64_t end_offset) {
 }
 
 Status restart_log_at(LogState& state, std::int64_t offset) {
+    leave_journal(state, offset);
     TRY(drop_segments(state, state.segments.begin(), state.segments.end()));
     TRY(remove_snapshots(state, [](std::int64_t) { return true; }));
     auto segment = TRY(Segment::create(*state.queue, offset, state.now_millis()));

@@ -38,6 +38,7 @@ Status LogDirectories::open(const std::function<void(std::string)>& on_progress,
                 ? settings().recovery_threads
                 : static_cast<std::int32_t>(std::min(processors, kRecoveryThreadsMax));
         options.acknowledges_unsynced = !settings().flush_before_ack;
+        options.journal = settings().journal;
         options.sync_times = &x_sync_times;
         options.on_offline = [this, path](const Error& error) {
             if (!is_any_online()) {

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "broker/group/coordinator.h"
+#include "broker/journal/options.h"
 #include "broker/log/log_config.h"
 #include "lib/base/time.h"
 
@@ -80,6 +81,7 @@ struct BrokerSettings {
     std::int32_t recovery_threads = 0;
     std::optional<std::int64_t> directory_move_throttle;  // bytes a second; none: no limit
     bool flush_before_ack = false;
+    journal::Options journal;
     std::int64_t retention_check_ms = 0;
     std::int64_t initial_task_delay_ms = 0;
     std::int64_t recovery_point_checkpoint_ms = 0;

@@ -71,6 +71,8 @@ Owner& part_of(BrokerSettings& settings) {
         return settings.groups;
     } else if constexpr (std::is_same_v<Owner, log::CleanerConfig>) {
         return settings.cleaner;
+    } else if constexpr (std::is_same_v<Owner, journal::Options>) {
+        return settings.journal;
     } else {
         static_assert(std::is_same_v<Owner, group::MembershipConfig>);
         return settings.groups.membership;

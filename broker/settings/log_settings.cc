@@ -491,6 +491,38 @@ std::vector<Setting> directory_settings() {
     };
 }
 
+std::vector<Setting> journal_settings() {
+    return {
+        {.name = "millrace.journal.enable",
+         .type = T::boolean,
+         .fallback = "false",
+         .into = into<&journal::Options::is_enabled>,
+         .doc = "Whether small appends to the logs of a directory are made durable by one write to "
+                "a journal. With false, or with millrace.flush.before.ack=false, there is none"},
+        {.name = "millrace.journal.bytes",
+         .type = T::int64,
+         .fallback = "134217728",
+         .min = journal::kBytesMin,
+         .max = journal::kBytesMax,
+         .into = into<&journal::Options::bytes_max>,
+         .doc = "The size to which the journal of each log directory may grow. A larger journal "
+                "needs fewer syncs of the logs, and a longer replay after a crash"},
+        {.name = "millrace.journal.activation.ms",
+         .type = T::int64,
+         .fallback = "500",
+         .min = 0,
+         .into = into_millis<&journal::Options::activation>,
+         .doc = "The journal is created when the small syncs of a log directory have taken this "
+                "long within ten seconds. With 0, the first such sync creates it"},
+        {.name = "millrace.journal.idle.ms",
+         .type = T::int64,
+         .fallback = "30000",
+         .min = 1,
+         .into = into_millis<&journal::Options::idle>,
+         .doc = "The journal is emptied and removed when it has taken no append for this long"},
+    };
+}
+
 std::vector<Setting> unused_log_settings() {
     return without_effect("log starts are written with the recovery points",
                           {{"log.flush.start.offset.checkpoint.interval.ms", T::int32, "60000",
@@ -501,9 +533,10 @@ std::vector<Setting> unused_log_settings() {
 
 std::vector<Setting> log_settings() {
     std::vector<Setting> all = directory_settings();
-    for (auto* part : {retention_settings, compaction_settings, cleaner_settings,
-                       remote_storage_settings, segment_settings, flush_settings, message_settings,
-                       compression_settings, replica_settings, unused_log_settings}) {
+    for (auto* part :
+         {retention_settings, compaction_settings, cleaner_settings, remote_storage_settings,
+          segment_settings, flush_settings, message_settings, compression_settings,
+          replica_settings, journal_settings, unused_log_settings}) {
         append(all, part());
     }
     return all;

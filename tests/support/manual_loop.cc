@@ -98,6 +98,14 @@ bool ManualDiskPool::run_one() {
         x_waiting, [this](const Piece& piece) { return !x_held.contains(piece.group); }));
 }
 
+bool ManualDiskPool::run_any(Random& random) {
+    if (x_waiting.empty()) {
+        return false;
+    }
+    const auto chosen = x_waiting.begin() + random.between(0, std::ssize(x_waiting) - 1);
+    return chosen->lane ? run_one(*chosen->lane) : run(chosen);
+}
+
 void ManualDiskPool::run_until_idle() {
     do {
         x_loop.run_until_idle();

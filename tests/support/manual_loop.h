@@ -61,6 +61,8 @@ class ManualDiskPool : public runtime::DiskPool {
     // Runs the oldest piece of a lane, or of any lane, and posts what follows. False when there is none.
     bool run_one(runtime::DiskLane lane);
     bool run_one();
+    // Runs a random piece among those that a real pool could run next.
+    bool run_any(Random& random);
     std::size_t waiting() const { return x_waiting.size(); }
 
     // Runs the loop and the pool until both have nothing to do.
