@@ -25,6 +25,7 @@ struct Arguments {
     std::uint64_t count = 20;
     std::uint64_t repeated = 1;
     bool regressions = false;
+    bool needs_replays = false;
     std::string expected;  // a text in the loss that a negative control has to find
     ScenarioOptions scenario;
 
@@ -133,15 +134,22 @@ int run_all(const Arguments& arguments) {
     std::uint64_t run = 0;
     std::uint64_t failed = 0;
     std::size_t power_losses = 0;
+    std::size_t replays = 0;
     for (const std::uint64_t seed : seeds) {
         const ScenarioOptions options = arguments.with_seed(seed);
         const Outcome outcome = run_seed(options);
         failed += passes(options, outcome, run < arguments.repeated) ? 0 : 1;
         power_losses += outcome.power_losses;
+        replays += outcome.replays;
         ++run;
     }
-    fmt::print("{} of {} seeds passed, through {} power losses of servers, {:.1f} s of CPU\n",
-               run - failed, run, power_losses, cpu_seconds());
+    fmt::print(
+        "{} of {} seeds passed, through {} power losses of servers and {} replays of journals, {:.1f} s of CPU\n",
+        run - failed, run, power_losses, replays, cpu_seconds());
+    if (arguments.needs_replays && !arguments.seed && replays == 0) {
+        fmt::print("no start needed the records of a journal\n");
+        return 1;
+    }
     return failed == 0 ? 0 : 1;
 }
 
@@ -167,6 +175,8 @@ int main(int argc, char** argv) {
         ->excludes("--ensemble", "--brokers");
     app.add_option("--expect-loss", arguments.expected,
                    "passes when a check reports a loss with this text");
+    app.add_flag("--expect-replays", arguments.needs_replays,
+                 "a series fails unless some start needs the records of a journal");
     app.add_flag("--regressions", arguments.regressions, "the seeds that failed once");
     app.add_flag("--lying-disks", scenario.lying_disks,
                  "disks make nothing durable; passes when a check notices");

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "tests/sim/sim_inode.h"
+#include "tests/sim/stored_journal.h"
 
 namespace millrace::sim {
 
@@ -109,6 +110,12 @@ void RemovalChecks::erase_held(Batches& batches, const std::string& broker, std:
     if (batches.empty()) {
         return;
     }
+    const auto erase = [&](const kafka::BatchView& batch) {
+        const auto found = batches.find(batch.base_offset().value());
+        if (found != batches.end() && found->second.checksum == batch.checksum()) {
+            batches.erase(found);
+        }
+    };
     const std::vector<StoredSegment> segments =
         stored_segments(x_world.disk(broker), "/data", partition);
     // Backwards, because the copy is mostly in the last segment that begins at or below the batch.
@@ -117,10 +124,17 @@ void RemovalChecks::erase_held(Batches& batches, const std::string& broker, std:
             at->directory == outside) {
             continue;
         }
-        for (const kafka::BatchView& batch : at->batches()) {
-            const auto found = batches.find(batch.base_offset().value());
-            if (found != batches.end() && found->second.checksum == batch.checksum()) {
-                batches.erase(found);
+        std::ranges::for_each(at->batches(), erase);
+    }
+    if (batches.empty()) {
+        return;
+    }
+    // A replay restores only the records of a segment that is still there.
+    for (const JournaledRecords& records : journaled_records(x_world.disk(broker))) {
+        if (std::ranges::count(segments, records.segment, &StoredSegment::path) > 0 &&
+            records.segment != outside && records.directory != outside) {
+            for (kafka::BatchReader reader(records.bytes); reader.next();) {
+                erase(reader.batch());
             }
         }
     }

@@ -34,7 +34,7 @@ class RemovalChecks {
 
     // The batch was seen below a high watermark, which is when acks=all is answered.
     void committed(const broker::log::TopicPartition& partition, const kafka::BatchView& batch);
-    // The broker has synced the offsets below the end and knows that they are committed.
+    // The broker has made durable the offsets below the end and knows that they are committed.
     void stored(const std::string& broker, const broker::log::TopicPartition& partition,
                 std::int64_t end);
     std::int64_t stored_end(const std::string& broker, std::int32_t partition) {

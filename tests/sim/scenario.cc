@@ -37,6 +37,7 @@ class Scenario {
           x_kafka([this](std::string what) { x_world.violation(std::move(what)); }),
           x_removals(x_world, x_kafka),
           x_replica_checks(x_world, x_removals),
+          x_journal_checks(x_world),
           x_storage(make_storage_scenario(options.storage,
                                           {x_world, x_kafka, x_replica_checks, x_removals})) {
         x_world.trace().set_verbose(options.verbose);
@@ -110,6 +111,7 @@ class Scenario {
                 .removals = x_removals.checked(),
                 .faults = faults,
                 .power_losses = power_losses,
+                .replays = x_journal_checks.replays(),
                 .virtual_seconds = static_cast<double>(x_world.now().since_start.count()) * 1e-9};
     }
 
@@ -159,7 +161,8 @@ class Scenario {
         for (int id = 1; id <= x_brokers; ++id) {
             const std::string name = fmt::format("broker-{}", id);
             add_server(name, options,
-                       broker_program(broker_config(settings, id, name), name, x_replica_checks));
+                       broker_program(settings, id, name, x_replica_checks, x_journal_checks));
+            x_journal_checks.watch(name);
             x_kafka.bootstrap.push_back({name, kKafkaPort});
         }
     }
@@ -355,6 +358,7 @@ class Scenario {
     KafkaWorkload x_kafka;
     RemovalChecks x_removals;
     ReplicaChecks x_replica_checks;
+    JournalChecks x_journal_checks;
     std::unique_ptr<StorageScenario> x_storage;
     int x_brokers = 0;
     std::vector<std::string> x_servers;

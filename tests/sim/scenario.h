@@ -39,6 +39,7 @@ struct Outcome {
     std::size_t removals = 0;  // acknowledged batches that were unlinked or cut, and checked
     std::size_t faults = 0;
     std::size_t power_losses = 0;  // of servers that ran
+    std::size_t replays = 0;       // of journals with records that a segment lacked
     double virtual_seconds = 0;
 };
 

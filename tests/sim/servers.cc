@@ -7,6 +7,7 @@
 #include "coordinator/server/node.h"
 #include "coordinator/settings/config.h"
 #include "lib/base/check.h"
+#include "lib/base/java_values.h"
 #include "lib/base/properties.h"
 #include "tests/sim/broker_checks.h"
 
@@ -153,6 +154,19 @@ class BrokerProgram : public Program {
     ReplicaChecks& x_replica_checks;
 };
 
+// The journals are so small that they wrap, and are often removed and created again.
+ConfigSource with_journal_settings(ConfigSource settings, Random& random) {
+    const auto draw = [&](const std::string& key, std::initializer_list<std::string> values) {
+        settings.entries.push_back(
+            {"millrace.journal." + key, values.begin()[random.below(values.size())], 0});
+    };
+    draw("enable", {"false", "true", "true", "true"});
+    draw("bytes", {"32768", "65536", "262144"});
+    draw("activation.ms", {"0", "0", "20"});
+    draw("idle.ms", {"200", "3000", "30000"});
+    return settings;
+}
+
 }  // namespace
 
 coordinator::server::ServerOptions draw_coordinator_options(Random& random) {
@@ -264,20 +278,18 @@ ConfigSource draw_broker_settings(Random& random, const std::string& coordinator
     return source;
 }
 
-Config broker_config(const ConfigSource& settings, std::int32_t id, const std::string& host) {
-    ConfigSource own = settings;
-    own.entries.push_back({"broker.id", std::to_string(id), 0});
-    own.entries.push_back(
-        {"advertised.listeners", fmt::format("PLAINTEXT://{}:{}", host, kKafkaPort), 0});
-    auto config = Config::build(broker::settings::schema(), std::span(&own, 1));
-    CHECK(config.has_value(), "the settings of the simulated broker are allowed");
-    return std::move(*config);
-}
-
-MakeProgram broker_program(Config config, std::string name, ReplicaChecks& checks) {
-    return [config = std::move(config), name = std::move(name), &checks](
+MakeProgram broker_program(ConfigSource settings, std::int32_t id, std::string name,
+                           ReplicaChecks& replicas, JournalChecks& journals) {
+    settings.entries.push_back({"broker.id", std::to_string(id), 0});
+    settings.entries.push_back(
+        {"advertised.listeners", fmt::format("PLAINTEXT://{}:{}", name, kKafkaPort), 0});
+    return [settings = std::move(settings), name = std::move(name), &replicas, &journals](
                const runtime::Runtime& runtime, const std::function<void(std::string)>& ended) {
-        return std::make_unique<BrokerProgram>(runtime, config, ended, name, checks);
+        const ConfigSource own = with_journal_settings(settings, runtime.loop.random());
+        auto config = Config::build(broker::settings::schema(), std::span(&own, 1));
+        CHECK(config.has_value(), "the settings of the simulated broker are allowed");
+        journals.before_start(name, java::parse_list(config->text("log.dirs")));
+        return std::make_unique<BrokerProgram>(runtime, std::move(*config), ended, name, replicas);
     };
 }
 

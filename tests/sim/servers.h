@@ -4,6 +4,7 @@
 #include "coordinator/database/options.h"
 #include "lib/base/config.h"
 #include "tests/sim/ensemble_checks.h"
+#include "tests/sim/journal_checks.h"
 #include "tests/sim/replica_checks.h"
 #include "tests/sim/world.h"
 
@@ -23,9 +24,9 @@ MakeProgram member_program(coordinator::server::ServerOptions options, std::stri
 // What the brokers of a world have in common; each still needs its own id and address. coordinators: a connect string.
 // replicas: of each internal topic.
 ConfigSource draw_broker_settings(Random& random, const std::string& coordinators, int replicas);
-// host: the name of the broker's machine.
-Config broker_config(const ConfigSource& settings, std::int32_t id, const std::string& host);
-MakeProgram broker_program(Config config, std::string name, ReplicaChecks& checks);
+// name: that of the broker's machine. Each start draws other settings for the journal.
+MakeProgram broker_program(ConfigSource settings, std::int32_t id, std::string name,
+                           ReplicaChecks& replicas, JournalChecks& journals);
 // A broker may end when it finds no coordinators, or another session under its id, for too long.
 bool broker_may_end(const std::string& why);
 

@@ -146,14 +146,16 @@ std::pair<SimDisk::InodePtr, std::string> SimDisk::parent_of(const std::string& 
 }
 
 void SimDisk::announce(const Removal& removal) const {
-    if (x_on_removal && find(removal.path) != nullptr) {
-        x_on_removal(removal);
+    for (const auto& observer : x_removal_observers) {
+        if (find(removal.path) != nullptr) {
+            observer(removal);
+        }
     }
 }
 
 // An open file may have been renamed or unlinked since it was opened.
 void SimDisk::announce_cut(const Inode& file, std::uint64_t kept_bytes) const {
-    if (!x_on_removal || kept_bytes >= file.bytes.size()) {
+    if (x_removal_observers.empty() || kept_bytes >= file.bytes.size()) {
         return;
     }
     if (const std::string path = path_below(*x_root, file); !path.empty()) {

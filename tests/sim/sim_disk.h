@@ -80,7 +80,7 @@ class SimDisk {
     std::set<std::string> take_used_mounts() { return std::exchange(x_used_mounts, {}); }
     // The observer is called before the change, and must not change the disk.
     void observe_removals(std::function<void(const Removal&)> observer) {
-        x_on_removal = std::move(observer);
+        x_removal_observers.push_back(std::move(observer));
     }
 
     static constexpr std::uint64_t kSectorBytes = 512;
@@ -154,7 +154,7 @@ class SimDisk {
     std::string x_hung_mount;
     Instant x_hung_until{};
     std::set<std::string> x_used_mounts;
-    std::function<void(const Removal&)> x_on_removal;
+    std::vector<std::function<void(const Removal&)>> x_removal_observers;
     DiskFault x_fault = DiskFault::none;
     std::function<void(const std::string& path)> x_on_fault;
     Instant x_failed_at{};

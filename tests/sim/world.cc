@@ -236,7 +236,9 @@ void World::fail_disk(const std::string& name, DiskFault kind) {
 void World::disk_failed(const std::string& name, DiskFault kind, const std::string& path) {
     note(name, "failed", path);
     const std::string file = path.substr(path.rfind('/') + 1);
-    if (kind != DiskFault::sync || !(file.starts_with("log.") || file.ends_with(".log"))) {
+    const bool has_records =
+        file.starts_with("log.") || file.ends_with(".log") || file.starts_with("journal");
+    if (kind != DiskFault::sync || !has_records) {
         return;
     }
     const Machine& failed = x_machines.at(name);

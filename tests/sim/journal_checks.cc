@@ -1,0 +1,71 @@
+#include "tests/sim/journal_checks.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "broker/journal/journal_directory.h"
+#include "broker/log/journal_replay.h"
+#include "tests/sim/sim_inode.h"
+#include "tests/sim/stored_journal.h"
+
+namespace millrace::sim {
+
+void JournalChecks::watch(const std::string& broker) {
+    x_world.disk(broker).observe_removals(
+        [this, broker](const Removal& removal) { before_removal(broker, removal); });
+}
+
+// Retention may rename a segment to .deleted, because a replay skips it then.
+void JournalChecks::before_removal(const std::string& broker, const Removal& removal) {
+    const bool is_cut = removal.new_path.empty() && removal.path.ends_with(".log");
+    const bool is_move =
+        !removal.new_path.empty() && x_world.disk(broker).find(removal.path)->is_directory;
+    if (!is_cut && !is_move && !removal.new_path.ends_with(".log")) {
+        return;
+    }
+    for (const JournaledRecords& records : journaled_records(x_world.disk(broker))) {
+        const bool is_cut_off = is_cut && records.segment == removal.path &&
+                                records.position + records.bytes.size() > removal.kept_bytes;
+        if (is_cut_off || records.segment == removal.new_path ||
+            records.directory == removal.path || records.directory == removal.new_path) {
+            x_world.violation(
+                fmt::format("{} changes {}, although a replay would write to {} at {}", broker,
+                            removal.path, records.segment, records.position));
+            return;
+        }
+    }
+}
+
+void JournalChecks::before_start(const std::string& broker,
+                                 const std::vector<std::string_view>& log_directories) {
+    SimDisk& disk = x_world.disk(broker);
+    if (disk.is_sick()) {
+        return;  // a fault of the disk is meant for the broker
+    }
+    SimFileSystem files(disk);
+    for (const std::string_view entry : log_directories) {
+        const std::string directory(entry);
+        const auto traces = broker::journal::find_journal(files, directory);
+        if (traces && traces->has_journal && traces->marked_id == 0) {
+            x_world.violation(fmt::format("{} of {} has a journal and no mark", directory, broker));
+        }
+        const auto replay =
+            broker::log::replay_journal(files, directory, broker::log::ReplayMode::dry_run);
+        if (replay && !replay->faults.empty()) {
+            x_world.violation(fmt::format("{}: {}", broker, replay->faults.front()));
+        }
+    }
+    (void)disk.take_wait_time();  // these reads are not the broker's
+    const auto is_lacking = [&](const JournaledRecords& records) {
+        const SimDisk::InodePtr segment = disk.find(records.segment);
+        return segment != nullptr &&
+               (segment->bytes.size() < records.position + records.bytes.size() ||
+                !std::ranges::equal(
+                    records.bytes,
+                    BytesView(segment->bytes).subspan(records.position, records.bytes.size())));
+    };
+    x_replays += std::ranges::any_of(journaled_records(disk), is_lacking) ? 1 : 0;
+}
+
+}  // namespace millrace::sim
