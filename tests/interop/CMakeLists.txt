@@ -65,6 +65,7 @@ millrace_interop_test(page_walk 70 ${CMAKE_SOURCE_DIR}/docs/operations/ensemble.
 millrace_interop_test(migration_zookeeper 240 FOREIGN ${CMAKE_SOURCE_DIR}/docs/migration/zookeeper.md ${BIN})
 millrace_interop_test(page_walk.backup 70 ${CMAKE_SOURCE_DIR}/docs/operations/backup.md ${BIN} hello)
 millrace_interop_test(page_walk.disks 70 ${CMAKE_SOURCE_DIR}/docs/operations/disks.md ${BIN} 00000000000000000000.log)
+millrace_interop_test(page_walk.recover 70 ${CMAKE_SOURCE_DIR}/docs/operations/recover.md ${BIN} "removed the journal")
 millrace_interop_test(page_walk.verify 70 ${CMAKE_SOURCE_DIR}/docs/operations/verify.md ${BIN} "DAMAGE: ")
 millrace_interop_test(coordinator_shortages 90 ${COORDINATOR})
 millrace_interop_test(coordinator_shortages.java_follower 180 FOREIGN LONG ${COORDINATOR} java,ours,ours)
