@@ -9,6 +9,7 @@ which is what clients read from the programs that wrote the data.
 """
 import contextlib
 import json
+import os
 import pathlib
 import shutil
 import subprocess
@@ -19,6 +20,7 @@ import tempfile
 from kazoo.client import KazooClient
 from kazoo.security import make_acl, make_digest_acl
 
+from harness.journals import USE_JOURNAL, has_journal
 from harness.kafka_messages import Caller, errors_of
 from harness.kafka_servers import Broker, Checks
 from harness.waiting import eventually
@@ -44,7 +46,7 @@ class Servers:
         self.coordinator = Server([binaries / "millrace-coordinator"], root / "coordinator", root / "coordinator/data",
                                   ["tickTime=250", "snapCount=100", "preAllocSize=64"])
         self.broker = Broker([binaries / "millrace-broker"], root / "broker", self.coordinator.address, 0,
-                             BROKER_SETTINGS + (AUTHORIZER if number >= 2 else []))
+                             BROKER_SETTINGS + (AUTHORIZER if number >= 2 else []) + (USE_JOURNAL if number >= 3 else []))
 
     def __enter__(self):
         with contextlib.ExitStack() as undo:
@@ -141,6 +143,17 @@ def fill_format_2(servers):
     servers.call("AlterClientQuotas", entries=[quota])
 
 
+def fill_journal(servers):
+    """Returns a segment and its synced size. Its other records are durable only in the journal."""
+    servers.create("journaled")
+    servers.produce("journaled", range(1))
+    segment = servers.broker.data / "journaled-0" / f"{0:020}.log"
+    synced_bytes = segment.stat().st_size
+    servers.produce("journaled", range(1, 20))
+    assert has_journal(servers.broker.data)
+    return segment, synced_bytes
+
+
 def read_tree(tree, path):
     data, stat = tree.get(path)
     nodes = {path: [data.hex(), list(stat), [[acl.perms, *acl.id] for acl in tree.get_acls(path)[0]]]}
@@ -185,11 +198,14 @@ def record(binaries, number, scratch):
                 fill_logs(servers)
                 if number >= 2:
                     fill_format_2(servers)
+                synced_part = fill_journal(servers) if number >= 3 else None
                 assert eventually(lambda: read_all(servers) == read_all(servers))
                 (servers.root / "expected.json").write_text(json.dumps(read_all(servers), indent=1))
                 if state == "stopped":
                     servers.broker.stop()
                     servers.coordinator.stop()
+            if synced_part and state == "killed":
+                os.truncate(*synced_part)  # as a loss of power does
             for name in ("expected.json", "coordinator/data", "broker/data"):
                 archive.add(servers.root / name, f"{state}/{name}", filter=without_owner)
 

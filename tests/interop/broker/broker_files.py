@@ -12,11 +12,12 @@ import subprocess
 import sys
 import tempfile
 
+from harness.journals import USE_JOURNAL, has_journal
 from harness.kafka_servers import Broker, Checks, JavaBroker, kafka_jars, kafka_logging
 from harness.zk_servers import SKIPPED, Server, java_command
 
 SETTINGS = ("zookeeper.session.timeout.ms=2000", "transaction.state.log.replication.factor=1",
-            "transaction.state.log.min.isr=1", "log.index.interval.bytes=200", "offsets.topic.num.partitions=1")
+            "transaction.state.log.min.isr=1", "log.index.interval.bytes=200", "offsets.topic.num.partitions=1", *USE_JOURNAL)
 TOPIC = "files"
 GROUP = "readers"
 CODECS = ("none", "gzip", "snappy", "lz4", "zstd")
@@ -115,6 +116,7 @@ class Exchange:
         self.committed_offset = len(self.sent)
         self.check("our broker ends in order", self.ours.stop() == 0, self.ours.log_text())
         self.check("the clean shutdown marker is there", (self.data / ".kafka_cleanshutdown").exists())
+        self.check("no journal is left", not has_journal(self.data) and "journal" not in (self.data / "meta.properties").read_text())
         self.dump("after an orderly end")
         self.dump_state()
 
@@ -129,6 +131,9 @@ class Exchange:
         self.committed("we know it too")
         self.produce("ours-again")
         self.ours.stop(signal.SIGKILL)
+        self.check("the kill leaves a journal", has_journal(self.data))
+        done = subprocess.run([self.ours.command[0].with_name("millrace"), "recover", self.data], capture_output=True, text=True)
+        self.check("millrace recover replays it", done.returncode == 0 and "replayed" in done.stdout, done.stdout + done.stderr)
         self.dump("after we were killed")
 
         self.java.start()

@@ -11,6 +11,7 @@ import subprocess
 import sys
 import time
 
+from harness.journals import USE_JOURNAL, replay_faults, replays
 from harness.kafka_servers import RecordLoad, pair
 
 TOPIC = "load"
@@ -20,7 +21,8 @@ KILLED_WHILE_STARTING = 0.4
 COORDINATOR_TOO = 0.2
 START_SECONDS_MAX = 1.5
 SETTINGS = [f"num.partitions={PARTITIONS}", "log.segment.bytes=200000", "log.index.interval.bytes=1000",
-            "zookeeper.session.timeout.ms=1000", "log.flush.offset.checkpoint.interval.ms=500"]
+            "zookeeper.session.timeout.ms=1000", "log.flush.offset.checkpoint.interval.ms=500", *USE_JOURNAL,
+            "millrace.journal.bytes=1048576"]
 
 
 class Kills:
@@ -66,7 +68,8 @@ def run(programs, kills, seed, threads):
             holds, told = load.verify()
             print(f"{kills} kills, {told}")
             print(f"{tally.while_starting} kills while starting, {tally.with_coordinator} with the coordinator")
-            return 0 if holds else 1
+            print(f"{replays(broker)} starts replayed records of the journal", *replay_faults(broker), sep="\n")
+            return 0 if holds and replays(broker) > 0 and not replay_faults(broker) else 1
         except (RuntimeError, subprocess.TimeoutExpired) as error:
             print(f"FAILED with seed {seed}: {error}\n{broker.log_text()}")
             return 1

@@ -3,8 +3,8 @@
 Every acknowledged record must be there afterwards, once and in order. With millrace.flush.before.ack=false the same check must find a
 loss, or it would prove nothing.
 
-Usage: broker_power.py BIN RDKAFKA_LOAD [LOSSES] [SEED]. The losses are spread over the layouts in LAYOUTS. Exits with status 77 (skipped)
-where no file can be mounted.
+Usage: broker_power.py BIN RDKAFKA_LOAD [LOSSES] [SEED]. The losses are spread over JOURNAL_LAYOUTS and LAYOUTS. Exits with status 77
+(skipped) where no file can be mounted.
 """
 import contextlib
 import dataclasses
@@ -18,6 +18,7 @@ import tempfile
 import time
 
 from harness.failing_disks import Disk, fail_power, folder_of_images
+from harness.journals import USE_JOURNAL, replay_faults, replays
 from harness.kafka_cluster import PROGRESS_SECONDS, Cluster
 from harness.kafka_servers import Checks, RecordLoad
 from harness.paths import HARNESS
@@ -33,6 +34,9 @@ SYNCFS = {"x86_64": "306", "aarch64": "267"}  # the number of the system call
 SETTINGS = ["log.index.interval.bytes=500", "log.flush.offset.checkpoint.interval.ms=300",
             "replica.high.watermark.checkpoint.interval.ms=300", "min.insync.replicas=1", "offsets.topic.replication.factor=1"]
 WITHOUT_SYNCS = ["millrace.flush.before.ack=false", "log.segment.bytes=1000000000"]  # a segment that rolls is synced all the same
+WIDE_PARTITIONS = 100  # from here on the producer writes few bytes to each partition
+# It wraps many times between two losses.
+SMALL_JOURNAL = [*USE_JOURNAL, "millrace.journal.bytes=1048576"]
 CLIENT_SETTINGS = ["topic.metadata.refresh.interval.ms=500"]
 
 
@@ -42,19 +46,26 @@ class Layout:
     brokers: int
     partitions: int
     needs_syncfs: bool = False  # a broker syncs the whole file system when 64 or more of its logs wait
+    has_journal: bool = False
+
+    @property
+    def is_wide(self):
+        return self.partitions >= WIDE_PARTITIONS
 
     def __str__(self):
-        return f"{self.partitions} partitions on {self.brokers} broker{'s' * (self.brokers > 1)}"
+        return f"{self.partitions} partitions on {self.brokers} broker{'s' * (self.brokers > 1)}{' with a journal' * self.has_journal}"
 
 
 # A single broker has no replica that could hide what it has lost.
 LAYOUTS = [Layout(1, 100, needs_syncfs=True), Layout(1, 4), Layout(3, 240, needs_syncfs=True), Layout(3, 3)]
+# These get all the losses that were asked for, and the others a third as many.
+JOURNAL_LAYOUTS = [dataclasses.replace(layout, needs_syncfs=False, has_journal=True) for layout in LAYOUTS]
 
 
 @contextlib.contextmanager
 def cluster_on_disks(binaries, images, layout, settings=()):
-    # The wide producer writes few bytes to each partition.
-    settings = [f"log.segment.bytes={2000 if layout.needs_syncfs else 30000}", *settings]
+    journal = SMALL_JOURNAL if layout.has_journal else ["millrace.journal.enable=false"]
+    settings = [f"log.segment.bytes={2000 if layout.is_wide else 30000}", *journal, *settings]
     with (tempfile.TemporaryDirectory(prefix="broker-power-") as folder, contextlib.ExitStack() as disks,
           Cluster(binaries, folder, [*SETTINGS, *settings], count=layout.brokers) as cluster):
         for broker in cluster.brokers:
@@ -71,7 +82,7 @@ def cluster_on_disks(binaries, images, layout, settings=()):
 
 
 def load_on(cluster, rdkafka_load, layout):
-    producer = {"writer": HARNESS / "wide_producer.py"} if layout.needs_syncfs else {"settings": CLIENT_SETTINGS}
+    producer = {"writer": HARNESS / "wide_producer.py"} if layout.is_wide else {"settings": CLIENT_SETTINGS}
     return RecordLoad(rdkafka_load, cluster.addresses, TOPIC, layout.partitions, cluster.folder / "acknowledged", **producer)
 
 
@@ -111,6 +122,10 @@ def survive(checks, cluster, load, layout, losses, chance):
         load.finish()
     holds, told = load.verify()
     checks.check(f"{layout}, {losses} losses of power: {told.splitlines()[-1] if told else 'nothing can be read'}", holds, told)
+    if layout.has_journal and losses > 0:
+        count = sum(map(replays, cluster.brokers))
+        checks.check(f"{layout}: {count} starts replayed records of a journal", count > 0)
+        checks.equal(f"{layout}: every journal was complete", [line for broker in cluster.brokers for line in replay_faults(broker)], [])
 
 
 def find_loss(checks, cluster, load, layout):
@@ -132,8 +147,8 @@ def main(binaries, rdkafka_load, losses=100, seed=None):
         for layout in LAYOUTS[:2]:
             with cluster_on_disks(binaries, images, layout, WITHOUT_SYNCS) as cluster:
                 find_loss(checks, cluster, load_on(cluster, rdkafka_load, layout), layout)
-        for number, layout in enumerate(LAYOUTS):
-            share = len(range(number, int(losses), len(LAYOUTS)))
+        for number, layout in [*enumerate(JOURNAL_LAYOUTS), *enumerate(LAYOUTS)]:
+            share = len(range(number, int(losses) if layout.has_journal else int(losses) // 3, len(LAYOUTS)))
             with cluster_on_disks(binaries, images, layout) as cluster:
                 failures = checks.failures
                 try:
@@ -142,7 +157,8 @@ def main(binaries, rdkafka_load, losses=100, seed=None):
                     checks.check(f"{layout}: the producer and the brokers go on", False, error)
                 if checks.failures > failures:
                     print(cluster.report())
-    print(f"{losses} losses of power, {'nothing acknowledged was lost' if checks.failures == 0 else 'see above'}")
+    print(f"{losses} losses of power with a journal and {int(losses) // 3} without, "
+          f"{'nothing acknowledged was lost' if checks.failures == 0 else 'see above'}")
     return checks.exit_code()
 
 
