@@ -126,13 +126,19 @@ class Connections:
         resource.prlimit(pid, resource.RLIMIT_NOFILE, (160, before[1]))
         wires = [Wire(self.port) for _ in range(160)]
         self.check("connections do not get the last descriptors", not all([wire.is_served() for wire in wires]))
-        self.equal("appends that find none get a retriable error", {append(topic) for topic in fresh} - {0}, {KAFKA_STORAGE_ERROR})
+        self.equal("appends go on with the reserve", {append(topic) for topic in fresh}, {0})
         self.equal("an open log goes on", append("held"), 0)
+        # This makes the broker close its cached files, and more connections take their descriptors.
+        resource.prlimit(pid, resource.RLIMIT_NOFILE, (3, before[1]))
+        self.equal("a reader without a descriptor gets a retriable error", self.admin.fetch("closed", 0), KAFKA_STORAGE_ERROR)
+        resource.prlimit(pid, resource.RLIMIT_NOFILE, (160, before[1]))
+        wires += [Wire(self.port) for _ in range(160)]
+        self.check("connections take all but the reserve", not all([wire.is_served() for wire in wires[160:]]))
         self.equal("a reader does not get the reserve", self.admin.fetch("closed", 0), KAFKA_STORAGE_ERROR)
+        self.equal("an append does", append(fresh[0]), 0)
         for wire in wires:
             wire.close()
-        self.check("the others when descriptors are free", eventually(lambda: not any(append(topic) for topic in fresh), SECONDS))
-        self.equal("and so does the reader", self.admin.fetch("closed", 0), 0)
+        self.check("the reader goes on when descriptors are free", eventually(lambda: self.admin.fetch("closed", 0) == 0, SECONDS))
         resource.prlimit(pid, resource.RLIMIT_NOFILE, before)
 
     def no_descriptor(self):
@@ -145,8 +151,11 @@ class Connections:
         pid = self.broker.process.pid
         before = resource.prlimit(pid, resource.RLIMIT_NOFILE)
         resource.prlimit(pid, resource.RLIMIT_NOFILE, (3, before[1]))
-        self.equal("a roll without a descriptor gets a retriable error", append(), KAFKA_STORAGE_ERROR)
-        resource.prlimit(pid, resource.RLIMIT_NOFILE, before)
+        with concurrent.futures.ThreadPoolExecutor(1) as pool:
+            rolled = pool.submit(append)
+            self.check("a roll waits for a descriptor", not concurrent.futures.wait([rolled], timeout=0.3).done)
+            resource.prlimit(pid, resource.RLIMIT_NOFILE, before)
+            self.equal("its append is acknowledged afterwards", rolled.result(), 0)
         self.equal("the log goes on afterwards", append(), 0)
 
     def rates(self):

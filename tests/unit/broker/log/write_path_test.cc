@@ -174,6 +174,32 @@ TEST_CASE("A failed write takes the directory offline, and moves no end") {
     REQUIRE(log.recovery_point() == 0);
 }
 
+TEST_CASE("A sync does not count while its writes wait for a descriptor") {
+    Directory world;
+    PartitionLog& log = world.create();
+    world.files.set_fault([](std::string_view operation, const std::string&) {
+        return operation == "write" ? std::optional(Error{Errc::busy, "none"}) : std::nullopt;
+    });
+    append(log, make_batch());
+    log.sync_soon();
+    world.settle();
+    REQUIRE(log.recovery_point() == 0);
+    world.files.set_fault(nullptr);
+    world.loop.advance(100ms);
+    world.settle();
+    REQUIRE(log.recovery_point() == 2);
+}
+
+TEST_CASE("Records that are dropped before their write do not raise the written end") {
+    World world;
+    const auto log = world.open();
+    append(*log, make_batch({.records = 5}));
+    world.loop.run_until_idle();
+    REQUIRE(log->truncate_fully_and_start_at(2));
+    world.settle();
+    REQUIRE(log->written_end_offset() == 2);
+}
+
 TEST_CASE("The first append after a clean start reads nothing on the loop") {
     Directory world({.segment_ms = 5000, .index_interval_bytes = 1});
     append(world.create(), make_batch({.timestamp = 2000}));
