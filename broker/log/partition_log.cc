@@ -233,6 +233,14 @@ bool PartitionLog::is_backlogged() const {
            (state.context.writer.budget()->is_backlogged() || needs_active_end(state));
 }
 
+bool PartitionLog::prepare_append() {
+    if (x_state->failure || x_state->is_closed || !needs_active_end(*x_state)) {
+        return true;
+    }
+    load_active_end(*x_state, nullptr);
+    return false;
+}
+
 void PartitionLog::when_writable(runtime::Task then) {
     if (!is_backlogged()) {
         x_state->context.loop.post(std::move(then));

@@ -153,7 +153,9 @@ class PartitionLog {
     // Whether appends should wait: the log directory has too many unwritten bytes, or the active
     // segment is not loaded yet. An append is never refused for that.
     bool is_backlogged() const;
-    // Calls then in a later turn when that may have changed, also if the log fails or is deleted.
+    // Whether the active segment is loaded. If it is not, a thread begins to load it.
+    bool prepare_append();
+    // Calls then in a later turn when is_backlogged may have changed, also if the log fails.
     void when_writable(runtime::Task then);
     // Calls then in a later turn when the changes that are queued now have reached the files.
     void after_queued(std::move_only_function<void(const Status&)> then);

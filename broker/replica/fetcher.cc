@@ -16,6 +16,7 @@ namespace {
 
 constexpr std::int16_t kFetchByNameMax = 12;  // later versions know topics by their ids only
 constexpr Duration kThrottledFor = 100ms;     // before the rate is looked at again
+constexpr Duration kPreparationPause = 2ms;   // while a log reads the end of its active segment
 // Partitions that join the session with one request, which the leader serves in one turn.
 constexpr std::size_t kJoiningMax = 1'000;
 constexpr std::int64_t kLatest = -1;
@@ -153,12 +154,15 @@ bool Fetcher::review(Instant& next) {
 }
 
 // Puts the partition into the next request, or leaves it out and sees to its next review.
-void Fetcher::want(Entry& entry, const Partition& partition) {
+void Fetcher::want(Entry& entry, Partition& partition) {
     auto& [id, followed] = entry;
     const Instant now = x_runtime.loop.now();
     // In sync with the leader nobody is throttled.
     const bool is_held = followed.is_behind && x_options.throttle.holds(id, now);
-    const Instant ready_at = is_held ? now + kThrottledFor : followed.core.ready_at();
+    followed.awaits_log = followed.awaits_log && !partition.log().prepare_append();
+    const Instant ready_at = is_held               ? now + kThrottledFor
+                             : followed.awaits_log ? now + kPreparationPause
+                                                   : followed.core.ready_at();
     if (ready_at > now) {
         postpone(entry, ready_at);
     } else if (followed.asks_range || followed.is_behind || !partition.is_stored()) {
@@ -335,6 +339,10 @@ void Fetcher::take(const std::string& topic, const kafka::FetchResponse::Topic::
 void Fetcher::append(Entry& entry, Partition& partition,
                      const kafka::FetchResponse::Topic::Partition& answer) {
     const BytesView sent = answer.records.bytes;
+    if (!sent.empty() && !partition.log().prepare_append()) {
+        entry.second.awaits_log = true;  // the records are fetched again
+        return;
+    }
     const BytesView records = entry.second.core.trusted(sent, partition.log().latest_epoch());
     const kafka::ReceivedRecords received = x_client->received(records);
     const log::AppendResult result = partition.append_fetched(

@@ -62,6 +62,7 @@ class Fetcher {
         std::int32_t leader_epoch = -1;
         bool asks_range = false;
         bool is_released = false;
+        bool awaits_log = false;       // until PartitionLog::prepare_append is true
         bool is_behind = true;         // the leader has committed more
         bool is_listed = false;        // in x_listed
         Instant postponed_until = {};  // its valid entry in x_postponed
@@ -78,7 +79,7 @@ class Fetcher {
     // Tells the session what is wanted of the listed partitions. False when one is still being stored.
     bool review(Instant& next);
     bool may_run_ahead(const Followed& followed, const Partition& partition) const;
-    void want(Entry& entry, const Partition& partition);
+    void want(Entry& entry, Partition& partition);
     void greet();
     std::int16_t version_for(kafka::ApiKey key, std::int16_t dictated) const;
     void ask(Instant next);

@@ -216,6 +216,15 @@ TEST_CASE("The first append after a clean start reads nothing on the loop") {
         REQUIRE(log.segment_count() == 1);
         REQUIRE(append(log, make_batch({.timestamp = 7000})).ok());
     }
+    SECTION("a follower asks until the log is prepared") {
+        REQUIRE_FALSE(log.prepare_append());
+        world.settle();
+        REQUIRE(log.prepare_append());
+        world.count_calls();
+        REQUIRE(log.append_as_follower(make_batch({.timestamp = 3000}, {}, 2), 0).ok());
+        REQUIRE(log.segment_count() == 1);
+        REQUIRE(log.roll());
+    }
     SECTION("a writer that does not wait begins a segment") {
         world.count_calls();
         REQUIRE(append(log, make_batch({.timestamp = 3000})).ok());
