@@ -12,8 +12,21 @@ using kafka::ErrorCode;
 
 namespace {
 
-constexpr std::uint32_t kLoadSlice = 1 << 20;  // bytes read in one turn of the loop
+// The bytes that one turn of the loop replays, and that each loading partition holds in memory.
+constexpr std::uint32_t kLoadSlice = 256 << 10;
 constexpr Duration kRepairPoll = 1s;
+
+// Verified whole batches; empty at the end. Blocks. Errors: malformed at damage, io_error.
+Result<Bytes> read_load_slice(log::PartitionLog& view, std::int64_t offset, std::int64_t end) {
+    const log::ReadResult read = TRY(log::read_verified(
+        view,
+        {.offset = offset, .upper_bound = end, .max_bytes = kLoadSlice, .whole_batch_min = true}));
+    Bytes slice(read.size);
+    if (read.size > 0 && TRY(read.file->read_at(read.position, slice)) != slice.size()) {
+        return fail(Errc::malformed, "a segment is shorter than its log");
+    }
+    return slice;
+}
 
 }  // namespace
 
@@ -25,12 +38,13 @@ void CoordinatorLogs::append(const log::TopicPartition& to, BytesView batch, Dur
         runtime::TimerId timer = runtime::TimerId::none;
     };
     auto outcome = std::make_shared<Outcome>(Outcome{std::move(then)});
-    const auto report_once = [this, alive = std::weak_ptr(x_alive), outcome](ErrorCode error) {
-        if (!alive.expired() && outcome->then) {
-            x_loop.cancel(outcome->timer);
-            std::exchange(outcome->then, nullptr)(error, outcome->offset);
-        }
-    };
+    const std::function<void(ErrorCode)> report_once =
+        x_life.guard([this, outcome](ErrorCode error) {
+            if (outcome->then) {
+                x_loop.cancel(outcome->timer);
+                std::exchange(outcome->then, nullptr)(error, outcome->offset);
+            }
+        });
     replica::Partition* partition = x_replicas.find(to.topic, to.partition);
     if (partition == nullptr || !partition->leads()) {
         x_loop.post([report_once] { report_once(ErrorCode::not_leader_or_follower); });
@@ -57,27 +71,21 @@ struct CoordinatorLogs::Load {
     std::int64_t end = 0;
     std::uint64_t records = 0;
     bool has_waited = false;
+    Bytes slice = {};  // read, and not yet replayed
 
-    // Returns whether there was a slice left. Errors: malformed at damage, io_error.
-    Result<bool> read_slice(log::PartitionLog& log) {
-        const log::ReadResult read = TRY(log::read_verified(log, {.offset = offset,
-                                                                  .upper_bound = end,
-                                                                  .max_bytes = kLoadSlice,
-                                                                  .whole_batch_min = true}));
-        if (read.size == 0) {
-            return false;
-        }
-        log::BatchCursor walk(read.file, read.position, read.position + read.size, kLoadSlice);
-        while (const auto header = TRY(walk.next())) {
-            const BytesView batch = TRY(walk.batch());
+    void replay_slice() {
+        const Bytes batches = std::move(slice);
+        BytesView rest = batches;
+        while (const auto header = log::parse_batch_header(rest)) {
+            const BytesView batch = rest.first(std::min<std::size_t>(header->size, rest.size()));
             // The checksum is right, so this is what was written, and no replica has it better.
             if (const Status taken = read_batch(*header, batch); !taken) {
                 log_error("broker", "{}: unreadable batch at offset {}: {}", id.to_string(),
                           header->base_offset, taken.error().message);
             }
             offset = std::max(offset, header->next_offset());
+            rest = rest.subspan(batch.size());
         }
-        return true;
     }
 
     Status read_batch(const log::BatchHeader& header, BytesView bytes) {
@@ -111,31 +119,72 @@ void CoordinatorLogs::replay(const replica::Partition& partition, Replay replay)
                                               .end = partition.log().log_end_offset()}));
 }
 
+replica::Partition* CoordinatorLogs::partition_of(const Load& load) {
+    replica::Partition* partition = x_replicas.find(load.id.topic, load.id.partition);
+    const bool goes_on = partition != nullptr && partition->leads() && !partition->log().failed() &&
+                         load.replay.is_wanted();
+    return goes_on ? partition : nullptr;
+}
+
 void CoordinatorLogs::continue_load(const std::shared_ptr<Load>& load) {
-    replica::Partition* partition = x_replicas.find(load->id.topic, load->id.partition);
-    if (partition == nullptr || !partition->leads() || !load->replay.is_wanted()) {
+    replica::Partition* partition = partition_of(*load);
+    if (partition == nullptr) {
         return;
     }
-    const Result<bool> more = load->read_slice(partition->log());
-    const auto go_on = [this, alive = std::weak_ptr(x_alive), load] {
-        if (!alive.expired()) {
-            continue_load(load);
-        }
-    };
-    if (!more && (more.error().code == Errc::malformed || more.error().code == Errc::busy)) {
-        if (!std::exchange(load->has_waited, true)) {
-            log_error("broker", "the loading of {} waits: {}", load->id.to_string(),
-                      more.error().message);
-        }
-        x_loop.run_after(kRepairPoll, go_on);
-    } else if (!more) {
-        log_error("broker", "cannot load {}: {}", load->id.to_string(), more.error().message);
-        partition->log().take_offline(more.error());
-    } else if (*more) {
-        x_loop.post(go_on);
-    } else {
+    if (load->offset >= load->end) {
         log_info("broker", "loaded {} records of {}", load->records, load->id.to_string());
         load->replay.on_end();
+        return;
+    }
+    const auto slice = std::make_shared<Bytes>();
+    partition->log().look_up(
+        {.first_offset = load->offset},
+        [slice, offset = load->offset, end = load->end](log::PartitionLog& view) -> Status {
+            *slice = TRY(read_load_slice(view, offset, end));
+            return {};
+        },
+        x_life.guard([this, load, slice](const Status& status) {
+            if (!status) {
+                fail_load(load, status.error());
+                return;
+            }
+            load->slice = std::move(*slice);
+            x_to_replay.push_back(load);
+            if (x_to_replay.size() == 1) {
+                x_loop.post(x_life.guard([this] { replay_next(); }));
+            }
+        }));
+}
+
+void CoordinatorLogs::replay_next() {
+    const std::shared_ptr<Load> load = std::move(x_to_replay.front());
+    x_to_replay.pop_front();
+    if (!x_to_replay.empty()) {
+        x_loop.post(x_life.guard([this] { replay_next(); }));
+    }
+    if (partition_of(*load) == nullptr) {
+        return;
+    }
+    if (load->slice.empty()) {
+        load->offset = load->end;  // compaction has left a gap before the end
+    }
+    load->replay_slice();
+    continue_load(load);
+}
+
+void CoordinatorLogs::fail_load(const std::shared_ptr<Load>& load, const Error& error) {
+    if (error.code == Errc::conflict) {
+        continue_load(load);
+    } else if (error.code == Errc::malformed || error.code == Errc::busy) {
+        if (!std::exchange(load->has_waited, true)) {
+            log_error("broker", "the loading of {} waits: {}", load->id.to_string(), error.message);
+        }
+        x_loop.run_after(kRepairPoll, x_life.guard([this, load] { continue_load(load); }));
+    } else if (error.code != Errc::shutting_down) {
+        log_error("broker", "cannot load {}: {}", load->id.to_string(), error.message);
+        if (replica::Partition* partition = partition_of(*load)) {
+            partition->log().take_offline(error);
+        }
     }
 }
 

@@ -1,11 +1,13 @@
 // Log access of the group and transaction coordinators: appends with acks=all, and the replay of a partition after an election.
 #pragma once
 
+#include <deque>
 #include <functional>
 #include <memory>
 
 #include "broker/replica/replica_set.h"
 #include "lib/kafka/record.h"
+#include "lib/runtime/life.h"
 #include "lib/runtime/loop.h"
 
 namespace millrace::broker::api {
@@ -30,17 +32,23 @@ class CoordinatorLogs {
         std::function<Status(const kafka::BatchView&, const kafka::Record&)> on_record;
         std::function<void()> on_end;
     };
-    // Reads a partition that this broker leads up to its present log end, one slice in each turn of
-    // the loop. At damage it waits for the repair. After a disk error the log goes offline.
+    // Replays a partition that this broker leads up to its present log end. Threads read it, and
+    // each turn of the loop replays one slice of one partition. At damage the replay waits for the
+    // repair. After a disk error the log goes offline.
     void replay(const replica::Partition& partition, Replay replay);
 
  private:
     struct Load;
+    // Null if the load is to be given up.
+    replica::Partition* partition_of(const Load& load);
     void continue_load(const std::shared_ptr<Load>& load);
+    void replay_next();
+    void fail_load(const std::shared_ptr<Load>& load, const Error& error);
 
     runtime::Loop& x_loop;
     replica::ReplicaSet& x_replicas;
-    std::shared_ptr<int> x_alive = std::make_shared<int>();
+    std::deque<std::shared_ptr<Load>> x_to_replay;  // loads that have a slice in memory
+    runtime::Life x_life;
 };
 
 }  // namespace millrace::broker::api

@@ -4,28 +4,18 @@
 #include "lib/kafka/record_batch.h"
 
 namespace millrace::broker::api {
-namespace {
 
-constexpr int kEmptySegmentsMax = 1000;  // that one read passes
-constexpr std::size_t kHeadersWindow = 4096;
-
-// Whether a stretch consists of batches without records. Nearly every other one is told by its size.
-bool has_no_records(const log::ReadResult& read) {
-    if (read.size == 0 || read.size % log::kBatchHeaderBytes != 0) {
-        return false;
+Result<Bytes> read_piece(const FilePiece& piece, std::size_t bytes_max) {
+    Bytes bytes(std::min<std::size_t>(piece.size, bytes_max));
+    if (!bytes.empty() && TRY(piece.file->read_at(piece.position, bytes)) != bytes.size()) {
+        return fail(Errc::malformed, "a segment is shorter than its log");
     }
-    log::BatchCursor walk(read.file, read.position, read.position + read.size, kHeadersWindow);
-    while (!walk.at_end()) {
-        const auto header = walk.next();
-        if (!header || !*header || (*header)->magic < 2 || (*header)->record_count > 0 ||
-            (*header)->size > log::kBatchHeaderBytes) {
-            return false;
-        }
+    for (const SharedBytes& part : piece.memory) {
+        const BytesView taken = part.view().first(std::min(part.size(), bytes_max - bytes.size()));
+        bytes.insert(bytes.end(), taken.begin(), taken.end());
     }
-    return true;
+    return bytes;
 }
-
-}  // namespace
 
 bool reaches(BytesView set, std::int64_t offset) {
     while (!set.empty()) {
@@ -43,25 +33,9 @@ std::int64_t end_of_gap(const Stretch& stretch, BytesView set) {
         return stretch.end_offset;
     }
     // They are of the first batch, and the set may have ended behind it.
-    const FilePiece& piece = stretch.piece;
-    log::BatchCursor walk(piece.file, piece.position, piece.position + piece.size);
-    const auto first = walk.next();
-    return first && *first ? (*first)->next_offset() : 0;
-}
-
-Result<log::ReadResult> read_past_empty_batches(log::PartitionLog& log, log::ReadRequest request) {
-    log::ReadResult read = TRY(log.read(request));
-    for (int passed = 0; passed < kEmptySegmentsMax && read.end_offset < request.upper_bound &&
-                         has_no_records(read);
-         ++passed) {
-        request.offset = read.end_offset;
-        log::ReadResult next = TRY(log.read(request));
-        if (next.size == 0) {
-            break;
-        }
-        read = std::move(next);
-    }
-    return read;
+    const auto bytes = read_piece(stretch.piece, log::kBatchHeaderBytes);
+    const auto first = bytes ? log::parse_batch_header(*bytes) : std::nullopt;
+    return first ? first->next_offset() : 0;
 }
 
 }  // namespace millrace::broker::api

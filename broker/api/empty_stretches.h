@@ -1,8 +1,7 @@
-// Stretches of a log that hold no record for a client, and how a fetch gets past them.
+// Stretches of a log that hold no record for an old client, and how its fetch gets past them.
 #pragma once
 
 #include "broker/api/exchange.h"
-#include "broker/log/partition_log.h"
 
 namespace millrace::broker::api {
 
@@ -12,14 +11,13 @@ struct Stretch {
     std::int64_t end_offset = 0;
 };
 
+// The first bytes of a piece, or all. Blocks. Errors: io_error, malformed (the file is too short).
+Result<Bytes> read_piece(const FilePiece& piece, std::size_t bytes_max);
+
 // Whether a message set has a message at or above an offset. One that is cut short counts: its client asks for more bytes.
 bool reaches(BytesView set, std::int64_t offset);
 
 // The offset up to which a stretch has no records for a client that got this set of earlier ones, or an empty one.
 std::int64_t end_of_gap(const Stretch& stretch, BytesView set);
-
-// Compaction leaves an empty batch at the end of a segment. librdkafka takes an answer of nothing else for a record that is too large,
-// and after ten of them it fails. So a consumer gets what follows, where anything does.
-Result<log::ReadResult> read_past_empty_batches(log::PartitionLog& log, log::ReadRequest request);
 
 }  // namespace millrace::broker::api

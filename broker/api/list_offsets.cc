@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <set>
 
 #include "broker/api/access.h"
@@ -15,6 +16,9 @@ constexpr std::int64_t kEarliest = -2;
 constexpr std::int64_t kMaxTimestamp = -3;   // KIP-734
 constexpr std::int64_t kEarliestLocal = -4;  // KIP-405
 constexpr std::int64_t kLatestTiered = -5;   // KIP-1005
+
+// The searches of one request that run or wait at a time. Other readers of the disk get their turns.
+constexpr std::size_t kSearchesMax = 8;
 
 std::int16_t first_version_of(std::int64_t timestamp) {
     switch (timestamp) {
@@ -46,31 +50,29 @@ std::int64_t bound_for(const ListOffsetsRequest& request, const replica::Partiti
                                         : partition.high_watermark();
 }
 
-// As Partition.fetchOffsetForTimestamp.
-Found find_offset(replica::Partition& partition, std::int64_t timestamp, std::int64_t bound) {
-    const Found beyond{.error = partition.knows_end() || bound == partition.log().log_end_offset()
-                                    ? ErrorCode::none
-                                    : ErrorCode::offset_not_available};
-    log::PartitionLog& log = partition.log();
-    if (timestamp == kLatest && beyond.error != ErrorCode::none) {
-        return beyond;
-    }
+// The answer when no record below the bound fits.
+Found beyond_bound(const replica::Partition& partition, std::int64_t bound) {
+    const bool is_known = partition.knows_end() || bound == partition.log().log_end_offset();
+    return {.error = is_known ? ErrorCode::none : ErrorCode::offset_not_available};
+}
+
+bool needs_search(std::int64_t timestamp) {
+    return timestamp >= 0 || timestamp == kMaxTimestamp;
+}
+
+// As Partition.fetchOffsetForTimestamp, for the timestamps that need no search.
+Found find_named_offset(const replica::Partition& partition, std::int64_t timestamp,
+                        std::int64_t bound) {
+    const log::PartitionLog& log = partition.log();
     if (timestamp == kLatest) {
-        return {.at = {-1, bound, log.latest_epoch()}};
-    }
-    if (timestamp == kEarliest || timestamp == kEarliestLocal) {
-        return {.at = {-1, log.log_start_offset(), log.epoch_at(log.log_start_offset())}};
+        const Found beyond = beyond_bound(partition, bound);
+        return beyond.error == ErrorCode::none ? Found{.at = {-1, bound, log.latest_epoch()}}
+                                               : beyond;
     }
     if (timestamp == kLatestTiered) {
         return {};
     }
-    const auto found = timestamp == kMaxTimestamp ? log.offset_of_max_timestamp()
-                                                  : log.offset_for_timestamp(timestamp, bound);
-    if (!found) {
-        const bool is_damage = found.error().code == Errc::malformed;
-        return {.error = is_damage ? ErrorCode::corrupt_message : ErrorCode::kafka_storage_error};
-    }
-    return *found && (*found)->offset < bound ? Found{.at = **found} : beyond;
+    return {.at = {-1, log.log_start_offset(), log.epoch_at(log.log_start_offset())}};
 }
 
 // The answer of version 0, which searches segments and not records: the log end and the first
@@ -119,6 +121,146 @@ std::set<NamedPartition> repeated_in(const ListOffsetsRequest& request) {
     return repeated;
 }
 
+// One request. Searches by time run on the read threads of the log directories, several at a time,
+// and keep the request alive.
+class OffsetListing : public std::enable_shared_from_this<OffsetListing> {
+ public:
+    OffsetListing(Services& services, ListOffsetsRequest request, Call<ListOffsetsRequest> call)
+        : x_services(services), x_request(std::move(request)), x_call(std::move(call)) {}
+
+    void start();
+
+ private:
+    using Asked = ListOffsetsRequest::Topic::Partition;
+    using Answer = kafka::ListOffsetsResponse::Topic::Partition;
+
+    struct Item {
+        const std::string* topic = nullptr;
+        const Asked* asked = nullptr;
+        Answer* answer = nullptr;
+    };
+
+    void answer_or_search(const Item& item);
+    void search(const Item& item, replica::Partition& partition, std::int64_t bound);
+    void fill(Answer& answer, const Found& found) const;
+    void go_on();
+
+    Services& x_services;
+    ListOffsetsRequest x_request;
+    Call<ListOffsetsRequest> x_call;
+    kafka::ListOffsetsResponse x_response;
+    std::vector<Item> x_to_search;  // the next one is last
+    std::size_t x_searching = 0;
+    bool x_holds_requests = false;
+};
+
+void OffsetListing::start() {
+    const std::set<NamedPartition> repeated = repeated_in(x_request);
+    const Access access(x_services, x_call);
+    x_response.topics.reserve(x_request.topics.size());
+    for (const auto& topic : x_request.topics) {
+        const bool is_allowed = access.may_on_topic(AclOperation::describe, topic.name);
+        auto& answers = x_response.topics.emplace_back();
+        answers.name = topic.name;
+        answers.partitions.reserve(topic.partitions.size());
+        for (const Asked& asked : topic.partitions) {
+            Answer& answer = answers.partitions.emplace_back();
+            answer.partition_index = asked.partition_index;
+            if (!is_allowed) {
+                answer.error_code = wire_code(ErrorCode::topic_authorization_failed);
+            } else if (repeated.contains({topic.name, asked.partition_index})) {
+                answer.error_code = wire_code(ErrorCode::invalid_request);
+            } else if (asked.timestamp < kLatestTiered ||
+                       x_call.version() < first_version_of(asked.timestamp)) {
+                answer.error_code = wire_code(ErrorCode::unsupported_version);
+            } else if (x_call.version() > 0 && needs_search(asked.timestamp)) {
+                x_to_search.push_back({&topic.name, &asked, &answer});
+            } else {
+                answer_or_search({&topic.name, &asked, &answer});
+            }
+        }
+    }
+    std::ranges::reverse(x_to_search);
+    x_call.when_gone([weak = weak_from_this()] {
+        if (const auto listing = weak.lock()) {
+            listing->x_to_search.clear();
+        }
+    });
+    go_on();
+}
+
+void OffsetListing::go_on() {
+    while (x_searching < kSearchesMax && !x_to_search.empty()) {
+        const Item item = x_to_search.back();
+        x_to_search.pop_back();
+        answer_or_search(item);
+    }
+    if (x_searching == 0) {
+        x_call.respond(x_response);
+    }
+    // A client has one search under way at a time.
+    if (const bool holds = x_searching > 0; std::exchange(x_holds_requests, holds) != holds) {
+        x_call.hold_requests(holds);
+    }
+}
+
+void OffsetListing::answer_or_search(const Item& item) {
+    const Asked& asked = *item.asked;
+    const auto find = x_request.replica_id == kDebuggingConsumer ? find_replica : find_led;
+    const ServedPartition served =
+        find(x_services, *item.topic, asked.partition_index, asked.current_leader_epoch);
+    if (served.partition == nullptr) {
+        item.answer->error_code = wire_code(served.error);
+        return;
+    }
+    const std::int64_t bound = bound_for(x_request, *served.partition);
+    if (x_call.version() == 0) {
+        item.answer->old_style_offsets =
+            segment_offsets_before(x_services, served.partition->log(), asked, bound);
+    } else if (needs_search(asked.timestamp)) {
+        search(item, *served.partition, bound);
+    } else {
+        fill(*item.answer, find_named_offset(*served.partition, asked.timestamp, bound));
+    }
+}
+
+void OffsetListing::search(const Item& item, replica::Partition& partition, std::int64_t bound) {
+    const auto found = std::make_shared<std::optional<log::TimestampAndOffset>>();
+    ++x_searching;
+    partition.log().look_up(
+        {},
+        [found, bound, timestamp = item.asked->timestamp](log::PartitionLog& view) -> Status {
+            *found = TRY(timestamp == kMaxTimestamp ? view.offset_of_max_timestamp()
+                                                    : view.offset_for_timestamp(timestamp, bound));
+            return {};
+        },
+        [self = shared_from_this(), item, found, bound,
+         beyond = beyond_bound(partition, bound)](const Status& status) {
+            --self->x_searching;
+            if (status) {
+                const bool is_found = *found && (*found)->offset < bound;
+                self->fill(*item.answer, is_found ? Found{.at = **found} : beyond);
+            } else if (status.error().code == Errc::conflict) {
+                self->x_to_search.push_back(item);
+            } else {
+                const bool is_damage = status.error().code == Errc::malformed;
+                item.answer->error_code = wire_code(is_damage ? ErrorCode::corrupt_message
+                                                              : ErrorCode::kafka_storage_error);
+            }
+            self->go_on();
+        });
+}
+
+void OffsetListing::fill(Answer& answer, const Found& found) const {
+    const bool is_too_new = found.error == ErrorCode::offset_not_available && x_call.version() < 5;
+    answer.error_code = wire_code(is_too_new ? ErrorCode::leader_not_available : found.error);
+    answer.timestamp = found.at.timestamp;
+    answer.offset = found.at.offset;
+    if (x_call.version() >= 4) {
+        answer.leader_epoch = found.at.leader_epoch;
+    }
+}
+
 // Whether this broker is in the ISR of a partition without a leader, and has no log of it.
 bool has_lost_log(const Services& services, const log::TopicPartition& id) {
     const controller::CachedPartition* known = services.metadata.partition(id.topic, id.partition);
@@ -155,55 +297,7 @@ bool tell_end_without_leader(Services& services, const std::string& topic, const
 
 void handle_list_offsets(Services& services, ListOffsetsRequest request,
                          Call<ListOffsetsRequest> call) {
-    kafka::ListOffsetsResponse response;
-    const std::set<NamedPartition> repeated = repeated_in(request);
-    const auto find = request.replica_id == kDebuggingConsumer ? find_replica : find_led;
-    const Access access(services, call);
-    for (const auto& topic : request.topics) {
-        const bool is_allowed = access.may_on_topic(AclOperation::describe, topic.name);
-        auto& answers = response.topics.emplace_back();
-        answers.name = topic.name;
-        for (const auto& asked : topic.partitions) {
-            auto& answer = answers.partitions.emplace_back();
-            answer.partition_index = asked.partition_index;
-            if (!is_allowed) {
-                answer.error_code = wire_code(ErrorCode::topic_authorization_failed);
-                continue;
-            }
-            if (repeated.contains({topic.name, asked.partition_index})) {
-                answer.error_code = wire_code(ErrorCode::invalid_request);
-                continue;
-            }
-            if (asked.timestamp < kLatestTiered ||
-                call.version() < first_version_of(asked.timestamp)) {
-                answer.error_code = wire_code(ErrorCode::unsupported_version);
-                continue;
-            }
-            const ServedPartition served =
-                find(services, topic.name, asked.partition_index, asked.current_leader_epoch);
-            if (served.partition == nullptr) {
-                answer.error_code = wire_code(served.error);
-                continue;
-            }
-            const std::int64_t bound = bound_for(request, *served.partition);
-            if (call.version() == 0) {
-                answer.old_style_offsets =
-                    segment_offsets_before(services, served.partition->log(), asked, bound);
-                continue;
-            }
-            const Found found = find_offset(*served.partition, asked.timestamp, bound);
-            const bool is_too_new =
-                found.error == ErrorCode::offset_not_available && call.version() < 5;
-            answer.error_code =
-                wire_code(is_too_new ? ErrorCode::leader_not_available : found.error);
-            answer.timestamp = found.at.timestamp;
-            answer.offset = found.at.offset;
-            if (call.version() >= 4) {
-                answer.leader_epoch = found.at.leader_epoch;
-            }
-        }
-    }
-    call.respond(response);
+    std::make_shared<OffsetListing>(services, std::move(request), std::move(call))->start();
 }
 
 void handle_offset_for_leader_epoch(Services& services, kafka::OffsetForLeaderEpochRequest request,

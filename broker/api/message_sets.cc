@@ -1,7 +1,9 @@
 #include "broker/api/message_sets.h"
 
 #include <algorithm>
+#include <limits>
 
+#include "broker/api/empty_stretches.h"
 #include "broker/api/handlers.h"
 #include "lib/base/log.h"
 #include "lib/kafka/message_set.h"
@@ -20,11 +22,7 @@ constexpr std::int16_t kWholeMessagesFrom = 3;
 constexpr std::size_t kAnswerBytesMax = 8 << 20;
 
 Result<Bytes> convert(const FilePiece& piece, const kafka::OldFormat& format) {
-    Bytes batches(piece.size);
-    const std::size_t count = TRY(piece.file->read_at(piece.position, batches));
-    if (count != batches.size()) {
-        return fail(Errc::malformed, "a segment is shorter than its log");
-    }
+    const Bytes batches = TRY(read_piece(piece, std::numeric_limits<std::size_t>::max()));
     return kafka::message_set_of_batches(batches, format);
 }
 

@@ -217,6 +217,7 @@ Status store(LogState& state, std::span<Incoming> batches, const SharedBytes& ow
         }
         position += batch.header.size;
     }
+    state.fresh.note_append(state.log_end, state.context.loop.now());
     state.log_end = batches.back().header.next_offset();
     state.positions.note({state.log_end, active.base_offset(), position});
     state.flushing.epochs_dirty |= new_epoch;

@@ -7,6 +7,7 @@
 #include "broker/log/checkpoint_writer.h"
 #include "broker/log/file_writer.h"
 #include "broker/log/log_directory.h"
+#include "broker/log/read_queue.h"
 #include "broker/log/sync_queue.h"
 
 namespace millrace::broker::log {
@@ -24,6 +25,7 @@ struct LogDirectory::State {
     std::unique_ptr<runtime::FileLock> lock;
     MetaProperties meta;
     std::shared_ptr<FileWriter> writer;
+    std::shared_ptr<ReadQueue> reads;
     std::shared_ptr<runtime::Volume> volume;  // may be null
     std::shared_ptr<SyncQueue> syncs;
     std::shared_ptr<journal::Journal> journal;  // null if it is switched off

@@ -276,7 +276,7 @@ void on_queue_progress(LogState& state, const Status& status) {
 }  // namespace
 
 std::unexpected<Error> fail_log(LogState& state, const Error& error) {
-    if (!state.failure) {
+    if (!state.failure && !state.view) {  // the error of a view is passed on to its log later
         state.failure = error;
         state.context.writer.wake_waiters();
         state.context.loop.post([weak = state.self] {

@@ -2,13 +2,17 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <ranges>
+
 #include "lib/base/check.h"
 
 namespace millrace::broker::log {
 
 namespace {
 constexpr std::size_t kTailBytesMax = 4096;
-}
+constexpr std::size_t kIndexPageBytes = 4096;
+}  // namespace
 
 IndexFile::IndexFile(std::shared_ptr<LogFile> file, std::size_t entry_bytes)
     : x_file(std::move(file)), x_entry_bytes(entry_bytes) {}
@@ -25,7 +29,9 @@ Status IndexFile::adopt(std::uint64_t file_bytes) {
 }
 
 Status IndexFile::reset() {
-    TRY(x_file->create());
+    if (!x_is_detached) {
+        TRY(x_file->create());
+    }
     x_stored = 0;
     x_tail.clear();
     x_last.clear();
@@ -40,56 +46,85 @@ Status IndexFile::append(BytesView entry) {
     return x_tail.size() + x_entry_bytes <= kTailBytesMax ? Status{} : write_tail();
 }
 
-Result<Bytes> IndexFile::entry(std::size_t at) const {
-    CHECK(at < count());
-    const bool is_last = at + 1 == count();
-    if (is_last && !x_last.empty()) {
-        return x_last;
+Status IndexFile::take_entries(const IndexFile& rebuilt) {
+    CHECK(rebuilt.x_is_detached && rebuilt.x_stored == 0);
+    TRY(reset());
+    if (!rebuilt.x_tail.empty()) {
+        TRY(x_file->write_at(0, rebuilt.x_tail));
     }
-    Bytes bytes(x_entry_bytes);
-    if (at >= x_stored) {
-        const auto from =
-            x_tail.begin() + static_cast<std::ptrdiff_t>((at - x_stored) * x_entry_bytes);
-        std::copy(from, from + static_cast<std::ptrdiff_t>(x_entry_bytes), bytes.begin());
-        return bytes;
+    x_stored = rebuilt.count();
+    x_last = rebuilt.x_last;
+    return {};
+}
+
+Result<Bytes> IndexFile::entries(std::size_t first, std::size_t end) const {
+    CHECK(first < end && end <= count());
+    const std::size_t stored_end = std::clamp(x_stored, first, end);
+    Bytes bytes((stored_end - first) * x_entry_bytes);
+    if (!bytes.empty()) {
+        const auto read = x_file->read_at(first * x_entry_bytes, bytes);
+        if (!read && read.error().code == Errc::not_found) {
+            x_is_damaged = true;
+            return fail(Errc::malformed, fmt::format("{} is missing", path()));
+        }
+        if (TRY(read) != bytes.size()) {
+            x_is_damaged = true;
+            return fail(Errc::malformed, fmt::format("{} is shorter than it was", path()));
+        }
     }
-    const auto read = x_file->read_at(at * x_entry_bytes, bytes);
-    if (!read && read.error().code == Errc::not_found) {
-        x_is_damaged = true;
-        return fail(Errc::malformed, fmt::format("{} is missing", path()));
-    }
-    if (TRY(read) != x_entry_bytes) {
-        x_is_damaged = true;
-        return fail(Errc::malformed, fmt::format("{} is shorter than it was", path()));
-    }
-    if (is_last) {
-        x_last = bytes;
+    if (stored_end < end) {
+        const BytesView rest = BytesView(x_tail).subspan((stored_end - x_stored) * x_entry_bytes,
+                                                         (end - stored_end) * x_entry_bytes);
+        bytes.insert(bytes.end(), rest.begin(), rest.end());
     }
     return bytes;
 }
 
-Result<bool> IndexFile::is_in_order(
-    std::size_t at, const std::function<bool(BytesView, BytesView)>& precedes) const {
-    const Bytes middle = TRY(entry(at));
-    const bool fits = (at == 0 || precedes(TRY(entry(at - 1)), middle)) &&
-                      (at + 1 == count() || precedes(middle, TRY(entry(at + 1))));
-    x_is_damaged |= !fits;
-    return fits;
+Result<Bytes> IndexFile::entry(std::size_t at) const {
+    if (at + 1 != count()) {
+        return entries(at, at + 1);
+    }
+    if (x_last.empty()) {
+        x_last = TRY(entries(at, at + 1));
+    }
+    return x_last;
 }
 
+Result<bool> IndexFile::is_in_order(
+    std::size_t at, const std::function<bool(BytesView, BytesView)>& precedes) const {
+    const Bytes around = TRY(entries(at == 0 ? 0 : at - 1, std::min(at + 2, count())));
+    for (BytesView rest = around; rest.size() > x_entry_bytes; rest = rest.subspan(x_entry_bytes)) {
+        if (!precedes(rest.first(x_entry_bytes), rest.subspan(x_entry_bytes, x_entry_bytes))) {
+            x_is_damaged = true;
+            return false;
+        }
+    }
+    return true;
+}
+
+// Each step takes the entries that begin in one page of the file, or those in memory. Most searches
+// are for the end, so the first step looks there.
 Result<std::size_t> IndexFile::count_while(const std::function<bool(BytesView)>& holds) const {
+    const auto first_in_page = [this](std::size_t page) {
+        return (page * kIndexPageBytes + x_entry_bytes - 1) / x_entry_bytes;
+    };
     std::size_t low = 0;
     std::size_t high = count();
-    if (x_stored > 0 && x_stored < high && holds(TRY(entry(x_stored)))) {
-        low = x_stored + 1;  // most searches are for the end, which is in memory
-    }
-    while (low < high) {
-        const std::size_t middle = low + (high - low) / 2;
-        if (holds(TRY(entry(middle)))) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
+    for (std::size_t probe = high - 1; low < high; probe = low + (high - low) / 2) {
+        const std::size_t page = probe * x_entry_bytes / kIndexPageBytes;
+        const bool is_stored = probe < x_stored;
+        const std::size_t first = std::max(low, is_stored ? first_in_page(page) : x_stored);
+        const std::size_t end = is_stored ? std::min(high, first_in_page(page + 1)) : high;
+        const Bytes loaded = is_stored ? TRY(entries(first, end)) : Bytes();
+        const BytesView block = is_stored
+                                    ? BytesView(loaded)
+                                    : BytesView(x_tail).subspan((first - x_stored) * x_entry_bytes);
+        const std::size_t held = *std::ranges::partition_point(
+            std::views::iota(std::size_t{0}, end - first + 1), [&](std::size_t i) {
+                return first + i < end && holds(block.subspan(i * x_entry_bytes, x_entry_bytes));
+            });
+        low = held > 0 ? first + held : low;
+        high = first + held < end ? first + held : high;
     }
     return low;
 }
@@ -106,7 +141,7 @@ Status IndexFile::truncate(std::size_t count) {
 }
 
 Status IndexFile::write_tail() {
-    if (!x_tail.empty()) {
+    if (!x_tail.empty() && !x_is_detached) {
         TRY(x_file->write_at(x_stored * x_entry_bytes, x_tail));
         x_stored += x_tail.size() / x_entry_bytes;
         x_tail.clear();

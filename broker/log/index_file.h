@@ -33,6 +33,11 @@ class IndexFile {
                              const std::function<bool(BytesView, BytesView)>& precedes) const;
     // A search has found the file damaged, and it is to be built again.
     bool is_damaged() const { return x_is_damaged; }
+    void set_damaged() { x_is_damaged = true; }
+    // A detached index reads its file but never changes it: new entries stay in memory.
+    void set_detached(bool is_detached) { x_is_detached = is_detached; }
+    // Replaces the file by the entries of a detached index that was reset and filled.
+    Status take_entries(const IndexFile& rebuilt);
     // Keeps the first `count` entries.
     Status truncate(std::size_t count);
     // Writes what is in memory; the file then has exactly count() entries. Errors: io_error, disk_full.
@@ -42,12 +47,16 @@ class IndexFile {
     const std::shared_ptr<LogFile>& file() const { return x_file; }
 
  private:
+    // Copies the entries [first, end). Errors: those of entry.
+    Result<Bytes> entries(std::size_t first, std::size_t end) const;
+
     std::shared_ptr<LogFile> x_file;
     std::size_t x_entry_bytes;
     std::size_t x_stored = 0;  // entries in the file
-    Bytes x_tail;              // at most kTailBytesMax
+    Bytes x_tail;              // at most kTailBytesMax, unless the index is detached
     mutable Bytes x_last;      // the last entry, once known: an append compares with it
     mutable bool x_is_damaged = false;
+    bool x_is_detached = false;
 };
 
 }  // namespace millrace::broker::log

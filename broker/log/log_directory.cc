@@ -50,6 +50,7 @@ LogContext LogDirectory::State::log_context() {
             removal_lane,
             *syncs,
             *writer,
+            *reads,
             [weak = self](const Error& error) {
                 if (const auto alive = weak.lock()) {
                     alive->go_offline(error);
@@ -283,6 +284,7 @@ Result<std::unique_ptr<LogDirectory>> LogDirectory::open(runtime::Runtime& runti
     state->syncs =
         std::make_shared<SyncQueue>(runtime.loop, runtime.files, runtime.disk, state->volume,
                                     state->options.sync_times, state->threads.syncs);
+    state->reads = std::make_shared<ReadQueue>(runtime.loop, runtime.disk, state->threads.reads);
     state->writer = std::make_shared<FileWriter>(
         runtime.loop, runtime.files, runtime.disk,
         FileWriter::Options{state->threads, state->options.open_files_max,

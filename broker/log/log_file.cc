@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "broker/log/file_names.h"
+#include "broker/log/no_wait.h"
 #include "lib/base/check.h"
 
 namespace millrace::broker::log {
@@ -269,11 +270,19 @@ Status LogFile::check_exists() {
 }
 
 Result<std::size_t> LogFile::read_at(std::uint64_t offset, std::span<std::byte> buffer) {
-    const Parts found = parts(offset, buffer.size(), false);
+    const bool must_not_wait = NoWaitScope::is_active();
+    if (must_not_wait) {
+        TRY(NoWaitScope::count_read());
+    }
+    const Parts found = parts(offset, buffer.size(), must_not_wait);
     std::size_t count = 0;
     if (found.file_bytes > 0) {
         const auto descriptor = TRY(open_descriptor());
-        count = TRY(descriptor->file->read_at(offset, buffer.first(found.file_bytes)));
+        const std::span<std::byte> front = buffer.first(found.file_bytes);
+        if (must_not_wait && !descriptor->file->read_cached_at(offset, front)) {
+            return would_block();
+        }
+        count = must_not_wait ? front.size() : TRY(descriptor->file->read_at(offset, front));
         if (count < found.file_bytes) {
             return count;
         }
@@ -297,6 +306,9 @@ std::shared_ptr<LogFile::Descriptor> LogFile::find_descriptor() const {
 Result<std::shared_ptr<LogFile::Descriptor>> LogFile::open_descriptor() {
     if (auto descriptor = find_descriptor()) {
         return descriptor;
+    }
+    if (NoWaitScope::is_active()) {
+        return would_block();
     }
     const std::lock_guard naming(x_queue->x_naming);
     if (auto descriptor = find_descriptor()) {

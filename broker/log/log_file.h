@@ -1,6 +1,7 @@
 // A segment or an index as it is after all queued changes. Changes go to the log's FileQueue, and
 // belong to the thread that uses that queue. Any thread may read: bytes that are not yet written
 // come from memory, and the file is opened under the name that it has at that moment.
+// In a NoWaitScope the reading calls that would block fail with Errc::would_block instead.
 #pragma once
 
 #include <memory>

@@ -2,7 +2,6 @@
 // one side of it. Included by those files only.
 #pragma once
 
-#include <array>
 #include <functional>
 #include <map>
 #include <memory>
@@ -15,27 +14,18 @@
 #include "broker/log/leader_epochs.h"
 #include "broker/log/partition_log.h"
 #include "broker/log/producer_state.h"
+#include "broker/log/recent_places.h"
 #include "broker/log/retention.h"
 #include "broker/log/segment.h"
 
 namespace millrace::broker::log {
 
-// Where batches start that were read or appended lately, so that a consumer that reads on needs no search.
-class RecentPositions {
- public:
-    struct Place {
-        std::int64_t offset = -1;  // of the batch that starts there
-        std::int64_t segment_base = -1;
-        std::uint64_t position = 0;
-    };
+class BackgroundRead;
 
-    void note(const Place& place);
-    std::optional<std::uint64_t> find(std::int64_t segment_base, std::int64_t offset) const;
-    void clear() { x_places = {}; }
-
- private:
-    std::array<Place, 16> x_places{};
-    std::size_t x_next = 0;
+// What only the view of a log has (look_up.h).
+struct ViewFacts {
+    std::int64_t now_millis = 0;
+    std::vector<TxnIndex> later_aborts = {};  // of the segments behind those of the view
 };
 
 // What is to be written and synced, and the sync that runs.
@@ -66,6 +56,8 @@ using SegmentMap = std::map<std::int64_t, std::shared_ptr<Segment>>;
 
 struct LogState {
     LogState(LogContext log_context, TopicPartition id, std::string folder, LogConfig log_config);
+    // An empty view of the log. It has no queue, and tells nobody of a failure.
+    LogState(const LogState& log, ViewFacts facts);
     ~LogState();
     LogState(const LogState&) = delete;
     LogState& operator=(const LogState&) = delete;
@@ -91,6 +83,9 @@ struct LogState {
     ProducerState producers;
     LeaderEpochs epochs;
     RecentPositions positions;
+    FreshOffsets fresh;
+    std::vector<std::shared_ptr<BackgroundRead>> parked_reads;  // record_reader.h
+    std::optional<ViewFacts> view;
     FlushState flushing;
     journal::Journal::LogPtr journaled;  // made at its first use (journal_link.h)
     std::optional<Error> failure;
@@ -121,8 +116,15 @@ struct LogState {
     SegmentFacts facts_of(SegmentMap::const_iterator segment) const;  // without times of records
     std::int64_t last_stable_offset() const;
     std::string path_of(std::string_view name) const;
-    std::int64_t now_millis() const { return context.loop.wall_now().millis; }
+    std::int64_t now_millis() const {
+        return view ? view->now_millis : context.loop.wall_now().millis;
+    }
 };
+
+// read.cc. Both block, except in a NoWaitScope.
+Result<ReadResult> read_batches(LogState& state, const ReadRequest& request);
+Result<std::vector<AbortedTransaction>> find_aborted(LogState& state, std::int64_t first_offset,
+                                                     std::int64_t end_offset);
 
 // Notes a failure once and tells the owner. Returns the error.
 std::unexpected<Error> fail_log(LogState& state, const Error& error);

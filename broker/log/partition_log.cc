@@ -56,8 +56,24 @@ LogState::LogState(LogContext log_context, TopicPartition id, std::string folder
       config(log_config),
       queue(std::make_shared<FileQueue>(context.writer.open_files(), directory)) {}
 
+LogState::LogState(const LogState& log, ViewFacts facts)
+    : context{.loop = log.context.loop,
+              .files = log.context.files,
+              .disk = log.context.disk,
+              .lane = log.context.lane,
+              .syncs = log.context.syncs,
+              .writer = log.context.writer,
+              .reads = log.context.reads,
+              .on_failure = nullptr},
+      partition(log.partition),
+      directory(log.directory),
+      config(log.config),
+      view(std::move(facts)) {}
+
 LogState::~LogState() {
-    queue->detach(is_discarded);
+    if (queue) {
+        queue->detach(is_discarded);
+    }
 }
 
 SegmentMap::iterator LogState::floor_segment(std::int64_t offset) {

@@ -17,6 +17,8 @@
 #include "broker/log/leader_epochs.h"
 #include "broker/log/load_hints.h"
 #include "broker/log/log_config.h"
+#include "broker/log/look_up.h"
+#include "broker/log/read.h"
 #include "lib/base/result.h"
 #include "lib/kafka/uuid.h"
 #include "lib/runtime/disk_pool.h"
@@ -30,7 +32,7 @@ class Journal;
 namespace millrace::broker::log {
 
 class FileWriter;
-class StretchCheck;
+class ReadQueue;
 class SyncQueue;
 struct LogState;
 
@@ -42,6 +44,7 @@ struct LogContext {
     runtime::DiskLane lane;  // removes its files; may be shared with other logs
     SyncQueue& syncs;
     FileWriter& writer;
+    ReadQueue& reads;
     // Told once, on the loop, when a write or a sync failed: the log takes no more appends then.
     std::function<void(const Error&)> on_failure;
     // Writes the recovery points of the log directory and calls then, on the loop, when they are durable. None: nobody keeps them.
@@ -51,36 +54,6 @@ struct LogContext {
     std::function<void(const TopicPartition&)> save_suspect = nullptr;
     DiskThreads threads = {};
     std::shared_ptr<journal::Journal> journal = nullptr;  // null if it is switched off
-};
-
-struct ReadRequest {
-    std::int64_t offset = 0;
-    std::int64_t upper_bound = 0;  // exclusive: log end, high watermark or last stable offset
-    std::uint32_t max_bytes = 0;
-    bool whole_batch_min = false;  // yield the first batch even when it is above max_bytes
-    bool always_check = false;     // also what was written a moment ago
-};
-
-// A stretch of whole batches in a file; the file stays readable after its segment was deleted.
-struct ReadResult {
-    std::shared_ptr<runtime::File> file;  // null when size is 0
-    std::uint64_t position = 0;
-    std::uint32_t size = 0;
-    std::int64_t base_offset = -1;  // of the first batch; at most the offset asked for
-    std::int64_t end_offset = -1;   // behind the last batch; the offset asked for when size is 0
-    std::int64_t segment_base_offset = -1;
-    std::shared_ptr<StretchCheck> check;  // to be run before the bytes are passed on; may be null
-};
-
-struct TimestampAndOffset {
-    std::int64_t timestamp = -1;
-    std::int64_t offset = -1;
-    std::int32_t leader_epoch = -1;
-};
-
-struct AbortedTransaction {
-    std::int64_t producer_id = 0;
-    std::int64_t first_offset = 0;
 };
 
 // A producer as DescribeProducers shows it.
@@ -174,6 +147,10 @@ class PartitionLog {
     // Raises the durable end to the log end in the cheapest way: by the journal, or by a sync.
     void make_durable_soon();
 
+    // Runs work against a view of this log on a read thread (look_up.h). The four reads below
+    // block, so a serving broker calls them on a view only. Fetches use record_reader.h.
+    void look_up(LookUpRange range, std::move_only_function<Status(PartitionLog& view)> work,
+                 LookUpDone then);
     // Size 0 at or above the upper bound. Errors: not_found when the offset is outside [log start,
     // log end]; malformed at damage, as for the searches below; io_error.
     Result<ReadResult> read(const ReadRequest& request);
@@ -247,6 +224,7 @@ class PartitionLog {
     void invariants() const;
 
  private:
+    friend class RecordReader;
     explicit PartitionLog(std::shared_ptr<LogState> state);
     std::shared_ptr<LogState> x_state;  // shared with what runs later, which looks whether it lives
 };

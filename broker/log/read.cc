@@ -177,73 +177,22 @@ Result<std::optional<TimestampAndOffset>> find_in_segment(LogState& state, Segme
     return std::nullopt;
 }
 
-Result<ReadResult> read_batches(LogState& state, const ReadRequest& request) {
-    if (request.offset < state.log_start || request.offset > state.log_end) {
-        return fail(Errc::not_found, fmt::format("offset {} is outside of [{}, {}]", request.offset,
-                                                 state.log_start, state.log_end));
-    }
-    const std::int64_t bound = std::min(request.upper_bound, state.log_end);
-    if (request.offset >= bound) {
-        return nothing_at(request.offset);
-    }
-    const auto start = TRY(find_start(state, request.offset));
-    if (!start || start->base_offset >= bound) {
-        return nothing_at(request.offset);
-    }
-    Segment& segment = *start->segment->second;
-    Stop stop = TRY(stop_at_bound(state, start->segment, bound));
-    const bool is_limited = stop.position > start->position + request.max_bytes;
-    if (is_limited) {
-        stop = TRY(stop_at_limit(state, *start, request));
-    } else if (stop.position <= start->position && segment.damage()) {
-        // The search for the bound may have ended at damage here, or at damage further back.
-        stop = TRY(stop_at_limit(state, *start, {.whole_batch_min = true}));
-        stop.position = stop.offset <= bound ? stop.position : start->position;
-    }
-    if (stop.position <= start->position) {
-        return nothing_at(request.offset);
-    }
-    if (segment.log_file()->written_bytes() < stop.position) {
-        TRY(state.queue->drain());
-    }
-    auto file = TRY(segment.log_file()->open());
-    ReadResult result{.file = std::move(file),
-                      .position = start->position,
-                      .size = static_cast<std::uint32_t>(stop.position - start->position),
-                      .base_offset = start->base_offset,
-                      .end_offset = stop.offset,
-                      .segment_base_offset = start->segment->first};
-    if (request.always_check || needs_check(state, *start)) {
-        result.check = std::make_shared<StretchCheck>(state, result);
-    }
-    // A reader that is behind must not pass for one that keeps up when it comes near the end.
-    const bool is_catching_up =
-        result.check && is_limited && is_near_end(state, segment, stop.position);
-    if (!segment.damage() && !is_catching_up) {
-        state.positions.note({stop.offset, result.segment_base_offset, stop.position});
-    }
-    return result;
-}
-
-Result<std::vector<AbortedTransaction>> find_aborted(LogState& state, std::int64_t first_offset,
-                                                     std::int64_t end_offset) {
+// Adds the aborted transactions of one index. Returns true if no later index can have any more.
+Result<bool> add_aborted(const TxnIndex& index, std::int64_t first_offset, std::int64_t end_offset,
+                         std::vector<AbortedTransaction>& found) {
     constexpr std::size_t kAtOnce = 128;  // entries
-    std::vector<AbortedTransaction> found;
-    for (auto at = state.floor_segment(first_offset); at != state.segments.end(); ++at) {
-        const TxnIndex& index = at->second->txn_index();
-        for (std::size_t next = TRY(index.position_of(first_offset)); next < index.count();
-             next += kAtOnce) {
-            for (const AbortedEntry& entry : TRY(index.read(next, kAtOnce))) {
-                if (entry.first_offset < end_offset) {
-                    found.push_back({entry.producer_id, entry.first_offset});
-                }
-                if (entry.last_stable_offset >= end_offset) {
-                    return found;  // every transaction that reaches into the range ended before
-                }
+    for (std::size_t next = TRY(index.position_of(first_offset)); next < index.count();
+         next += kAtOnce) {
+        for (const AbortedEntry& entry : TRY(index.read(next, kAtOnce))) {
+            if (entry.first_offset < end_offset) {
+                found.push_back({entry.producer_id, entry.first_offset});
+            }
+            if (entry.last_stable_offset >= end_offset) {
+                return true;  // every transaction that reaches into the range ended before
             }
         }
     }
-    return found;
+    return false;
 }
 
 Result<std::optional<TimestampAndOffset>> find_timestamp(LogState& state, std::int64_t timestamp,
@@ -304,19 +253,66 @@ Result<T> offline_on_io_error(LogState& state, Result<T> result) {
 
 }  // namespace
 
-void RecentPositions::note(const Place& place) {
-    x_places[x_next] = place;
-    x_next = (x_next + 1) % x_places.size();
+Result<ReadResult> read_batches(LogState& state, const ReadRequest& request) {
+    if (request.offset < state.log_start || request.offset > state.log_end) {
+        return fail(Errc::not_found, fmt::format("offset {} is outside of [{}, {}]", request.offset,
+                                                 state.log_start, state.log_end));
+    }
+    const std::int64_t bound = std::min(request.upper_bound, state.log_end);
+    if (request.offset >= bound) {
+        return nothing_at(request.offset);
+    }
+    const auto start = TRY(find_start(state, request.offset));
+    if (!start || start->base_offset >= bound) {
+        return nothing_at(request.offset);
+    }
+    Segment& segment = *start->segment->second;
+    Stop stop = TRY(stop_at_bound(state, start->segment, bound));
+    const bool is_limited = stop.position > start->position + request.max_bytes;
+    if (is_limited) {
+        stop = TRY(stop_at_limit(state, *start, request));
+    } else if (stop.position <= start->position && segment.damage()) {
+        // The search for the bound may have ended at damage here, or at damage further back.
+        stop = TRY(stop_at_limit(state, *start, {.whole_batch_min = true}));
+        stop.position = stop.offset <= bound ? stop.position : start->position;
+    }
+    if (stop.position <= start->position) {
+        return nothing_at(request.offset);
+    }
+    ReadResult result{.file = segment.log_file(),
+                      .position = start->position,
+                      .size = static_cast<std::uint32_t>(stop.position - start->position),
+                      .base_offset = start->base_offset,
+                      .end_offset = stop.offset,
+                      .segment_base_offset = start->segment->first};
+    if (request.always_check || needs_check(state, *start)) {
+        result.check = std::make_shared<StretchCheck>(state, result);
+    }
+    // A reader that is behind must not pass for one that keeps up when it comes near the end.
+    const bool is_catching_up =
+        result.check && is_limited && is_near_end(state, segment, stop.position);
+    if (!segment.damage() && !is_catching_up) {
+        state.positions.note({stop.offset, result.segment_base_offset, stop.position});
+    }
+    return result;
 }
 
-std::optional<std::uint64_t> RecentPositions::find(std::int64_t segment_base,
-                                                   std::int64_t offset) const {
-    for (const Place& place : x_places) {
-        if (place.offset == offset && place.segment_base == segment_base) {
-            return place.position;
+Result<std::vector<AbortedTransaction>> find_aborted(LogState& state, std::int64_t first_offset,
+                                                     std::int64_t end_offset) {
+    std::vector<AbortedTransaction> found;
+    for (auto at = state.floor_segment(first_offset); at != state.segments.end(); ++at) {
+        if (TRY(add_aborted(at->second->txn_index(), first_offset, end_offset, found))) {
+            return found;
         }
     }
-    return std::nullopt;
+    if (state.view) {
+        for (const TxnIndex& index : state.view->later_aborts) {
+            if (TRY(add_aborted(index, first_offset, end_offset, found))) {
+                break;
+            }
+        }
+    }
+    return found;
 }
 
 Result<ReadResult> PartitionLog::read(const ReadRequest& request) {

@@ -5,6 +5,7 @@
 #include <limits>
 
 #include "broker/log/file_names.h"
+#include "broker/log/no_wait.h"
 #include "lib/base/check.h"
 #include "lib/base/log.h"
 
@@ -73,8 +74,9 @@ std::shared_ptr<Segment> Segment::adopt(FileQueue& queue, std::int64_t base_offs
 }
 
 Result<std::shared_ptr<runtime::File>> Segment::file() const {
-    // A file that this process has created may exist only in the queue so far.
-    if (x_created_millis < 0 || x_log->written_bytes() > 0) {
+    // A file that this process has created may exist only in the queue so far. A read that must not
+    // wait may find its bytes in memory, and otherwise fails for a file that is not open.
+    if (!NoWaitScope::is_active() && (x_created_millis < 0 || x_log->written_bytes() > 0)) {
         TRY(x_log->check_exists());
     }
     return x_log;
@@ -113,8 +115,11 @@ Error Segment::note_damage(const BatchFault& fault) {
     if (!x_damage || fault.position < x_damage->position) {
         x_damage = fault;
         x_damage->offset = std::max(fault.offset, x_base_offset);
-        log_error("log", "{}; the records from offset {} on cannot be read there", error.message,
-                  x_damage->offset);
+        x_has_new_damage = x_is_view;
+        if (!x_is_view) {
+            log_error("log", "{}; the records from offset {} on cannot be read there",
+                      error.message, x_damage->offset);
+        }
     }
     return error;
 }

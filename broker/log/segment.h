@@ -83,6 +83,15 @@ class Segment {
     // Takes over what load_end has found in a copy. Null means that it has failed.
     void take_end(const Segment* copy);
 
+    // A copy for a read thread, which changes no file: it rebuilds indexes in memory, and logs no
+    // damage.
+    std::shared_ptr<Segment> copy_for_view() const;
+    // Takes over the indexes, timestamps and damage that such a copy has found. The segment may have
+    // grown since, but must not have been cut. Errors: io_error, disk_full.
+    Status take_findings(const Segment& copy);
+    // Whether ensure_indexes has nothing to do.
+    bool has_indexes() const;
+
     // The damage with the lowest position that was found since the file was opened.
     const std::optional<BatchFault>& damage() const { return x_damage; }
     // Records and logs damage. Returns the error for the caller: malformed, with file and position.
@@ -148,6 +157,8 @@ class Segment {
     std::array<std::pair<std::string_view, LogFile*>, 4> all_files() const;
     Status rebuild_indexes(std::int32_t index_interval_bytes);
     Status load_index_ends();
+    Status take_rebuilt_indexes(const Segment& copy);
+    Status take_index_findings(const Segment& copy);
     Result<bool> is_batch_of(const OffsetPosition& entry);
     Result<OffsetPosition> usable_entry(Result<OffsetPosition> entry);
     Result<BatchSearch> search_from(const OffsetPosition& start, std::int64_t offset,
@@ -164,6 +175,9 @@ class Segment {
     bool x_indexes_ready = false;
     bool x_has_end_failed = false;
     bool x_synced = false;
+    bool x_is_view = false;
+    bool x_has_new_damage = false;     // a view has found it
+    std::uint32_t x_index_builds = 0;  // how often the indexes were emptied
     std::uint64_t x_bytes_since_index = 0;
     TimestampOffset x_largest;
     std::optional<std::int64_t> x_first_timestamp;

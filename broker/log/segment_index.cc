@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "broker/log/file_names.h"
+#include "broker/log/no_wait.h"
 #include "broker/log/segment.h"
 #include "broker/log/segment_walk.h"
 #include "lib/base/check.h"
@@ -81,6 +82,7 @@ Status Segment::reset_indexes() {
     x_bytes_since_index = 0;
     x_largest = TimestampOffset{};
     x_first_timestamp.reset();
+    ++x_index_builds;
     x_indexes_ready = true;
     x_synced = false;
     return {};
@@ -136,11 +138,79 @@ void Segment::take_end(const Segment* copy) {
     }
 }
 
-Status Segment::ensure_indexes(std::int32_t index_interval_bytes) {
-    const bool is_damaged = x_offset_index.file().is_damaged() || x_time_index.file().is_damaged();
-    if (x_indexes_ready && !is_damaged) {
+std::shared_ptr<Segment> Segment::copy_for_view() const {
+    auto copy = std::make_shared<Segment>(*this);
+    copy->x_is_view = true;
+    copy->x_offset_index.file().set_detached(true);
+    copy->x_time_index.file().set_detached(true);
+    return copy;
+}
+
+Status Segment::take_findings(const Segment& copy) {
+    if (copy.x_has_new_damage) {
+        (void)note_damage(*copy.x_damage);
+    }
+    if (!x_first_timestamp) {
+        x_first_timestamp = copy.x_first_timestamp;
+    }
+    // What a copy has found in indexes that were rebuilt meanwhile means nothing.
+    if (!copy.x_indexes_ready || copy.x_index_builds < x_index_builds) {
         return {};
     }
+    return copy.x_index_builds > x_index_builds ? take_rebuilt_indexes(copy)
+                                                : take_index_findings(copy);
+}
+
+// Batches that were appended after the copy was made get no entries, which a sparse index allows.
+Status Segment::take_rebuilt_indexes(const Segment& copy) {
+    TRY(x_offset_index.file().take_entries(copy.x_offset_index.file()));
+    TRY(x_time_index.file().take_entries(copy.x_time_index.file()));
+    if (x_size == copy.x_size || x_largest.timestamp <= copy.x_largest.timestamp) {
+        x_largest = copy.x_largest;
+    }
+    x_bytes_since_index = copy.x_bytes_since_index + (x_size - copy.x_size);
+    x_once_indexed = copy.x_once_indexed;
+    x_index_builds = copy.x_index_builds;
+    x_indexes_ready = true;
+    x_synced = false;
+    return seal();
+}
+
+Status Segment::take_index_findings(const Segment& copy) {
+    if (!std::exchange(x_indexes_ready, true)) {  // then nothing was appended either
+        x_offset_index = copy.x_offset_index;
+        x_time_index = copy.x_time_index;
+        x_offset_index.file().set_detached(false);
+        x_time_index.file().set_detached(false);
+        x_bytes_since_index = copy.x_bytes_since_index;
+        x_largest = copy.x_largest;
+        return {};
+    }
+    if (copy.x_offset_index.file().is_damaged() || copy.x_time_index.file().is_damaged()) {
+        x_offset_index.file().set_damaged();  // both are rebuilt
+    }
+    // search_from adds an entry for records that the file has lost.
+    if (x_size == copy.x_size && x_once_indexed >= 0 && copy.x_once_indexed == x_once_indexed &&
+        copy.offset_index_entries() > offset_index_entries()) {
+        TRY(x_offset_index.append({x_once_indexed, static_cast<std::uint32_t>(x_size)}));
+        return x_offset_index.file().write_tail();
+    }
+    return {};
+}
+
+bool Segment::has_indexes() const {
+    return x_indexes_ready && !x_offset_index.file().is_damaged() &&
+           !x_time_index.file().is_damaged();
+}
+
+Status Segment::ensure_indexes(std::int32_t index_interval_bytes) {
+    if (has_indexes()) {
+        return {};
+    }
+    if (NoWaitScope::is_active()) {
+        return would_block();
+    }
+    const bool is_damaged = x_offset_index.file().is_damaged() || x_time_index.file().is_damaged();
     const Status loaded =
         is_damaged
             ? fail(Errc::malformed, fmt::format("an index of {} is damaged", path(kLogSuffix)))

@@ -45,15 +45,14 @@ Result<SegmentMap::iterator> segment_to_repair(LogState& log, std::int64_t base_
 
 void SegmentRepair::start(LogState& log, RepairJob job) {
     const auto damaged = segment_to_repair(log, job.segment_base_offset);
-    const auto file = damaged ? (*damaged)->second->file() : fail(damaged.error());
-    if (!file && file.error().code != Errc::not_found) {
+    if (!damaged) {
         log.context.loop.post(
-            [then = std::move(job.then), error = file.error()] { then(fail(error)); });
+            [then = std::move(job.then), error = damaged.error()] { then(fail(error)); });
         return;
     }
     log.is_compacting = true;  // retention, compaction and moves wait
     const auto repair = std::make_shared<SegmentRepair>(log, *damaged, std::move(job));
-    repair->x_old_file = file.value_or(nullptr);
+    repair->x_old_file = (*damaged)->second->log_file();
     repair->run(&SegmentRepair::prepare);
 }
 
@@ -153,6 +152,12 @@ void SegmentRepair::end(const Status& status) {
 }
 
 Status SegmentRepair::prepare() {
+    if (const Status opened = x_old_file->check_exists(); !opened) {
+        if (opened.error().code != Errc::not_found) {
+            return opened;
+        }
+        x_old_file.reset();
+    }
     const std::uint64_t free = TRY(x_files.free_bytes(x_directory));
     if (free < x_old.size + x_old.size / 4) {  // appends go on meanwhile
         return fail(Errc::disk_full,

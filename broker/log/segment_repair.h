@@ -53,7 +53,7 @@ class SegmentRepair : public std::enable_shared_from_this<SegmentRepair> {
     const std::uint64_t x_damage_position;
     const std::int64_t x_end;  // the new segment holds the offsets below it
 
-    std::shared_ptr<runtime::File> x_old_file;
+    std::shared_ptr<LogFile> x_old_file;
     // In the old file. It advances over fetched batches too: replicas store the same bytes, so
     // this is where the intact part resumes, unless they were compacted differently.
     std::uint64_t x_position = 0;

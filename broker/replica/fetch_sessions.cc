@@ -241,7 +241,9 @@ bool FetchSessions::when_woken(const Use& use, std::function<void(FetchRequest::
     if (use.session == nullptr) {
         return false;
     }
-    use.session->on_woken = std::move(then);
+    if (use.session->epoch == use.next_epoch) {  // otherwise a later request has overtaken it
+        use.session->on_woken = std::move(then);
+    }
     return !use.session->resting.empty();
 }
 

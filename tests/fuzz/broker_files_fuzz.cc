@@ -6,6 +6,7 @@
 #include "broker/log/file_writer.h"
 #include "broker/log/partition_log.h"
 #include "broker/log/producer_state.h"
+#include "broker/log/read_queue.h"
 #include "broker/log/sync_queue.h"
 #include "lib/base/check.h"
 #include "lib/base/log.h"
@@ -26,6 +27,8 @@ struct World {
     testing::MemoryFileSystem files;
     testing::ManualLoop loop;
     testing::ManualDiskPool disk{loop};
+    std::shared_ptr<ReadQueue> reads =
+        std::make_shared<ReadQueue>(loop, disk, runtime::ThreadGroup::shared);
     std::shared_ptr<SyncQueue> syncs = std::make_shared<SyncQueue>(loop, files, disk, nullptr);
     std::shared_ptr<FileWriter> writer =
         std::make_shared<FileWriter>(loop, files, disk, FileWriter::Options{.open_files_max = 64});
@@ -35,7 +38,7 @@ struct World {
         LogConfig config;
         config.segment_bytes = 4096;
         config.index_interval_bytes = 128;
-        return PartitionLog::open({loop, files, disk, runtime::DiskLane{0}, *syncs, *writer,
+        return PartitionLog::open({loop, files, disk, runtime::DiskLane{0}, *syncs, *writer, *reads,
                                    [this](const Error&) { failed = true; }},
                                   {"t", 0}, kFolder, config, hints);
     }

@@ -182,6 +182,14 @@ void SimStream::flush() {
             finish(fail(read.error()), Segment::Kind::reset);
             return;
         }
+        if (x_ready.empty()) {  // a file is being loaded
+            x_network.loop().run_after(1ms, [this, alive = std::weak_ptr(x_alive)] {
+                if (!alive.expired()) {
+                    plan_flush();
+                }
+            });
+            break;
+        }
         // Now a few bytes, now whole answers: frames arrive in pieces.
         Random& random = x_network.fabric().random();
         const std::uint64_t most = random.chance(0.2) ? 40 : random.chance(0.5) ? 1'460 : 32'768;
@@ -204,9 +212,14 @@ void SimStream::flush() {
     }
 }
 
-// Moves everything queued into x_ready; what comes from a file is read now, as sendfile would.
+// Moves what is queued into x_ready, up to a file that is not ready. Files are read now.
 Status SimStream::gather() {
     while (!x_output.empty()) {
+        if (const Piece& next = x_output.front();
+            next.file != nullptr &&
+            !next.file->prepare_to_send(next.offset, next.size, x_network.loop().now())) {
+            break;
+        }
         Piece piece = std::move(x_output.front());
         x_output.pop_front();
         if (piece.file != nullptr) {

@@ -21,9 +21,13 @@ class KeptExchange final : public api::Exchange {
         for (const wire::Gap& gap : gaps) {
             whole.bytes(BytesView(bytes).subspan(at, gap.position - at));
             at = gap.position;
-            Bytes piece(gap.size);
             const api::FilePiece& from = pieces.at(gap.id);
-            CHECK(*from.file->read_at(from.position, piece) == gap.size);
+            Bytes piece(from.size);
+            CHECK(from.size == 0 || *from.file->read_at(from.position, piece) == from.size);
+            for (const SharedBytes& part : from.memory) {
+                piece.insert(piece.end(), part.view().begin(), part.view().end());
+            }
+            CHECK(piece.size() == gap.size);
             whole.bytes(piece);
         }
         whole.bytes(BytesView(bytes).subspan(at));

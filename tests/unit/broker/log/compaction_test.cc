@@ -426,8 +426,8 @@ TEST_CASE("A compaction needs little more room than its largest new segment") {
     const auto writer = std::make_shared<FileWriter>(world.loop, files, world.disk,
                                                      FileWriter::Options{.open_files_max = 64});
     const auto syncs = std::make_shared<SyncQueue>(world.loop, files, world.disk, nullptr);
-    const LogContext context{world.loop, files,   world.disk,  runtime::DiskLane{0},
-                             *syncs,     *writer, [](auto&) {}};
+    const LogContext context{world.loop, files,   world.disk,   runtime::DiskLane{0},
+                             *syncs,     *writer, *world.reads, [](auto&) {}};
     auto log = *PartitionLog::open(context, {"t", 0}, "/logs/t-0", compacted(), {});
     Random random(12);
     Model model;

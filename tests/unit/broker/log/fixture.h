@@ -10,6 +10,7 @@
 #include "broker/log/file_writer.h"
 #include "broker/log/log_directory.h"
 #include "broker/log/partition_log.h"
+#include "broker/log/read_queue.h"
 #include "broker/log/sync_queue.h"
 #include "lib/kafka/record.h"
 #include "tests/support/manual_loop.h"
@@ -38,14 +39,16 @@ struct World {
     runtime::Runtime runtime{loop, network, files, disk};
     std::shared_ptr<FileWriter> writer =
         std::make_shared<FileWriter>(loop, files, disk, FileWriter::Options{.open_files_max = 64});
+    std::shared_ptr<ReadQueue> reads =
+        std::make_shared<ReadQueue>(loop, disk, runtime::ThreadGroup::shared);
     std::shared_ptr<SyncQueue> syncs = std::make_shared<SyncQueue>(loop, files, disk, nullptr);
     std::vector<std::string> failures;
 
     LogContext context() {
-        return {
-            loop, files, disk, runtime::DiskLane{0}, *syncs, *writer, [this](const Error& error) {
-                failures.push_back(error.message);
-            }};
+        return {loop,   files,
+                disk,   runtime::DiskLane{0},
+                *syncs, *writer,
+                *reads, [this](const Error& error) { failures.push_back(error.message); }};
     }
     // A log in /logs/t-0. Fails the test when it does not open.
     std::unique_ptr<PartitionLog> open(const LogConfig& config = {}, const LoadHints& hints = {}) {

@@ -296,6 +296,7 @@ TEST_CASE("Damage among messages of the old formats is found", "[damage]") {
     const std::size_t size = set.size() / 4;
     auto log = world.open();
     REQUIRE(log->append_as_follower(set, 0).ok());
+    REQUIRE(log->drain());
     REQUIRE(read_verified(*log, {0, 4, 1 << 20})->size == set.size());
     REQUIRE((*world.files.open(Replica::path_of(0), runtime::OpenMode::read_write))
                 ->write_at(3 * size - 1, as_bytes("!")));

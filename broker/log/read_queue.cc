@@ -1,0 +1,69 @@
+#include "broker/log/read_queue.h"
+
+#include <algorithm>
+#include <vector>
+
+namespace millrace::broker::log {
+
+namespace {
+
+// When many reads wait, a thread takes several at once, which saves wake-ups.
+constexpr std::size_t kReadGroupMax = 32;
+
+}  // namespace
+
+void ReadQueue::add(std::shared_ptr<QueuedRead> read, bool is_urgent) {
+    x_lines.at(is_urgent ? 1 : 0).waiting.push_back(std::move(read));
+    start_soon();
+}
+
+void ReadQueue::start_soon() {
+    if (std::exchange(x_is_start_scheduled, true)) {
+        return;
+    }
+    x_loop.at_turn_end([weak = weak_from_this()] {
+        const auto queue = weak.lock();
+        if (!queue) {
+            return;
+        }
+        queue->x_is_start_scheduled = false;
+        for (Line& line : queue->x_lines) {
+            while (!line.waiting.empty() && line.busy_threads < kThreads) {
+                queue->start_group(line);
+            }
+        }
+    });
+}
+
+void ReadQueue::start_group(Line& line) {
+    const std::size_t count =
+        std::clamp<std::size_t>(line.waiting.size() / kThreads, 1, kReadGroupMax);
+    std::vector<std::shared_ptr<QueuedRead>> group;
+    std::vector<std::shared_ptr<QueuedRead>> to_run;
+    while (group.size() < count) {
+        group.push_back(std::move(line.waiting.front()));
+        line.waiting.pop_front();
+        if (group.back()->begin()) {
+            to_run.push_back(group.back());
+        }
+    }
+    ++line.busy_threads;
+    x_disk.submit_to(
+        x_threads,
+        [to_run = std::move(to_run)] {
+            for (const auto& read : to_run) {
+                read->run();
+            }
+        },
+        [weak = weak_from_this(), &line, group = std::move(group)] {
+            if (const auto queue = weak.lock()) {
+                --line.busy_threads;
+                queue->start_soon();
+                for (const auto& read : group) {
+                    read->end();
+                }
+            }
+        });
+}
+
+}  // namespace millrace::broker::log

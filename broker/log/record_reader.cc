@@ -1,0 +1,253 @@
+#include "broker/log/record_reader.h"
+
+#include <algorithm>
+
+#include "broker/log/lent_file.h"
+#include "broker/log/log_state.h"
+#include "broker/log/no_wait.h"
+#include "broker/log/stretch_check.h"
+
+namespace millrace::broker::log {
+
+namespace {
+
+constexpr int kEmptySegmentsMax = 1000;  // that one read passes
+constexpr std::size_t kEmptyHeadersWindow = 4096;
+constexpr std::size_t kParkedReadsMax = 8;  // for each log
+constexpr Duration kParkedFor = 5s;
+
+// A batch without records is only a header, so nearly all other stretches are told by their size.
+bool may_have_no_records(std::uint64_t bytes) {
+    return bytes % kBatchHeaderBytes == 0;
+}
+
+Result<bool> has_no_records(const ReadResult& read) {
+    if (read.size == 0 || !may_have_no_records(read.size)) {
+        return false;
+    }
+    BatchCursor walk(read.file, read.position, read.position + read.size, kEmptyHeadersWindow);
+    while (const auto header = TRY(walk.next_intact())) {
+        if (header->magic < 2 || header->record_count > 0 || header->size > kBatchHeaderBytes) {
+            return false;
+        }
+    }
+    return walk.at_end();
+}
+
+Result<ReadResult> find_stretch(LogState& log, const RecordRequest& request) {
+    ReadRequest range = request.range;
+    ReadResult read = TRY(read_batches(log, range));
+    for (int passed = 0; request.skips_empty_batches && passed < kEmptySegmentsMax &&
+                         read.end_offset < range.upper_bound && TRY(has_no_records(read));
+         ++passed) {
+        range.offset = read.end_offset;
+        ReadResult next = TRY(read_batches(log, range));
+        if (next.size == 0) {
+            break;
+        }
+        read = std::move(next);
+    }
+    return read;
+}
+
+// A read from this offset on may pass gaps and empty batches, but ends in the returned segment.
+std::int64_t last_segment_needed(LogState& log, std::int64_t offset) {
+    auto at = log.floor_segment(offset);
+    for (int passed = 0; passed < kEmptySegmentsMax && std::next(at) != log.segments.end();
+         ++passed) {
+        if (!may_have_no_records((++at)->second->size())) {
+            break;
+        }
+    }
+    return at->first;
+}
+
+// Blocks, except in a NoWaitScope, where it also refuses what would have to be verified.
+Result<Records> collect_records(LogState& log, const RecordRequest& request) {
+    ReadResult read = TRY(find_stretch(log, request));
+    if (read.size == 0) {
+        return Records{.end_offset = read.end_offset};
+    }
+    if (const auto check = read.check) {
+        if (NoWaitScope::is_active()) {
+            return would_block();
+        }
+        check->run();
+        read = TRY(check->finish());
+    }
+    Records records{.size = read.size, .end_offset = read.end_offset, .position = read.position};
+    if (request.with_aborted) {
+        auto aborted = find_aborted(log, request.range.offset, read.end_offset);
+        if (!aborted && aborted.error().code == Errc::malformed) {
+            aborted.error().code = Errc::not_found;  // the records themselves are not corrupt
+        }
+        records.aborted = TRY(std::move(aborted));
+    }
+    LogFile& file = *log.segments.at(read.segment_base_offset)->log_file();
+    LogFile::Parts parts =
+        file.parts(read.position, read.size, request.prefers_memory && !log.view);
+    records.file_bytes = static_cast<std::uint32_t>(parts.file_bytes);
+    records.memory = std::move(parts.memory);
+    if (records.file_bytes > 0) {
+        records.file = TRY(file.open());
+    }
+    return records;
+}
+
+}  // namespace
+
+BackgroundRead::BackgroundRead(LogState& log, const RecordRequest& request)
+    : x_log(log.self),
+      x_generation(log.flushing.generation),
+      x_request(request),
+      x_started_at(log.context.loop.now()) {}
+
+void BackgroundRead::park() {
+    x_then = nullptr;
+    const auto log = x_log.lock();
+    if (!log || (x_outcome && (!*x_outcome || (*x_outcome)->size == 0))) {
+        return;
+    }
+    if (log->parked_reads.size() >= kParkedReadsMax) {
+        log->parked_reads.erase(log->parked_reads.begin());
+    }
+    log->parked_reads.push_back(shared_from_this());
+    expire_later(*log);
+}
+
+void BackgroundRead::expire_later(LogState& log) {
+    x_expiry = log.context.loop.run_after(kParkedFor, [weak = weak_from_this()] {
+        const auto read = weak.lock();
+        const auto alive = read ? read->x_log.lock() : nullptr;
+        if (alive && read->is_done()) {
+            std::erase(alive->parked_reads, read);
+        } else if (alive) {
+            read->expire_later(*alive);
+        }
+    });
+}
+
+RecordReader::RecordReader(PartitionLog& log) : x_log(*log.x_state) {}
+
+// Even RWF_NOWAIT starts a read-ahead, which can wait for metadata, so old records are not tried.
+Result<Records> RecordReader::read_fresh(const RecordRequest& request) {
+    const ReadRequest& range = request.range;
+    const Instant now = x_log.context.loop.now();
+    if (range.offset < std::min(range.upper_bound, x_log.log_end) &&
+        !x_log.fresh.contains(range.offset, now)) {
+        return would_block();
+    }
+    const NoWaitScope scope;
+    return lend(collect_records(x_log, request), now);
+}
+
+Result<Records> RecordReader::measure(const RecordRequest& request) {
+    const NoWaitScope scope;
+    const ReadResult read = TRY(find_stretch(x_log, request));
+    return Records{.size = read.size, .end_offset = read.end_offset};
+}
+
+std::uint64_t RecordReader::estimate(const ReadRequest& range) const {
+    const auto at = x_log.floor_segment(range.offset);
+    const std::uint64_t size = at->second->size();
+    std::uint64_t rest = 0;
+    if (const auto position = x_log.positions.find(at->first, range.offset)) {
+        rest = size - std::min(size, *position);
+    } else if (const std::int64_t end = x_log.end_of_segment(at);
+               range.offset >= at->first && range.offset < end) {
+        rest = static_cast<std::uint64_t>(static_cast<double>(size) *
+                                          static_cast<double>(end - range.offset) /
+                                          static_cast<double>(end - at->first));
+    }
+    return std::max<std::uint64_t>(1, std::min<std::uint64_t>(rest, range.max_bytes));
+}
+
+std::shared_ptr<BackgroundRead> RecordReader::start(const RecordRequest& request) {
+    runtime::Loop& loop = x_log.context.loop;
+    const auto parked = std::ranges::find_if(
+        x_log.parked_reads, [&](const auto& read) { return suits(*read, request); });
+    if (parked != x_log.parked_reads.end()) {
+        std::shared_ptr<BackgroundRead> read = std::move(*parked);
+        x_log.parked_reads.erase(parked);
+        loop.cancel(read->x_expiry);
+        return read;
+    }
+    auto read = std::make_shared<BackgroundRead>(x_log, request);
+    const std::weak_ptr<BackgroundRead> weak = read;
+    const auto found = std::make_shared<Records>();
+    const std::int64_t offset = request.range.offset;
+    const bool is_fresh = x_log.fresh.contains(offset, loop.now());
+    RecordRequest loading = request;
+    loading.range.always_check = !is_fresh;  // the check brings the bytes into the page cache
+    look_up(
+        x_log,
+        {.first_offset = offset,
+         .last_offset = last_segment_needed(x_log, offset),
+         .is_urgent = request.is_urgent || is_fresh,
+         .with_aborted = request.with_aborted,
+         .is_wanted = [weak] { return !weak.expired(); }},
+        [loading, found](LogState& view) -> Status {
+            *found = TRY(collect_records(view, loading));
+            return {};
+        },
+        [weak, found, &loop](const Status& status) {
+            if (const auto done = weak.lock()) {
+                done->x_outcome =
+                    status ? Result<Records>(std::move(*found)) : fail(status.error());
+                done->x_done_at = loop.now();
+                if (const auto then = std::exchange(done->x_then, nullptr)) {
+                    then();
+                }
+            }
+        });
+    return read;
+}
+
+bool RecordReader::suits(const BackgroundRead& read, const RecordRequest& request) const {
+    const ReadRequest& had = read.x_request.range;
+    const ReadRequest& wanted = request.range;
+    if (read.x_log.lock().get() != &x_log || read.x_generation != x_log.flushing.generation ||
+        had.offset != wanted.offset || had.upper_bound > wanted.upper_bound ||
+        read.x_request.with_aborted != request.with_aborted ||
+        read.x_request.skips_empty_batches != request.skips_empty_batches) {
+        return false;
+    }
+    if (!read.x_outcome) {
+        return true;
+    }
+    if (!*read.x_outcome) {
+        return read.x_outcome->error().code != Errc::conflict;
+    }
+    const std::uint32_t size = (*read.x_outcome)->size;
+    if (size == 0) {
+        return is_current(read, request) && had.max_bytes >= wanted.max_bytes &&
+               (had.whole_batch_min || !wanted.whole_batch_min);
+    }
+    // More than was asked for is a single batch, and take knows what to do with that.
+    return size <= wanted.max_bytes || size > had.max_bytes;
+}
+
+bool RecordReader::is_current(const BackgroundRead& read, const RecordRequest& request) {
+    return read.x_request.range.upper_bound == request.range.upper_bound;
+}
+
+Result<Records> RecordReader::take(const BackgroundRead& read, const RecordRequest& request) const {
+    const Result<Records>& outcome = *read.x_outcome;
+    if (outcome && outcome->size > request.range.max_bytes && !request.range.whole_batch_min) {
+        return Records{.end_offset = request.range.offset};
+    }
+    return lend(outcome, read.x_done_at);
+}
+
+Result<Records> RecordReader::lend(Result<Records> records, Instant cached_at) const {
+    if (records && records->file) {
+        records->file =
+            lend_file(x_log.context.disk, {.file = std::move(records->file),
+                                           .end = records->position + records->file_bytes,
+                                           .cached_at = cached_at,
+                                           .threads = x_log.context.threads.reads});
+    }
+    return records;
+}
+
+}  // namespace millrace::broker::log

@@ -1,0 +1,185 @@
+// Reads on threads: views of a log, what the log learns from them, and the files that it lends.
+#include <catch2/catch.hpp>
+#include <cstring>
+
+#include "broker/log/index_file.h"
+#include "broker/log/lent_file.h"
+#include "broker/log/recent_places.h"
+#include "broker/log/record_reader.h"
+#include "tests/unit/broker/log/fixture.h"
+
+namespace look_up_test {
+
+using namespace millrace;
+using namespace millrace::broker::log;
+using namespace millrace::broker::log::testing;
+
+namespace {
+
+constexpr const char* kFirstIndex = "/logs/t-0/00000000000000000000.index";
+
+struct LogWorld : World {
+    explicit LogWorld(const LogConfig& config = {}) : log(open(config)) {}
+
+    void fill(int batches) {
+        for (int i = 0; i < batches; ++i) {
+            REQUIRE(append(*log, make_batch({.timestamp = 1000 + log->log_end_offset(),
+                                             .value_bytes = 5000}))
+                        .ok());
+        }
+        settle();
+    }
+    RecordRequest request_at(std::int64_t offset) const {
+        return {.range = {offset, log->log_end_offset(), 1, true}};
+    }
+    Result<Records> read(const RecordRequest& request) {
+        RecordReader reader(*log);
+        const auto started = reader.start(request);
+        settle();
+        return reader.take(*started, request);
+    }
+    // Lets a thread search for an offset, and the log change before the loop gets the result.
+    Status search_while(std::int64_t offset, const std::function<void()>& change) {
+        std::optional<Status> outcome;
+        log->look_up(
+            {},
+            [offset](PartitionLog& view) -> Status {
+                TRY(view.read({offset, view.log_end_offset(), 1, true}));
+                return {};
+            },
+            [&](const Status& status) { outcome = status; });
+        loop.run_until_idle();
+        change();
+        settle();
+        return outcome.value();
+    }
+
+    std::unique_ptr<PartitionLog> log;
+};
+
+}  // namespace
+
+TEST_CASE("Only fresh records are read on the loop", "[look_up]") {
+    LogWorld world;
+    world.fill(3);
+    RecordReader reader(*world.log);
+    REQUIRE(append(*world.log, make_batch()).ok());
+    const std::uint64_t reads = world.files.calls().reads;
+    REQUIRE(reader.read_fresh(world.request_at(3))->end_offset == 4);
+    world.settle();
+    world.loop.advance(FreshOffsets::kAgeMax + 1ms);
+    REQUIRE(append(*world.log, make_batch()).ok());
+    REQUIRE(reader.read_fresh(world.request_at(3)).error().code == Errc::would_block);
+    REQUIRE(reader.read_fresh(world.request_at(4))->end_offset == 5);
+    REQUIRE(world.files.calls().reads == reads);
+    REQUIRE(world.read(world.request_at(3))->end_offset == 4);
+}
+
+TEST_CASE("A view that is overtaken by a truncation reports no damage", "[look_up]") {
+    LogWorld world;
+    world.fill(20);
+    const Status outcome = world.search_while(15, [&] { REQUIRE(world.log->truncate_to(5)); });
+    REQUIRE(outcome.error().code == Errc::conflict);
+    REQUIRE(world.log->damage().empty());
+    REQUIRE(world.failures.empty());
+}
+
+TEST_CASE("A thread rebuilds a damaged index while appends go on", "[look_up]") {
+    LogWorld world;
+    world.fill(600);
+    const Bytes intact = world.files.contents(kFirstIndex);
+    REQUIRE(
+        (*world.files.open(kFirstIndex, runtime::OpenMode::read_write))->write_at(80, Bytes(80)));
+    REQUIRE(world.search_while(15, [] {}));
+    REQUIRE(world.search_while(15, [&] { REQUIRE(append(*world.log, make_batch()).ok()); }));
+    Bytes rebuilt = world.files.contents(kFirstIndex);
+    REQUIRE(rebuilt.size() == 599 * 8);
+    rebuilt.resize(intact.size());
+    REQUIRE(rebuilt == intact);
+    world.fill(3);
+    for (const std::int64_t offset : {15, 599, 600, 602}) {
+        REQUIRE(world.read(world.request_at(offset))->end_offset == offset + 1);
+    }
+    REQUIRE((*world.log->offset_for_timestamp(1602, 604))->offset == 602);
+}
+
+TEST_CASE("A view knows the transactions that were aborted behind its segments", "[look_up]") {
+    LogWorld world;
+    REQUIRE(append(*world.log, make_batch({}, {7, 0, 0, true})).ok());
+    for (int i = 0; i < 4; ++i) {
+        REQUIRE(world.log->roll());
+        world.fill(1);
+    }
+    REQUIRE(append(*world.log, make_marker(7, 0, false), 0, AppendOrigin::coordinator).ok());
+    RecordRequest request = world.request_at(0);
+    request.with_aborted = true;
+    const auto records = world.read(request);
+    REQUIRE(records->aborted.size() == 1);
+    REQUIRE(records->aborted[0].producer_id == 7);
+}
+
+TEST_CASE("Urgent reads do not wait behind the others", "[look_up]") {
+    LogWorld world;
+    const auto add = [&](bool is_urgent) {
+        world.log->look_up(
+            {.is_urgent = is_urgent}, [](PartitionLog&) { return Status(); }, [](const Status&) {});
+        world.loop.run_until_idle();
+    };
+    world.settle();
+    for (int i = 0; i < 20; ++i) {
+        add(false);
+    }
+    REQUIRE(world.disk.waiting() == ReadQueue::kThreads);
+    add(true);
+    REQUIRE(world.disk.waiting() == ReadQueue::kThreads + 1);
+}
+
+TEST_CASE("A search of an index reads one page in each step", "[look_up]") {
+    World world;
+    REQUIRE(world.files.make_directories("/logs"));
+    const auto queue = std::make_shared<FileQueue>(world.writer->open_files(), "/logs");
+    const std::size_t entry_bytes = GENERATE(8U, 12U);
+    const std::uint32_t count = GENERATE(0U, 1U, 341U, 512U, 5000U);
+    IndexFile index(queue->adopt("index", 0), entry_bytes);
+    REQUIRE(index.reset());
+    for (std::uint32_t number = 0; number < count; ++number) {
+        Bytes entry(entry_bytes);
+        std::memcpy(entry.data(), &number, sizeof number);
+        (void)index.append(entry);
+    }
+    for (std::uint32_t wanted = 0; wanted <= count; wanted += wanted < 700 ? 1 : 43) {
+        const std::uint64_t reads = world.files.calls().reads;
+        const auto found = index.count_while([&](BytesView entry) {
+            std::uint32_t number = 0;
+            std::memcpy(&number, entry.data(), sizeof number);
+            return number < wanted;
+        });
+        REQUIRE(*found == wanted);
+        REQUIRE(world.files.calls().reads - reads <= 5);
+    }
+}
+
+TEST_CASE("A lent file that has waited is loaded again on a thread", "[look_up]") {
+    World world;
+    constexpr std::uint64_t kPiece = 1 << 20;
+    world.files.put("/segment", Bytes(6 * kPiece));
+    world.files.set_cold(true);
+    const Instant start = world.loop.now();
+    const auto lent =
+        lend_file(world.disk, {.file = *world.files.open("/segment", runtime::OpenMode::read),
+                               .end = 6 * kPiece,
+                               .cached_at = start});
+    REQUIRE(lent->prepare_to_send(0, kPiece, start + 999ms));
+    REQUIRE_FALSE(lent->prepare_to_send(kPiece, kPiece, start + 5s));
+    REQUIRE_FALSE(lent->prepare_to_send(kPiece, kPiece, start + 5s));
+    REQUIRE(world.disk.waiting() == 1);
+    REQUIRE(world.files.calls().reads == 0);
+    world.settle();
+    REQUIRE(world.files.calls().reads > 0);
+    REQUIRE(lent->prepare_to_send(kPiece, kPiece, start + 6s));
+    REQUIRE(lent->prepare_to_send(4 * kPiece, kPiece, start + 6s));
+    REQUIRE_FALSE(lent->prepare_to_send(5 * kPiece, kPiece, start + 6s));
+    world.settle();
+}
+
+}  // namespace look_up_test
