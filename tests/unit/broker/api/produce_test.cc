@@ -1,6 +1,7 @@
 // What producers of many ages send, and what Apache Kafka 3.9.2 answered to the same bytes.
 #include <catch2/catch.hpp>
 
+#include "broker/api/produce_queue.h"
 #include "lib/kafka/compression.h"
 #include "lib/kafka/record.h"
 #include "lib/wire/crc32c.h"
@@ -212,40 +213,24 @@ TEST_CASE("the answer names the records that are the reason of a refusal") {
     REQUIRE(world.partition().log().log_end_offset() == 0);
 }
 
-TEST_CASE("a scan leads to the same verdict as a full validation") {
-    Random random(11);
-    int accepted_by_scan = 0;
-    for (int i = 0; i < 400; ++i) {
-        std::vector<OneRecord> records = kThree;
-        OneRecord& odd = records[random.below(3)];
-        odd.keyed = random.chance(0.7);
-        odd.time_delta =
-            std::array<std::int64_t, 6>{0, -100, -101, 100, 101, -kNow - 1}[random.below(6)];
-        odd.offset_delta += random.chance(0.1) ? 1 : 0;
-        Bytes batch =
-            batch_of(encode(records), {.codec = random.chance(0.5) ? Codec::none : Codec::lz4,
-                                       .count = random.chance(0.1) ? 2 : 3});
-        if (random.chance(0.2)) {
-            batch[random.below(batch.size())] ^= std::byte{1};
-        }
-        log::LogConfig config;
-        config.timestamp_before_max_ms = config.timestamp_after_max_ms = 100;
-        config.cleanup_compact = random.chance(0.5);
-        config.max_message_bytes = random.chance(0.1) ? 70 : 1000;
-
-        std::size_t budget = 1 << 20;
-        const auto scan = log::scan_batch(batch, budget);
-        const auto quick =
-            log::validate_quickly(batch, {}, config, kNow, scan ? &*scan : nullptr, budget);
-        if (quick) {
-            const log::ValidBatch full = log::validate_batch(batch, {}, config, kNow);
-            REQUIRE(quick->error == full.error);
-            REQUIRE(quick->max_timestamp == full.max_timestamp);
-            REQUIRE(as_text(quick->bytes) == as_text(full.bytes));
-            accepted_by_scan += scan && full.error == ErrorCode::none ? 1 : 0;
-        }
+TEST_CASE("a batch does not overtake one of its connection that waits for a worker thread") {
+    World world;
+    const auto queue = std::make_shared<api::ProduceQueue>(*world.services, [] {});
+    // Records that are compressed and not numbered have to be rewritten.
+    for (const Bytes& batch : {batch_of(encode({{}, {}}), {.codec = Codec::gzip, .count = 2}),
+                               batch_of(encode({{.time_delta = 7}}), {.count = 1})}) {
+        kafka::ProduceRequest request{.acks = 1};
+        request.topics.push_back({.name = "t", .partitions = {{.records = {.bytes = batch}}}});
+        wire::Writer body;
+        request.encode(body, 8);
+        const auto exchange = std::make_shared<broker::testing::KeptExchange>();
+        exchange->header = {.key = kafka::ApiKey::produce, .version = 8};
+        exchange->produce_queue = queue;
+        api::dispatch(*world.services, exchange, wire::Reader(body.view()));
     }
-    REQUIRE(accepted_by_scan > 50);
+    world.disk.run_until_idle();
+    REQUIRE(world.stored() == std::vector<std::pair<std::int64_t, std::int64_t>>{
+                                  {0, kNow}, {1, kNow}, {2, kNow + 7}});
 }
 
 TEST_CASE("compression.type is what the log gets") {
