@@ -3,14 +3,13 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cstring>
-#include <deque>
 
 #include "lib/base/check.h"
 #include "lib/runtime/half_close.h"
 #include "lib/runtime/life.h"
 #include "lib/tls/engine.h"
 #include "lib/tls/handshake_gate.h"
+#include "lib/tls/plain_queue.h"
 
 namespace millrace::tls {
 namespace {
@@ -24,79 +23,12 @@ constexpr std::byte kHandshakeRecord{0x16};
 constexpr std::size_t kEncryptedAhead = 256 * 1024;
 // Reached only by a peer that provokes answers of TLS itself and does not read them.
 constexpr std::size_t kEncryptedMax = 4 * kEncryptedAhead;
-constexpr std::size_t kChunkBytes = 64 * 1024;
 // The stretch of a file from which the kernel sends. Producers, tools and readers of a trickle never get one, and pay nothing.
 constexpr std::uint64_t kKernelStretchMin = 16 * 1024;
 // The most plain text in one record of TLS.
 constexpr std::size_t kRecordPlainMax = 16 * 1024;
 // How long an alert may take to leave.
 constexpr Duration kAlertTime = 1s;
-
-// What was written and is not encrypted yet.
-class PlainQueue {
- public:
-    struct Piece {
-        Bytes bytes;
-        SharedBytes shared;                   // instead of the bytes
-        std::shared_ptr<runtime::File> file;  // instead of the bytes
-        std::uint64_t offset = 0;
-        std::uint64_t size = 0;  // from the offset on
-    };
-
-    std::size_t size() const { return x_size; }
-    void add(Piece piece) {
-        if (piece.size > 0) {
-            x_size += piece.size;
-            x_pieces.push_back(std::move(piece));
-        }
-    }
-    // Moves the first bytes into a buffer of this thread, which holds them until the next call.
-    // The result is empty while the first file is being loaded. Errors: io_error.
-    Result<BytesView> take_chunk(Instant now) {
-        thread_local Bytes buffer(kChunkBytes);
-        std::span<std::byte> room = buffer;
-        while (!room.empty() && !x_pieces.empty()) {
-            Piece& piece = x_pieces.front();
-            const std::size_t count = std::min(room.size(), piece.size);
-            if (!piece.file) {
-                const BytesView bytes = piece.shared.empty() ? piece.bytes : piece.shared.view();
-                std::memcpy(room.data(), bytes.data() + piece.offset, count);
-            } else if (!piece.file->prepare_to_send(piece.offset, count, now)) {
-                break;
-            } else if (TRY(piece.file->read_at(piece.offset, room.first(count))) != count) {
-                return fail(Errc::io_error, "a file ends before the part that is to be sent");
-            }
-            room = room.subspan(count);
-            x_size -= count;
-            piece.offset += count;
-            piece.size -= count;
-            if (piece.size == 0) {
-                x_pieces.pop_front();
-            }
-        }
-        return BytesView(buffer).first(buffer.size() - room.size());
-    }
-    // Queues all on a stream as it is, files unread.
-    void move_to(Stream& stream) {
-        for (Piece& piece : x_pieces) {
-            if (piece.file) {
-                stream.write_file(std::move(piece.file), piece.offset, piece.size);
-            } else if (!piece.shared.empty()) {
-                stream.write_shared(piece.shared.slice(piece.offset, piece.size));
-            } else {
-                piece.bytes.erase(piece.bytes.begin(),
-                                  piece.bytes.begin() + static_cast<std::ptrdiff_t>(piece.offset));
-                stream.write(std::move(piece.bytes));
-            }
-        }
-        x_pieces.clear();
-        x_size = 0;
-    }
-
- private:
-    std::deque<Piece> x_pieces;
-    std::size_t x_size = 0;
-};
 
 class TlsStream final : public Stream, private runtime::HalfCloseHandler {
  public:
