@@ -2,10 +2,10 @@
 
 #include <algorithm>
 
-#include "broker/log/lent_file.h"
 #include "broker/log/log_state.h"
 #include "broker/log/no_wait.h"
 #include "broker/log/stretch_check.h"
+#include "lib/runtime/lent_file.h"
 
 namespace millrace::broker::log {
 
@@ -242,10 +242,10 @@ Result<Records> RecordReader::take(const BackgroundRead& read, const RecordReque
 Result<Records> RecordReader::lend(Result<Records> records, Instant cached_at) const {
     if (records && records->file) {
         records->file =
-            lend_file(x_log.context.disk, {.file = std::move(records->file),
-                                           .end = records->position + records->file_bytes,
-                                           .cached_at = cached_at,
-                                           .threads = x_log.context.threads.reads});
+            runtime::lend_file(x_log.context.disk, {.file = std::move(records->file),
+                                                    .end = records->position + records->file_bytes,
+                                                    .cached_at = cached_at,
+                                                    .threads = x_log.context.threads.reads});
     }
     return records;
 }

@@ -3,9 +3,9 @@
 #include <cstring>
 
 #include "broker/log/index_file.h"
-#include "broker/log/lent_file.h"
 #include "broker/log/recent_places.h"
 #include "broker/log/record_reader.h"
+#include "lib/runtime/lent_file.h"
 #include "tests/unit/broker/log/fixture.h"
 
 namespace look_up_test {
@@ -165,10 +165,10 @@ TEST_CASE("A lent file that has waited is loaded again on a thread", "[look_up]"
     world.files.put("/segment", Bytes(6 * kPiece));
     world.files.set_cold(true);
     const Instant start = world.loop.now();
-    const auto lent =
-        lend_file(world.disk, {.file = *world.files.open("/segment", runtime::OpenMode::read),
-                               .end = 6 * kPiece,
-                               .cached_at = start});
+    const auto lent = runtime::lend_file(
+        world.disk, {.file = *world.files.open("/segment", runtime::OpenMode::read),
+                     .end = 6 * kPiece,
+                     .cached_at = start});
     REQUIRE(lent->prepare_to_send(0, kPiece, start + 999ms));
     REQUIRE_FALSE(lent->prepare_to_send(kPiece, kPiece, start + 5s));
     REQUIRE_FALSE(lent->prepare_to_send(kPiece, kPiece, start + 5s));

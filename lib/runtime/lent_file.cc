@@ -1,11 +1,11 @@
-#include "broker/log/lent_file.h"
+#include "lib/runtime/lent_file.h"
 
 #include <algorithm>
 #include <atomic>
 
 #include "lib/runtime/loop_monitor.h"
 
-namespace millrace::broker::log {
+namespace millrace::runtime {
 
 namespace {
 
@@ -16,9 +16,9 @@ constexpr std::uint64_t kReloadWindowBytes = 256 << 10;
 // Up to this size it is cheaper to try the page cache than to wake a thread.
 constexpr std::uint64_t kProbedBytesMax = 32 << 10;
 
-class LentFile final : public runtime::File, public std::enable_shared_from_this<LentFile> {
+class LentFile final : public File, public std::enable_shared_from_this<LentFile> {
  public:
-    LentFile(runtime::DiskPool& disk, Loan loan)
+    LentFile(DiskPool& disk, Loan loan)
         : x_disk(disk), x_loan(std::move(loan)), x_cached_end(x_loan.end) {}
 
     bool prepare_to_send(std::uint64_t offset, std::uint64_t size, Instant now) override {
@@ -49,7 +49,7 @@ class LentFile final : public runtime::File, public std::enable_shared_from_this
 
     // A stream reads only what prepare_to_send has accepted, so this is not a blocking call.
     Result<std::size_t> read_at(std::uint64_t offset, std::span<std::byte> buffer) override {
-        const runtime::LoopMonitor::Scope exempt(nullptr);
+        const LoopMonitor::Scope exempt(nullptr);
         return x_loan.file->read_at(offset, buffer);
     }
     int descriptor() const override { return x_loan.file->descriptor(); }
@@ -78,7 +78,7 @@ class LentFile final : public runtime::File, public std::enable_shared_from_this
         x_is_loading = false;
     }
 
-    runtime::DiskPool& x_disk;
+    DiskPool& x_disk;
     Loan x_loan;
     std::uint64_t x_cached_end;  // a stream sends in order, so the start does not matter
     bool x_has_reloaded = false;
@@ -87,8 +87,8 @@ class LentFile final : public runtime::File, public std::enable_shared_from_this
 
 }  // namespace
 
-std::shared_ptr<runtime::File> lend_file(runtime::DiskPool& disk, Loan loan) {
+std::shared_ptr<File> lend_file(DiskPool& disk, Loan loan) {
     return std::make_shared<LentFile>(disk, std::move(loan));
 }
 
-}  // namespace millrace::broker::log
+}  // namespace millrace::runtime
