@@ -24,7 +24,8 @@ struct Command {
     std::string_view name;
     std::vector<std::string_view> aliases;
     void (*answer)(Node& node, Json& out);
-    bool always = false;  // also while the server takes no requests
+    bool always = false;       // also while the server takes no requests
+    bool shows_files = false;  // it needs fresh file_figures()
 
     bool is_called(std::string_view asked) const {
         return asked == name || std::ranges::find(aliases, asked) != aliases.end();
@@ -96,8 +97,8 @@ void answer_connection_stat_reset(Node& node, Json&) {
 }
 
 void answer_dirs_json(Node& node, Json& out) {
-    out["datadir_size"] = directory_bytes(node, node.database().directory().snapshots);
-    out["logdir_size"] = directory_bytes(node, node.database().directory().logs);
+    out["datadir_size"] = file_figures(node).snapshot_directory_bytes;
+    out["logdir_size"] = file_figures(node).log_directory_bytes;
 }
 
 void answer_dump_json(Node& node, Json& out) {
@@ -140,7 +141,7 @@ void answer_is_read_only(Node& node, Json& out) {
 }
 
 void answer_last_snapshot(Node& node, Json& out) {
-    const auto newest = newest_snapshot(node).value_or(storage::SnapshotFile{});
+    const storage::SnapshotFile& newest = file_figures(node).newest_snapshot;
     out["zxid"] = fmt::format("{:x}", static_cast<std::uint64_t>(newest.zxid));
     out["timestamp"] = newest.modified_millis / 1'000;
 }
@@ -172,8 +173,8 @@ void answer_server_stats(Node& node, Json& out) {
         {"fsync_threshold_exceed_count", node.database().txn_log().figures().slow_syncs},
         {"client_response_stats", client_response},
         {"provider_null", false},
-        {"data_dir_size", directory_bytes(node, node.database().directory().snapshots)},
-        {"log_dir_size", directory_bytes(node, node.database().directory().logs)},
+        {"data_dir_size", file_figures(node).snapshot_directory_bytes},
+        {"log_dir_size", file_figures(node).log_directory_bytes},
         {"non_mtlsremote_conn_count", node.clients().without_certificate()},
         {"non_mtlslocal_conn_count", 0},
         {"server_state", node.mode()},
@@ -313,21 +314,21 @@ const std::vector<Command>& commands() {
         {"configuration", {"conf", "config"}, answer_configuration},
         {"connections", {"cons"}, answer_connections},
         {"connection_stat_reset", {"crst"}, answer_connection_stat_reset},
-        {"dirs", {}, answer_dirs_json},
+        {"dirs", {}, answer_dirs_json, false, true},
         {"dump", {}, answer_dump_json},
         {"environment", {"env", "envi"}, answer_environment, true},
         {"get_trace_mask", {"gtmk"}, answer_trace_mask_json, true},
         {"hash", {}, answer_hash_json},
         {"initial_configuration", {"icfg"}, answer_initial_configuration},
         {"is_read_only", {"isro"}, answer_is_read_only},
-        {"last_snapshot", {"lsnp"}, answer_last_snapshot},
+        {"last_snapshot", {"lsnp"}, answer_last_snapshot, false, true},
         {"leader", {"lead"}, answer_leader},
         {"monitor", {"mntr"}, answer_monitor},
         {"observers", {"obsr"}, answer_observers},
         {"observer_connection_stat_reset", {"orst"}, answer_observer_stat_reset},
         {"ruok", {}, answer_ruok_json},
-        {"server_stats", {"srvr"}, answer_server_stats},
-        {"stats", {"stat"}, answer_stats},
+        {"server_stats", {"srvr"}, answer_server_stats, false, true},
+        {"stats", {"stat"}, answer_stats, false, true},
         {"set_trace_mask", {"stmk"}, answer_trace_mask_json, true},
         {"stat_reset", {"srst"}, answer_stat_reset},
         {"system_properties", {"sysp"}, answer_environment, true},
@@ -362,6 +363,26 @@ runtime::AdminResponse answer(Node& node, std::string_view name) {
     return json_response(200, body);
 }
 
+// These routes take precedence over the one for all commands.
+void add_file_routes(Node& node, runtime::AdminHttp& http) {
+    for (const Command& command : commands()) {
+        if (!command.shows_files) {
+            continue;
+        }
+        const auto handler = [&node, name = command.name](
+                                 const runtime::AdminRequest&,
+                                 const std::shared_ptr<runtime::AdminReply>& reply) {
+            node.database().file_survey().refresh(
+                [&node, name, reply] { reply->send(answer(node, name)); });
+        };
+        const std::string prefix = node.options().admin_prefix + "/";
+        http.route_long("GET", prefix + std::string(command.name), handler);
+        for (const std::string_view alias : command.aliases) {
+            http.route_long("GET", prefix + std::string(alias), handler);
+        }
+    }
+}
+
 runtime::AdminResponse list_commands(const std::string& prefix) {
     std::string body;
     std::vector<std::string_view> names{"restore", "snapshot"};
@@ -390,6 +411,7 @@ void add_admin_routes(Node& node, runtime::AdminHttp& http) {
     }
     add_backup_routes(node, http);
     add_quorum_routes(node, http);
+    add_file_routes(node, http);
     http.route("GET", prefix + "/*", [&node, prefix](const runtime::AdminRequest& request) {
         return answer(node, std::string_view(request.path).substr(prefix.size() + 1));
     });

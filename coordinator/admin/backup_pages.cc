@@ -79,27 +79,51 @@ std::optional<AdminResponse> refuse(Node& node, BackupCommand& command,
     return std::nullopt;
 }
 
+using OpenFile = Result<std::shared_ptr<runtime::File>>;
+
+// Calls then with the file and its size.
+void open_off_loop(Node& node, std::string path, runtime::OpenMode mode,
+                   std::function<void(OpenFile, std::uint64_t)> then) {
+    const auto opened = std::make_shared<std::pair<OpenFile, std::uint64_t>>();
+    node.database().run_admin_work(
+        [opened, &files = node.files(), path = std::move(path), mode] {
+            opened->first = [&]() -> OpenFile {
+                std::shared_ptr<runtime::File> file = TRY(files.open(path, mode));
+                opened->second = mode == runtime::OpenMode::read ? TRY(file->size()) : 0;
+                return file;
+            }();
+        },
+        [opened, then = std::move(then)] { then(std::move(opened->first), opened->second); });
+}
+
+void send_snapshot_file(Node& node, const storage::SnapshotFile& snapshot, bool with_body,
+                        const Reply& reply) {
+    open_off_loop(node, snapshot.path, runtime::OpenMode::read,
+                  [zxid = snapshot.zxid, with_body, reply](OpenFile file, std::uint64_t size) {
+                      if (!file) {
+                          reply->send(refusal(500, "snapshot", file.error().message));
+                          return;
+                      }
+                      AdminResponse response =
+                          with_body
+                              ? AdminResponse{.content_type = "application/octet-stream",
+                                              .file = std::move(*file)}
+                              : json_response(200, {{"command", "snapshot"}, {"error", nullptr}});
+                      response.headers = {{"last_zxid", fmt::format("{:#x}", zxid)},
+                                          {"snapshot_size", fmt::format("{}", size)}};
+                      reply->send(std::move(response));
+                  });
+}
+
 void send_snapshot(Node& node, const AdminRequest& request, const Reply& reply) {
     const auto streaming = request.query.find("streaming");
     const bool with_body = streaming == request.query.end() || streaming->second == "true";
     node.database().snapshot(
         [&node, with_body, reply](const Result<storage::SnapshotFile>& written) {
-            const auto send = [&]() -> Status {
-                const storage::SnapshotFile file = TRY(written);
-                std::shared_ptr<runtime::File> opened =
-                    TRY(node.files().open(file.path, runtime::OpenMode::read));
-                const std::uint64_t size = TRY(opened->size());
-                AdminResponse response =
-                    with_body ? AdminResponse{.content_type = "application/octet-stream",
-                                              .file = std::move(opened)}
-                              : json_response(200, {{"command", "snapshot"}, {"error", nullptr}});
-                response.headers = {{"last_zxid", fmt::format("{:#x}", file.zxid)},
-                                    {"snapshot_size", fmt::format("{}", size)}};
-                reply->send(std::move(response));
-                return {};
-            };
-            if (const Status sent = send(); !sent) {
-                reply->send(refusal(500, "snapshot", sent.error().message));
+            if (written) {
+                send_snapshot_file(node, *written, with_body, reply);
+            } else {
+                reply->send(refusal(500, "snapshot", written.error().message));
             }
         });
 }
@@ -110,34 +134,43 @@ int status_of(const Error& error) {
     return conflicts ? 409 : error.code == Errc::too_large ? 413 : 500;
 }
 
+void answer_restore(Node& node, const Reply& reply, const Result<std::int64_t>& restored) {
+    if (!restored) {
+        node.statistics().restore_errors += 1;
+        log_warning("admin", "restore: {}", restored.error().message);
+        reply->send(refusal(status_of(restored.error()), "restore", restored.error().message));
+        return;
+    }
+    reply->send(
+        json_response(200, {{"last_zxid", *restored}, {"command", "restore"}, {"error", nullptr}}));
+}
+
 void take_upload(Node& node, const Reply& reply) {
     const std::string path = runtime::join_path(node.database().directory().snapshots, kUploadName);
     const auto finish = [&node, path, reply](const Result<std::int64_t>& restored) {
-        if (const Status removed = node.files().remove(path); !removed) {
-            log_warning("admin", "{}", removed.error().message);
-        }
-        if (!restored) {
-            node.statistics().restore_errors += 1;
-            log_warning("admin", "restore: {}", restored.error().message);
-            reply->send(refusal(status_of(restored.error()), "restore", restored.error().message));
-            return;
-        }
-        reply->send(json_response(
-            200, {{"last_zxid", *restored}, {"command", "restore"}, {"error", nullptr}}));
+        node.database().run_admin_work(
+            [&files = node.files(), path] {
+                if (const Status removed = files.remove(path); !removed) {
+                    log_warning("admin", "{}", removed.error().message);
+                }
+            },
+            [&node, reply, restored] { answer_restore(node, reply, restored); });
     };
-    Result<std::unique_ptr<runtime::File>> file =
-        node.files().open(path, runtime::OpenMode::create_new);
-    if (!file) {
-        reply->send(refusal(status_of(file.error()), "restore", file.error().message));
-        return;
-    }
-    reply->take_body(std::move(*file), kUploadBytesMax, [&node, path, finish](const Status& taken) {
-        if (!taken) {
-            finish(fail(taken.error()));
-            return;
+    const auto taken = [&node, path, finish](const Status& status) {
+        if (status) {
+            node.restore(path, finish);
+        } else {
+            finish(fail(status.error()));
         }
-        node.restore(path, finish);
-    });
+    };
+    open_off_loop(
+        node, path, runtime::OpenMode::create_new, [reply, taken](OpenFile file, std::uint64_t) {
+            if (file) {
+                reply->take_body(std::move(*file), kUploadBytesMax, taken);
+            } else {
+                reply->send(refusal(status_of(file.error()), "restore", file.error().message));
+            }
+        });
 }
 
 }  // namespace

@@ -21,6 +21,7 @@ struct Word {
     std::string (*answer)(Node& node);
     bool always =
         false;  // also while the server takes no requests: probes ask whether the process lives
+    bool shows_files = false;  // it needs fresh file_figures()
 };
 
 std::string average_text(double average) {
@@ -131,8 +132,8 @@ std::string answer_envi(Node& node) {
 
 std::string answer_dirs(Node& node) {
     return fmt::format("datadir_size: {}\nlogdir_size: {}\n",
-                       directory_bytes(node, node.database().directory().snapshots),
-                       directory_bytes(node, node.database().directory().logs));
+                       file_figures(node).snapshot_directory_bytes,
+                       file_figures(node).log_directory_bytes);
 }
 
 std::string expire_line(Node& node, std::size_t count, Instant expiry) {
@@ -242,10 +243,10 @@ std::string answer_trace_mask(Node&) {
 }
 
 constexpr std::array<Word, 18> kWords{{
-    {"conf", answer_conf},
+    {"conf", answer_conf, false, true},
     {"cons", answer_cons},
     {"crst", answer_crst},
-    {"dirs", answer_dirs},
+    {"dirs", answer_dirs, false, true},
     {"dump", answer_dump},
     {"envi", answer_envi, true},
     {"gtmk", answer_trace_mask, true},
@@ -262,20 +263,28 @@ constexpr std::array<Word, 18> kWords{{
     {"wchs", answer_wchs},
 }};
 
+std::string answer_if_serving(Node& node, const Word& word) {
+    return node.serving() || word.always
+               ? word.answer(node)
+               : "This ZooKeeper instance is not currently serving requests\n";
+}
+
 }  // namespace
 
-std::optional<std::string> answer_four_letter_word(Node& node, std::string_view word) {
+bool answer_four_letter_word(Node& node, std::string_view word, ClientService::WordReply reply) {
     const auto known = std::ranges::find(kWords, word, &Word::word);
     if (known == kWords.end()) {
-        return std::nullopt;
+        return false;
     }
     if (!node.options().four_letter.allows(word)) {
-        return fmt::format("{} is not executed because it is not in the whitelist.\n", word);
+        reply(fmt::format("{} is not executed because it is not in the whitelist.\n", word));
+    } else if (known->shows_files && node.serving()) {
+        node.database().file_survey().refresh(
+            [&node, known, reply = std::move(reply)] { reply(answer_if_serving(node, *known)); });
+    } else {
+        reply(answer_if_serving(node, *known));
     }
-    if (!node.serving() && !known->always) {
-        return "This ZooKeeper instance is not currently serving requests\n";
-    }
-    return known->answer(node);
+    return true;
 }
 
 }  // namespace millrace::coordinator::server

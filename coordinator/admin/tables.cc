@@ -48,9 +48,9 @@ Rows configuration_table(Node& node) {
         {"clientPort", number(node.client_port())},
         {"secureClientPort", number(node.secure_client_port())},
         {"dataDir", directory.snapshots},
-        {"dataDirSize", number(directory_bytes(node, directory.snapshots))},
+        {"dataDirSize", number(file_figures(node).snapshot_directory_bytes)},
         {"dataLogDir", directory.logs},
-        {"dataLogSize", number(directory_bytes(node, directory.logs))},
+        {"dataLogSize", number(file_figures(node).log_directory_bytes)},
         {"tickTime", number(to_millis(options.tick))},
         {"maxClientCnxns", number(options.connections_per_ip_max)},
         {"minSessionTimeout", number(options.session_timeout_min_ms)},
@@ -80,21 +80,8 @@ Rows environment_table(Node& node) {
     return rows;
 }
 
-std::uint64_t directory_bytes(Node& node, const std::string& directory) {
-    const auto entries = node.files().list(directory);
-    std::uint64_t bytes = 0;
-    if (entries) {
-        for (const runtime::DirectoryEntry& entry : *entries) {
-            bytes += entry.size;
-        }
-    }
-    return bytes;
-}
-
-std::optional<storage::SnapshotFile> newest_snapshot(Node& node) {
-    const auto snapshots =
-        storage::list_snapshots(node.files(), node.database().directory().snapshots);
-    return snapshots && !snapshots->empty() ? std::optional(snapshots->back()) : std::nullopt;
+const FileFigures& file_figures(Node& node) {
+    return node.database().file_survey().figures();
 }
 
 std::map<std::int64_t, std::set<std::string>> watched_by_session(Node& node) {

@@ -3,13 +3,12 @@
 
 #include <cstdint>
 #include <map>
-#include <optional>
 #include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "coordinator/storage/file_names.h"
+#include "coordinator/database/file_survey.h"
 
 namespace millrace::coordinator::server {
 
@@ -25,14 +24,11 @@ Rows configuration_table(Node& node);
 // Versions and every setting given.
 Rows environment_table(Node& node);
 
-// Bytes of the files in a folder; 0 when it cannot be listed.
-std::uint64_t directory_bytes(Node& node, const std::string& directory);
+// As of the last FileSurvey::refresh().
+const FileFigures& file_figures(Node& node);
 
 // Ordered; session 0 stands for connections that have none.
 std::map<std::int64_t, std::set<std::string>> watched_by_session(Node& node);
 std::map<std::string, std::set<std::int64_t>> watched_by_path(Node& node);
-
-// The newest snapshot on the disk.
-std::optional<storage::SnapshotFile> newest_snapshot(Node& node);
 
 }  // namespace millrace::coordinator::server

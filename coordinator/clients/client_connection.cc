@@ -32,6 +32,7 @@ constexpr std::size_t kLengthSize = 4;
 constexpr std::size_t kReplyHeadSize = 20;  // length, xid, zxid, error
 // Above so many bytes of answers no request is taken until the client has read.
 constexpr std::size_t kAnswerBytesHigh = 4 << 20;
+constexpr std::size_t kUsualBytesMax = 4 << 10;
 // Reads that wait for a write are answered together, so their number bounds what one turn collects.
 constexpr std::size_t kReadsWaitingMax = 32;
 
@@ -133,7 +134,8 @@ bool ClientConnection::waits_for_sync() const {
 
 // What was left of the input is shown again when reading goes on.
 void ClientConnection::regulate_reading() {
-    const bool paused = x_throttled || x_output_full || x_input_held;
+    // A tool such as nc ends its output after a word. Reading that end would close the stream.
+    const bool paused = x_throttled || x_output_full || x_input_held || x_state == State::asks_word;
     if (paused != x_paused && paused) {
         x_stream->pause_reading();
     } else if (paused != x_paused) {
@@ -152,13 +154,21 @@ std::size_t ClientConnection::on_first_bytes(BytesView bytes) {
         end();
         return kLengthSize;
     }
-    const std::optional<std::string> reply = x_service.answer_word(word);
-    if (!reply) {
+    if (!x_service.answer_word(word, x_id)) {
         return 0;
     }
-    x_out.text(*reply);
-    end();
+    if (!x_ended) {
+        x_state = State::asks_word;
+        regulate_reading();
+    }
     return kLengthSize;
+}
+
+void ClientConnection::word_answered(std::string_view text) {
+    if (!x_ended) {
+        x_out.text(text);
+        end();
+    }
 }
 
 void ClientConnection::on_connect(BytesView frame) {
@@ -481,6 +491,9 @@ void ClientConnection::reply_error(const Slot& slot, std::int64_t zxid, std::int
 
 std::size_t ClientConnection::begin_reply(std::int32_t xid, std::int64_t zxid) {
     const std::size_t at = x_out.size();
+    if (at == 0) {
+        x_out.reserve(x_usual_bytes);
+    }
     std::array<std::byte, kReplyHeadSize> head{};
     const std::uint32_t swapped_xid = std::byteswap(static_cast<std::uint32_t>(xid));
     const std::uint64_t swapped_zxid = std::byteswap(static_cast<std::uint64_t>(zxid));
@@ -537,8 +550,8 @@ void ClientConnection::touch_output() {
 void ClientConnection::flush() {
     x_dirty = false;
     if (x_out.size() > 0) {
+        x_usual_bytes = std::min(x_out.size(), kUsualBytesMax);
         x_stream->write(x_out.take());
-        x_out = wire::Writer();
     }
     if (x_ended) {
         x_stream->close();

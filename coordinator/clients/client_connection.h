@@ -40,6 +40,8 @@ class ClientConnection final : public runtime::StreamHandler {
     void synced();
     // The session that the client brought lives, or has ended.
     void session_checked(bool lives);
+    // Sends the answer to a four-letter word, and closes.
+    void word_answered(std::string_view text);
     void notify(const tree::Trigger& trigger, std::int64_t zxid);
     // Hands collected answers to the stream.
     void flush();
@@ -77,7 +79,7 @@ class ClientConnection final : public runtime::StreamHandler {
     void reset_counters();
 
  private:
-    enum class State { fresh, connecting, open };
+    enum class State { fresh, asks_word, connecting, open };
     enum class Kind { connect, read, write, sync, close };
     // A request that is not answered yet.
     struct Slot {
@@ -147,6 +149,7 @@ class ClientConnection final : public runtime::StreamHandler {
     std::unique_ptr<sasl::ServerExchange> x_sasl;
     std::deque<Slot> x_slots;
     wire::Writer x_out;
+    std::size_t x_usual_bytes = 0;  // x_out begins with this capacity
     bool x_dirty = false;
     bool x_ended = false;
     // Reading stands still for any of these: too much is under way in the server, the client does not read, or this client's

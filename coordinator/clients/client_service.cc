@@ -141,6 +141,14 @@ void ClientService::connection_closed(tree::WatcherId connection) {
     }
 }
 
+bool ClientService::answer_word(std::string_view word, tree::WatcherId connection) {
+    return x_answer_word(word, x_life.guard([this, connection](std::string_view text) {
+        if (ClientConnection* found = find(connection)) {
+            found->word_answered(text);
+        }
+    }));
+}
+
 std::int32_t ClientService::negotiate_timeout(std::int32_t asked_ms) const {
     return std::clamp(asked_ms, x_options.session_timeout_min_ms, x_options.session_timeout_max_ms);
 }

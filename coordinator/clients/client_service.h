@@ -27,8 +27,9 @@ namespace millrace::coordinator::server {
 
 class ClientService {
  public:
-    // Answers a four-letter word. Returns nullopt if the four bytes are not one.
-    using AnswerWord = std::function<std::optional<std::string>(std::string_view word)>;
+    using WordReply = std::function<void(std::string_view text)>;
+    // Answers a four-letter word, at once or in a later turn. Returns false if the four bytes are not one.
+    using AnswerWord = std::function<bool(std::string_view word, WordReply reply)>;
 
     // All outlive it.
     ClientService(runtime::Loop& loop, const ServerOptions& options, Statistics& statistics,
@@ -80,9 +81,8 @@ class ClientService {
     tree::Watches& watches() { return x_watches; }
     const tree::AccessRules& access_rules() const { return x_options.access; }
     RequestProcessor& processor() { return *x_processor; }
-    std::optional<std::string> answer_word(std::string_view word) const {
-        return x_answer_word(word);
-    }
+    // False if it is no four-letter word. Otherwise ClientConnection::word_answered() follows.
+    bool answer_word(std::string_view word, tree::WatcherId connection);
     // The timeout a client gets for the one it asked for, milliseconds.
     std::int32_t negotiate_timeout(std::int32_t asked_ms) const;
     bool read_only() const { return x_processor != nullptr && x_processor->read_only(); }

@@ -15,9 +15,9 @@ namespace millrace::coordinator::server {
 namespace {
 
 constexpr std::uint64_t kProgressEveryTxns = 1000;
-// A snapshot writes every node, whatever has changed. A large tree waits for more transactions than snapCount says, so that each
-// costs no more than so many nodes written.
-constexpr std::int64_t kSnapshotNodesPerTxn = 4;
+// A learner is synchronized from the log only if few bytes have to be read (storage::read_section).
+// Where snapshots may be far apart, the log is therefore divided into files of this size.
+constexpr std::uint64_t kLogFileBytesByGrowth = 128 << 20;
 
 // Only a leader needs transactions that are applied.
 zab::History::Limits history_limits(const ServerOptions& options) {
@@ -71,7 +71,9 @@ Database::Database(const runtime::Runtime& runtime, const ServerOptions& options
       x_nodes(new_tree()),
       x_history(history_limits(options)),
       x_files_lane(runtime.disk.new_lane()),
-      x_receiver_lane(runtime.disk.new_lane()) {
+      x_receiver_lane(runtime.disk.new_lane()),
+      x_admin_lane(runtime.disk.new_lane()),
+      x_schedule(options) {
     if (options.ensemble) {
         x_views = views_at_start(*options.ensemble);
         x_own_line = *x_views.line_of(options.ensemble->me);
@@ -132,8 +134,8 @@ Status Database::open(const std::function<void(std::string)>& on_progress) {
         // begins a later epoch than the one before.
         x_epochs.accepted = std::max(x_epochs.accepted, zab::epoch_of(x_views.last_version()));
     }
-    x_txns_since_snapshot = static_cast<std::int64_t>(recovered.txns_replayed);
-    x_statistics.txns_replayed.add(x_txns_since_snapshot);
+    x_schedule.count(static_cast<std::int64_t>(recovered.txns_replayed));
+    x_statistics.txns_replayed.add(x_schedule.txns());
     log_info("server", "recovered to zxid {:#x}: snapshot {:#x}, {} transactions, {} nodes",
              x_nodes->last_zxid(), recovered.snapshot_zxid, recovered.txns_replayed,
              x_nodes->node_count());
@@ -142,6 +144,7 @@ Status Database::open(const std::function<void(std::string)>& on_progress) {
                     recovered.digest_mismatches);
     }
     open_writers();
+    x_survey = std::make_unique<FileSurvey>(x_runtime, x_admin_lane, folders());
     return {};
 }
 
@@ -272,6 +275,9 @@ void Database::open_writers() {
     log_options.view_files = view_files();
     log_options.force_sync = x_options.force_sync;
     log_options.file_bytes_max = x_options.log_file_bytes_max;
+    if (log_options.file_bytes_max == 0 && x_options.snapshots_by_growth) {
+        log_options.file_bytes_max = kLogFileBytesByGrowth;
+    }
     log_options.slow_sync = x_options.slow_sync;
     x_log = std::make_unique<storage::TxnLogWriter>(x_runtime, std::move(log_options));
     storage::SnapshotWriterOptions snapshot_options;
@@ -282,7 +288,7 @@ void Database::open_writers() {
 }
 
 void Database::start() {
-    x_txns_since_snapshot > 0 ? snapshot_now() : begin_log_file();
+    x_schedule.txns() > 0 ? snapshot_now() : begin_log_file();
     if (x_options.purge_interval > Duration::zero()) {
         const storage::PurgeOptions purge_options{.snapshot_directory = x_directory.snapshots,
                                                   .log_directory = x_directory.logs,
@@ -349,7 +355,7 @@ void Database::commit(std::int64_t zxid) {
             activate_view(std::move(*view));
         }
         x_statistics.commits += 1;
-        ++x_txns_since_snapshot;
+        x_schedule.count(1);
         x_events.applied(*txn, x_outcome);
         x_history.commit_next();
         if (x_snapshot_at == x_nodes->last_zxid()) {
@@ -483,7 +489,7 @@ void Database::reload(std::function<void(Loaded&)> work, std::function<void()> t
                     show_ensemble();
                 }
                 x_history.reset(x_nodes->last_zxid());
-                x_txns_since_snapshot = 0;
+                x_schedule.restart(*x_nodes, x_runtime.loop.random());
                 x_reloads = false;
                 x_snapshot_at.reset();
                 if (!x_snapshot_askers.empty()) {
@@ -514,22 +520,12 @@ void Database::take_over_views(const std::string& config) {
 
 void Database::begin_log_file() {
     x_log->roll();
-    x_txns_since_snapshot = 0;
-    // Drawn anew each time, so that the servers of an ensemble do not write theirs together.
-    Random& random = x_runtime.loop.random();
-    const std::int64_t half = std::max<std::int64_t>(x_options.snap_count / 2, 1);
-    x_snapshot_after_txns = half + random.between(1, half);
-    const std::uint64_t half_bytes = x_options.snap_log_bytes / 2;
-    x_snapshot_after_bytes = half_bytes == 0 ? 0 : half_bytes + random.below(half_bytes);
+    x_schedule.restart(*x_nodes, x_runtime.loop.random());
 }
 
 void Database::maybe_snapshot() {
-    const bool by_bytes =
-        x_snapshot_after_bytes > 0 && x_log->bytes_since_roll() > x_snapshot_after_bytes;
-    const auto nodes = static_cast<std::int64_t>(x_nodes->node_count());
-    const bool by_txns =
-        x_txns_since_snapshot >= std::max(x_snapshot_after_txns, nodes / kSnapshotNodesPerTxn);
-    if ((!by_txns && !by_bytes) || x_snapshots->busy() || x_snapshot_at) {
+    if (!x_schedule.is_due(*x_nodes, x_log->bytes_since_roll()) || x_snapshots->busy() ||
+        x_snapshot_at) {
         return;
     }
     begin_log_file();

@@ -10,8 +10,10 @@
 #include <memory>
 #include <string>
 
+#include "coordinator/database/file_survey.h"
 #include "coordinator/database/options.h"
 #include "coordinator/database/purger.h"
+#include "coordinator/database/snapshot_schedule.h"
 #include "coordinator/database/statistics.h"
 #include "coordinator/storage/data_directory.h"
 #include "coordinator/storage/recovery.h"
@@ -25,8 +27,9 @@
 
 namespace millrace::coordinator::server {
 
-// Lanes of the disk pool that must not wait for each other: the log, zeros ahead of it, own snapshots, a leader's, purging.
-inline constexpr unsigned kDiskLanes = 5;
+// Lanes of the disk pool that must not wait for each other: the log, zeros ahead of it, own snapshots, a leader's, purging,
+// and the commands of operators.
+inline constexpr unsigned kDiskLanes = 6;
 
 class Database {
  public:
@@ -76,6 +79,11 @@ class Database {
     // it follow. Calls then when that is durable; never after an error. Nothing is logged meanwhile.
     void restore(std::unique_ptr<tree::NodeTree> backup, std::int64_t zxid,
                  std::function<void()> then);
+
+    // Available after open().
+    FileSurvey& file_survey() { return *x_survey; }
+    // Runs the file calls of an operator's command on the disk pool, in order, and `then` on the loop.
+    void run_admin_work(runtime::Task work, runtime::Task then);
 
     // --- of an ensemble
     const zab::Epochs& epochs() const { return x_epochs; }
@@ -161,11 +169,11 @@ class Database {
     std::unique_ptr<storage::SnapshotWriter> x_snapshots;
     runtime::DiskLane x_files_lane{};     // purging, and what puts other files in place
     runtime::DiskLane x_receiver_lane{};  // of snapshots that a leader sends
-    std::unique_ptr<Purger> x_purger;     // null without autopurge
-    tree::Outcome x_outcome;              // kept for its capacity
-    std::int64_t x_txns_since_snapshot = 0;
-    std::int64_t x_snapshot_after_txns = 0;
-    std::uint64_t x_snapshot_after_bytes = 0;
+    runtime::DiskLane x_admin_lane{};
+    std::unique_ptr<Purger> x_purger;  // null without autopurge
+    std::unique_ptr<FileSurvey> x_survey;
+    tree::Outcome x_outcome;  // kept for its capacity
+    SnapshotSchedule x_schedule;
     std::vector<SnapshotWritten> x_snapshot_askers;  // of the next snapshot
     std::optional<std::int64_t> x_snapshot_at;       // it waits until this transaction is applied
     bool x_flush_planned = false;

@@ -30,6 +30,10 @@ void Database::read_section(const zab::LogSection& section, SectionRead then) {
         }));
 }
 
+void Database::run_admin_work(runtime::Task work, runtime::Task then) {
+    x_runtime.disk.submit(x_admin_lane, std::move(work), x_life.guard(std::move(then)));
+}
+
 void Database::load_backup(std::string path, BackupLoaded then) {
     using Backup = Result<std::unique_ptr<tree::NodeTree>>;
     const auto backup = std::make_shared<Backup>();

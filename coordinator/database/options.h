@@ -83,6 +83,7 @@ struct ServerOptions {
 
     // Log and snapshots
     std::int64_t snap_count = 100'000;
+    bool snapshots_by_growth = false;  // snapCount is not set; see SnapshotSchedule
     std::uint64_t snap_log_bytes = std::uint64_t{4} << 30;  // snapSizeLimitInKb; 0: no limit
     std::uint64_t log_file_bytes_max = 0;                   // txnLogSizeLimitInKb; 0: no limit
     bool force_sync = true;

@@ -76,7 +76,9 @@ Status Node::start(const std::function<void(std::string)>& on_progress) {
 std::unique_ptr<ClientService> Node::make_clients() {
     return std::make_unique<ClientService>(
         x_runtime.loop, x_options, x_statistics, x_database,
-        [this](std::string_view word) { return x_answer_word(*this, word); });
+        [this](std::string_view word, ClientService::WordReply reply) {
+            return x_answer_word(*this, word, std::move(reply));
+        });
 }
 
 // What is durable on this server is committed.

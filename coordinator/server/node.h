@@ -25,8 +25,8 @@ namespace millrace::coordinator::server {
 
 class Node {
  public:
-    // Answers a four-letter word. Returns nullopt if the four bytes are not one.
-    using AnswerWord = std::function<std::optional<std::string>(Node&, std::string_view word)>;
+    // See ClientService::AnswerWord.
+    using AnswerWord = std::function<bool(Node&, std::string_view word, ClientService::WordReply)>;
 
     // failed: the disk refuses, so the process must end; nothing is acknowledged after it.
     Node(const runtime::Runtime& runtime, ServerOptions options, AnswerWord answer_word,

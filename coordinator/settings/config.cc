@@ -360,6 +360,7 @@ Status read_storage(const Config& config, server::ServerOptions& options) {
     options.data_dir = config.text("dataDir");
     options.data_log_dir = config.has("dataLogDir") ? config.text("dataLogDir") : options.data_dir;
     options.snap_count = config.int64("snapCount");
+    options.snapshots_by_growth = !config.is_set("snapCount");
     options.snap_log_bytes = kib(config.int64("snapSizeLimitInKb"));
     options.log_file_bytes_max = kib(config.int64("txnLogSizeLimitInKb"));
     options.force_sync = config.text("forceSync") == "yes";

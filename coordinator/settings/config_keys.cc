@@ -140,7 +140,8 @@ void add_basic(std::vector<ConfigKey>& keys) {
 void add_storage(std::vector<ConfigKey>& keys) {
     keys.push_back(property(number(
         "snapCount", "100000",
-        "Approximate number of transactions between snapshots. A quarter of the number of znodes is used if that is more.",
+        "Approximate number of transactions between snapshots. A quarter of the number of znodes is used if that is more. "
+        "If it is not set, a snapshot also waits until the log has grown by about the size of the last one.",
         {2, kInt32Max})));
     keys.push_back(property(number(
         "snapSizeLimitInKb", "4194304",

@@ -117,7 +117,7 @@ class World {
             CHECK(pages.get(std::string(page)).status == 200);
         }
         for (const std::string_view word : kWords) {
-            (void)answer_four_letter_word(*x_node, word);
+            (void)answer_four_letter_word(*x_node, word, [](std::string_view) {});
         }
     }
 

@@ -17,7 +17,7 @@ constexpr std::int64_t kOfLeader = (std::int64_t{1} << 56) + 5;
 struct Leading : Member {
     std::deque<std::function<void()>> questions;
     ClientService clients{loop, options, statistics, *database,
-                          [](std::string_view) { return std::string(); }};
+                          [](std::string_view, const ClientService::WordReply&) { return false; }};
     LeaderServer server{
         loop,
         options,
