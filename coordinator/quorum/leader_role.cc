@@ -134,17 +134,17 @@ Status LeaderRole::ordered(zab::LearnerId learner, const zab::Packet& packet) {
         x_server->close_session(request.session, request.cxid);
         return {};
     }
-    tree::Identities who;
+    x_identities.clear();
     if (packet.identities) {
         for (const zk::Id& id : *packet.identities) {
-            who.push_back({.scheme = id.scheme, .id = id.id});
+            x_identities.push_back({.scheme = id.scheme, .id = id.id});
         }
     }
     x_server->order({.session = request.session,
                      .cxid = request.cxid,
                      .op = op,
                      .body = request.body,
-                     .who = who},
+                     .who = x_identities},
                     owner_of(learner));
     return {};
 }
@@ -308,11 +308,15 @@ void LeaderRole::snapshot_moved(zab::LearnerId learner) {
 }
 
 void LeaderRole::plan_tick() {
+    if (x_tick != runtime::TimerId::none && x_tick_due == x_leader.deadline() && !x_is_over) {
+        return;
+    }
     x_context.runtime.loop.cancel(x_tick);
     if (x_is_over) {
         return;  // the deadline of a leader that has given up stays where it was
     }
-    x_tick = x_context.runtime.loop.run_at(x_leader.deadline(), [this] {
+    x_tick_due = x_leader.deadline();
+    x_tick = x_context.runtime.loop.run_at(x_tick_due, [this] {
         x_tick = runtime::TimerId::none;
         perform(x_leader.tick(x_context.runtime.loop.now()));
     });

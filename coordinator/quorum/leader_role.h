@@ -69,6 +69,8 @@ class LeaderRole final : public Role, private LearnerPort::Owner {
     std::unique_ptr<LeaderServer> x_server;  // while it serves
     Instant x_serves_since;
     runtime::TimerId x_tick = runtime::TimerId::none;
+    Instant x_tick_due;
+    tree::Identities x_identities;  // of a forwarded request; kept for its capacity
     struct Question {
         std::int64_t number = 0;  // see Leader::confirm()
         std::int64_t behind = 0;  // the last transaction before it

@@ -1,6 +1,7 @@
 #include "coordinator/quorum/learner_port.h"
 
 #include "coordinator/storage/snapshot_encoder.h"
+#include "coordinator/zab/zxid.h"
 #include "lib/base/limited_log.h"
 #include "lib/base/log.h"
 
@@ -57,7 +58,7 @@ class LearnerPort::Connection final : public runtime::StreamHandler {
     std::size_t on_bytes(BytesView bytes) override {
         BytesView rest = bytes;
         for (;;) {
-            const Result<std::optional<zab::Packet>> packet =
+            Result<std::optional<zab::Packet>> packet =
                 zab::take_packet(rest, x_is_introduced ? packet_bytes_max() : kFirstPacketBytesMax);
             if (!packet) {
                 log_limited(LogLevel::warning, "quorum", x_port.x_context.runtime.loop.now(),
@@ -70,6 +71,13 @@ class LearnerPort::Connection final : public runtime::StreamHandler {
                 return bytes.size() - rest.size();
             }
             x_is_introduced = true;
+            // The ACK of a transaction covers those before it, so the last one of a run is enough.
+            // Counter 0 acknowledges NEWLEADER, which has to be seen.
+            std::int64_t& zxid = (*packet)->zxid;
+            if ((*packet)->type == zab::PacketType::ack && zab::counter_of(zxid) != 0) {
+                zxid = zab::take_run(rest, zab::PacketType::ack, zxid,
+                                     zab::last_of(zab::epoch_of(zxid)));
+            }
             x_owner.received(x_id, **packet);
         }
     }

@@ -166,6 +166,10 @@ Status LearnerRole::take(BytesView& bytes) {
             bytes = bytes.subspan(TRY(x_snapshot->add(bytes)));
             continue;
         }
+        if (const std::optional<std::int64_t> committed = x_learner.take_commits(bytes)) {
+            perform({.commit = committed});
+            continue;
+        }
         const std::optional<zab::Packet> packet =
             TRY(zab::take_leader_packet(bytes, x_context.ensemble.packet_bytes_max));
         if (!packet) {

@@ -45,12 +45,11 @@ LearnerServer::LearnerServer(runtime::Loop& loop, const ServerOptions& options, 
       x_has_output(std::move(has_output)) {}
 
 void LearnerServer::forward(const zab::ForwardedRequest& request, const tree::Identities& who) {
-    std::vector<zk::Id> identities;
-    identities.reserve(who.size());
+    x_identities.clear();
     for (const tree::Identity& identity : who) {
-        identities.push_back({identity.scheme, identity.id});
+        x_identities.push_back({identity.scheme, identity.id});
     }
-    forward(request, identities, {});
+    forward(request, x_identities, {});
 }
 
 void LearnerServer::forward(const zab::ForwardedRequest& request,

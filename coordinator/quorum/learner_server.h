@@ -65,6 +65,7 @@ class LearnerServer final : public RequestProcessor {
     zab::Learner& x_learner;
     std::function<void()> x_has_output;
     boost::unordered_flat_set<std::int64_t> x_heard;
+    std::vector<zk::Id> x_identities;  // of a request; kept for its capacity
     bool x_leader_is_slow = false;
     std::deque<std::function<void()>> x_syncs;  // oldest first, as the leader answers them
     std::deque<Check> x_checks;                 // the same

@@ -3,6 +3,7 @@
 #include <isa-l.h>
 
 #include <algorithm>
+#include <array>
 #include <cstring>
 #include <new>
 
@@ -28,6 +29,26 @@ constexpr std::size_t kRoomMax = 1 << 10;
 // The books of a node that nothing has happened to.
 NodeStat newborn(std::int64_t zxid, std::int64_t time) {
     return {.czxid = zxid, .mzxid = zxid, .ctime = time, .mtime = time, .pzxid = zxid};
+}
+
+// A call of the library costs more than a copy of a few hundred bytes, so small parts are joined.
+std::uint32_t crc32_of(const std::array<BytesView, 3>& parts) {
+    std::uint32_t crc = 0;
+    const auto extend = [&crc](BytesView bytes) {
+        crc = crc32_gzip_refl(crc, reinterpret_cast<const unsigned char*>(bytes.data()),
+                              bytes.size());
+    };
+    std::array<std::byte, 512> joined;
+    if (parts[0].size() + parts[1].size() + parts[2].size() > joined.size()) {
+        std::ranges::for_each(parts, extend);
+        return crc;
+    }
+    auto end = joined.begin();
+    for (const BytesView part : parts) {
+        end = std::copy(part.begin(), part.end(), end);
+    }
+    extend({joined.begin(), end});
+    return crc;
 }
 
 }  // namespace
@@ -266,15 +287,7 @@ std::uint32_t Node::current_digest() const {
     wire::FixedWriter<60> stat_bytes;
     stat_bytes.put(own.czxid).put(own.mzxid).put(own.pzxid).put(own.ctime).put(own.mtime);
     stat_bytes.put(own.version).put(own.cversion).put(own.aversion).put(own.ephemeral_owner);
-    std::uint32_t crc = 0;
-    const auto extend = [&crc](BytesView bytes) {
-        crc = crc32_gzip_refl(crc, reinterpret_cast<const unsigned char*>(bytes.data()),
-                              bytes.size());
-    };
-    extend(as_bytes(path() == "/" ? "" : path()));
-    extend(data());
-    extend(stat_bytes.view());
-    return crc;
+    return crc32_of({as_bytes(path() == "/" ? "" : path()), data(), stat_bytes.view()});
 }
 
 WireStat Node::wire_stat(bool extended) const {

@@ -436,11 +436,9 @@ void Leader::propose() {
     CHECK(serving(), "nobody has this leader's history");
     const tree::Txn& txn = *std::prev(x_history.end());
     x_packet.clear();
-    wire::Writer out(std::move(x_packet));
-    encode_transaction(PacketType::proposal, txn.entry(), out);
-    x_packet = out.take();
+    encode_transaction(PacketType::proposal, txn.entry(), x_packet);
     for (auto& [id, learner] : x_learners.all()) {
-        learner.propose(txn.header.zxid, x_packet);
+        learner.propose(txn.header.zxid, x_packet.view());
     }
 }
 
@@ -452,7 +450,7 @@ void Leader::applied(const tree::Txn& txn) {
     }
     const ServerId leader = x_successor.value_or(x_options.me);
     x_packet.clear();
-    wire::Writer out(std::move(x_packet));
+    wire::Writer& out = x_packet;
     if (activates) {
         encode_activation(PacketType::commit_and_activate, leader, txn, out);
     } else {
@@ -471,7 +469,6 @@ void Leader::applied(const tree::Txn& txn) {
         }
         learner.commit(zxid, out.view().subspan(commit_size));
     }
-    x_packet = out.take();
 }
 
 std::int64_t Leader::last_proposed() const {

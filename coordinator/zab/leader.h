@@ -186,7 +186,7 @@ class Leader {
     std::int64_t x_confirmed = 0;  // by a quorum of them
 
     Learners x_learners;
-    Bytes x_packet;  // keeps its memory
+    wire::Writer x_packet;  // keeps its memory
 };
 
 }  // namespace millrace::coordinator::zab

@@ -266,6 +266,19 @@ Status Learner::commit(std::int64_t zxid, LearnerStep& step) {
     return {};
 }
 
+std::optional<std::int64_t> Learner::take_commits(BytesView& bytes) {
+    if (!serving() || x_committed == x_log.logged) {
+        return std::nullopt;
+    }
+    const std::int64_t last = take_run(bytes, PacketType::commit, x_next - 1, x_log.logged);
+    if (last < x_next) {
+        return std::nullopt;
+    }
+    x_committed = last;
+    x_next = last + 1;
+    return last;
+}
+
 Status Learner::inform(std::int64_t zxid, BytesView transaction, LearnerStep& step) {
     // Older leaders propose to observers too what is under way when they join.
     if (x_committed == x_log.logged) {

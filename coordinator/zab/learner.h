@@ -71,6 +71,9 @@ class Learner {
     Learner(const LearnerOptions& options, const Epochs& epochs, const LogEnd& log);
 
     LearnerStep receive(const Packet& packet);
+    // Does what receive() would do for each COMMIT at the front of bytes, in one step. Returns the
+    // zxid up to which to apply. Takes nothing unless it serves and the COMMITs are in order.
+    std::optional<std::int64_t> take_commits(BytesView& bytes);
     // The log ends here now, durable: at the last transaction that is left, or at the zxid of the snapshot. No synced() of before follows.
     LearnerStep resynced(std::int64_t last_logged);
     // The epochs of a step are durable.

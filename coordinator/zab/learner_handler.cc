@@ -101,7 +101,7 @@ void LearnerHandler::append(BytesView packet) {
         x_output = {};
         return;
     }
-    x_output.insert(x_output.end(), packet.begin(), packet.end());
+    x_output.bytes(packet);
 }
 
 void LearnerHandler::send(const Packet& packet) {
@@ -208,7 +208,7 @@ std::int64_t LearnerHandler::ping_answered() {
 }
 
 Bytes LearnerHandler::take_output() {
-    return std::exchange(x_output, {});
+    return x_output.take();
 }
 
 bool LearnerHandler::acknowledge(std::int64_t zxid) {
@@ -220,7 +220,7 @@ bool LearnerHandler::acknowledge(std::int64_t zxid) {
 }
 
 void LearnerHandler::invariants() const {
-    CHECK(!x_is_full || x_output.empty(), "bytes with a gap would leave");
+    CHECK(!x_is_full || x_output.size() == 0, "bytes with a gap would leave");
     CHECK(x_output.size() <= x_limits.output_bytes);
     CHECK(x_acknowledged <= x_proposed, "it acknowledged what it was not sent");
     CHECK(!x_is_follower || x_committed <= x_proposed, "a commit before its proposal");

@@ -88,7 +88,7 @@ class LearnerHandler {
     std::int64_t ping_answered();
 
     Bytes take_output();
-    bool has_output() const { return !x_output.empty(); }
+    bool has_output() const { return x_output.size() > 0; }
 
     // --- what it acknowledges
     // Everything up to here is durable at the learner, once NEWLEADER is acknowledged.
@@ -112,7 +112,7 @@ class LearnerHandler {
 
     bool x_has_asked_log = false;
     Bytes x_older;  // what the log files have given, for teach()
-    Bytes x_output;
+    wire::Writer x_output;
     bool x_is_full = false;  // something did not fit: nothing more is sent
     std::int64_t x_proposed = 0;
     std::int64_t x_committed = 0;

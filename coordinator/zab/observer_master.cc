@@ -117,7 +117,7 @@ void ObserverMaster::applied(const tree::Txn& txn, ServerId designated_leader) {
         return;
     }
     x_packet.clear();
-    wire::Writer out(std::move(x_packet));
+    wire::Writer& out = x_packet;
     if (txn.header.type == tree::TxnType::reconfig) {
         encode_activation(PacketType::inform_and_activate, designated_leader, txn, out);
     } else {
@@ -126,7 +126,6 @@ void ObserverMaster::applied(const tree::Txn& txn, ServerId designated_leader) {
     for (auto& [id, observer] : x_observers.all()) {
         observer.commit(txn.header.zxid, out.view());
     }
-    x_packet = out.take();
 }
 
 LearnerOutput ObserverMaster::take_output(LearnerId observer, const QuorumView& view) {

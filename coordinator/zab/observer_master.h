@@ -68,7 +68,7 @@ class ObserverMaster {
     std::int64_t x_synced = 0;
     Instant x_next_tick;
     Learners x_observers;
-    Bytes x_packet;  // keeps its memory
+    wire::Writer x_packet;  // keeps its memory
 };
 
 }  // namespace millrace::coordinator::zab

@@ -7,6 +7,7 @@
 #include <limits>
 
 #include "lib/base/check.h"
+#include "lib/wire/fixed_writer.h"
 #include "lib/wire/reader.h"
 #include "lib/zk/jute_codec.h"
 
@@ -20,6 +21,10 @@ constexpr std::array<std::string_view, 20> kNames = {
     "SNAP",      "OBSERVERINFO", "LEADERINFO", "ACKEPOCH", "INFORMANDACTIVATE"};
 
 constexpr std::int32_t kFirstProtocol = 1;  // of learners that send no more than their id
+
+constexpr std::int32_t kNull = -1;           // the length of a jute buffer or list
+constexpr std::size_t kPacketHeadSize = 16;  // type, zxid and the length of the data
+constexpr std::size_t kBarePacketSize = 20;  // without data and identities
 
 // Passes over a jute string or buffer. Nothing: its length is beyond what is allowed. An end of the bytes fails the reader.
 std::optional<BytesView> read_bounded(wire::Reader& reader, std::size_t size_max) {
@@ -80,9 +85,8 @@ std::string_view name_of(PacketType type) {
 }
 
 std::size_t begin_packet(wire::Writer& out, PacketType type, std::int64_t zxid) {
-    out.int32(static_cast<std::int32_t>(type));
-    out.int64(zxid);
-    out.int32(-1);
+    wire::FixedWriter<kPacketHeadSize> head;
+    out.bytes(head.put(static_cast<std::int32_t>(type)).put(zxid).put(kNull).view());
     return out.size();
 }
 
@@ -138,6 +142,19 @@ Result<std::optional<Packet>> take_packet(BytesView& bytes, std::size_t data_byt
     }
     bytes = bytes.subspan(reader.position());
     return packet;
+}
+
+std::int64_t take_run(BytesView& bytes, PacketType type, std::int64_t after, std::int64_t last) {
+    while (after < last && bytes.size() >= kBarePacketSize) {
+        wire::Reader in(bytes);
+        if (in.int32() != static_cast<std::int32_t>(type) || in.int64() != after + 1 ||
+            in.int32() != kNull || in.int32() != kNull) {
+            break;
+        }
+        bytes = bytes.subspan(kBarePacketSize);
+        ++after;
+    }
+    return after;
 }
 
 Result<std::optional<Packet>> take_leader_packet(BytesView& bytes, std::size_t data_bytes_max) {

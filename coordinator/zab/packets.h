@@ -65,6 +65,11 @@ void encode_activation(PacketType type, std::int64_t designated_leader, const tr
 // its extra size; the identities together may have as many. Errors: malformed, after which the connection has to be closed.
 Result<std::optional<Packet>> take_packet(BytesView& bytes, std::size_t data_bytes_max);
 
+// ACK and COMMIT come in runs, with one packet for each transaction. Takes the packets of this
+// type off the front of bytes that have no data and count on from `after`, up to `last` at most.
+// Returns the zxid of the last one taken, or `after` if there is none.
+std::int64_t take_run(BytesView& bytes, PacketType type, std::int64_t after, std::int64_t last);
+
 // A ZooKeeper leader lists all ephemeral nodes in the end of a session, whatever jute.maxbuffer
 // says (ZOOKEEPER-4306). A learner takes such a transaction up to this size.
 inline constexpr std::size_t kCloseSessionBytesMax = 128 << 20;

@@ -21,6 +21,10 @@ constexpr std::int64_t counter_of(std::int64_t zxid) {
 constexpr std::int64_t first_of(std::int64_t epoch) {
     return static_cast<std::int64_t>(static_cast<std::uint64_t>(epoch) << 32);
 }
+// The highest zxid of an epoch.
+constexpr std::int64_t last_of(std::int64_t epoch) {
+    return first_of(epoch) | 0xffffffff;
+}
 
 // What a server has promised, kept in two files so that it holds after a crash.
 struct Epochs {
