@@ -167,7 +167,8 @@ struct TxnLogWriter::State : std::enable_shared_from_this<State> {
     std::deque<Batch> batches;  // the last one collects
     Batch working;              // its segments are with the pool
     std::size_t waiting_bytes = 0;
-    std::size_t usual_bytes = 0;  // of a batch: those of the last one
+    std::size_t usual_bytes = 0;    // of a batch: those of the last one
+    std::size_t average_bytes = 0;  // of about the last eight batches
     std::size_t flushes_waiting = 0;
     bool scheduled = false;  // start_batch runs at the end of this turn
     bool at_work = false;
@@ -269,6 +270,9 @@ void TxnLogWriter::State::start_batch() {
     working = std::move(batches.front());
     batches.pop_front();
     usual_bytes = working.bytes;
+    if (working.txns > 0) {
+        average_bytes = ((average_bytes * 7) + working.bytes) / 8;
+    }
     submit_batch(
         std::make_shared<BatchWork>(BatchWork{working.views, std::exchange(working.segments, {}),
                                               working.epochs, working.closes_file, options}),
@@ -363,7 +367,7 @@ void TxnLogWriter::State::note_figures(const Batch& batch, Duration took) {
 
 void TxnLogWriter::State::start_fill() {
     if (fill_at_work || fill_refused || roll_next || !end->file || options->zeros_ahead == 0 ||
-        filled_to >= end->position + options->zeros_ahead) {
+        average_bytes >= kLargeBatchBytes || filled_to >= end->position + options->zeros_ahead) {
         return;
     }
     const std::uint64_t earliest = end->position + kFillDistance;

@@ -4,7 +4,8 @@
 // Write and sync of a batch are one piece of work on a lane of the disk pool, so the loop never waits for the disk. A second
 // lane fills the file with zeros ahead of the writes and syncs them, so that a batch finds its blocks allocated and its
 // fdatasync has no metadata to write. The two never touch the same bytes: a batch that would reach into a stretch being
-// filled waits for that to end.
+// filled waits for that to end. No zeros are written while batches are large, because they would double the bytes
+// to save little. Such a batch extends the file, as the first one of every file does.
 //
 // It also keeps the epochs of the server (epochs.h) and who belongs to its ensemble (view_files.h), so that they and the log reach the
 // disk in one order.
@@ -29,6 +30,8 @@ namespace millrace::coordinator::storage {
 
 // A batch takes no further transaction once it holds this many bytes.
 constexpr std::size_t kBatchBytes = 4 << 20;
+// From this average size of a batch on, writing as many zeros costs more than extending the file.
+constexpr std::size_t kLargeBatchBytes = 256 << 10;
 // Transactions that wait for the disk; above, full() is true and the owner takes no requests.
 constexpr std::size_t kWaitingBytesMax = 64 << 20;
 

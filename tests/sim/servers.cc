@@ -178,6 +178,7 @@ coordinator::server::ServerOptions draw_coordinator_options(Random& random) {
     options.session_timeout_min_ms = 2'000;
     options.session_timeout_max_ms = 20'000;
     options.snap_count = std::array{10, 60, 400, 100'000}[random.below(4)];
+    options.snapshots_by_growth = random.chance(0.3);
     options.log_file_bytes_max = random.chance(0.5) ? 0 : 16 * 1024;
     options.purge_interval = random.chance(0.5) ? Duration{} : Duration{5s};
     return options;

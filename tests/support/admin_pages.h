@@ -14,7 +14,9 @@ class AdminPages : public runtime::AdminHttp {
     void route(const std::string&, const std::string& path, Handler handler) override {
         x_handlers[path] = std::move(handler);
     }
-    void route_long(const std::string&, const std::string&, LongHandler) override {}
+    void route_long(const std::string&, const std::string& path, LongHandler handler) override {
+        x_long_handlers[path] = std::move(handler);
+    }
     Status start(const runtime::Endpoint&) override { return {}; }
     runtime::Endpoint local() const override { return {}; }
     void set_progress(std::string) override {}
@@ -31,7 +33,15 @@ class AdminPages : public runtime::AdminHttp {
                                 .body = {}});
     }
 
+    // For a command that may answer in a later turn.
+    void ask(const std::string& command, std::shared_ptr<runtime::AdminReply> reply) {
+        const auto handler = x_long_handlers.find("/commands/" + command);
+        CHECK(handler != x_long_handlers.end());
+        handler->second({.method = "GET", .path = handler->first}, std::move(reply));
+    }
+
  private:
+    std::map<std::string, LongHandler> x_long_handlers;
     std::map<std::string, Handler> x_handlers;
 };
 

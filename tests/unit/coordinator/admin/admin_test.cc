@@ -40,7 +40,47 @@ const std::vector<std::string> kWords{"conf", "cons", "crst", "dirs", "dump", "e
                                       "gtmk", "hash", "isro", "mntr", "ruok", "srst",
                                       "srvr", "stat", "stmk", "wchc", "wchp", "wchs"};
 
+struct KeptReply final : runtime::AdminReply {
+    void send(runtime::AdminResponse sent) override { response = std::move(sent); }
+    void take_body(std::shared_ptr<runtime::File>, std::uint64_t,
+                   std::function<void(const Status&)>) override {}
+
+    std::optional<runtime::AdminResponse> response;
+};
+
 }  // namespace
+
+TEST_CASE("commands that show files wait for the disk pool, but not for long") {
+    ServerOptions options;
+    options.four_letter.all = true;
+    ServerWorld world(options);
+    world.run();
+    testing::AdminPages pages;
+    add_admin_routes(*world.node, pages);
+    std::uint64_t expected = world.node->database().file_survey().figures().log_directory_bytes;
+    REQUIRE(expected > 0);
+    world.files.put("data/version-2/other", Bytes(1'000));
+
+    const auto page = std::make_shared<KeptReply>();
+    pages.ask("dirs", page);
+    TestClient asking = world.open();
+    asking.send_raw(as_bytes("dirs"));
+    world.run_loop();
+    REQUIRE_FALSE(page->response);
+    REQUIRE(asking.paused());
+    SECTION("the disk answers") {
+        world.run();
+        expected += 1'000;
+    }
+    SECTION("the disk hangs") {
+        world.loop.advance(FileSurvey::kWaitMax);
+        world.run_loop();
+    }
+    REQUIRE(page->response);
+    REQUIRE(nlohmann::json::parse(page->response->body)["logdir_size"] == expected);
+    REQUIRE(asking.text() == fmt::format("datadir_size: {0}\nlogdir_size: {0}\n", expected));
+    REQUIRE(asking.closed());
+}
 
 TEST_CASE("every page is JSON and every word is answered, whatever clients watch and create") {
     ServerOptions options;

@@ -44,6 +44,7 @@ TEST_CASE("the defaults are those of ZooKeeper 3.9 (1.3)") {
     REQUIRE(options->admin->port == 8080);
     REQUIRE_FALSE(options->metrics.has_value());
     REQUIRE(options->force_sync);
+    REQUIRE(options->snapshots_by_growth);
 }
 
 TEST_CASE("zoo.cfg has the separators of java.util.Properties, and values are trimmed") {
@@ -115,6 +116,7 @@ TEST_CASE(
     REQUIRE(options->purge_interval <= Duration{});
     REQUIRE(options->snapshots_kept == 3);
     REQUIRE(options->snap_count == 3'000'000);
+    REQUIRE_FALSE(options->snapshots_by_growth);
 }
 
 TEST_CASE("settings of security that cannot hold are errors that name their key") {

@@ -416,4 +416,27 @@ TEST_CASE("a learner serves under a leader of 3.4") {
                  take_all(learner));
 }
 
+TEST_CASE("a run of COMMITs is taken in one step, as far as it is in order and logged") {
+    Server server(LearnerType::participant, {1, 1}, {at(1, 1)});
+    server.serve(2);
+    for (std::int64_t counter = 1; counter <= 4; ++counter) {
+        server.propose(at(2, counter));
+    }
+    // Returns the counter that is committed, and the number of packets that are left.
+    const auto take = [&server](const std::vector<std::int64_t>& counters) {
+        wire::Writer out;
+        for (const std::int64_t counter : counters) {
+            Packet{.type = Type::commit, .zxid = at(2, counter)}.encode(out);
+        }
+        BytesView bytes = out.view();
+        const std::int64_t zxid = server.learner.take_commits(bytes).value_or(0);
+        server.learner.invariants();
+        return Zxids{counter_of(zxid), std::ssize(take_all(bytes))};
+    };
+    REQUIRE(take({2, 3}) == Zxids{0, 2});
+    REQUIRE(take({1, 2, 4}) == Zxids{2, 1});
+    REQUIRE(take({3, 4, 5}) == Zxids{4, 1});
+    REQUIRE(take({5}) == Zxids{0, 1});
+}
+
 }  // namespace learner_test

@@ -218,4 +218,21 @@ TEST_CASE("wrong lengths are errors, whatever follows") {
     REQUIRE(name_of(PacketType::inform_and_activate) == "INFORMANDACTIVATE");
 }
 
+TEST_CASE("a run ends before a packet of another type, with data, or in part") {
+    for (const Packet& next : {Packet{.type = PacketType::ping, .zxid = 8},
+                               Packet{.type = PacketType::ack, .zxid = 8, .data = as_bytes("x")},
+                               Packet{.type = PacketType::ack, .zxid = 9}}) {
+        wire::Writer out;
+        Packet{.type = PacketType::ack, .zxid = 6}.encode(out);
+        Packet{.type = PacketType::ack, .zxid = 7}.encode(out);
+        const std::size_t run_bytes = out.size();
+        next.encode(out);
+        BytesView bytes = out.view();
+        REQUIRE(take_run(bytes, PacketType::ack, 5, 100) == 7);
+        REQUIRE(bytes.size() == out.size() - run_bytes);
+        bytes = out.view().first(run_bytes - 1);
+        REQUIRE(take_run(bytes, PacketType::ack, 5, 100) == 6);
+    }
+}
+
 }  // namespace packets_test
