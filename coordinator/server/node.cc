@@ -52,7 +52,9 @@ Node::Node(const runtime::Runtime& runtime, ServerOptions options, AnswerWord an
       x_clients(make_clients()),
       x_started(runtime.loop.now()) {}
 
-Node::~Node() = default;
+Node::~Node() {
+    x_runtime.loop.monitor().forbid_blocking_calls(false);
+}
 
 Status Node::start(const std::function<void(std::string)>& on_progress) {
     const Instant began = x_runtime.loop.now();
@@ -67,6 +69,7 @@ Status Node::start(const std::function<void(std::string)>& on_progress) {
         serve_alone();
     }
     x_database.start();
+    x_runtime.loop.monitor().forbid_blocking_calls(true);
     if (x_options.audit) {
         log_audit(audit_server("serverStart", "success"));
     }
