@@ -7,7 +7,6 @@
 #include "lib/zk/acl.h"
 #include "lib/zk/connect.h"
 #include "lib/zk/watch.h"
-#include "lib/zk/zookeeper.h"
 
 namespace millrace::bench {
 
@@ -18,56 +17,66 @@ void ZkSession::start(std::unique_ptr<runtime::Stream> stream) {
     zk::ConnectRequest connect;
     connect.time_out = 30'000;
     connect.passwd = Bytes(16);
-    wire::Writer frame;
-    frame.int32(0);
-    connect.encode(frame);
-    frame.boolean(false);
-    send(std::move(frame));
+    x_out.int32(0);
+    connect.encode(x_out);
+    x_out.boolean(false);
+    send(0);
 }
 
 void ZkSession::create(const std::string& path, std::size_t bytes) {
-    wire::Writer frame = begin(zk::OpCode::create);
+    const std::size_t frame_at = begin(zk::OpCode::create);
     zk::CreateRequest create;
     create.path = path;
     create.data = Bytes(bytes, std::byte{'x'});
     create.acl = {zk::Acl{.perms = zk::Permission::kAll, .id = zk::world_anyone()}};
-    create.encode(frame);
-    send(std::move(frame));
+    create.encode(x_out);
+    send(frame_at);
 }
 
 void ZkSession::set(const std::string& path, std::size_t bytes) {
-    wire::Writer frame = begin(zk::OpCode::set_data);
-    zk::SetDataRequest set;
-    set.path = path;
-    set.data = Bytes(bytes, std::byte{'x'});
-    set.version = -1;
-    set.encode(frame);
-    send(std::move(frame));
+    const std::size_t frame_at = begin(zk::OpCode::set_data);
+    x_set.path = path;
+    if (!x_set.data || x_set.data->size() != bytes) {
+        x_set.data = Bytes(bytes, std::byte{'x'});
+    }
+    x_set.version = -1;
+    x_set.encode(x_out);
+    send(frame_at);
 }
 
 void ZkSession::get(const std::string& path, bool watch) {
-    wire::Writer frame = begin(zk::OpCode::get_data);
+    const std::size_t frame_at = begin(zk::OpCode::get_data);
     zk::GetDataRequest get;
     get.path = path;
     get.watch = watch;
-    get.encode(frame);
-    send(std::move(frame));
+    get.encode(x_out);
+    send(frame_at);
 }
 
-wire::Writer ZkSession::begin(zk::OpCode code) {
-    wire::Writer frame;
-    frame.int32(0);
-    frame.int32(++x_xid);
-    frame.int32(static_cast<std::int32_t>(code));
-    return frame;
+std::size_t ZkSession::begin(zk::OpCode code) {
+    const std::size_t frame_at = x_out.size();
+    x_out.int32(0);
+    x_out.int32(++x_xid);
+    x_out.int32(static_cast<std::int32_t>(code));
+    return frame_at;
 }
 
-void ZkSession::send(wire::Writer frame) {
-    frame.patch_int32(0, static_cast<std::int32_t>(frame.size() - 4));
-    x_stream->write(frame.take());
+void ZkSession::send(std::size_t frame_at) {
+    x_out.patch_int32(frame_at, static_cast<std::int32_t>(x_out.size() - frame_at - 4));
+    if (!x_is_reading) {
+        flush();
+    }
+}
+
+void ZkSession::flush() {
+    if (x_out.size() > 0) {
+        x_stream->write(Bytes(x_out.view().begin(), x_out.view().end()));
+        x_out.clear();
+    }
 }
 
 std::size_t ZkSession::on_bytes(BytesView bytes) {
+    x_is_reading = true;
     std::size_t consumed = 0;
     while (bytes.size() - consumed >= 4) {
         wire::Reader reader(bytes.subspan(consumed));
@@ -78,6 +87,8 @@ std::size_t ZkSession::on_bytes(BytesView bytes) {
         consumed += 4 + size;
         take_answer(reader);
     }
+    x_is_reading = false;
+    flush();
     return consumed;
 }
 

@@ -8,6 +8,7 @@
 #include "lib/wire/reader.h"
 #include "lib/wire/writer.h"
 #include "lib/zk/op_code.h"
+#include "lib/zk/zookeeper.h"
 
 namespace millrace::bench {
 
@@ -31,12 +32,18 @@ class ZkSession : public runtime::StreamHandler {
     std::size_t on_bytes(BytesView bytes) final;
     void on_closed(const Status& why) final { lost(why); }
     void take_answer(wire::Reader& reader);
-    wire::Writer begin(zk::OpCode code);
-    void send(wire::Writer frame);
+    // Appends the head of a frame to x_out, and returns the position to pass to send().
+    std::size_t begin(zk::OpCode code);
+    void send(std::size_t frame_at);
+    void flush();
 
     std::unique_ptr<runtime::Stream> x_stream;
     std::int32_t x_xid = 0;
     bool x_open = false;
+    // The requests that the answers of one read cause are collected here and written together.
+    wire::Writer x_out;
+    bool x_is_reading = false;
+    zk::SetDataRequest x_set;  // kept for its memory
 };
 
 }  // namespace millrace::bench
