@@ -3,9 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
-#include <bit>
-#include <cstring>
 
 #include "coordinator/clients/audit.h"
 #include "coordinator/clients/client_service.h"
@@ -15,6 +12,7 @@
 #include "lib/base/check.h"
 #include "lib/base/ip_address.h"
 #include "lib/base/limited_log.h"
+#include "lib/wire/fixed_writer.h"
 #include "lib/zk/acl.h"
 #include "lib/zk/path.h"
 #include "lib/zk/session_password.h"
@@ -37,9 +35,7 @@ constexpr std::size_t kUsualBytesMax = 4 << 10;
 constexpr std::size_t kReadsWaitingMax = 32;
 
 std::int32_t int32_at(BytesView bytes) {
-    std::uint32_t value = 0;
-    std::memcpy(&value, bytes.data(), sizeof(value));
-    return static_cast<std::int32_t>(std::byteswap(value));
+    return wire::Reader(bytes).int32();
 }
 
 bool is_write(OpCode op) {
@@ -494,12 +490,8 @@ std::size_t ClientConnection::begin_reply(std::int32_t xid, std::int64_t zxid) {
     if (at == 0) {
         x_out.reserve(x_usual_bytes);
     }
-    std::array<std::byte, kReplyHeadSize> head{};
-    const std::uint32_t swapped_xid = std::byteswap(static_cast<std::uint32_t>(xid));
-    const std::uint64_t swapped_zxid = std::byteswap(static_cast<std::uint64_t>(zxid));
-    std::memcpy(&head[4], &swapped_xid, sizeof(swapped_xid));
-    std::memcpy(&head[8], &swapped_zxid, sizeof(swapped_zxid));
-    x_out.bytes(head);
+    wire::FixedWriter<kReplyHeadSize> head;
+    x_out.bytes(head.put(std::int32_t{0}).put(xid).put(zxid).put(code(ErrorCode::ok)).view());
     return at;
 }
 

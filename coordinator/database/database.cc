@@ -312,7 +312,9 @@ void Database::log(tree::Txn txn) {
     }
     x_log->append(txn.entry());
     x_history.append(std::move(txn));
-    if (!x_flush_planned) {
+    if (x_events.logged) {
+        x_events.logged();
+    } else if (!x_flush_planned) {
         x_flush_planned = true;
         x_runtime.loop.at_turn_end(x_life.guard([this] { flush(); }));
     }

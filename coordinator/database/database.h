@@ -40,6 +40,9 @@ class Database {
         std::function<void(const tree::Txn&, const tree::Outcome&)> applied;
         // The last one of a commit() is applied.
         std::function<void()> settled;
+        // If set, it is called after each log(), and the role has to call flush(). Otherwise the
+        // log is flushed at the end of the turn.
+        std::function<void()> logged = {};
     };
 
     using SnapshotWritten = std::function<void(const Result<storage::SnapshotFile>&)>;
@@ -65,6 +68,8 @@ class Database {
     // Logs the next transaction; its zxid follows the last one. The end of a session may lose its
     // list of ephemeral nodes here, before it is logged or sent to a learner.
     void log(tree::Txn txn);
+    // Starts to make everything logged durable; `synced` follows.
+    void flush();
     // Applies everything logged up to here.
     void commit(std::int64_t zxid);
     // Calls then once everything logged so far is durable and `synced` was told, and nothing is being loaded any more; never after an error.
@@ -140,7 +145,6 @@ class Database {
     void open_writers();
     // Runs work on the disk pool while nobody else has the files open, then takes over the tree that it has loaded.
     void reload(std::function<void(Loaded&)> work, std::function<void()> then);
-    void flush();
     void durable(std::int64_t zxid, const Status& status);
     void fail_with(const Error& error);
     // A snapshot that is due is of the state that the present file of the log ends with, so that a start needs no file before the next one.

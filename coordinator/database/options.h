@@ -56,6 +56,7 @@ struct EnsembleOptions {
     bool read_only = false;         // clients may read while there is no leader
     std::uint16_t observer_master_port = 0;  // where followers serve observers; 0: the leader does
     std::size_t committed_kept = 500;  // latest transactions, in memory for learners that lack them
+    std::size_t busy_txns = 32;        // see zab::ProposalPacer
     // Who lacks older ones gets them from the log files, up to this share of a snapshot's size; 0: whatever their size, below 0: never.
     double log_share_max = 0.33;
 };

@@ -30,18 +30,32 @@ LeaderRole::LeaderRole(const RoleContext& context, std::unique_ptr<tree::NodeTre
                 .backup = x_backup ? std::optional(x_backup->last_zxid()) : std::nullopt},
                context.database.views(), context.database.epochs(), context.database.history(),
                context.runtime.loop.now()),
-      x_port(x_context, *this) {
+      x_port(x_context, *this),
+      x_pacer(context.ensemble.busy_txns) {
     x_context.database.set_events(
-        {.synced = [this](std::int64_t zxid) { perform(x_leader.synced(zxid)); },
+        {.synced =
+             [this](std::int64_t zxid) {
+                 x_pacer.synced(zxid, x_context.runtime.loop.now());
+                 perform(x_leader.synced(zxid));
+             },
          .applied = [this](const tree::Txn& txn,
                            const tree::Outcome& outcome) { applied(txn, outcome); },
-         .settled = [this] { x_context.clients.settled(); }});
+         .settled = [this] { x_context.clients.settled(); },
+         .logged =
+             [this] {
+                 x_has_batch = true;
+                 plan_flush();
+             }});
     x_context.runtime.loop.post(x_life.guard([this] { listen(); }));
 }
 
 LeaderRole::~LeaderRole() {
     x_context.runtime.loop.cancel(x_tick);
+    x_context.runtime.loop.cancel(x_end_of_wait);
     x_context.database.set_events({});
+    if (x_has_batch) {
+        x_context.database.flush();
+    }
 }
 
 const tree::Sessions* LeaderRole::sessions() const {
@@ -88,7 +102,7 @@ void LeaderRole::received(zab::LearnerId learner, const zab::Packet& packet) {
         if (const Status done = forwarded(learner, packet); !done) {
             x_port.drop(learner, done.error().message);
         }
-        x_port.plan_flush();
+        plan_flush();
     }
 }
 
@@ -102,7 +116,7 @@ Status LeaderRole::forwarded(zab::LearnerId learner, const zab::Packet& packet) 
             // What the session has written before is applied there first.
             x_server->when_applied([this, learner, session = heard.session, lives] {
                 x_leader.learners().answer_session(learner, {.session = session, .lives = lives});
-                x_port.plan_flush();
+                plan_flush();
             });
         } else {
             x_server->touch(heard.session);
@@ -117,7 +131,7 @@ Status LeaderRole::ordered(zab::LearnerId learner, const zab::Packet& packet) {
     if (op == OpCode::sync) {
         x_server->when_current([this, learner] {
             x_leader.learners().pass_sync(learner);
-            x_port.plan_flush();
+            plan_flush();
         });
         return {};
     }
@@ -175,7 +189,7 @@ void LeaderRole::perform(zab::LeaderStep step) {
         end(std::move(*step.over), step.successor);
         return;
     }
-    x_port.plan_flush();
+    plan_flush();
     plan_tick();
     if (const auto successor = x_hands_over ? x_leader.successor() : std::nullopt) {
         end("another server is to lead", successor);
@@ -188,6 +202,7 @@ void LeaderRole::commit() {
     const std::int64_t up_to =
         x_questions.empty() ? x_committed : std::min(x_committed, x_questions.front().behind);
     if (up_to > x_context.database.history().last_committed()) {
+        x_pacer.committed();
         x_context.database.commit(up_to);
     }
 }
@@ -222,7 +237,6 @@ void LeaderRole::serve() {
         // Requests may come in the turn in which the role ends. Nobody is told that they are done.
         if (x_leader.serving()) {
             x_leader.propose();
-            x_port.plan_flush();
         }
     };
     x_server = std::make_unique<LeaderServer>(
@@ -244,7 +258,7 @@ void LeaderRole::serve() {
 void LeaderRole::confirm(std::function<void()> then) {
     if (!x_asked) {
         x_asked = x_leader.confirm();
-        x_port.plan_flush();
+        plan_flush();
     }
     x_questions.push_back({.number = *x_asked,
                            .behind = x_context.database.history().last(),
@@ -305,6 +319,31 @@ std::vector<zab::LearnerId> LeaderRole::take_pending() {
 
 void LeaderRole::snapshot_moved(zab::LearnerId learner) {
     x_leader.snapshot_moved(learner, x_context.runtime.loop.now());
+}
+
+void LeaderRole::plan_flush() {
+    if (!std::exchange(x_flush_planned, true)) {
+        x_context.runtime.loop.at_turn_end(x_life.guard([this] { flush(); }));
+    }
+}
+
+void LeaderRole::flush() {
+    x_flush_planned = false;
+    runtime::Loop& loop = x_context.runtime.loop;
+    loop.cancel(std::exchange(x_end_of_wait, runtime::TimerId::none));
+    if (x_has_batch) {
+        // A question to the followers has to leave in the turn in which it was asked (confirm()).
+        const bool is_urgent = x_asked || !x_questions.empty() || x_is_over;
+        if (const auto until = is_urgent ? std::nullopt : x_pacer.waits_until(loop.now())) {
+            x_end_of_wait = loop.run_at(*until, [this] { plan_flush(); });
+            return;
+        }
+        x_has_batch = false;
+        const zab::History& history = x_context.database.history();
+        x_pacer.sent(history.last(), history.uncommitted(), loop.now());
+        x_context.database.flush();
+    }
+    x_port.flush();
 }
 
 void LeaderRole::plan_tick() {

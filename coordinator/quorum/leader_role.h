@@ -15,6 +15,7 @@
 #include "coordinator/quorum/learner_port.h"
 #include "coordinator/quorum/role.h"
 #include "coordinator/zab/leader.h"
+#include "coordinator/zab/proposal_pacer.h"
 
 namespace millrace::coordinator::server {
 
@@ -61,6 +62,10 @@ class LeaderRole final : public Role, private LearnerPort::Owner {
                                                           std::int64_t zxid) const;
     void end(std::string why, std::optional<zab::ServerId> next_leader = std::nullopt);
     void plan_tick();
+    // At the end of this turn, new transactions go to the log and output goes to the learners,
+    // unless the pacer makes both wait.
+    void plan_flush();
+    void flush();
 
     RoleContext x_context;
     std::unique_ptr<tree::NodeTree> x_backup;  // until a quorum has accepted the epoch
@@ -80,6 +85,10 @@ class LeaderRole final : public Role, private LearnerPort::Owner {
     std::optional<std::int64_t> x_asked;  // in this turn
     std::int64_t x_committed = 0;         // by a quorum; questions may hold it up
     bool x_hands_over = false;            // orders nothing any more
+    zab::ProposalPacer x_pacer;
+    runtime::TimerId x_end_of_wait = runtime::TimerId::none;  // of the pacer's wait
+    bool x_has_batch = false;  // transactions were logged since the last flush of the log
+    bool x_flush_planned = false;
     bool x_is_over = false;
     runtime::Life x_life;
 };

@@ -43,6 +43,8 @@ class LearnerPort {
     void drop(zab::LearnerId learner, std::string_view why);
     // What the owner has for its learners leaves at the end of this turn.
     void plan_flush();
+    // Hands that output to the connections at once.
+    void flush();
     std::vector<SyncedObserver> observers() const;
 
  private:
@@ -50,7 +52,6 @@ class LearnerPort {
 
     void accept(std::unique_ptr<runtime::Stream> stream);
     void closed(zab::LearnerId learner);
-    void flush();
     // One learner after the other: what many lack at once would keep the disk from everything else.
     void look_into_log(zab::LearnerId learner, const zab::LogSection& section);
     void look_into_log();

@@ -149,7 +149,8 @@ void add_storage(std::vector<ConfigKey>& keys) {
         {-kAny, 1e12})));
     keys.push_back(property(number(
         "txnLogSizeLimitInKb", "-1",
-        "Size in KiB at which a new transaction log file is started. 0 or less means no limit.",
+        "Size in KiB at which a new transaction log file is started. 0 or less means no limit "
+        "if snapCount is set, and 128 MiB otherwise.",
         {-kAny, 1e12})));
     keys.push_back(property(text(
         "forceSync", "yes",

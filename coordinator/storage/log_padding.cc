@@ -1,6 +1,7 @@
 #include "coordinator/storage/log_padding.h"
 
 #include <algorithm>
+#include <cstring>
 
 #include "coordinator/storage/file_names.h"
 #include "coordinator/storage/txn_log_format.h"
@@ -19,11 +20,14 @@ Result<std::uint64_t> end_of_content(runtime::File& file, std::uint64_t size) {
         if (TRY(file.read_at(end - piece.size(), piece)) != piece.size()) {
             return size;
         }
+        // The piece is all zeros if it begins with one and equals itself shifted by a byte.
+        if (piece.front() == std::byte{} &&
+            std::memcmp(piece.data(), piece.data() + 1, piece.size() - 1) == 0) {
+            continue;
+        }
         const auto last = std::find_if(piece.rbegin(), piece.rend(),
                                        [](std::byte value) { return value != std::byte{}; });
-        if (last != piece.rend()) {
-            return end - static_cast<std::uint64_t>(last - piece.rbegin());
-        }
+        return end - static_cast<std::uint64_t>(last - piece.rbegin());
     }
     return std::min<std::uint64_t>(size, kLogHeaderSize);
 }

@@ -17,6 +17,8 @@ namespace {
 constexpr std::uint64_t kBlockSize = 4096;
 // The first fill of a file leaves this much to the batch that comes next, so that it need not wait.
 constexpr std::uint64_t kFillDistance = 64 << 10;
+// The buffer of a batch up to this size is used again.
+constexpr std::size_t kSpareBytesMax = 1 << 20;
 // With less free space, padding is released before a batch creates a file.
 constexpr std::uint64_t kNewFileFreeBytesMin = 256 << 10;
 
@@ -150,6 +152,7 @@ struct TxnLogWriter::State : std::enable_shared_from_this<State> {
     void start_batch();
     void submit_batch(const std::shared_ptr<BatchWork>& work, Instant started);
     void repeat_with_more_space(const std::shared_ptr<BatchWork>& work, Instant started);
+    void keep_buffer(BatchWork& done);
     void finish_batch(Instant started);
     void start_fill();
     void finish_fill(std::uint64_t to);
@@ -167,7 +170,7 @@ struct TxnLogWriter::State : std::enable_shared_from_this<State> {
     std::deque<Batch> batches;  // the last one collects
     Batch working;              // its segments are with the pool
     std::size_t waiting_bytes = 0;
-    std::size_t usual_bytes = 0;    // of a batch: those of the last one
+    wire::Writer spare_buffer;      // empty, with the memory of an earlier batch
     std::size_t average_bytes = 0;  // of about the last eight batches
     std::size_t flushes_waiting = 0;
     bool scheduled = false;  // start_batch runs at the end of this turn
@@ -207,7 +210,7 @@ void TxnLogWriter::State::append(const tree::TxnEntry& entry) {
         roll_next = true;
     }
     if (roll_next || batch.segments.empty()) {
-        batch.segments.emplace_back().records.reserve(usual_bytes);
+        batch.segments.emplace_back().records = std::exchange(spare_buffer, {});
     }
     Segment& segment = batch.segments.back();
     if (roll_next) {
@@ -269,7 +272,6 @@ void TxnLogWriter::State::start_batch() {
     at_work = true;
     working = std::move(batches.front());
     batches.pop_front();
-    usual_bytes = working.bytes;
     if (working.txns > 0) {
         average_bytes = ((average_bytes * 7) + working.bytes) / 8;
     }
@@ -289,6 +291,7 @@ void TxnLogWriter::State::submit_batch(const std::shared_ptr<BatchWork>& work, I
             if (state && state->end->lacks_space && !work->is_second_run) {
                 state->repeat_with_more_space(work, started);
             } else if (state) {
+                state->keep_buffer(*work);
                 state->finish_batch(started);
             }
         });
@@ -312,6 +315,13 @@ void TxnLogWriter::State::repeat_with_more_space(const std::shared_ptr<BatchWork
                 state->submit_batch(work, started);
             }
         });
+}
+
+void TxnLogWriter::State::keep_buffer(BatchWork& done) {
+    if (!done.segments.empty() && done.segments.back().records.size() <= kSpareBytesMax) {
+        spare_buffer = std::move(done.segments.back().records);
+        spare_buffer.clear();
+    }
 }
 
 void TxnLogWriter::State::finish_batch(Instant started) {

@@ -212,6 +212,7 @@ std::map<std::string, coordinator::server::ServerOptions> draw_ensemble(Random& 
     }
     ensemble.init_limit = common.tick * std::array{5, 10}[random.below(2)];
     ensemble.sync_limit = common.tick * std::array{2, 5}[random.below(2)];
+    ensemble.busy_txns = std::array<std::size_t, 3>{1, 3, 32}[random.below(3)];
     ensemble.leader_connect_max = ensemble.init_limit;
     ensemble.introduction_max = ensemble.sync_limit;
     // With few of them learners need snapshots.

@@ -23,8 +23,8 @@ struct PaddedLog {
     PaddedLog() { REQUIRE(files.make_directories(kDirectory)); }
 
     // Appends a transaction and returns the answer to its flush.
-    Status append(std::int64_t zxid) {
-        const Bytes record = testing::create_txn(fmt::format("/n{}", zxid), "data", 1);
+    Status append(std::int64_t zxid, const std::string& data = "data") {
+        const Bytes record = testing::create_txn(fmt::format("/n{}", zxid), data, 1);
         writer.append({{1, 1, zxid, 1000, tree::TxnType::create}, record, std::nullopt});
         Status answer = fail(Errc::timed_out, "no answer");
         writer.flush([&answer](const Status& status) { answer = status; });
@@ -72,6 +72,20 @@ void pad(testing::MemoryFileSystem& files, const std::string& path) {
 }
 
 }  // namespace
+
+TEST_CASE("no zeros are written while batches are large") {
+    PaddedLog log;
+    const std::string large(3 * kLargeBatchBytes, 'x');
+    for (std::int64_t zxid = 1; zxid <= 8; ++zxid) {
+        REQUIRE(log.append(zxid, large));
+    }
+    REQUIRE_FALSE(is_padded(log.files, kFirstLog));
+    for (std::int64_t zxid = 9; zxid <= 16; ++zxid) {
+        REQUIRE(log.append(zxid));
+    }
+    REQUIRE(is_padded(log.files, kFirstLog));
+    REQUIRE(log.zxids_in(kFirstLog).size() == 16);
+}
 
 TEST_CASE("a log loses its padding when the writer goes on to the next file") {
     PaddedLog log;

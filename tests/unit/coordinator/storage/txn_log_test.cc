@@ -248,25 +248,6 @@ TEST_CASE("zeros are written ahead and records go over them") {
     REQUIRE_FALSE(journal.torn);
 }
 
-TEST_CASE("no zeros are written while batches are large") {
-    Journal journal;
-    journal.options.zeros_ahead = 1 << 20;
-    journal.open();
-    std::int64_t zxid = 0;
-    const auto zeros_after = [&](int batches, std::size_t bytes) {
-        for (int i = 0; i < batches; ++i) {
-            journal.append(++zxid, bytes);
-            journal.disk.run_until_idle();
-        }
-        return journal.files.contents(kDirectory + "/log.1").size() - kLogHeaderSize -
-               journal.writer->bytes_since_roll();
-    };
-    REQUIRE(zeros_after(8, 3 * kLargeBatchBytes) == 0);
-    REQUIRE(zeros_after(8, 10) >= (1 << 20));
-    REQUIRE(journal.zxids("log.1").size() == 16);
-    REQUIRE_FALSE(journal.torn);
-}
-
 TEST_CASE("without zeros behind it a torn batch is still told from damage") {
     Journal journal;
     const Bytes whole = journal.written(9, 2'000, 3);
@@ -275,11 +256,6 @@ TEST_CASE("without zeros behind it a torn batch is still told from damage") {
     SECTION("the file has its new size, and a sector of the last batch is missing") {
         journal.lose_sector(whole, middle_of(7));
         REQUIRE(journal.zxids("log.1").size() == 6);
-        REQUIRE(journal.torn);
-    }
-    SECTION("the file has grown by a part of the last batch") {
-        journal.replace(to_bytes(as_text(whole).substr(0, middle_of(8))));
-        REQUIRE(journal.zxids("log.1").size() == 7);
         REQUIRE(journal.torn);
     }
     SECTION("a sector of an earlier batch is missing") {

@@ -416,6 +416,18 @@ TEST_CASE("a learner serves under a leader of 3.4") {
                  take_all(learner));
 }
 
+TEST_CASE("no run of COMMITs is taken before UPTODATE") {
+    Server server(LearnerType::participant, {1, 1}, {at(1, 1)});
+    server.agree_on(2);
+    server.receive(Type::diff, at(1, 2));
+    server.propose(at(1, 2));
+    wire::Writer out;
+    Packet{.type = Type::commit, .zxid = at(1, 2)}.encode(out);
+    BytesView bytes = out.view();
+    REQUIRE_FALSE(server.learner.take_commits(bytes));
+    REQUIRE(bytes.size() == out.size());
+}
+
 TEST_CASE("a run of COMMITs is taken in one step, as far as it is in order and logged") {
     Server server(LearnerType::participant, {1, 1}, {at(1, 1)});
     server.serve(2);
