@@ -14,7 +14,7 @@ constexpr std::size_t kStagedBytesMax = 8 << 20;
 constexpr Duration kTick = 100ms;
 // A journal that lasts this long between two syncs of a log is large enough.
 constexpr Duration kCheckpointInterval = 30s;
-constexpr std::size_t kIdleSyncsMax = 2;
+constexpr std::size_t kIdleSyncsMax = 8;
 
 }  // namespace
 
@@ -293,15 +293,28 @@ void Journal::make_room() {
     if (is_idle()) {
         plan = {x_space.next_sequence(), std::max(plan.syncs_max, kIdleSyncsMax)};
     }
+    sync_oldest_logs(plan);
+}
+
+// A group begins when the one before it has ended, so that its syncs run together.
+void Journal::sync_oldest_logs(const Space::Checkpoint& plan) {
+    std::vector<Log*> group;
     for (const auto& [pin, log] : x_pins) {
-        if (pin.first > plan.through || plan.syncs_max-- == 0) {
+        if (pin.first > plan.through || group.size() == plan.syncs_max) {
             break;
         }
-        if (!log->x_member.is_syncing() && !std::exchange(log->x_is_asked_to_sync, true)) {
-            ++x_figures.checkpoint_syncs;
-            log->x_hooks.sync();
+        if (log->x_is_asked_to_sync) {
+            return;
+        }
+        if (!log->x_member.is_syncing()) {
+            group.push_back(log.get());
         }
     }
+    for (Log* log : group) {
+        log->x_is_asked_to_sync = true;
+        log->x_hooks.sync();
+    }
+    x_figures.checkpoint_syncs += group.size();
 }
 
 void Journal::finish_forgets(const Status& status) {

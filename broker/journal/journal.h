@@ -103,6 +103,7 @@ class Journal {
     void fill(Frame& frame);
     void frame_written(Frame& frame, const Status& status);
     void make_room();
+    void sync_oldest_logs(const Space::Checkpoint& plan);
     void finish_forgets(const Status& status);
     void go_offline(const Error& error);
 

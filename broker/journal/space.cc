@@ -1,7 +1,6 @@
 #include "broker/journal/space.h"
 
 #include <algorithm>
-#include <limits>
 
 #include "broker/journal/format.h"
 #include "broker/journal/options.h"
@@ -14,8 +13,8 @@ namespace {
 constexpr std::uint64_t kFirstFileBytesMax = 1 << 20;
 // No file is larger than this part of the journal, which is the unit in which room is reused.
 constexpr std::uint64_t kParts = 8;
-constexpr std::size_t kRelaxedSyncs = 4;
-constexpr std::size_t kHurriedSyncs = 16;
+constexpr std::size_t kRelaxedSyncs = 16;
+constexpr std::size_t kHurriedSyncs = 32;
 
 std::uint64_t largest_file_bytes(std::uint64_t bytes_max) {
     return std::max(bytes_max / kParts / kBlockBytes * kBlockBytes, kBytesMin / Space::kFilesMin);
@@ -115,7 +114,7 @@ std::uint64_t Space::free_bytes(std::uint64_t tail) const {
 
 Space::Checkpoint Space::plan_checkpoint(std::uint64_t tail, bool is_growing) const {
     const std::uint64_t eighths_free = x_total == 0 ? kParts : free_bytes(tail) * kParts / x_total;
-    if (eighths_free >= (is_growing ? 1 : 3)) {
+    if (eighths_free >= (is_growing ? 1 : 2)) {
         return {};
     }
     // The file that holds the tail is the next one to become free.
@@ -125,9 +124,7 @@ Space::Checkpoint Space::plan_checkpoint(std::uint64_t tail, bool is_growing) co
             plan.through = std::min(plan.through, file.last_sequence);
         }
     }
-    plan.syncs_max = eighths_free == 2   ? kRelaxedSyncs
-                     : eighths_free == 1 ? kHurriedSyncs
-                                         : std::numeric_limits<std::size_t>::max();
+    plan.syncs_max = eighths_free == 1 ? kRelaxedSyncs : kHurriedSyncs;
     return plan;
 }
 

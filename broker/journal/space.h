@@ -61,8 +61,8 @@ class Space {
     // What can be written without another sync of a log.
     std::uint64_t free_bytes(std::uint64_t tail) const;
     bool is_half_full(std::uint64_t tail) const { return free_bytes(tail) < x_total / 2; }
-    // A checkpoint begins late, so that each sync covers much, and uses few syncs at a time, so that
-    // it does not delay the journal's own writes. It speeds up as the room shrinks.
+    // A checkpoint begins late, so that each sync covers much. It syncs a group of logs at a time:
+    // enough to share a commit of the file system, and few enough not to delay a frame for long.
     Checkpoint plan_checkpoint(std::uint64_t tail, bool is_growing) const;
 
     void invariants() const;

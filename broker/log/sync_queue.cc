@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "lib/runtime/write_back.h"
+
 namespace millrace::broker::log {
 
 namespace {
@@ -87,9 +89,24 @@ struct SyncQueue::Batch {
             volume_status = run_by_volume(files);
             return;
         }
+        if (entries.size() > 1) {
+            start_write_backs();
+        }
         for (auto& [request, status] : entries) {
             if (!request.owner.expired() && status) {
                 status = request.work.sync_each(files);
+            }
+        }
+    }
+
+    // The blocks of all files are then allocated and written side by side, and the first sync
+    // commits the metadata of the others too.
+    void start_write_backs() const {
+        for (const Entry& entry : entries) {
+            for (const auto& file : entry.request.work.files) {
+                if (const auto opened = file->opened()) {
+                    runtime::start_write_back(*opened, 0, file->written_bytes());
+                }
             }
         }
     }

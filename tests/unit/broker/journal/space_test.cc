@@ -88,9 +88,9 @@ TEST_CASE("A checkpoint begins late and speeds up as the journal fills", "[journ
         space.written(space.place(64 << 10, 1));
         begins.emplace(space.plan_checkpoint(1, false).syncs_max, written >> 20);
     }
-    REQUIRE(begins.size() == 4);
+    REQUIRE(begins.size() == 3);
     REQUIRE(std::ranges::is_sorted(begins, {}, [](const auto& begin) { return begin.second; }));
-    REQUIRE(std::next(begins.begin())->second > 64);
+    REQUIRE(std::next(begins.begin())->second > 90);
     REQUIRE(space.plan_checkpoint(1, false).through < 16);  // only the first file
     REQUIRE(space.plan_checkpoint(space.next_sequence(), false).syncs_max == 0);
 }
