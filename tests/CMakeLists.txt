@@ -39,7 +39,8 @@ millrace_unit_test(coordinator_zab FOLDERS coordinator/zab LINK tests_support)
 millrace_unit_test(coordinator_server FOLDERS coordinator/database coordinator/clients coordinator/quorum coordinator/server coordinator/admin coordinator/settings
   LINK tests_support)
 
-millrace_unit_test(broker_log FOLDERS broker/journal broker/log LINK tests_support)
+millrace_unit_test(broker_journal FOLDERS broker/journal)
+millrace_unit_test(broker_log FOLDERS broker/log LINK tests_support)
 millrace_unit_test(broker_replica FOLDERS broker/replica LINK tests_support)
 millrace_unit_test(broker_group FOLDERS broker/group)
 millrace_unit_test(broker_txn FOLDERS broker/txn)
