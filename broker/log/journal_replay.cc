@@ -93,7 +93,7 @@ class LogRestorer {
         for (const runtime::DirectoryEntry& entry : TRY(entries)) {
             const auto name = parse_segment_file_name(entry.name);
             if (name && name->suffix == kLogSuffix && name->state.empty()) {
-                x_last_segment = std::max(x_last_segment, name->base_offset);
+                x_sizes[name->base_offset] = entry.size;
             } else if (entry.name == kPartitionMetadataFile && entry.size <= kTopicIdFileBytesMax) {
                 const Bytes text = TRY(x_shared.files.read_file(
                     runtime::join_path(x_folder, entry.name), kTopicIdFileBytesMax));
@@ -114,14 +114,13 @@ class LogRestorer {
             path, is_dry ? runtime::OpenMode::read : runtime::OpenMode::read_write);
         if (!opened && opened.error().code == Errc::not_found) {
             // Retention deletes a segment without an entry, but never the last one.
-            if (piece.segment_base > x_last_segment) {
+            if (x_sizes.upper_bound(piece.segment_base) == x_sizes.end()) {
                 note_misfit(name + " is missing");
             }
             return {};
         }
         const auto file = TRY(std::move(opened));
         std::uint64_t& size = x_sizes[piece.segment_base];
-        size = std::max(size, TRY(file->size()));
         if (piece.position > size) {
             note_misfit(fmt::format("{} ends before position {}", name, piece.position));
             return {};
@@ -131,12 +130,29 @@ class LogRestorer {
                 fmt::format("{} has other records after position {}", name, piece.position));
             return {};
         }
+        if (!x_shared.may_overwrite && reaches_next_segment(piece)) {
+            note_misfit(fmt::format("the segment after {} has their offsets", name));
+            return {};
+        }
         size = std::max(size, piece.end());
         x_shared.result.restored.insert(x_partition);
         x_shared.result.bytes += piece.bytes.size();
         x_shared.unsynced_files.insert(path);
         // Equal bytes are written too: after a failed sync they may be in the page cache only.
         return is_dry ? Status{} : file->write_at(piece.position, piece.bytes);
+    }
+
+    // Such records were cut off before the log rolled, and the journal has lost the entry of the cut.
+    bool reaches_next_segment(const SegmentBytes& piece) const {
+        const auto next = x_sizes.upper_bound(piece.segment_base);
+        BytesView rest = next == x_sizes.end() ? BytesView() : piece.bytes;
+        while (const auto header = parse_batch_header(rest)) {
+            if (header->last_offset() >= next->first) {
+                return true;
+            }
+            rest = rest.subspan(std::min<std::size_t>(header->size, rest.size()));
+        }
+        return false;
     }
 
     static Result<bool> has_other_bytes(runtime::File& file, const SegmentBytes& piece) {
@@ -182,8 +198,7 @@ class LogRestorer {
     std::string x_folder;
     bool x_is_examined = false;
     std::optional<kafka::Uuid> x_topic_id;
-    std::int64_t x_last_segment = -1;
-    std::map<std::int64_t, std::uint64_t> x_sizes;  // by base offset; a dry run only counts here
+    std::map<std::int64_t, std::uint64_t> x_sizes;  // of all segments, also after a dry run
     SegmentBytes x_gathered;
     std::string x_stray_folder;
     std::string x_stray_file;
@@ -255,10 +270,16 @@ Result<std::vector<TopicPartition>> list_partitions(runtime::FileSystem& files,
     return partitions;
 }
 
-// The files become plain files of the log directory, which Kafka and every release ignore. The
-// first one goes first, so that a crash on the way leaves a journal that is still incomplete.
+// The files become plain files of the log directory, which Kafka and every release ignore. With
+// `unused` in place, moving the first one retires the journal, so that no later start replays a part.
 Status keep_files(runtime::FileSystem& files, const std::string& directory,
                   const std::vector<std::string>& paths) {
+    if (paths.empty()) {
+        return {};
+    }
+    const std::string folder = runtime::parent_of(paths.front());
+    TRY(files.open(journal::unused_path(directory), runtime::OpenMode::create));
+    TRY(files.sync_directory(folder));
     std::size_t number = 0;
     for (const std::string& path : paths) {
         std::string kept;
@@ -267,8 +288,10 @@ Status keep_files(runtime::FileSystem& files, const std::string& directory,
                 runtime::join_path(directory, fmt::format("millrace.damaged.journal.{}", ++number));
         } while (files.exists(kept));
         TRY(files.rename(path, kept));
+        TRY(files.sync_directory(directory));
+        TRY(files.sync_directory(folder));
     }
-    return files.sync_directory(directory);
+    return {};
 }
 
 }  // namespace

@@ -44,15 +44,17 @@ Result<log::JournalReplay> recover_directory(runtime::FileSystem& files,
     // A lock file that stays behind could belong to another user, and keep the broker out.
     const std::string lock_path = runtime::join_path(directory, log::kLockFile);
     const bool has_lock_file = files.exists(lock_path);
-    auto lock = files.lock(lock_path);
+    const auto lock = files.lock(lock_path);
     if (!lock && lock.error().code == Errc::busy) {
         return fail(Errc::busy,
                     fmt::format("{} is in use: a running broker holds {}. Stop it first", directory,
                                 lock_path));
     }
-    const auto held = TRY(std::move(lock));
+    if (!lock && mode == log::ReplayMode::apply) {  // a dry run also works on a read-only mount
+        return fail(lock.error());
+    }
     auto replay = log::replay_journal(files, directory, mode);
-    if (!has_lock_file) {
+    if (lock && !has_lock_file) {
         TRY(files.remove(lock_path));
     }
     return replay;

@@ -170,6 +170,39 @@ TEST_CASE("Damage before the last frame of the journal makes every log suspect")
     REQUIRE(files.contents("/logs/millrace.damaged.journal.1") == stored);
 }
 
+TEST_CASE("A journal that has lost the entry of a cut does not extend a closed segment") {
+    MemoryFileSystem files;
+    Crashed crashed(files);
+    const Bytes kept = testing::make_batch();
+    const Bytes cut = testing::make_batch({}, {}, 1);
+    crashed.written.write({bytes_at(0, kept.size(), as_text(cut))});
+    crashed.written.flip_byte(crashed.written.write({forget(0)}) + kInBody);
+    crashed.written.write({});
+    files.put(segment_path(0), kept);
+    files.put(segment_path(0, 1), testing::make_batch({.records = 2}, {}, 1));
+    crashed.replay();
+    REQUIRE(files.contents(segment_path(0)) == kept);
+    REQUIRE(crashed.set_aside() == as_text(cut));
+}
+
+TEST_CASE("No part of a damaged journal is replayed after an interruption") {
+    bool was_interrupted = true;
+    for (int count = 0; was_interrupted; ++count) {
+        MemoryFileSystem files;
+        Crashed crashed(files);
+        crashed.written.add_file(1, 2);
+        crashed.written.write({bytes_at(0, 0, "cut")});
+        crashed.written.add_file(0, 2);  // its earlier frames are lost
+        crashed.written.write({forget(0)});
+        was_interrupted = is_interrupted(files, count, [&] {
+            return replay_journal(files, "/logs", ReplayMode::apply).has_value();
+        });
+        crashed.replay();
+        REQUIRE(crashed.text(segment_path(0)).empty());
+        REQUIRE(crashed.suspects() == "t-0 t-1 ");
+    }
+}
+
 TEST_CASE("A journal that is missing, cut or foreign makes every log suspect") {
     MemoryFileSystem files;
     Crashed crashed(files);
