@@ -5,10 +5,10 @@
 
 #include "broker/api/group_service.h"
 #include "broker/api/handlers.h"
+#include "broker/api/replica_orders.h"
 #include "broker/api/transaction_service.h"
 #include "broker/metadata/zk_paths.h"
 #include "broker/replica/replication.h"
-#include "lib/base/limited_log.h"
 #include "lib/base/log.h"
 #include "lib/kafka/topic_name.h"
 
@@ -23,7 +23,7 @@ using kafka::LeaderAndIsrRequest;
 // The controller announces a new assignment first, and then tells the replicas that have left to
 // delete their logs. A replica that was running waits so long for that order.
 constexpr Duration kStopReplicaWait = 10s;
-constexpr Duration kDescriptorPause = 250ms;
+constexpr Duration kMoveEndPause = 10ms;  // for the end of a move between log directories
 
 // Fences requests of an earlier controller, and those meant for an earlier life of this broker.
 template <class Request>
@@ -53,6 +53,16 @@ void follow_leadership(Services& services, replica::Partition& partition, bool b
         services.groups.lead(partition);
     } else if (!partition.leads()) {
         services.groups.resign(partition.id().partition, partition.leadership().leader_epoch);
+    }
+}
+
+void resign_coordinators(Services& services, const log::TopicPartition& id,
+                         std::optional<std::int32_t> leader_epoch) {
+    if (id.topic == kafka::kTransactionTopic) {
+        services.transactions.resign(id.partition);
+    }
+    if (id.topic == kafka::kGroupTopic) {
+        services.groups.resign(id.partition, leader_epoch);
     }
 }
 
@@ -92,47 +102,52 @@ bool stays_without_log(Services& services, const log::TopicPartition& id,
     return true;
 }
 
-// Takes a replica out of service, and keeps its records in a -stray directory.
-void set_aside(Services& services, const log::TopicPartition& id, std::string reason) {
-    services.replicas.mover().directory_of(id)->mark_stray(id, std::move(reason));
-    if (const Status stopped = services.replicas.stop(id, true); !stopped) {
+// Takes a replica out of service, and keeps its records in a -stray directory. Returns false if
+// that has to wait for the end of a move.
+bool set_aside(Services& services, const log::TopicPartition& id, std::string reason) {
+    const Status stopped = services.replicas.stop(id, true, std::move(reason));
+    if (!stopped && stopped.error().code == Errc::busy) {
+        return false;
+    }
+    if (!stopped) {
         log_error("replica", "cannot set {} aside: {}", id.to_string(), stopped.error().message);
     }
+    return true;
 }
 
 // A log from before the start may be that of another topic of the same name, as after a restore of
 // the coordinators. It must not stay in place: the deletion of this topic would take it along.
-void set_other_topic_aside(Services& services, const log::TopicPartition& id,
+// Returns false if it has to wait.
+bool set_other_topic_aside(Services& services, const log::TopicPartition& id,
                            const kafka::Uuid& topic_id) {
     const replica::Partition* partition = services.replicas.find(id.topic, id.partition);
     if (partition == nullptr || partition->leadership().leader_epoch >= 0 || topic_id.is_zero()) {
-        return;
+        return true;
     }
-    if (const auto stored = partition->log().topic_id(); stored && *stored != topic_id) {
-        set_aside(services, id,
-                  fmt::format("it has the topic id {}, and the controller says {}",
-                              stored->to_string(), topic_id.to_string()));
-    }
+    const auto stored = partition->log().topic_id();
+    return !stored || *stored == topic_id ||
+           set_aside(services, id,
+                     fmt::format("it has the topic id {}, and the controller says {}",
+                                 stored->to_string(), topic_id.to_string()));
 }
 
-// Nothing: the log cannot be created before a file descriptor is free.
+// Returns nothing if the partition has to wait for the end of a move.
 std::optional<ErrorCode> apply(Services& services, const std::string& topic, const kafka::Uuid& id,
                                const LeaderAndIsrPartition& state) {
     if (std::ranges::find(state.replicas, services.broker_id) == state.replicas.end()) {
         return ErrorCode::unknown_topic_or_partition;
     }
-    set_other_topic_aside(services, {topic, state.partition_index}, id);
+    if (!set_other_topic_aside(services, {topic, state.partition_index}, id)) {
+        return std::nullopt;
+    }
+    if (services.replicas.is_uncreated({topic, state.partition_index})) {
+        resign_coordinators(services, {topic, state.partition_index}, std::nullopt);
+    }
     if (stays_without_log(services, {topic, state.partition_index}, state)) {
         return ErrorCode::none;
     }
     const auto partition =
         services.replicas.obtain({topic, state.partition_index}, id, state.is_new);
-    if (!partition && partition.error().code == Errc::busy) {
-        log_limited(LogLevel::warning, "replica", services.loop.now(),
-                    "{}-{} waits for a file descriptor; raise ulimit -n: {}", topic,
-                    state.partition_index, partition.error().message);
-        return std::nullopt;
-    }
     if (!partition) {
         log_error("replica", "{}-{}: {}", topic, state.partition_index, partition.error().message);
         return code_of(partition.error());
@@ -155,29 +170,6 @@ std::optional<ErrorCode> apply(Services& services, const std::string& topic, con
     return (*partition)->can_hand_over() ? ErrorCode::kafka_storage_error : ErrorCode::none;
 }
 
-// Returns false when a partition has to wait.
-bool apply_topic(Services& services, const LeaderAndIsrRequest::TopicState& topic,
-                 kafka::LeaderAndIsrResponse& response, std::int16_t version) {
-    std::vector<LeaderAndIsrPartitionError> errors;
-    bool is_done = true;
-    for (const LeaderAndIsrPartition& state : topic.partition_states) {
-        LeaderAndIsrPartitionError error;
-        error.topic_name = topic.topic_name;
-        error.partition_index = state.partition_index;
-        const auto applied = apply(services, topic.topic_name, topic.topic_id, state);
-        is_done &= applied.has_value();
-        error.error_code = wire_code(applied.value_or(ErrorCode::none));
-        errors.push_back(std::move(error));
-    }
-    if (version >= 5) {
-        response.topics.push_back({topic.topic_id, std::move(errors)});
-    } else {
-        response.partition_errors.insert(response.partition_errors.end(), errors.begin(),
-                                         errors.end());
-    }
-    return is_done;
-}
-
 // The settings entities of topics of which this broker holds nothing yet.
 std::vector<std::string> new_topics(const Services& services, const LeaderAndIsrRequest& request) {
     std::set<std::string> names;
@@ -196,42 +188,50 @@ std::vector<std::string> new_topics(const Services& services, const LeaderAndIsr
     return entities;
 }
 
-struct PendingLeaderAndIsr {
-    LeaderAndIsrRequest request;
-    Call<LeaderAndIsrRequest> call;
-};
-
-// The controller would take a storage error for a failed disk, and never ask again. So while
-// descriptors are short the answer waits, and the request is applied again, as long as its
-// connection lasts.
-void follow_controller(Services& services, const std::shared_ptr<PendingLeaderAndIsr>& pending,
-                       const std::shared_ptr<const bool>& is_gone) {
-    const auto& [request, call] = *pending;
-    kafka::LeaderAndIsrResponse response;
-    const ErrorCode fenced = check_epochs(services, request);
-    response.error_code = wire_code(fenced);
-    bool is_done = true;
-    if (fenced == ErrorCode::none) {
-        // Versions 0 and 1 name the topic in each partition.
-        for (const LeaderAndIsrPartition& state : request.ungrouped_partition_states) {
-            LeaderAndIsrRequest::TopicState topic;
-            topic.topic_name = state.topic_name;
-            topic.partition_states = {state};
-            is_done &= apply_topic(services, topic, response, call.version());
-        }
-        for (const auto& topic : request.topic_states) {
-            is_done &= apply_topic(services, topic, response, call.version());
+// Gives each partition of a request its role, and answers.
+void follow_controller(Services& services, LeaderAndIsrRequest request,
+                       const Call<LeaderAndIsrRequest>& call, std::shared_ptr<const bool> is_gone) {
+    // Versions 0 and 1 name the topic in each partition.
+    for (LeaderAndIsrPartition& state : std::exchange(request.ungrouped_partition_states, {})) {
+        auto& topic = request.topic_states.emplace_back();
+        topic.topic_name = state.topic_name;
+        topic.partition_states.push_back(std::move(state));
+    }
+    const auto kept = std::make_shared<const LeaderAndIsrRequest>(std::move(request));
+    ReplicaOrders orders{.is_gone = std::move(is_gone)};
+    std::vector<std::pair<const kafka::Uuid*, const LeaderAndIsrPartition*>> states;
+    for (const auto& topic : kept->topic_states) {
+        for (const LeaderAndIsrPartition& state : topic.partition_states) {
+            orders.partitions.push_back({topic.topic_name, state.partition_index});
+            states.emplace_back(&topic.topic_id, &state);
         }
     }
-    if (is_done) {
+    orders.check_epochs = [&services, kept] { return check_epochs(services, *kept); };
+    orders.perform = [&services, states = std::move(states)](const log::TopicPartition& id,
+                                                             std::size_t index) {
+        return apply(services, id.topic, *states[index].first, *states[index].second);
+    };
+    orders.respond = [kept, call](ErrorCode fenced, std::span<const ErrorCode> errors) {
+        kafka::LeaderAndIsrResponse response;
+        response.error_code = wire_code(fenced);
+        auto error = errors.begin();
+        for (std::size_t i = 0; fenced == ErrorCode::none && i < kept->topic_states.size(); ++i) {
+            const auto& topic = kept->topic_states[i];
+            if (call.version() >= 5) {
+                response.topics.push_back({topic.topic_id, {}});
+            }
+            auto& answers = call.version() >= 5 ? response.topics.back().partition_errors
+                                                : response.partition_errors;
+            for (const LeaderAndIsrPartition& state : topic.partition_states) {
+                LeaderAndIsrPartitionError& answer = answers.emplace_back();
+                answer.topic_name = topic.topic_name;
+                answer.partition_index = state.partition_index;
+                answer.error_code = wire_code(*error++);
+            }
+        }
         call.respond(response);
-        return;
-    }
-    services.loop.run_after(kDescriptorPause, [&services, pending, is_gone] {
-        if (!*is_gone) {
-            follow_controller(services, pending, is_gone);
-        }
-    });
+    };
+    perform_orders(services.loop, services.replicas, std::move(orders));
 }
 
 // One partition to stop, whatever version named it.
@@ -263,22 +263,22 @@ std::vector<Stop> stops_of(const kafka::StopReplicaRequest& request) {
     return stops;
 }
 
-ErrorCode stop(Services& services, const Stop& wanted) {
+// Returns nothing if the partition has to wait for the end of a move.
+std::optional<ErrorCode> stop(Services& services, const Stop& wanted) {
     const replica::Partition* partition = services.replicas.find(wanted.topic, wanted.partition);
     const bool is_stale = partition != nullptr && wanted.leader_epoch >= 0 &&
                           wanted.leader_epoch < partition->leadership().leader_epoch;
     if (is_stale) {
         return ErrorCode::fenced_leader_epoch;
     }
-    if (wanted.topic == kafka::kTransactionTopic) {
-        services.transactions.resign(wanted.partition);
+    const log::TopicPartition id{wanted.topic, wanted.partition};
+    const bool has_epoch = !wanted.deletes && wanted.leader_epoch >= 0;
+    resign_coordinators(services, id,
+                        has_epoch ? std::optional(wanted.leader_epoch) : std::nullopt);
+    const Status status = services.replicas.stop(id, wanted.deletes);
+    if (!status && status.error().code == Errc::busy) {
+        return std::nullopt;
     }
-    if (wanted.topic == kafka::kGroupTopic) {
-        const bool has_epoch = !wanted.deletes && wanted.leader_epoch >= 0;
-        services.groups.resign(wanted.partition,
-                               has_epoch ? std::optional(wanted.leader_epoch) : std::nullopt);
-    }
-    const Status status = services.replicas.stop({wanted.topic, wanted.partition}, wanted.deletes);
     if (!status) {
         log_error("replica", "cannot stop {}-{}: {}", wanted.topic, wanted.partition,
                   status.error().message);
@@ -287,23 +287,28 @@ ErrorCode stop(Services& services, const Stop& wanted) {
     return ErrorCode::none;
 }
 
-void retire(Services& services, const replica::Partition& partition, std::string reason) {
+// Sets the replica aside after the delay, unless it has been deleted or assigned again by then.
+void set_aside_later(Services& services, const replica::Partition& partition, Duration delay,
+                     const std::string& reason) {
+    const auto retry = [&services, id = partition.id(), epoch = partition.leadership().leader_epoch,
+                        topic_id = partition.log().topic_id(), reason] {
+        const replica::Partition* still = services.replicas.find(id.topic, id.partition);
+        if (still != nullptr && still->leadership().leader_epoch == epoch &&
+            still->log().topic_id() == topic_id && !set_aside(services, id, reason)) {
+            set_aside_later(services, *still, kMoveEndPause, reason);
+        }
+    };
+    services.replicas.mover().directory_of(partition.id())->run_after(delay, retry);
+}
+
+void retire(Services& services, const replica::Partition& partition, const std::string& reason) {
     const log::TopicPartition id = partition.id();
-    const std::int32_t epoch = partition.leadership().leader_epoch;
     (void)stop(services, {.topic = id.topic, .partition = id.partition});
-    if (epoch < 0) {
-        set_aside(services, id, std::move(reason));
-        return;
+    if (partition.leadership().leader_epoch >= 0) {
+        set_aside_later(services, partition, kStopReplicaWait, reason);
+    } else if (!set_aside(services, id, reason)) {
+        set_aside_later(services, partition, kMoveEndPause, reason);
     }
-    services.replicas.mover().directory_of(id)->run_after(
-        kStopReplicaWait, [&services, id, epoch, topic_id = partition.log().topic_id(), reason] {
-            // It may have been deleted, or assigned to this broker again.
-            const replica::Partition* still = services.replicas.find(id.topic, id.partition);
-            if (still != nullptr && still->leadership().leader_epoch == epoch &&
-                still->log().topic_id() == topic_id) {
-                set_aside(services, id, reason);
-            }
-        });
 }
 
 // Sets aside the replicas that the assignment no longer names, unless StopReplica deletes them.
@@ -338,23 +343,37 @@ void handle_leader_and_isr(Services& services, LeaderAndIsrRequest request,
     const std::vector<std::string> fresh = new_topics(services, request);
     const auto is_gone = std::make_shared<bool>(false);
     call.when_gone([is_gone] { *is_gone = true; });
-    const auto pending = std::make_shared<PendingLeaderAndIsr>(std::move(request), std::move(call));
-    services.cluster.load_configs(
-        fresh, [&services, pending, is_gone] { follow_controller(services, pending, is_gone); });
+    const auto kept = std::make_shared<LeaderAndIsrRequest>(std::move(request));
+    services.cluster.load_configs(fresh, [&services, kept, call, is_gone] {
+        follow_controller(services, std::move(*kept), call, is_gone);
+    });
 }
 
 void handle_stop_replica(Services& services, kafka::StopReplicaRequest request,
                          Call<kafka::StopReplicaRequest> call) {
-    kafka::StopReplicaResponse response;
-    const ErrorCode fenced = check_epochs(services, request);
-    response.error_code = wire_code(fenced);
-    if (fenced == ErrorCode::none) {
-        for (const Stop& wanted : stops_of(request)) {
-            response.partition_errors.push_back(
-                {wanted.topic, wanted.partition, wire_code(stop(services, wanted))});
-        }
+    const auto stops = std::make_shared<const std::vector<Stop>>(stops_of(request));
+    const auto is_gone = std::make_shared<bool>(false);
+    call.when_gone([is_gone] { *is_gone = true; });
+    ReplicaOrders orders{.is_gone = is_gone};
+    for (const Stop& wanted : *stops) {
+        orders.partitions.push_back({wanted.topic, wanted.partition});
     }
-    call.respond(response);
+    orders.check_epochs = [&services, request = std::move(request)] {
+        return check_epochs(services, request);
+    };
+    orders.perform = [&services, stops](const log::TopicPartition& /*id*/, std::size_t index) {
+        return stop(services, (*stops)[index]);
+    };
+    orders.respond = [stops, call](ErrorCode fenced, std::span<const ErrorCode> errors) {
+        kafka::StopReplicaResponse response;
+        response.error_code = wire_code(fenced);
+        for (std::size_t i = 0; i < errors.size(); ++i) {
+            response.partition_errors.push_back(
+                {(*stops)[i].topic, (*stops)[i].partition, wire_code(errors[i])});
+        }
+        call.respond(response);
+    };
+    perform_orders(services.loop, services.replicas, std::move(orders));
 }
 
 void handle_update_metadata(Services& services, kafka::UpdateMetadataRequest request,

@@ -95,7 +95,8 @@ ErrorCode move_replica(Services& services, const log::TopicPartition& id,
     if (status) {
         return ErrorCode::none;
     }
-    if (status.error().code != Errc::not_found) {
+    // The tools repeat the request after replica_not_available.
+    if (status.error().code != Errc::not_found && status.error().code != Errc::busy) {
         return ErrorCode::kafka_storage_error;
     }
     return services.metadata.partition(id.topic, id.partition) == nullptr

@@ -150,6 +150,13 @@ bool ProduceQueue::find_partition(Request& request, ProducedBatch& batch) {
 }
 
 bool ProduceQueue::find_room(Request& request) {
+    // A log that had room may have been paused since, and would refuse the append.
+    for (std::size_t i = 0; i < request.with_room; ++i) {
+        ProducedBatch& batch = request.batches[i];
+        if (find_partition(request, batch) && batch.partition->log().is_paused()) {
+            request.with_room = i;
+        }
+    }
     for (; request.with_room < request.batches.size(); ++request.with_room) {
         ProducedBatch& batch = request.batches[request.with_room];
         if (!find_partition(request, batch) || !batch.partition->log().is_backlogged()) {

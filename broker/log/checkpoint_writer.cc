@@ -3,6 +3,7 @@
 #include <array>
 
 #include "broker/log/checkpoints.h"
+#include "lib/runtime/file_rights.h"
 
 namespace millrace::broker::log {
 
@@ -57,24 +58,44 @@ void CheckpointWriter::note_stored(std::string_view name, std::string text) {
 }
 
 std::string CheckpointWriter::text_of(std::string_view name) const {
-    OffsetCheckpoint offsets;
+    OffsetCheckpointText text;
     for (const PartitionLog* log : x_owner.logs()) {
         if (const auto offset = offset_in(name, *log)) {
-            offsets.insert_or_assign(offsets.end(), log->partition(), *offset);
+            text.add(log->partition(), *offset);
         }
     }
-    return encode_offset_checkpoint(offsets);
+    return text.finish();
 }
 
-Status CheckpointWriter::write_all() {
-    for (const std::string_view name : kCheckpointFiles) {
-        std::string text = text_of(name);
-        if (name == kSuspectFile && text == x_stored[name]) {
-            continue;  // most directories never have this file
-        }
-        TRY(x_runtime.files.replace_file(runtime::join_path(x_directory, name), as_bytes(text)));
-        x_stored[name] = std::move(text);
+Status CheckpointWriter::write_all(runtime::Volume* volume) {
+    runtime::FileSystem& files = x_runtime.files;
+    const auto path_of = [this](std::string_view name) {
+        return runtime::join_path(x_directory, name);
+    };
+    // Most directories never have the file of suspects.
+    if (std::string text = text_of(kSuspectFile); text != x_stored[kSuspectFile]) {
+        TRY(files.replace_file(path_of(kSuspectFile), as_bytes(text)));
+        x_stored[kSuspectFile] = std::move(text);
     }
+    const auto others = std::span(kCheckpointFiles).subspan(1);
+    std::map<std::string_view, std::string> texts;
+    for (const std::string_view name : others) {
+        const auto file = TRY(files.open(path_of(name) + ".tmp", runtime::OpenMode::truncate));
+        TRY(runtime::copy_rights(path_of(name), *file));
+        TRY(file->write_at(0, as_bytes(texts[name] = text_of(name))));
+        if (volume == nullptr) {
+            TRY(file->sync_data());
+        }
+    }
+    if (volume != nullptr) {
+        TRY(volume->sync());
+    }
+    for (const std::string_view name : others) {
+        x_stored.erase(name);
+        TRY(files.rename(path_of(name) + ".tmp", path_of(name)));
+    }
+    TRY(files.sync_directory(x_directory));
+    x_stored.merge(texts);
     return {};
 }
 

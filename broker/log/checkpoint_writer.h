@@ -12,6 +12,7 @@
 #include "broker/log/partition_log.h"
 #include "lib/runtime/life.h"
 #include "lib/runtime/runtime.h"
+#include "lib/runtime/volume.h"
 
 namespace millrace::broker::log {
 
@@ -28,8 +29,9 @@ class CheckpointWriter {
 
     // Notes the text that a file has on the disk. Names are the constants of checkpoints.h.
     void note_stored(std::string_view name, std::string text);
-    // Writes all files now. Blocks. Errors: io_error, disk_full, busy.
-    Status write_all();
+    // Writes all files now. Blocks. If a volume is given, one sync of it covers the new files and the
+    // logs, before any file gets its name. Errors: io_error, disk_full, busy.
+    Status write_all(runtime::Volume* volume = nullptr);
     void save(std::span<const std::string_view> names);
     // Saves all files at the end of this turn.
     void save_all_soon();

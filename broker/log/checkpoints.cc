@@ -65,12 +65,23 @@ Result<std::vector<std::vector<std::string>>> checkpoint_lines(std::string_view 
     return lines;
 }
 
+void OffsetCheckpointText::add(const TopicPartition& partition, std::int64_t offset) {
+    x_count += 1;
+    x_lines.append(partition.topic).append(1, ' ');
+    x_lines.append(std::to_string(partition.partition)).append(1, ' ');
+    x_lines.append(std::to_string(offset)).append(1, '\n');
+}
+
+std::string OffsetCheckpointText::finish() const {
+    return fmt::format("0\n{}\n", x_count) + x_lines;
+}
+
 std::string encode_offset_checkpoint(const OffsetCheckpoint& offsets) {
-    std::string text = fmt::format("0\n{}\n", offsets.size());
+    OffsetCheckpointText text;
     for (const auto& [partition, offset] : offsets) {
-        text += fmt::format("{} {} {}\n", partition.topic, partition.partition, offset);
+        text.add(partition, offset);
     }
-    return text;
+    return text.finish();
 }
 
 Result<OffsetCheckpoint> decode_offset_checkpoint(std::string_view text) {

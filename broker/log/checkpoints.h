@@ -36,6 +36,16 @@ Result<std::vector<std::vector<std::string>>> checkpoint_lines(std::string_view 
 std::optional<std::int64_t> parse_decimal(std::string_view text);
 
 // "0", count, "topic partition offset" a line. An empty text is an empty checkpoint.
+// Builds the text of such a file. A partition must be added only once.
+class OffsetCheckpointText {
+ public:
+    void add(const TopicPartition& partition, std::int64_t offset);
+    std::string finish() const;
+
+ private:
+    std::size_t x_count = 0;
+    std::string x_lines;
+};
 std::string encode_offset_checkpoint(const OffsetCheckpoint& offsets);
 Result<OffsetCheckpoint> decode_offset_checkpoint(std::string_view text);
 

@@ -43,7 +43,8 @@ struct Cleaner::State {
     CleanerConfig config;
     runtime::TimerId timer = runtime::TimerId::none;
     std::set<TopicPartition> running;
-    std::vector<runtime::DiskLane> free_lanes;
+    std::set<TopicPartition> loading;
+    std::map<std::string, std::vector<runtime::DiskLane>> free_lanes;  // by log directory
     std::map<TopicPartition, Failed> failed;
     Instant free_at{};  // when what was read and written so far is within the rate
     CleanerFigures figures;
@@ -51,6 +52,7 @@ struct Cleaner::State {
     void look();
     void forget_failures();
     std::optional<Candidate> dirtiest();
+    void load_times(PartitionLog& log);
     void compact(const Candidate& next);
     Duration pause_after(std::uint64_t bytes);
     void ended(const Candidate& done, runtime::DiskLane lane,
@@ -103,30 +105,39 @@ std::optional<Cleaner::State::Candidate> Cleaner::State::dirtiest() {
                 failed.contains(log->partition())) {
                 continue;
             }
-            const auto plan = log->compaction_plan();
-            if (!plan) {
-                if (plan.error().code != Errc::busy) {
-                    log->take_offline(plan.error());
-                }
-                continue;
+            const CompactionPlan plan = log->compaction_plan();
+            if (plan.lacks_times) {
+                load_times(*log);
             }
-            figures.dirty_ratio_max = std::max(figures.dirty_ratio_max, plan->dirty_ratio());
-            figures.overdue_ms_max = std::max(figures.overdue_ms_max, plan->overdue_ms);
-            if (plan->is_due(log->config()) &&
-                (!best || plan->dirty_ratio() > best->plan.dirty_ratio())) {
-                best = Candidate{directory, log->partition(), *plan};
+            figures.dirty_ratio_max = std::max(figures.dirty_ratio_max, plan.dirty_ratio());
+            figures.overdue_ms_max = std::max(figures.overdue_ms_max, plan.overdue_ms);
+            if (plan.is_due(log->config()) &&
+                (!best || plan.dirty_ratio() > best->plan.dirty_ratio())) {
+                best = Candidate{directory, log->partition(), plan};
             }
         }
     }
     return best;
 }
 
-void Cleaner::State::compact(const Candidate& next) {
-    if (free_lanes.empty()) {
-        free_lanes.push_back(runtime.disk.new_lane());
+// The next look uses them.
+void Cleaner::State::load_times(PartitionLog& log) {
+    if (loading.insert(log.partition()).second) {
+        log.prepare_compaction([weak = self, partition = log.partition()](const Status& /*done*/) {
+            if (const auto alive = weak.lock()) {
+                alive->loading.erase(partition);
+            }
+        });
     }
-    const runtime::DiskLane lane = free_lanes.back();
-    free_lanes.pop_back();
+}
+
+void Cleaner::State::compact(const Candidate& next) {
+    std::vector<runtime::DiskLane>& lanes = free_lanes[next.directory->path()];
+    if (lanes.empty()) {
+        lanes.push_back(runtime.disk.new_lane_in(next.directory->threads().background));
+    }
+    const runtime::DiskLane lane = lanes.back();
+    lanes.pop_back();
     running.insert(next.partition);
     const auto threads = static_cast<std::uint64_t>(config.threads);
     const auto buffer_bytes = static_cast<std::uint64_t>(std::max(config.buffer_bytes, 0));
@@ -161,7 +172,7 @@ Duration Cleaner::State::pause_after(std::uint64_t bytes) {
 void Cleaner::State::ended(const Candidate& done, runtime::DiskLane lane,
                            const Result<CompactionReport>& report) {
     running.erase(done.partition);
-    free_lanes.push_back(lane);
+    free_lanes[done.directory->path()].push_back(lane);
     if (report) {
         figures.last = *report;
         log_info("cleaner",
@@ -224,9 +235,8 @@ Cleaner::Uncleanable Cleaner::uncleanable(const std::string& directory_path) con
             if (directory->path() != directory_path || failure.directory != directory || !log) {
                 continue;
             }
-            const auto plan = log->compaction_plan();
             ++found.logs;
-            found.bytes += plan ? plan->dirty_bytes : 0;
+            found.bytes += log->compaction_plan().dirty_bytes;
         }
     }
     return found;

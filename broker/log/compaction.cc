@@ -33,27 +33,32 @@ LastBatches last_batches_of(const LogState& log) {
 
 }  // namespace
 
-Result<CompactionPlan> compaction_plan_of(LogState& log) {
+CompactionPlan compaction_plan_of(const LogState& log) {
     const LogConfig& config = log.config;
     const CompactionBounds bounds{
         .log_start = log.log_start,
         .stable_end = std::min(log.last_stable_offset(), replaceable_end(log)),
         .cleaned_to = log.cleaned_to,
         .now_millis = log.now_millis()};
+    const bool needs_times =
+        config.min_compaction_lag_ms > 0 || config.max_compaction_lag_ms != kNoLimit;
+    bool lacks_times = false;
     std::vector<SegmentFacts> facts;
     for (auto at = log.segments.begin(); at != log.segments.end(); ++at) {
+        const Segment& segment = *at->second;
         SegmentFacts fact = log.facts_of(at);
-        const bool is_dirty = fact.end_offset > log.cleaned_to.value_or(0);
-        if (is_dirty && config.min_compaction_lag_ms > 0) {
-            TRY(at->second->ensure_indexes(config.index_interval_bytes));
-            fact.largest_timestamp = at->second->largest_timestamp().timestamp;
-        }
-        if (is_dirty && config.max_compaction_lag_ms != kNoLimit) {
-            fact.first_timestamp = TRY(at->second->first_timestamp());
+        if (needs_times && fact.end_offset > log.cleaned_to.value_or(0)) {
+            // A segment whose age is not known counts as new.
+            fact.largest_timestamp =
+                segment.has_indexes() ? segment.largest_timestamp().timestamp : bounds.now_millis;
+            fact.first_timestamp = segment.known_first_timestamp();
+            lacks_times |= !segment.has_indexes() || !segment.is_end_loaded();
         }
         facts.push_back(fact);
     }
-    return plan_compaction(facts, config, bounds);
+    CompactionPlan plan = plan_compaction(facts, config, bounds);
+    plan.lacks_times = lacks_times;
+    return plan;
 }
 
 Compaction::Compaction(LogState& log, const CompactionPlan& plan, CompactionJob job)
@@ -71,7 +76,14 @@ Compaction::Compaction(LogState& log, const CompactionPlan& plan, CompactionJob 
       x_secret({x_loop.random().next(), x_loop.random().next()}),
       x_keys_end(plan.first_dirty),
       x_output_queue(std::make_shared<FileQueue>(log.context.writer.open_files(), log.directory)),
-      x_log_queue(log.queue) {}
+      x_log_queue(log.queue) {
+    for (const auto& [base_offset, segment] : log.segments) {
+        // A transaction may end behind what is compacted.
+        if (segment->txn_index().count() > 0) {
+            x_txn_indexes.push_back(segment->txn_index());
+        }
+    }
+}
 
 void Compaction::start() {
     run(&Compaction::prepare, &Compaction::collect);
@@ -130,8 +142,15 @@ void Compaction::go_on(Next next) {
         // Whatever else went wrong: files were cut that were being read.
         status = fail(Errc::conflict, "the log was cut meanwhile");
     }
-    if (is_current(*log)) {
-        status = check_source(status);
+    if (is_current(*log) && !status && x_cursor && x_cursor->fault()) {
+        status = fail(x_sources[x_at].segment->note_damage(*x_cursor->fault()));
+    }
+    if (status && !x_cursor && x_source_end) {
+        const std::int64_t reached = *std::exchange(x_source_end, std::nullopt);
+        if (reached != x_sources[x_at].facts.end_offset) {
+            check_source_end(*log, reached, next);
+            return;
+        }
     }
     if (status) {
         status = ((*this).*next)(*log);
@@ -150,13 +169,25 @@ void Compaction::end(const Result<CompactionReport>& report) {
     }
     const bool has_failed = !report && report.error().code != Errc::conflict &&
                             (x_replacement || report.error().code == Errc::io_error);
+    const auto log = x_log.lock();
+    if (log && has_failed) {
+        (void)fail_log(*log, report.error());
+    }
+    if (!log || log->failure || log->is_closed || is_ready_for_retention(*log)) {
+        release(report, {});
+        return;
+    }
+    prepare_retention(*log, [self = shared_from_this(), report](const auto& missing) {
+        self->release(report, missing.value_or(MissingSegments{}));
+    });
+}
+
+// Retention has its turn here, because the next compaction of the log may begin at once.
+void Compaction::release(const Result<CompactionReport>& report, const MissingSegments& missing) {
     if (const auto log = x_log.lock()) {
         log->is_compacting = false;
-        if (has_failed) {
-            (void)fail_log(*log, report.error());
-        }
         if (!log->failure && !log->is_closed) {
-            if (const auto dropped = retain(*log); !dropped && dropped.error().code != Errc::busy) {
+            if (const auto dropped = retain(*log, missing); !dropped) {
                 (void)fail_log(*log, dropped.error());
             }
         }
@@ -178,6 +209,9 @@ Status Compaction::prepare() {
     }
     // An earlier .swap file that has its name by now must have it after a crash, too: beside a new .cleaned one it counts as undone.
     TRY(x_files.sync_directory(x_directory));
+    for (const TxnIndex& index : std::exchange(x_txn_indexes, {})) {
+        std::ranges::move(TRY(index.all()), std::back_inserter(x_aborted));
+    }
     x_keys.emplace(KeyOffsets::Room{.keys_max = static_cast<std::uint64_t>(
                                         std::max<std::int64_t>(x_plan.end - x_plan.first_dirty, 0)),
                                     .memory_bytes = x_job.key_memory_bytes,
@@ -188,10 +222,6 @@ Status Compaction::prepare() {
 
 Status Compaction::collect(LogState& log) {
     for (auto at = log.segments.begin(); at != log.segments.end(); ++at) {
-        // A transaction may end behind what is compacted.
-        for (const AbortedEntry& entry : TRY(at->second->txn_index().all())) {
-            x_aborted.push_back(entry);
-        }
         if (at->first < x_plan.end) {
             x_sources.push_back({log.facts_of(at), at->second});
         }
@@ -212,30 +242,28 @@ Status Compaction::open_source() {
     if (const auto& damage = source.segment->damage()) {
         return fail(source.segment->note_damage(*damage));
     }
-    x_cursor.emplace(TRY(source.segment->file()), 0, source.facts.size, x_job.piece_bytes);
+    x_cursor.emplace(source.segment->log_file(), 0, source.facts.size, x_job.piece_bytes);
     x_cursor->expect_offsets(source.facts.base_offset, source.facts.end_offset);
     x_cursor->verify_checksums();
     x_source_end = source.facts.base_offset;
     return {};
 }
 
-// Records the damage that a piece has met. A source that ends before the next one begins was
-// either compacted or cut short, and the segment can tell which.
-Status Compaction::check_source(const Status& status) {
-    if (!status && x_cursor && x_cursor->fault()) {
-        return fail(x_sources[x_at].segment->note_damage(*x_cursor->fault()));
-    }
-    if (!status || x_cursor || !x_source_end) {
-        return status;
-    }
-    const std::int64_t reached = *std::exchange(x_source_end, std::nullopt);
-    const auto& [facts, segment] = x_sources[x_at];
-    if (reached == facts.end_offset) {
-        return {};
-    }
-    TRY(segment->ensure_indexes(x_config.index_interval_bytes));
-    const BatchSearch rest = TRY(segment->search(reached, facts.end_offset));
-    return rest.fault ? fail(segment->note_damage(*rest.fault)) : Status();
+// A source that ends before the next one begins was either compacted or cut short, and the segment
+// can tell which.
+void Compaction::check_source_end(LogState& log, std::int64_t reached, Next next) {
+    const std::int64_t base_offset = x_sources[x_at].facts.base_offset;
+    const auto search = [reached](LogState& view) -> Status {
+        Segment& segment = view.active();
+        TRY(segment.ensure_indexes(view.config.index_interval_bytes));
+        const BatchSearch rest = TRY(segment.search(reached, view.log_end));
+        return rest.fault ? fail(segment.note_damage(*rest.fault)) : Status();
+    };
+    look_up(log, {.first_offset = base_offset, .last_offset = base_offset}, search,
+            [self = shared_from_this(), next](const Status& status) {
+                self->x_status = status;
+                self->go_on(next);
+            });
 }
 
 Status Compaction::map_on(LogState& log) {
@@ -441,8 +469,8 @@ Status Compaction::offer(LogState& log) {
     SegmentFiles files = x_output->sealed_files();
     files.modified_millis = x_sources[x_group_end - 1].facts.modified_millis;
     x_replacement =
-        Segment::adopt(*log.queue, x_output->base_offset(), files, std::string(kSwapSuffix));
-    TRY(x_output->change_suffix(std::string(kSwapSuffix)));
+        Segment::adopt(*log.queue, x_output->base_offset(), files, std::string(kCleanedSuffix));
+    TRY(x_replacement->change_suffix(std::string(kSwapSuffix)));
     x_output.reset();
     log.replacement = x_replacement;
     run(&Compaction::sync_folder, &Compaction::replace);

@@ -18,8 +18,7 @@
 
 namespace millrace::broker::log {
 
-// Errors: io_error.
-Result<CompactionPlan> compaction_plan_of(LogState& log);
+CompactionPlan compaction_plan_of(const LogState& log);
 
 class Compaction : public std::enable_shared_from_this<Compaction> {
  public:
@@ -42,10 +41,11 @@ class Compaction : public std::enable_shared_from_this<Compaction> {
     void run_paced(Work work, Next next);
     void go_on(Next next);
     void end(const Result<CompactionReport>& report);
+    void release(const Result<CompactionReport>& report, const MissingSegments& missing);
     bool is_current(const LogState& log) const;
     Status collect(LogState& log);
     Status open_source();
-    Status check_source(const Status& status);
+    void check_source_end(LogState& log, std::int64_t reached, Next next);
     Status map_on(LogState& log);
     Status begin_copying(LogState& log);
     Status begin_group(LogState& log);
@@ -83,6 +83,7 @@ class Compaction : public std::enable_shared_from_this<Compaction> {
     const HashKey x_secret;
 
     std::vector<Source> x_sources;
+    std::vector<TxnIndex> x_txn_indexes;  // until x_aborted is read from them
     std::vector<AbortedEntry> x_aborted;
     std::size_t x_at = 0;                      // the source that is read
     std::optional<BatchCursor> x_cursor;       // none: at its end

@@ -24,6 +24,7 @@ struct CompactionPlan {
     std::uint64_t clean_bytes = 0;
     std::uint64_t dirty_bytes = 0;
     std::int64_t overdue_ms = 0;  // how long max.compaction.lag.ms is exceeded
+    bool lacks_times = false;     // of segments that are not loaded, so more may be due
 
     double dirty_ratio() const;
     bool is_due(const LogConfig& config) const;

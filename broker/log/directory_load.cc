@@ -46,6 +46,11 @@ struct LogDirectory::State::Folder {
     std::unique_ptr<PartitionLog> log = nullptr;
 };
 
+std::size_t LogDirectory::State::thread_count() const {
+    constexpr std::int32_t kRecoveryThreadsMax = 64;
+    return static_cast<std::size_t>(std::clamp(options.recovery_threads, 1, kRecoveryThreadsMax));
+}
+
 Status LogDirectory::State::read_meta() {
     const auto bytes = runtime.files.read_file(path_of(kMetaPropertiesFile), kMetaBytesMax);
     if (!bytes) {
@@ -157,10 +162,7 @@ Status LogDirectory::State::open_logs(std::vector<Folder>& folders) {
         }
     };
     tell_progress(0);
-    constexpr std::int32_t kRecoveryThreadsMax = 64;
-    const auto loaders =
-        static_cast<std::size_t>(std::clamp(options.recovery_threads, 1, kRecoveryThreadsMax));
-    TRY(runtime::parallel_for(folders.size(), loaders, open_one, tell_progress));
+    TRY(runtime::parallel_for(folders.size(), thread_count(), open_one, tell_progress));
     for (Folder& folder : folders) {
         if (folder.hints.clean && folder.log->log_end_offset() < folder.hints.recovery_point) {
             log_warning("log", "{} ends at offset {}, but it ended at {} when it was closed",

@@ -6,15 +6,18 @@
 #include "broker/journal/journal.h"
 #include "broker/log/checkpoint_writer.h"
 #include "broker/log/file_writer.h"
+#include "broker/log/folder_changes.h"
 #include "broker/log/log_directory.h"
 #include "broker/log/read_queue.h"
+#include "broker/log/retention_checks.h"
 #include "broker/log/sync_queue.h"
 
 namespace millrace::broker::log {
 
 struct LogDirectory::State {
     using Logs = std::map<TopicPartition, std::unique_ptr<PartitionLog>>;
-    struct Folder;  // of a log, found at the start
+    struct Folder;       // of a log, found at the start
+    struct Replacement;  // of a log by its future log
 
     State(runtime::Runtime& on, LogDirectoryOptions with);
 
@@ -34,10 +37,12 @@ struct LogDirectory::State {
     runtime::DiskLane removal_lane{};
     Logs logs;
     Logs futures;
-    std::vector<std::string> folders_to_remove;           // …-delete, found at the start
-    std::map<TopicPartition, std::string> stray_reasons;  // of logs that are to be set aside
-    std::set<TopicPartition> retention_waits;             // for the end of a compaction
-    std::uint64_t size_at_checkpoint = UINT64_MAX;        // bytes of all logs; the least since then
+    std::vector<std::string> folders_to_remove;  // …-delete, found at the start
+    FolderChanges changes;
+    std::set<TopicPartition> uncreated;             // logs whose creation has not been completed
+    std::multiset<TopicPartition> leaving_futures;  // their removal is not durable yet
+    RetentionChecks retention;
+    std::uint64_t size_at_checkpoint = UINT64_MAX;  // bytes of all logs; the least since then
     bool clean = false;
     bool offline = false;
     bool closed = false;  // or about to be: no more work is begun
@@ -48,6 +53,7 @@ struct LogDirectory::State {
     std::string deleted_path_of(const TopicPartition& partition);
     std::vector<PartitionLog*> logs_and_futures() const;
     LogContext log_context();
+    std::size_t thread_count() const;  // that load or close the logs
 
     Status load();
     Status read_meta();
@@ -60,16 +66,16 @@ struct LogDirectory::State {
     void save_suspect(const TopicPartition& partition);
     void find_suspects(const OffsetCheckpoint& watermarks);
 
-    Status create(Logs& into, const TopicPartition& partition, const std::string& name,
-                  std::optional<kafka::Uuid> topic_id);
-    static Status rename_now(PartitionLog& log, const std::string& folder);
-    Status remove(Logs& from, const TopicPartition& partition);
-    Status set_aside(const TopicPartition& partition, std::string_view reason);
-    Status sync_entries() { return offline_on_error(runtime.files.sync_directory(options.path)); }
-    // Like sync_entries, but if no file descriptor is free it fails with Errc::busy, keeps the
-    // directory online, and tries again later. `owes_sync` is set until a sync has succeeded.
-    Status sync_entries_or_retry();
-    bool owes_sync = false;
+    // These two queue their changes to the files.
+    Result<PartitionLog*> create(Logs& into, const TopicPartition& partition,
+                                 const std::string& name, std::optional<kafka::Uuid> topic_id);
+    Status remove(Logs& from, const TopicPartition& partition,
+                  std::optional<std::string> stray_reason = std::nullopt);
+    // Calls then when the log's queued changes have been made, or have taken the directory offline.
+    // Until then they count in `changes`.
+    void track(PartitionLog& log, std::function<void(State&, const Status&)> then);
+    void rename_durably(PartitionLog& log, const std::string& folder,
+                        std::function<void(State&, const Status&)> then);
     Status check_online() const;
     Status offline_on_error(Status status);
     void go_offline(const Error& error);
@@ -77,10 +83,8 @@ struct LogDirectory::State {
     void every(std::int64_t delay_ms, std::int64_t interval_ms, std::function<void(State&)> work);
     // Runs work after the delay, unless the directory is closed or offline by then.
     void later(Duration delay, std::function<void(State&)> work);
-    void retain(const TopicPartition& from);
-    bool retain_some(PartitionLog& log);
-    void retain_after_compactions();
     void save_recovery_points_when_grown();
+    void close_when_written(std::function<void(const Status&)> then);
     Status close();
 };
 

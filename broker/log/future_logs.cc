@@ -27,84 +27,120 @@ Status LogDirectory::create_future(const PartitionLog& current) {
     CHECK(!state.logs.contains(partition) && !state.futures.contains(partition));
     const std::string name =
         future_folder_name(partition, kafka::Uuid::make(state.runtime.loop.random()));
-    const Status created = state.create(state.futures, partition, name, current.topic_id());
-    if (!created && created.error().code == Errc::busy) {
-        state.remove_folder_later(state.path_of(name), 0);
-        return created;
-    }
-    TRY(state.offline_on_error(created));
     // With its folder on the disk the move is found again after a crash.
-    find_future(partition)->sync_soon();
+    TRY(state.create(state.futures, partition, name, current.topic_id()))->sync_soon();
     return {};
 }
 
 Status LogDirectory::remove_future(const TopicPartition& partition) {
     State& state = *x_state;
-    if (!state.futures.contains(partition)) {
-        return state.owes_sync && online() ? state.sync_entries_or_retry() : Status{};
+    if (!state.futures.contains(partition) && !state.leaving_futures.contains(partition)) {
+        return {};
     }
     TRY(state.check_online());
-    TRY(state.remove(state.futures, partition));
-    // A future log that outlived its current log in a crash would be promoted.
-    return state.sync_entries_or_retry();
-}
-
-Status LogDirectory::State::sync_entries_or_retry() {
-    const Status synced = runtime.files.sync_directory(options.path);
-    const bool is_retrying = owes_sync;
-    owes_sync = !synced && synced.error().code == Errc::busy;
-    if (owes_sync) {
-        if (!is_retrying) {
-            later(100ms, [](State& state) {
-                state.owes_sync = false;
-                // An error other than a shortage takes the directory offline.
-                (void)state.sync_entries_or_retry();
-            });
-        }
-        return synced;
+    if (state.futures.contains(partition)) {
+        TRY(state.remove(state.futures, partition));
     }
-    return offline_on_error(synced);
+    return fail(Errc::busy, fmt::format("its copy in {} is being deleted", path()));
 }
 
-Status LogDirectory::promote_future(const TopicPartition& partition) {
+// The log's queue puts its appends behind the rename.
+void LogDirectory::promote_future(const TopicPartition& partition) {
     State& state = *x_state;
-    TRY(state.offline_on_error(
-        State::rename_now(*state.futures.at(partition), state.path_of(partition.to_string()))));
-    TRY(state.sync_entries());
+    PartitionLog& log = *state.futures.at(partition);
+    state.rename_durably(log, state.path_of(partition.to_string()), [](State&, const Status&) {});
     state.logs.insert(state.futures.extract(partition));
-    return {};
 }
 
-// The old folder loses its name before the new one gets it. A crash in between leaves a complete future log alone, which the next start
-// promotes; in Kafka's order it leaves two current logs.
-Status LogDirectory::replace_with_future(const TopicPartition& partition, LogDirectory& source) {
-    State& state = *x_state;
-    State& old = *source.x_state;
-    PartitionLog& current = *old.logs.at(partition);
-    // The renames below cannot stop half-way, so they begin only when there are descriptors.
-    Status ready = current.drain();
-    TRY(!ready && ready.error().code == Errc::busy ? ready : old.offline_on_error(ready));
-    ready = state.runtime.files.sync_directory(state.options.path);
-    ready = ready ? state.futures.at(partition)->complete_copy_of(current) : ready;
-    TRY(!ready && ready.error().code == Errc::busy ? ready : state.offline_on_error(ready));
-    const std::string folder = current.directory();
-    const std::string gone = old.deleted_path_of(partition);
-    TRY(old.offline_on_error(State::rename_now(current, gone)));
-    TRY(old.sync_entries());
-    if (const Status promoted = promote_future(partition); !promoted) {
-        // The old log serves on. If the new name has reached the failed disk, check_distinct refuses the next start with it.
-        TRY(old.offline_on_error(State::rename_now(current, folder)));
-        TRY(old.sync_entries());
-        return promoted;
+void LogDirectory::State::rename_durably(PartitionLog& log, const std::string& folder,
+                                         std::function<void(State&, const Status&)> then) {
+    // Both calls only queue, and a failure of the queue reaches the callback.
+    (void)log.rename_folder(folder);
+    (void)log.sync_folder_name();
+    track(log, std::move(then));
+}
+
+// The old folder loses its name before the new one gets it. A crash in between leaves a complete
+// future log alone, which the next start promotes; in Kafka's order it leaves two current logs.
+struct LogDirectory::State::Replacement : std::enable_shared_from_this<Replacement> {
+    TopicPartition partition;
+    std::weak_ptr<State> source;
+    std::weak_ptr<State> destination;
+    // They keep both directories from closing.
+    FolderChanges::Ticket source_ticket;
+    FolderChanges::Ticket destination_ticket;
+    std::function<void(const Status&)> then;
+
+    using Step = void (Replacement::*)(State& old, State& state, const Status&);
+
+    void rename(State& in, PartitionLog& log, const std::string& folder, Step next) {
+        in.rename_durably(log, folder,
+                          [self = shared_from_this(), next](State&, const Status& done) {
+                              const auto old = self->source.lock();
+                              const auto state = self->destination.lock();
+                              if (old && state) {
+                                  ((*self).*next)(*old, *state, done);
+                              }
+                          });
     }
-    current.swap_files(*state.logs.at(partition));
-    std::swap(old.logs.at(partition), state.logs.at(partition));
-    old.logs.at(partition)->discard();
-    old.logs.erase(partition);
-    old.remove_folder_later(gone, current.config().file_delete_delay_ms);
-    old.checkpoints.save_all_soon();
-    state.checkpoints.save_all_soon();
-    return {};
+
+    void promote(State& old, State& state, const Status& renamed) {
+        if (!renamed) {
+            end(old, state, renamed);
+        } else if (const Status online = state.check_online(); !online) {
+            swap_logs(old, state, online);
+        } else {
+            rename(state, *state.futures.at(partition), state.path_of(partition.to_string()),
+                   &Replacement::swap_logs);
+        }
+    }
+
+    void swap_logs(State& old, State& state, const Status& promoted) {
+        PartitionLog& current = *old.logs.at(partition);
+        if (!promoted) {
+            // The old log serves on. If the new name has reached the failed disk, check_distinct
+            // refuses the next start with it.
+            rename(old, current, old.path_of(partition.to_string()), &Replacement::give_up);
+            return;
+        }
+        const std::string gone = current.directory();
+        const std::unique_ptr<PartitionLog> copy =
+            std::move(state.futures.extract(partition).mapped());
+        // The offsets and epochs may have moved meanwhile. The topic ids were compared before.
+        (void)copy->complete_copy_of(current);
+        copy->set_config(current.config());
+        current.swap_files(*copy);
+        copy->discard();
+        state.logs.insert(old.logs.extract(partition));
+        old.remove_folder_later(gone, current.config().file_delete_delay_ms);
+        old.checkpoints.save_all_soon();
+        state.checkpoints.save_all_soon();
+        end(old, state, {});
+    }
+
+    void give_up(State& old, State& state, const Status& /*renamed*/) {
+        end(old, state, state.check_online());
+    }
+
+    void end(State& old, State& state, const Status& status) {
+        then(status);
+        old.changes.end(source_ticket);
+        state.changes.end(destination_ticket);
+    }
+};
+
+void LogDirectory::replace_with_future(const TopicPartition& partition, LogDirectory& source,
+                                       std::function<void(const Status&)> then) {
+    State& old = *source.x_state;
+    const auto replacement = std::make_shared<State::Replacement>();
+    replacement->partition = partition;
+    replacement->source = old.self;
+    replacement->destination = x_state;
+    replacement->source_ticket = old.changes.begin(partition);
+    replacement->destination_ticket = x_state->changes.begin(partition);
+    replacement->then = std::move(then);
+    replacement->rename(old, *old.logs.at(partition), old.deleted_path_of(partition),
+                        &State::Replacement::promote);
 }
 
 }  // namespace millrace::broker::log

@@ -137,7 +137,13 @@ Status IndexFile::truncate(std::size_t count) {
     }
     x_tail.clear();
     x_stored = count;
-    return x_file->truncate(x_stored * x_entry_bytes);
+    return x_is_detached ? Status{} : x_file->truncate(x_stored * x_entry_bytes);
+}
+
+Status IndexFile::take_cut(const IndexFile& cut) {
+    TRY(truncate(cut.count()));
+    x_last = cut.x_last;
+    return {};
 }
 
 Status IndexFile::write_tail() {

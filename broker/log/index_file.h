@@ -40,6 +40,8 @@ class IndexFile {
     Status take_entries(const IndexFile& rebuilt);
     // Keeps the first `count` entries.
     Status truncate(std::size_t count);
+    // Keeps as many entries as a detached copy that was truncated, and learns the last one from it.
+    Status take_cut(const IndexFile& cut);
     // Writes what is in memory; the file then has exactly count() entries. Errors: io_error, disk_full.
     Status write_tail();
 

@@ -185,6 +185,13 @@ Status load_segments(LogState& state, const LoadHints& hints, const FolderConten
 
 }  // namespace
 
+Status create_log(LogState& state) {
+    state.unsynced_since = state.context.loop.now();
+    state.flushing.parent_dirty = true;
+    TRY(start_segment(state, 0));
+    return save_epochs_now(state);
+}
+
 Status load_log(LogState& state, const LoadHints& hints) {
     state.segment_jitter_seed = hints.jitter_seed;
     state.unsynced_since = state.context.loop.now();

@@ -3,25 +3,44 @@
 #include <fmt/format.h>
 
 #include "broker/log/batch_header.h"
+#include "broker/log/cut.h"
+#include "broker/log/stretch_check.h"
+#include "lib/base/check.h"
 
 namespace millrace::broker::log {
 
 namespace {
 
-Result<Bytes> batch_at(PartitionLog& log, std::int64_t offset) {
-    const ReadResult piece = TRY(log.read({offset, log.log_end_offset(), 1, true}));
-    return piece.size == 0 ? Result<Bytes>(Bytes()) : bytes_of(piece);
+Status read_into(PartitionLog& view, std::int64_t offset, std::uint32_t max_bytes,
+                 CopiedPiece& into) {
+    into.log_end = view.log_end_offset();
+    if (offset < view.log_start_offset() || offset > into.log_end) {
+        return fail(Errc::conflict, "the records were deleted meanwhile");
+    }
+    const ReadResult piece = TRY(read_verified(view, {.offset = offset,
+                                                      .upper_bound = into.log_end,
+                                                      .max_bytes = max_bytes,
+                                                      .whole_batch_min = true,
+                                                      .always_check = true}));
+    into.batches.resize(piece.size);
+    if (piece.size > 0 && TRY(piece.file->read_at(piece.position, into.batches)) != piece.size) {
+        return fail(Errc::io_error,
+                    fmt::format("the segment at offset {} ends early", piece.segment_base_offset));
+    }
+    return {};
 }
 
 }  // namespace
 
-Result<Bytes> bytes_of(const ReadResult& piece) {
-    Bytes bytes(piece.size);
-    if (TRY(piece.file->read_at(piece.position, bytes)) != bytes.size()) {
-        return fail(Errc::io_error,
-                    fmt::format("the segment at offset {} ends early", piece.segment_base_offset));
-    }
-    return bytes;
+void read_piece(PartitionLog& log, std::int64_t offset, std::uint32_t max_bytes,
+                std::function<void(Result<CopiedPiece>)> then) {
+    const auto piece = std::make_shared<CopiedPiece>();
+    log.look_up(
+        {.first_offset = offset},
+        [=](PartitionLog& view) { return read_into(view, offset, max_bytes, *piece); },
+        [piece, then = std::move(then)](const Status& status) {
+            then(status ? Result<CopiedPiece>(std::move(*piece)) : fail(status.error()));
+        });
 }
 
 Status clear_copy(const PartitionLog& current, PartitionLog& copy) {
@@ -32,16 +51,9 @@ Status clear_copy(const PartitionLog& current, PartitionLog& copy) {
     return copy.truncate_fully_and_start_at(current.log_start_offset());
 }
 
-Status truncate_copy(PartitionLog& current, PartitionLog& copy) {
+std::int64_t common_end(const PartitionLog& current, const PartitionLog& copy) {
     const std::int64_t epoch_end = current.end_of_epoch(copy.latest_epoch()).end_offset;
-    TRY(copy.truncate_to(epoch_end < 0 ? current.log_end_offset() : epoch_end));
-    const std::int64_t last = copy.log_end_offset() - 1;
-    if (last < current.log_start_offset() || copy.log_start_offset() > current.log_start_offset()) {
-        return clear_copy(current, copy);
-    }
-    const Bytes copied = TRY(batch_at(copy, last));
-    const Bytes original = TRY(batch_at(current, last));
-    return !copied.empty() && copied == original ? Status{} : clear_copy(current, copy);
+    return epoch_end < 0 ? current.log_end_offset() : epoch_end;
 }
 
 Status follow_bounds(const PartitionLog& current, PartitionLog& copy) {
@@ -65,6 +77,35 @@ Status append_to_copy(PartitionLog& copy, BytesView batches) {
                                                  result.ok() ? "no whole batch" : result.message));
     }
     return {};
+}
+
+Status PartitionLog::complete_copy_of(const PartitionLog& original) {
+    LogState& state = *x_state;
+    const LogState& from = *original.x_state;
+    CHECK(state.log_end == from.log_end);
+    if (from.topic_id) {
+        TRY(set_topic_id(*from.topic_id));
+    }
+    state.log_start = from.log_start;
+    state.high_watermark = from.high_watermark;
+    state.cleaned_to = from.cleaned_to;
+    state.is_suspect = from.is_suspect;
+    // The records tell nothing of an epoch without appends, or of a producer whose batches are deleted.
+    state.producers = from.producers;
+    if (state.epochs.entries() != from.epochs.entries()) {
+        state.epochs = from.epochs;
+        save_epochs(state);
+    }
+    return {};
+}
+
+void PartitionLog::swap_files(PartitionLog& copy) {
+    set_paused(false);
+    CutOrder::pass_on(*x_state, *copy.x_state);
+    std::swap(x_state, copy.x_state);
+    std::swap(x_state->on_progress, copy.x_state->on_progress);
+    std::swap(x_state->has_followers, copy.x_state->has_followers);
+    want_write(*x_state);  // requests may wait for a sync of the old files
 }
 
 }  // namespace millrace::broker::log

@@ -1,16 +1,26 @@
-// The steps that keep a future log a copy of the beginning of the current log. Errors: those of the disk; malformed for damaged batches.
+// The steps that keep a future log a copy of the beginning of the current log. None of them waits
+// for a disk. Errors: those of the disk; malformed for damaged batches; busy and conflict, after
+// which the step may be repeated.
 #pragma once
+
+#include <functional>
 
 #include "broker/log/partition_log.h"
 
 namespace millrace::broker::log {
 
-// Reads a stretch that is not empty. Blocks; may run on any thread.
-Result<Bytes> bytes_of(const ReadResult& piece);
+struct CopiedPiece {
+    Bytes batches;             // verified; empty if there are no records from the offset on
+    std::int64_t log_end = 0;  // when they were read
+};
+
+// Reads at least one batch on a thread, and calls then in a later turn.
+void read_piece(PartitionLog& log, std::int64_t offset, std::uint32_t max_bytes,
+                std::function<void(Result<CopiedPiece>)> then);
 // Empties the copy; it goes on at the start of the current log.
 Status clear_copy(const PartitionLog& current, PartitionLog& copy);
-// Removes what the current log does not have: by leader epoch, and everything if the last batches differ even then.
-Status truncate_copy(PartitionLog& current, PartitionLog& copy);
+// The offset from which on the copy differs from the current log, as far as leader epochs tell.
+std::int64_t common_end(const PartitionLog& current, const PartitionLog& copy);
 // Takes over the log start offset and the high watermark.
 Status follow_bounds(const PartitionLog& current, PartitionLog& copy);
 // Appends whole batches that were read from the copy's log end on.

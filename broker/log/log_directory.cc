@@ -5,17 +5,28 @@
 #include "broker/log/directory_state.h"
 #include "broker/log/file_names.h"
 #include "lib/base/check.h"
-#include "lib/base/limited_log.h"
 #include "lib/base/log.h"
 #include "lib/kafka/topic_name.h"
+#include "lib/runtime/count_down.h"
+#include "lib/runtime/parallel_for.h"
 
 namespace millrace::broker::log {
 
 namespace {
 
 constexpr std::int64_t kFlushCheckMs = 1000;
-// Retention opens up to kRetentionLooksAhead indexes of a partition: so many partitions are enough for one turn of the loop.
-constexpr std::size_t kRetainedPerTurn = 8;
+
+// A directory of that name that was not loaded has been put here since the start. Its records are
+// kept under the stray name. Returns whether that has happened.
+Result<bool> make_log_folder(runtime::FileSystem& files, const std::string& folder,
+                             const std::string& stray) {
+    const bool is_taken = files.exists(folder) && !TRY(files.list(folder)).empty();
+    if (is_taken) {
+        TRY(files.rename(folder, stray));
+    }
+    TRY(files.make_directories(folder));
+    return is_taken;
+}
 
 }  // namespace
 
@@ -27,7 +38,8 @@ LogDirectory::State::State(runtime::Runtime& on, LogDirectoryOptions with)
       checkpoints(on, on.disk.new_lane_in(threads.background), options.path,
                   {.logs = [this] { return logs_and_futures(); },
                    .is_working = [this] { return !closed && !offline; },
-                   .on_failure = [this](const Error& error) { go_offline(error); }}) {}
+                   .on_failure = [this](const Error& error) { go_offline(error); }}),
+      retention(on.loop, options, logs, [this] { return !closed && !offline; }) {}
 
 std::string LogDirectory::State::deleted_path_of(const TopicPartition& partition) {
     return path_of(deleted_folder_name(partition, kafka::Uuid::make(runtime.loop.random())));
@@ -100,59 +112,92 @@ Status LogDirectory::State::offline_on_error(Status status) {
     return status;
 }
 
-Status LogDirectory::State::create(Logs& into, const TopicPartition& partition,
-                                   const std::string& name, std::optional<kafka::Uuid> topic_id) {
-    const std::string folder = path_of(name);
-    auto log =
-        PartitionLog::open(log_context(), partition, folder, options.config_of(partition.topic),
-                           {.jitter_seed = runtime.loop.random().next()});
-    if (log && topic_id) {
-        if (const Status named = (*log)->set_topic_id(*topic_id); !named) {
-            log = fail(named.error());
+void LogDirectory::State::track(PartitionLog& log,
+                                std::function<void(State&, const Status&)> then) {
+    log.after_queued([weak = self, ticket = changes.begin(log.partition()),
+                      then = std::move(then)](const Status& status) {
+        if (const auto alive = weak.lock()) {
+            then(*alive, alive->offline_on_error(status));
+            alive->changes.end(ticket);
         }
+    });
+}
+
+Result<PartitionLog*> LogDirectory::State::create(Logs& into, const TopicPartition& partition,
+                                                  const std::string& name,
+                                                  std::optional<kafka::Uuid> topic_id) {
+    const std::string folder = path_of(name);
+    const std::string stray =
+        path_of(stray_folder_name(partition, kafka::Uuid::make(runtime.loop.random())));
+    const auto was_taken = std::make_shared<bool>(false);
+    const auto make_folder = [&](FileQueue& queue) {
+        if (changes.contains(partition)) {  // an earlier log may still have the name
+            changes.after(partition,
+                          [this, release = queue.hold()]() mutable { release(check_online()); });
+        }
+        return queue.run([folder, stray, was_taken](runtime::FileSystem& files) -> Status {
+            *was_taken = TRY(make_log_folder(files, folder, stray));
+            return {};
+        });
+    };
+    auto log = TRY(PartitionLog::create(log_context(), partition, folder,
+                                        options.config_of(partition.topic), make_folder));
+    if (topic_id) {
+        TRY(log->set_topic_id(*topic_id));
     }
-    if (!log) {
-        return fail(log.error());
-    }
-    into[partition] = std::move(*log);
+    track(*log, [partition, folder, stray, was_taken](State& at, const Status& status) {
+        if (!status) {
+            return;
+        }
+        at.uncreated.erase(partition);
+        if (*was_taken) {
+            log_warning("log",
+                        "{} was put there while the broker ran, and is set aside as {}; copy logs "
+                        "only into a broker that is stopped",
+                        folder, stray);
+            at.space.add_stray(stray);
+        }
+    });
     checkpoints.log_created(partition);
-    return {};
+    return (into[partition] = std::move(log)).get();
 }
 
-Status LogDirectory::State::rename_now(PartitionLog& log, const std::string& folder) {
-    TRY(log.rename_folder(folder));
-    return log.drain();
-}
-
-Status LogDirectory::State::remove(Logs& from, const TopicPartition& partition) {
+Status LogDirectory::State::remove(Logs& from, const TopicPartition& partition,
+                                   std::optional<std::string> stray_reason) {
     const auto entry = from.extract(partition);
     if (entry.empty()) {
         return fail(Errc::not_found, partition.to_string() + " is not here");
     }
     PartitionLog& log = *entry.mapped();
+    const kafka::Uuid id = kafka::Uuid::make(runtime.loop.random());
+    const std::string path = path_of(stray_reason ? stray_folder_name(entry.key(), id)
+                                                  : deleted_folder_name(entry.key(), id));
     log.discard();
-    TRY(offline_on_error(rename_now(log, deleted_path_of(partition))));
-    remove_folder_later(log.directory(), log.config().file_delete_delay_ms);
+    TRY(log.rename_folder(path));
     checkpoints.log_removed(entry.key(), logs.size());
-    return {};
-}
-
-Status LogDirectory::State::set_aside(const TopicPartition& partition, std::string_view reason) {
-    const auto entry = logs.extract(partition);
-    if (entry.empty()) {
-        return fail(Errc::not_found, partition.to_string() + " is not here");
+    if (stray_reason) {
+        log_warning("log",
+                    "{}: {}; its log (offsets {} to {}) is set aside as {}. Remove that directory "
+                    "when its records are not needed",
+                    entry.key().to_string(), *stray_reason, log.log_start_offset(),
+                    log.log_end_offset(), path);
     }
-    PartitionLog& log = *entry.mapped();
-    const std::string path =
-        path_of(stray_folder_name(partition, kafka::Uuid::make(runtime.loop.random())));
-    log.discard();
-    TRY(offline_on_error(rename_now(log, path)));
-    log_warning("log",
-                "{}: {}; its log (offsets {} to {}) is set aside as {}. Remove that directory when "
-                "its records are not needed",
-                partition.to_string(), reason, log.log_start_offset(), log.log_end_offset(), path);
-    space.add_stray(path);
-    checkpoints.log_removed(entry.key(), logs.size());
+    const bool is_future = &from == &futures;
+    if (is_future) {  // one that outlived its current log in a crash would be promoted
+        leaving_futures.insert(entry.key());
+        TRY(log.sync_folder_name());
+    }
+    track(log, [partition = entry.key(), path, is_future, is_stray = stray_reason.has_value(),
+                delay_ms = log.config().file_delete_delay_ms](State& at, const Status& status) {
+        if (status && is_future) {
+            at.leaving_futures.erase(at.leaving_futures.find(partition));
+        }
+        if (status && is_stray) {
+            at.space.add_stray(path);
+        } else if (status) {
+            at.remove_folder_later(path, delay_ms);
+        }
+    });
     return {};
 }
 
@@ -185,55 +230,6 @@ void LogDirectory::State::every(std::int64_t delay_ms, std::int64_t interval_ms,
             at.every(interval_ms, interval_ms, work);
         }
     });
-}
-
-// Deletes a limited number of segments. Returns whether more may be due.
-bool LogDirectory::State::retain_some(PartitionLog& log) {
-    if (!options.is_assigned(log)) {
-        log_limited(LogLevel::warning, "log", runtime.loop.now(),
-                    "{} is not assigned to this broker, and retention leaves it alone; create its "
-                    "topic again, or remove the directory while the broker is stopped",
-                    log.directory());
-        return false;
-    }
-    if (log.is_compacting()) {
-        retention_waits.insert(log.partition());
-        return false;
-    }
-    log.expire_producers(options.producer_id_expiration_ms);
-    const std::size_t before = log.segment_count();
-    // A log whose last segment goes gets a new one.
-    return log.apply_retention().value_or(false) &&
-           before - log.segment_count() + 1 >= kRetentionLooksAhead;
-}
-
-void LogDirectory::State::retain(const TopicPartition& from) {
-    auto next = logs.lower_bound(from);
-    for (std::size_t i = 0; i < kRetainedPerTurn && next != logs.end(); ++i) {
-        if (retain_some(*next->second)) {
-            break;  // the next turn goes on with this log
-        }
-        ++next;
-    }
-    if (next == logs.end()) {
-        return;
-    }
-    runtime.loop.post([weak = self, partition = next->first] {
-        const auto alive = weak.lock();
-        if (alive && !alive->closed && !alive->offline) {
-            alive->retain(partition);
-        }
-    });
-}
-
-void LogDirectory::State::retain_after_compactions() {
-    const auto has_ended = [this](const TopicPartition& partition) {
-        const auto log = logs.find(partition);
-        return log == logs.end() || !log->second->is_compacting();
-    };
-    if (std::erase_if(retention_waits, has_ended) > 0) {
-        retain({});
-    }
 }
 
 // A folder that is left when the directory closes is found again at the next start.
@@ -398,23 +394,36 @@ Result<PartitionLog*> LogDirectory::create(const TopicPartition& partition,
         return fail(Errc::already_exists, partition.to_string() + " is there already");
     }
     TRY(state.check_online());
-    // A folder that is here without being loaded cannot be: load() takes them all. So only the disk can fail.
-    const Status created = state.create(state.logs, partition, partition.to_string(), topic_id);
-    if (!created && created.error().code == Errc::busy) {
-        return fail(created.error());  // the next try takes over the files that were made
+    state.uncreated.insert(partition);
+    return state.create(state.logs, partition, partition.to_string(), topic_id);
+}
+
+bool LogDirectory::is_uncreated(const TopicPartition& partition) const {
+    const State& state = *x_state;
+    if (!state.offline || !state.uncreated.contains(partition)) {
+        return false;
     }
-    TRY(state.offline_on_error(created));
-    return find(partition);
+    const auto log = state.logs.find(partition);
+    return log != state.logs.end() && log->second->log_end_offset() == 0;
 }
 
-Status LogDirectory::remove(const TopicPartition& partition) {
-    const auto stray = x_state->stray_reasons.extract(partition);
-    return stray ? x_state->set_aside(partition, stray.mapped())
-                 : x_state->remove(x_state->logs, partition);
+void LogDirectory::forget_uncreated(const TopicPartition& partition) {
+    CHECK(is_uncreated(partition));
+    x_state->logs.at(partition)->discard();
+    x_state->logs.erase(partition);
 }
 
-void LogDirectory::mark_stray(const TopicPartition& partition, std::string reason) {
-    x_state->stray_reasons[partition] = std::move(reason);
+Status LogDirectory::remove(const TopicPartition& partition,
+                            std::optional<std::string> stray_reason) {
+    return x_state->remove(x_state->logs, partition, std::move(stray_reason));
+}
+
+bool LogDirectory::is_changing(const TopicPartition& partition) const {
+    return x_state->changes.contains(partition);
+}
+
+void LogDirectory::after_changes(const TopicPartition& partition, runtime::Task then) {
+    x_state->changes.after(partition, std::move(then));
 }
 
 void LogDirectory::run_after(Duration delay, std::function<void()> work) {
@@ -422,6 +431,9 @@ void LogDirectory::run_after(Duration delay, std::function<void()> work) {
 }
 
 std::size_t LogDirectory::unassigned_count() const {
+    if (!x_state->options.knows_assignment()) {
+        return 0;
+    }
     return static_cast<std::size_t>(std::ranges::count_if(x_state->logs, [&](const auto& log) {
         return !x_state->options.is_assigned(*log.second);
     }));
@@ -445,7 +457,7 @@ void LogDirectory::start() {
         state.remove_folder_later(folder, options.initial_task_delay_ms);
     }
     state.every(options.initial_task_delay_ms, options.retention_check_ms,
-                [](State& at) { at.retain({}); });
+                [](State& at) { at.retention.check(); });
     state.every(options.initial_task_delay_ms, options.checkpoint_ms, [](State& at) {
         at.checkpoints.save(std::array{kRecoveryPointFile, kLogStartFile});
     });
@@ -457,7 +469,7 @@ void LogDirectory::start() {
             log->flush_when_due();
         }
         at.save_recovery_points_when_grown();
-        at.retain_after_compactions();
+        at.retention.resume();
     });
     const std::int64_t idle_ms = to_millis(FileWriter::kIdleTime);
     state.every(idle_ms, idle_ms, [](State& at) { at.writer->close_idle_files(); });
@@ -470,15 +482,15 @@ Status LogDirectory::write_checkpoints() {
 Status LogDirectory::State::close() {
     TRY(check_online());
     const std::vector<PartitionLog*> all = logs_and_futures();
-    const auto changed = std::ranges::count(all, false, &PartitionLog::is_as_found);
-    const bool by_volume = syncs->prefers_volume(static_cast<std::size_t>(changed));
-    for (PartitionLog* log : all) {
-        TRY(log->close(by_volume ? SyncBy::caller : SyncBy::log));
-    }
-    if (by_volume) {
-        TRY(volume->sync());
-    }
-    TRY(checkpoints.write_all());
+    const auto changed =
+        static_cast<std::size_t>(std::ranges::count(all, false, &PartitionLog::is_as_found));
+    const bool by_volume = syncs->prefers_volume(changed);
+    const auto close_one = [&](std::size_t index, std::size_t /*thread*/) {
+        return all[index]->close(by_volume ? SyncBy::caller : SyncBy::log);
+    };
+    TRY(runtime::parallel_for(all.size(), std::min(thread_count(), changed), close_one,
+                              [](std::size_t /*done*/) {}));
+    TRY(checkpoints.write_all(by_volume ? volume.get() : nullptr));
     if (journal) {
         TRY(journal->remove());
     }
@@ -505,7 +517,12 @@ void LogDirectory::close_when_idle(std::function<void(const Status&)> then) {
         return;
     }
     x_state->closed = true;
-    x_state->checkpoints.when_idle([weak = x_state->self, then = std::move(then)] {
+    x_state->changes.when_idle(
+        [state = x_state.get(), then = std::move(then)] { state->close_when_written(then); });
+}
+
+void LogDirectory::State::close_when_written(std::function<void(const Status&)> then) {
+    checkpoints.when_idle([weak = self, then = std::move(then)] {
         if (const auto alive = weak.lock()) {
             alive->writer->when_idle([state = alive.get(), then] {
                 runtime::Task close = [state, then] {
@@ -518,20 +535,13 @@ void LogDirectory::close_when_idle(std::function<void(const Status&)> then) {
 }
 
 void refresh_space(std::span<LogDirectory* const> directories, runtime::Task then) {
-    const auto waiting =
-        std::make_shared<std::pair<std::size_t, runtime::Task>>(1, std::move(then));
-    const auto count_down = [waiting] {
-        if (--waiting->first == 0) {
-            waiting->second();
-        }
-    };
+    runtime::CountDown measurements;
     for (LogDirectory* directory : directories) {
         if (directory->online()) {
-            waiting->first += 1;
-            directory->x_state->space.refresh(count_down);
+            directory->x_state->space.refresh(measurements.add());
         }
     }
-    count_down();
+    std::move(measurements).wait(std::move(then));
 }
 
 Status check_distinct(std::span<const std::unique_ptr<LogDirectory>> directories) {

@@ -27,6 +27,8 @@ struct LogDirectoryOptions {
     // Whether the cluster has assigned a log to this broker. Retention leaves any other log alone,
     // because the settings of its topic are not known.
     std::function<bool(const PartitionLog&)> is_assigned = [](const PartitionLog&) { return true; };
+    // Whether is_assigned can tell yet. Retention waits until then.
+    std::function<bool()> knows_assignment = [] { return true; };
     std::int64_t retention_check_ms = 300'000;
     std::int64_t checkpoint_ms = 60'000;  // recovery points and log starts
     std::int64_t high_watermark_checkpoint_ms = 5'000;
@@ -39,7 +41,7 @@ struct LogDirectoryOptions {
     // Records are acknowledged before they are synced: after an unclean stop every log is suspect.
     bool acknowledges_unsynced = false;
     journal::Options journal;           // there is none with acknowledges_unsynced
-    std::int32_t recovery_threads = 1;  // that load partitions side by side; taken as 1 to 64
+    std::int32_t recovery_threads = 1;  // that load and close logs side by side; taken as 1 to 64
     // Gets the time of each sync of a log. May be null; outlives the directory.
     runtime::RecentLatency* sync_times = nullptr;
     // Told once, on the loop, when the directory goes offline.
@@ -85,22 +87,27 @@ class LogDirectory {
     // As last measured; see refresh_space.
     const SpaceFigures& space() const;
 
-    // Errors: invalid_argument (no name of a topic, or no number of a partition: both become a
-    // path), already_exists, busy (no file descriptor is free; try again), and those of the disk,
-    // which take the directory offline.
+    // create and remove take effect at once, and queue their changes to the files. If those fail,
+    // the directory goes offline. Errors: invalid_argument (not a topic name or a partition number;
+    // both become a path), already_exists, io_error (the directory is offline).
     Result<PartitionLog*> create(const TopicPartition& partition,
                                  std::optional<kafka::Uuid> topic_id);
-    // Renames the folder to …-delete at once and removes it after file.delete.delay.ms. The object is gone when it returns;
-    // requests waiting for its flush end with not_found. Errors: not_found, io_error.
-    Status remove(const TopicPartition& partition);
-    // Makes remove keep the records of a log: it renames the folder to …-stray, where it stays
-    // until a person removes it, and logs a warning with the reason.
-    void mark_stray(const TopicPartition& partition, std::string reason);
+    // Renames the log's directory to …-delete, and removes it after file.delete.delay.ms. With a
+    // reason it is renamed to …-stray instead, and stays until a person removes it. The log object
+    // is gone when this returns. Errors: not_found.
+    Status remove(const TopicPartition& partition,
+                  std::optional<std::string> stray_reason = std::nullopt);
+    // Whether such changes are queued for a partition. after_changes calls then when they are over.
+    bool is_changing(const TopicPartition& partition) const;
+    void after_changes(const TopicPartition& partition, runtime::Task then);
+    // Whether the directory has gone offline before this log, which is still empty, was created.
+    bool is_uncreated(const TopicPartition& partition) const;
+    void forget_uncreated(const TopicPartition& partition);
     // The number of logs that the cluster has not assigned to this broker.
     std::size_t unassigned_count() const;
 
-    // Future logs (see Mover); find and all do not show them. Errors: those of the disk, which take the directory offline. The last
-    // three block for a few syncs.
+    // Future logs (see Mover); find and all do not show them. Errors: io_error (the directory is
+    // offline).
     PartitionLog* find_future(const TopicPartition& partition);
     std::vector<PartitionLog*> futures();
     Status create_future(const PartitionLog& current);
@@ -108,9 +115,12 @@ class LogDirectory {
     // the current log must not be deleted.
     Status remove_future(const TopicPartition& partition);
     // Makes it the current log; no directory has one.
-    Status promote_future(const TopicPartition& partition);
-    // It has all records of the log in source, and no sync in flight. That object stays valid, and belongs to this directory afterwards.
-    Status replace_with_future(const TopicPartition& partition, LogDirectory& source);
+    void promote_future(const TopicPartition& partition);
+    // The future log has all records of the paused log in source, and has synced them. Renames both
+    // and calls then. The object of the current log stays valid, and on success belongs to this
+    // directory and is no longer paused. After an error one of the two directories is offline.
+    void replace_with_future(const TopicPartition& partition, LogDirectory& source,
+                             std::function<void(const Status&)> then);
 
     // The settings of all topics are known: starts the timers of retention, checkpoints and flush.ms.
     void start();

@@ -21,6 +21,7 @@
 namespace millrace::broker::log {
 
 class BackgroundRead;
+class CutOrder;
 
 // What only the view of a log has (look_up.h).
 struct ViewFacts {
@@ -97,6 +98,9 @@ struct LogState {
     std::shared_ptr<Segment> replacement;
     // A truncation that the leader has ordered and that waits for the repair of damage before it.
     std::optional<std::int64_t> pending_cut;
+    std::shared_ptr<CutOrder> cut_order;
+    bool is_paused = false;  // its copy in another directory is about to replace it
+    std::vector<runtime::Task> pause_waiters;
     // Set while the end of the active segment is being loaded (active_segment.h).
     std::shared_ptr<std::vector<runtime::Task>> end_waiters;
     bool has_followers = false;
@@ -146,15 +150,18 @@ void tell_progress(const LogState& state);
 // Blocks; no sync may be in flight.
 Status sync_all(LogState& state, SyncBy sync_by);
 
-// An error after the first change fails the log. After an earlier one the call can be repeated.
-Status truncate_log(LogState& state, std::int64_t end_offset);
 Status restart_log_at(LogState& state, std::int64_t offset);
 // Takes segments out of the log: renamed at once, removed after a delay. A cut has none: beside a new segment of the same name a
 // .deleted file says that it was compacted.
 Status drop_segments(LogState& state, SegmentMap::iterator first, SegmentMap::iterator last,
                      Duration delay = {});
-Result<bool> retain(LogState& state);
+// These three are the functions of PartitionLog for retention.
+bool is_ready_for_retention(const LogState& state);
+void prepare_retention(LogState& state, std::function<void(const Result<MissingSegments>&)> then);
+Result<bool> retain(LogState& state, const MissingSegments& missing);
 
+// Queues the files of an empty log.
+Status create_log(LogState& state);
 Status load_log(LogState& state, const LoadHints& hints);
 // Sets the producer state to that at an offset: the newest snapshot at or below, and the batches behind it.
 Status rebuild_producers(LogState& state, std::int64_t end_offset);

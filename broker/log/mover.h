@@ -29,14 +29,16 @@ class Mover {
 
     // The directory of the current log; null when there is none.
     LogDirectory* directory_of(const TopicPartition& partition) const;
-    // Begins to move a log that exists, in place of an earlier move. The log's own directory only cancels. Errors: those of the disk.
+    // Begins to move a log that exists, in place of an earlier move. The log's own directory only cancels.
+    // Errors: io_error (the destination is offline), busy (the earlier move is being completed).
     Status move(const TopicPartition& partition, LogDirectory& destination);
-    // Deletes the future log, if there is one. Errors: io_error, also when its directory is offline.
+    // Deletes the future log, if there is one. Errors: io_error (its directory is offline), busy (the
+    // deletion is not durable yet, or the move is being completed; call again soon).
     Status cancel(const TopicPartition& partition);
 
  private:
     struct State;
-    std::shared_ptr<State> x_state;  // shared with what runs later, which looks whether it lives
+    std::unique_ptr<State> x_state;
 };
 
 }  // namespace millrace::broker::log

@@ -7,6 +7,7 @@
 #include "broker/log/active_segment.h"
 #include "broker/log/checkpoints.h"
 #include "broker/log/compaction.h"
+#include "broker/log/cut.h"
 #include "broker/log/file_names.h"
 #include "broker/log/journal_link.h"
 #include "broker/log/log_state.h"
@@ -23,16 +24,11 @@ std::unexpected<Error> fail_unless_busy(LogState& state, const Error& error) {
     return error.code == Errc::busy ? fail(error) : fail_log(state, error);
 }
 
-// A cut reads several files and cannot stop half-way, so it begins only when there are descriptors.
-Status check_room_for_cut(LogState& state) {
-    constexpr std::size_t kFiles = 6;
-    TRY(state.queue->drain());
-    std::vector<std::unique_ptr<runtime::File>> held;
-    while (held.size() < kFiles) {
-        held.push_back(TRY(
-            state.context.files.open(state.active().path(kLogSuffix), runtime::OpenMode::read)));
-    }
-    return {};
+AppendResult refusal_while_paused() {
+    AppendResult refused;
+    refused.error = kafka::ErrorCode::kafka_storage_error;
+    refused.message = "the log is being moved to another log directory; try again";
+    return refused;
 }
 
 // The transaction and group coordinators append without waiting for load_active_end.
@@ -123,6 +119,20 @@ Result<std::unique_ptr<PartitionLog>> PartitionLog::open(LogContext context,
     TRY(load_end_if_needed(*state));
     start_queueing(*state);
     state->is_loading = false;
+    return std::unique_ptr<PartitionLog>(new PartitionLog(std::move(state)));
+}
+
+Result<std::unique_ptr<PartitionLog>> PartitionLog::create(
+    LogContext context, TopicPartition partition, std::string directory, LogConfig config,
+    const std::function<Status(FileQueue&)>& make_folder) {
+    auto state = std::make_shared<LogState>(std::move(context), std::move(partition),
+                                            std::move(directory), config);
+    state->self = state;
+    state->segment_jitter_seed = state->context.loop.random().next();
+    state->is_loading = false;
+    start_queueing(*state);
+    TRY(make_folder(*state->queue));
+    TRY(create_log(*state));
     return std::unique_ptr<PartitionLog>(new PartitionLog(std::move(state)));
 }
 
@@ -234,19 +244,27 @@ std::uint64_t PartitionLog::size_bytes() const {
 }
 
 AppendResult PartitionLog::append_as_leader(const LeaderAppend& append) {
+    if (x_state->is_paused) {
+        return refusal_while_paused();
+    }
+    cancel_truncation();
     return append_records(*x_state, append);
 }
 
 AppendResult PartitionLog::append_as_follower(BytesView records, std::int32_t leader_epoch,
                                               const SharedBytes& owner, std::size_t checked_bytes) {
-    x_state->pending_cut.reset();
+    if (x_state->is_paused) {
+        return refusal_while_paused();
+    }
+    cancel_truncation();
     return append_replicated(*x_state, records, leader_epoch, owner, checked_bytes);
 }
 
 bool PartitionLog::is_backlogged() const {
     const LogState& state = *x_state;
     return !state.failure && !state.is_closed &&
-           (state.context.writer.budget()->is_backlogged() || needs_active_end(state));
+           (state.is_paused || state.context.writer.budget()->is_backlogged() ||
+            needs_active_end(state));
 }
 
 bool PartitionLog::prepare_append() {
@@ -260,6 +278,8 @@ bool PartitionLog::prepare_append() {
 void PartitionLog::when_writable(runtime::Task then) {
     if (!is_backlogged()) {
         x_state->context.loop.post(std::move(then));
+    } else if (x_state->is_paused) {
+        x_state->pause_waiters.push_back(std::move(then));
     } else if (needs_active_end(*x_state)) {
         load_active_end(*x_state, std::move(then));
     } else {
@@ -297,7 +317,7 @@ void PartitionLog::set_on_progress(std::function<void()> tell) {
 
 // The file gets the epoch with its first records: a start drops one that has none. So an election writes nothing.
 void PartitionLog::begin_leader_epoch(std::int32_t epoch) {
-    x_state->pending_cut.reset();
+    cancel_truncation();
     (void)x_state->epochs.assign(epoch, x_state->log_end);
 }
 
@@ -313,16 +333,24 @@ EpochEnd PartitionLog::end_of_epoch(std::int32_t epoch) const {
     return x_state->epochs.end_of(epoch, x_state->log_end);
 }
 
-Status PartitionLog::truncate_to(std::int64_t end_offset) {
-    if (const Status room = end_offset < x_state->log_end ? check_room_for_cut(*x_state) : Status{};
-        !room) {
-        return fail_unless_busy(*x_state, room.error());
-    }
-    const Status done = truncate_log(*x_state, end_offset);
-    return done || x_state->pending_cut ? done : fail_unless_busy(*x_state, done.error());
+void PartitionLog::truncate_to(std::int64_t end_offset, std::function<void(const Status&)> then) {
+    CutOrder::start(*x_state, end_offset, std::move(then));
+}
+
+bool PartitionLog::is_truncating() const {
+    return x_state->cut_order != nullptr;
+}
+
+void PartitionLog::cancel_truncation() {
+    x_state->pending_cut.reset();
+    CutOrder::cancel(*x_state);
 }
 
 Status PartitionLog::truncate_fully_and_start_at(std::int64_t offset) {
+    if (x_state->is_paused) {
+        return fail(Errc::busy, refusal_while_paused().message);
+    }
+    cancel_truncation();
     const Status done = restart_log_at(*x_state, offset);
     return done ? done : fail_log(*x_state, done.error());
 }
@@ -356,11 +384,19 @@ Status PartitionLog::advance_log_start_offset(std::int64_t offset) {
     return {};
 }
 
-Result<bool> PartitionLog::apply_retention() {
-    if (x_state->failure || x_state->is_compacting) {
+bool PartitionLog::is_ready_for_retention() const {
+    return log::is_ready_for_retention(*x_state);
+}
+
+void PartitionLog::prepare_retention(std::function<void(const Result<MissingSegments>&)> then) {
+    log::prepare_retention(*x_state, std::move(then));
+}
+
+Result<bool> PartitionLog::apply_retention(const MissingSegments& missing) {
+    if (x_state->failure || x_state->is_compacting || x_state->is_paused) {
         return false;
     }
-    auto dropped = retain(*x_state);
+    auto dropped = retain(*x_state, missing);
     if (!dropped) {
         return fail_unless_busy(*x_state, dropped.error());
     }
@@ -393,8 +429,12 @@ Status PartitionLog::roll() {
     return done ? done : fail_unless_busy(*x_state, done.error());
 }
 
-Result<CompactionPlan> PartitionLog::compaction_plan() {
+CompactionPlan PartitionLog::compaction_plan() const {
     return compaction_plan_of(*x_state);
+}
+
+void PartitionLog::prepare_compaction(LookUpDone then) {
+    load_indexes(*x_state, {.first_offset = x_state->cleaned_to.value_or(0)}, std::move(then));
 }
 
 void PartitionLog::compact(const CompactionPlan& plan, CompactionJob job) {
@@ -450,11 +490,20 @@ void PartitionLog::set_moving(bool is_moving) {
 bool PartitionLog::is_moving() const {
     return x_state->is_moving;
 }
+void PartitionLog::set_paused(bool is_paused) {
+    x_state->is_paused = is_paused;
+    for (runtime::Task& then : std::exchange(x_state->pause_waiters, {})) {
+        x_state->context.loop.post(std::move(then));
+    }
+}
+bool PartitionLog::is_paused() const {
+    return x_state->is_paused;
+}
 bool PartitionLog::is_compacting() const {
     return x_state->is_compacting;
 }
 bool PartitionLog::is_syncing() const {
-    return x_state->flushing.sync_running;
+    return x_state->flushing.sync_running || x_state->flushing.sync_wanted;
 }
 std::uint64_t PartitionLog::truncations() const {
     return x_state->flushing.generation;
@@ -470,24 +519,6 @@ Status PartitionLog::skip_to(std::int64_t offset) {
     return {};
 }
 
-Status PartitionLog::complete_copy_of(const PartitionLog& original) {
-    LogState& state = *x_state;
-    const LogState& from = *original.x_state;
-    CHECK(state.log_end == from.log_end && !is_syncing());
-    if (from.topic_id) {
-        TRY(set_topic_id(*from.topic_id));
-    }
-    state.log_start = from.log_start;
-    state.high_watermark = from.high_watermark;
-    state.cleaned_to = from.cleaned_to;
-    state.is_suspect = from.is_suspect;
-    // The records tell nothing of an epoch without appends, or of a producer whose batches are deleted.
-    state.flushing.epochs_dirty |= state.epochs.entries() != from.epochs.entries();
-    state.epochs = from.epochs;
-    state.producers = from.producers;
-    return sync_all(state, SyncBy::log);
-}
-
 Status PartitionLog::rename_folder(const std::string& directory) {
     LogState& state = *x_state;
     leave_journal(state, state.log_end);
@@ -495,11 +526,11 @@ Status PartitionLog::rename_folder(const std::string& directory) {
     return state.queue->rename_folder(directory);
 }
 
-void PartitionLog::swap_files(PartitionLog& copy) {
-    std::swap(x_state, copy.x_state);
-    std::swap(x_state->on_progress, copy.x_state->on_progress);
-    std::swap(x_state->has_followers, copy.x_state->has_followers);
-    want_write(*x_state);  // requests may wait for a sync of the old files
+Status PartitionLog::sync_folder_name() {
+    return x_state->queue->run(
+        [parent = runtime::parent_of(x_state->directory)](runtime::FileSystem& files) {
+            return files.sync_directory(parent);
+        });
 }
 
 bool PartitionLog::is_as_found() const {

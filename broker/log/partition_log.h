@@ -31,6 +31,7 @@ class Journal;
 
 namespace millrace::broker::log {
 
+class FileQueue;
 class FileWriter;
 class ReadQueue;
 class SyncQueue;
@@ -73,6 +74,10 @@ class PartitionLog {
     static Result<std::unique_ptr<PartitionLog>> open(LogContext context, TopicPartition partition,
                                                       std::string directory, LogConfig config,
                                                       const LoadHints& hints);
+    // Returns an empty log, whose files are queued behind what make_folder queues.
+    static Result<std::unique_ptr<PartitionLog>> create(
+        LogContext context, TopicPartition partition, std::string directory, LogConfig config,
+        const std::function<Status(FileQueue&)>& make_folder);
     ~PartitionLog();
     PartitionLog(const PartitionLog&) = delete;
     PartitionLog& operator=(const PartitionLog&) = delete;
@@ -171,23 +176,29 @@ class PartitionLog {
     // The largest epoch at or below the one asked for and where it ends (OffsetForLeaderEpoch, KIP-101).
     EpochEnd end_of_epoch(std::int32_t epoch) const;
 
-    // Errors: malformed (damage hides the place; nothing is cut), and those of the disk.
-    Status truncate_to(std::int64_t end_offset);
+    // Orders a truncation (cut.h), and calls then in a later turn unless the log is gone. Errors:
+    // malformed (damage hides the place), conflict (it was cancelled), and those of the disk.
+    void truncate_to(std::int64_t end_offset, std::function<void(const Status&)> then);
+    bool is_truncating() const;
+    void cancel_truncation();  // as does an append, a new leader epoch or another truncation
     // Drops everything; the log goes on at the offset given.
     Status truncate_fully_and_start_at(std::int64_t offset);
     // DeleteRecords and the leader's log start. Only rises. Errors: invalid_argument above the high watermark.
     Status advance_log_start_offset(std::int64_t offset);
 
-    // Retention, expiry of producers, flush.ms: called now and then by the log directory. True when segments went away. Retention
-    // waits for the end of a compaction.
-    Result<bool> apply_retention();
+    // Retention never reads, so segments expire only after prepare_retention has loaded their
+    // indexes. Errors of that: those of look_up. apply_retention returns whether it deleted any.
+    bool is_ready_for_retention() const;
+    void prepare_retention(std::function<void(const Result<MissingSegments>&)> then);
+    Result<bool> apply_retention(const MissingSegments& missing = {});
     void expire_producers(std::int64_t producer_id_expiration_ms);
     void flush_when_due();
     // Starts a segment at the log end when the active one is not empty.
     Status roll();
 
-    // What can be compacted now. Errors: io_error.
-    Result<CompactionPlan> compaction_plan();
+    // What can be compacted now. If the plan lacks times, prepare_compaction loads them.
+    CompactionPlan compaction_plan() const;
+    void prepare_compaction(LookUpDone then);
     // Compacts that much. One at a time; appends and reads go on.
     void compact(const CompactionPlan& plan, CompactionJob job);
     // Where the last compaction ended; nothing: there was none.
@@ -202,14 +213,18 @@ class PartitionLog {
     // For moves between log directories. The cleaner leaves a log alone while it is moving.
     void set_moving(bool is_moving);
     bool is_moving() const;
+    // A paused log is backlogged, refuses appends, and postpones every other change of its records.
+    void set_paused(bool is_paused);
+    bool is_paused() const;
     bool is_compacting() const;
-    bool is_syncing() const;
+    bool is_syncing() const;            // or about to
     std::uint64_t truncations() const;  // since it was opened
     // Begins a segment above the log end; the offsets in between have no records.
     Status skip_to(std::int64_t offset);
-    // This log has all records of the other one: takes over what else that knows, and syncs. Blocks; no sync may be in flight.
+    // This log has all records of the other one: takes over what else that knows.
     Status complete_copy_of(const PartitionLog& original);
-    Status rename_folder(const std::string& directory);
+    Status rename_folder(const std::string& directory);  // is queued
+    Status sync_folder_name();                           // queues a sync of the log directory
     // Exchanges everything with a complete copy, except who is told of progress.
     void swap_files(PartitionLog& copy);
 

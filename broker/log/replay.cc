@@ -11,7 +11,6 @@ namespace {
 // Loads the newest snapshot at or below an offset, and returns its offset. Damaged ones are
 // removed.
 Result<std::int64_t> load_newest_snapshot(LogState& state, std::int64_t offset) {
-    TRY(state.queue->drain());  // the snapshots may still be queued
     state.producers.clear();
     constexpr std::uint64_t kSnapshotBytesMax = 1U << 30;
     for (auto at = state.snapshots.upper_bound(offset); at != state.snapshots.begin();) {
@@ -32,7 +31,9 @@ Result<std::int64_t> load_newest_snapshot(LogState& state, std::int64_t offset) 
         }
         log_warning("log", "{}: {}; using an older producer snapshot", path,
                     decoded.error().to_string());
-        (void)state.context.files.remove(path);
+        if (!state.view) {
+            (void)state.context.files.remove(path);
+        }
         at = state.snapshots.erase(at);
     }
     return state.log_start;

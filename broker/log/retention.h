@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <set>
 #include <span>
 #include <string_view>
 
@@ -18,6 +19,9 @@ struct SegmentFacts {
     std::int64_t first_timestamp = -1;  // of the first batch; -1: unknown
     std::uint64_t index_bytes = 0;      // of the larger of its indexes
 };
+
+// The base offsets of segments whose files are missing. They age by their last known file time.
+using MissingSegments = std::set<std::int64_t>;
 
 struct RetentionBounds {
     std::int64_t log_start = 0;

@@ -134,6 +134,12 @@ class Segment {
     Status index_batch(const BatchPlace& place, std::int32_t index_interval_bytes);
     // Cuts the file at a position that is a batch boundary, the indexes at the offset.
     Status truncate(std::uint64_t position, std::int64_t end_offset);
+    // The same in two steps. A view makes a copy that is cut, which reads and changes no file. The
+    // original then takes the cut over without reading, if the copy was made of its indexes.
+    Result<std::shared_ptr<Segment>> copy_cut_at(std::uint64_t position, std::int64_t end_offset,
+                                                 std::int32_t index_interval_bytes);
+    bool has_indexes_of(const Segment& cut) const;
+    Status take_cut(const Segment& cut);
     // No more appends: writes everything, forces the last entry of the time index. Nothing is synced.
     Status seal();
     // Behind seal: what another segment needs to take the files over.

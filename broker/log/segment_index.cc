@@ -247,8 +247,13 @@ Status Segment::truncate(std::uint64_t position, std::int64_t end_offset) {
     CHECK(x_indexes_ready);
     TRY(x_offset_index.truncate_to(end_offset));
     TRY(x_time_index.truncate_to(end_offset));
-    TRY(x_txn_index.truncate_to(end_offset));
-    TRY(x_log->truncate(position));
+    const std::size_t aborted = TRY(x_txn_index.position_of(end_offset));
+    if (x_is_view) {
+        x_txn_index = TxnIndex(x_txn_index.file(), aborted);
+    } else {
+        TRY(x_txn_index.truncate(aborted));
+        TRY(x_log->truncate(position));
+    }
     x_size = position;
     x_synced = false;
     x_found = {};
@@ -263,6 +268,52 @@ Status Segment::truncate(std::uint64_t position, std::int64_t end_offset) {
     const auto last = TRY(x_offset_index.last());
     x_bytes_since_index = x_size - (last ? last->position : 0);
     x_largest = TRY(largest_from(*this, last ? last->position : 0, x_largest));
+    return {};
+}
+
+Result<std::shared_ptr<Segment>> Segment::copy_cut_at(std::uint64_t position,
+                                                      std::int64_t end_offset,
+                                                      std::int32_t index_interval_bytes) {
+    CHECK(x_is_view);
+    for (bool is_first = true;; is_first = false) {
+        TRY(ensure_indexes(index_interval_bytes));
+        auto copy = std::make_shared<Segment>(*this);
+        const Status cut = copy->truncate(position, end_offset);
+        if (cut) {
+            TRY(copy->first_timestamp());
+            return copy;
+        }
+        if (!is_first || copy->has_indexes()) {
+            return fail(cut.error());
+        }
+        x_offset_index.file().set_damaged();  // the copy has found that, and both are rebuilt
+    }
+}
+
+bool Segment::has_indexes_of(const Segment& cut) const {
+    return x_indexes_ready && x_index_builds == cut.x_index_builds &&
+           offset_index_entries() >= cut.offset_index_entries() &&
+           time_index_entries() >= cut.time_index_entries();
+}
+
+Status Segment::take_cut(const Segment& cut) {
+    if (!std::exchange(x_indexes_ready, true)) {  // a repair has just written these files
+        TRY(x_offset_index.file().adopt(x_found.offset_index_bytes.value_or(0)));
+        TRY(x_time_index.file().adopt(x_found.time_index_bytes.value_or(0)));
+    }
+    TRY(x_offset_index.file().take_cut(cut.x_offset_index.file()));
+    TRY(x_time_index.file().take_cut(cut.x_time_index.file()));
+    TRY(x_txn_index.truncate(cut.x_txn_index.count()));
+    TRY(x_log->truncate(cut.x_size));
+    x_size = cut.x_size;
+    x_synced = false;
+    x_found = {};
+    if (x_damage && x_damage->position >= x_size) {
+        x_damage.reset();
+    }
+    x_largest = cut.x_largest;
+    x_first_timestamp = cut.x_first_timestamp;
+    x_bytes_since_index = cut.x_bytes_since_index;
     return {};
 }
 

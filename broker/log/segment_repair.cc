@@ -22,8 +22,8 @@ Result<SegmentMap::iterator> segment_to_repair(LogState& log, std::int64_t base_
     if (log.failure || log.is_closed || at == log.segments.end() || !at->second->damage()) {
         return fail(Errc::conflict, "the damaged segment is gone");
     }
-    if (log.is_compacting) {
-        return fail(Errc::busy, "the log is being compacted");
+    if (log.is_compacting || log.is_paused) {
+        return fail(Errc::busy, "the log is being compacted or moved");
     }
     if (at->second.get() == &log.active()) {
         if (log.log_end == base_offset) {
@@ -92,6 +92,8 @@ void SegmentRepair::go_on() {
         end(fail(Errc::conflict, "the log was truncated or closed meanwhile"));
     } else if (!x_status) {
         end(x_status);
+    } else if (x_step == Step::install && x_end < x_old.end_offset && !x_cut) {
+        plan_pending_cut(*log);
     } else if (x_step == Step::install) {
         const Status installed = install(*log);
         end(installed ? installed : fail_log(*log, installed.error()));
@@ -114,23 +116,42 @@ void SegmentRepair::fetch() {
                 });
 }
 
+// The new segment ends at the pending truncation, so both must take effect in one turn.
+void SegmentRepair::plan_pending_cut(LogState& log) {
+    const auto plan = [self = shared_from_this()](LogState& view) {
+        std::shared_ptr<Segment> repaired = self->x_output->copy_for_view();
+        repaired->txn_index() = view.active().txn_index();
+        std::shared_ptr<Segment>& place = view.segments.rbegin()->second;
+        place.swap(repaired);
+        view.log_end = self->x_next_offset;
+        const Status planned = plan_cut(view, self->x_next_offset, self->x_cut.emplace());
+        place.swap(repaired);  // the log must not take over what was found in the new files
+        return planned;
+    };
+    look_up(log, {.last_offset = x_old.base_offset}, plan,
+            [self = shared_from_this()](const Status& status) {
+                self->x_status = status;
+                self->go_on();
+            });
+}
+
 // The rename need not be durable: after a crash the damage is found and repaired again. The index
 // of aborted transactions holds offsets only, so the old one stays.
 Status SegmentRepair::install(LogState& log) {
     std::shared_ptr<Segment>& segment = log.segments.at(x_old.base_offset);
     SegmentFiles files = x_output->sealed_files();
     files.modified_millis = x_old.modified_millis;
-    files.txn_index_bytes = segment->txn_index().count() * TxnIndex::kEntryBytes;
-    const std::shared_ptr<Segment> output = std::exchange(x_output, nullptr);
-    TRY(log.queue->drain());
-    TRY(output->change_suffix(""));
-    segment = Segment::adopt(*log.queue, x_old.base_offset, files);
+    const TxnIndex aborted = segment->txn_index();
+    x_output.reset();
+    segment = Segment::adopt(*log.queue, x_old.base_offset, files, std::string(kCleanedSuffix));
+    segment->txn_index() = aborted;
+    TRY(segment->change_suffix(""));
     log.positions.clear();
     log.flushing.folder_dirty = true;
     if (log.cleaned_to) {  // the other replica may have kept records that were removed here
         log.cleaned_to = std::min(*log.cleaned_to, std::max(x_old.base_offset, log.log_start));
     }
-    return x_end < x_old.end_offset ? truncate_log(log, x_next_offset) : Status();
+    return x_cut ? apply_cut(log, std::move(*x_cut)) : Status();
 }
 
 // Large files take a while to go, so the lane closes the old one or removes the unfinished one.
@@ -152,10 +173,10 @@ void SegmentRepair::end(const Status& status) {
 }
 
 Status SegmentRepair::prepare() {
-    if (const Status opened = x_old_file->check_exists(); !opened) {
-        if (opened.error().code != Errc::not_found) {
-            return opened;
-        }
+    // A repair that has just ended may still have to rename files of the same names.
+    TRY(x_old_file->queue().drain());
+    if (const Status exists = x_old_file->check_exists(); !exists) {
+        TRY(ignore_missing(exists));
         x_old_file.reset();
     }
     const std::uint64_t free = TRY(x_files.free_bytes(x_directory));

@@ -7,6 +7,7 @@
 #include <memory>
 #include <optional>
 
+#include "broker/log/cut.h"
 #include "broker/log/damage.h"
 #include "broker/log/log_state.h"
 
@@ -27,6 +28,7 @@ class SegmentRepair : public std::enable_shared_from_this<SegmentRepair> {
     void run(Work work);
     void go_on();
     void fetch();
+    void plan_pending_cut(LogState& log);
     Status install(LogState& log);
     void end(const Status& status);
 
@@ -53,7 +55,7 @@ class SegmentRepair : public std::enable_shared_from_this<SegmentRepair> {
     const std::uint64_t x_damage_position;
     const std::int64_t x_end;  // the new segment holds the offsets below it
 
-    std::shared_ptr<LogFile> x_old_file;
+    std::shared_ptr<LogFile> x_old_file;  // null if it is missing
     // In the old file. It advances over fetched batches too: replicas store the same bytes, so
     // this is where the intact part resumes, unless they were compacted differently.
     std::uint64_t x_position = 0;
@@ -63,6 +65,7 @@ class SegmentRepair : public std::enable_shared_from_this<SegmentRepair> {
     std::shared_ptr<FileQueue> x_output_queue;  // never started; for one thread at a time
     std::shared_ptr<Segment> x_output;
     std::uint64_t x_unsynced_bytes = 0;
+    std::optional<CutPlan> x_cut;
     Step x_step = Step::copy_own;
     Status x_status;  // of the last work on the lane
 };

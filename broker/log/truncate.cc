@@ -1,6 +1,7 @@
 // Taking records away: from the end (truncation), from the start (retention, DeleteRecords), or all.
 #include <fmt/format.h>
 
+#include "broker/log/cut.h"
 #include "broker/log/file_names.h"
 #include "broker/log/journal_link.h"
 #include "broker/log/log_state.h"
@@ -70,52 +71,28 @@ void after_cut(LogState& state, std::int64_t end_offset) {
     state.high_watermark = std::clamp(state.high_watermark, state.log_start, state.log_end);
 }
 
-struct Cut {
-    std::uint64_t position = 0;
-    std::int64_t end_offset = 0;
-};
-
-// Damage before the offset hides the place of the cut. A cut at the damage would delete records
-// that nobody has ordered deleted, so the truncation waits for the repair.
-Result<Cut> find_cut(LogState& state, SegmentMap::iterator at, std::int64_t end_offset) {
-    Segment& segment = *at->second;
-    TRY(segment.ensure_indexes(state.config.index_interval_bytes));
-    const BatchSearch found = TRY(segment.search(end_offset, state.end_of_segment(at)));
-    if (found.place) {
-        const std::int64_t end = std::min(end_offset, found.place->header.base_offset);
-        // Damaged bytes before the first offset of the segment hold no record.
-        return Cut{end == at->first ? 0 : found.place->position, end};
-    }
-    if (!found.fault || end_offset == state.end_of_segment(at)) {
-        return Cut{segment.size(), end_offset};
-    }
-    if (found.fault->offset >= end_offset) {
-        return Cut{found.fault->position, end_offset};
-    }
-    state.pending_cut = end_offset;
-    return fail(segment.note_damage(*found.fault));
-}
-
-Status apply_cut(LogState& state, SegmentMap::iterator behind, const Cut& cut) {
-    const auto [position, new_end] = cut;
+Status cut_files(LogState& state, CutPlan plan) {
+    const std::int64_t new_end = plan.end_offset;
     leave_journal(state, new_end);
-    TRY(drop_segments(state, behind, state.segments.end()));
-    Segment& active = state.active();
-    TRY(active.truncate(position, new_end));
+    TRY(drop_segments(state, state.segments.upper_bound(plan.active->base_offset()),
+                      state.segments.end()));
+    TRY(state.active().take_cut(*plan.active));
     state.log_end = new_end;
     state.log_start = std::min(state.log_start, new_end);
     if (state.epochs.truncate_end(new_end)) {
         save_epochs(state);
     }
     after_cut(state, new_end);
-    TRY(remove_snapshots(state, [&](std::int64_t offset) { return offset > new_end; }));
-    TRY(rebuild_producers(state, new_end));
-    return recall_batches(state, new_end);
+    state.producers = std::move(plan.producers);
+    state.producers.on_high_watermark(state.high_watermark);
+    return remove_snapshots(state,
+                            [&](std::int64_t offset) { return !plan.snapshots.contains(offset); });
 }
 
-// For steps that leave the log half changed, even if they only lacked a file descriptor.
-Status fail_log_on_error(LogState& state, const Status& status) {
-    return status ? status : fail_log(state, status.error());
+// The end of the segments that one run of retention looks at.
+SegmentMap::const_iterator end_of_retention(const LogState& state) {
+    const std::size_t count = std::min(state.segments.size(), kRetentionLooksAhead + 1);
+    return std::next(state.segments.begin(), static_cast<std::ptrdiff_t>(count));
 }
 
 }  // namespace
@@ -143,23 +120,11 @@ Status drop_segments(LogState& state, SegmentMap::iterator first, SegmentMap::it
     return {};
 }
 
-Status truncate_log(LogState& state, std::int64_t end_offset) {
-    state.pending_cut.reset();
-    if (end_offset >= state.log_end) {
-        // A leader that wrote nothing has left the start of its epoch at the very end.
-        if (state.epochs.truncate_end(state.log_end)) {
-            save_epochs(state);
-        }
-        return {};
-    }
-    CHECK(end_offset >= 0);
-    if (end_offset <= state.segments.begin()->first) {
-        return fail_log_on_error(state, restart_log_at(state, end_offset));
-    }
-    // Segments that begin at or behind the cut go whole; the one before it becomes the active one.
-    const auto behind = state.segments.lower_bound(end_offset);
-    const Cut cut = TRY(find_cut(state, std::prev(behind), end_offset));
-    return fail_log_on_error(state, apply_cut(state, behind, cut));
+Status apply_cut(LogState& log, CutPlan plan) {
+    log.pending_cut.reset();
+    const Status cut =
+        plan.active ? cut_files(log, std::move(plan)) : restart_log_at(log, plan.end_offset);
+    return cut ? cut : fail_log(log, cut.error());
 }
 
 Status restart_log_at(LogState& state, std::int64_t offset) {
@@ -179,19 +144,38 @@ Status restart_log_at(LogState& state, std::int64_t offset) {
     return {};
 }
 
-Result<bool> retain(LogState& state) {
+bool is_ready_for_retention(const LogState& state) {
+    return std::all_of(state.segments.begin(), end_of_retention(state),
+                       [](const auto& segment) { return segment.second->has_indexes(); });
+}
+
+void prepare_retention(LogState& state, std::function<void(const Result<MissingSegments>&)> then) {
+    const auto missing = std::make_shared<MissingSegments>();
+    const auto load = [missing](LogState& view) -> Status {
+        for (const auto& [base_offset, segment] : view.segments) {
+            const Status indexed = segment->ensure_indexes(view.config.index_interval_bytes);
+            if (!indexed && indexed.error().code == Errc::not_found) {
+                missing->insert(base_offset);  // somebody has removed it; the disk is not at fault
+            } else {
+                TRY(Status(indexed));
+            }
+        }
+        return {};
+    };
+    look_up(state, {.last_offset = std::prev(end_of_retention(state))->first}, load,
+            [missing, then = std::move(then)](const Status& status) {
+                then(status ? Result<MissingSegments>(*missing) : fail(status.error()));
+            });
+}
+
+Result<bool> retain(LogState& state, const MissingSegments& missing) {
     std::vector<SegmentFacts> facts;
     for (auto at = state.segments.begin(); at != state.segments.end(); ++at) {
-        Segment& segment = *at->second;
         SegmentFacts fact = state.facts_of(at);
-        // Only the front of the log can go: there is no need to open the indexes of all.
-        if (facts.size() <= kRetentionLooksAhead || std::next(at) == state.segments.end()) {
-            // A file that somebody has removed is no fault of the disk. It ages by its file time.
-            if (const Status indexed = segment.ensure_indexes(state.config.index_interval_bytes);
-                !indexed && indexed.error().code != Errc::not_found) {
-                return fail(indexed.error());
-            }
-            fact.largest_timestamp = segment.largest_timestamp().timestamp;
+        if (at->second->has_indexes()) {
+            fact.largest_timestamp = at->second->largest_timestamp().timestamp;
+        } else if (!missing.contains(at->first)) {
+            fact.largest_timestamp = state.now_millis();  // its age is not known, so it stays
         }
         facts.push_back(fact);
     }

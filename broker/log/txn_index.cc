@@ -88,8 +88,7 @@ Status TxnIndex::reset() {
     return x_file->remove();
 }
 
-Status TxnIndex::truncate_to(std::int64_t offset) {
-    const std::size_t keep = TRY(position_of(offset));
+Status TxnIndex::truncate(std::size_t keep) {
     if (keep == 0) {
         return reset();
     }

@@ -42,8 +42,8 @@ class TxnIndex {
     Result<std::size_t> position_of(std::int64_t offset) const;
     // Removes all entries and the file.
     Status reset();
-    // Keeps the entries whose marker is below the offset.
-    Status truncate_to(std::int64_t offset);
+    // Keeps the first entries.
+    Status truncate(std::size_t keep);
 
     std::string path() const { return x_file->path(); }
     const std::shared_ptr<LogFile>& file() const { return x_file; }

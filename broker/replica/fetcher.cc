@@ -157,6 +157,10 @@ bool Fetcher::review(Instant& next) {
 void Fetcher::want(Entry& entry, Partition& partition) {
     auto& [id, followed] = entry;
     const Instant now = x_runtime.loop.now();
+    if ((partition.log().is_truncating() || partition.log().is_paused()) &&
+        followed.core.ready_at() <= now) {
+        followed.core.failed(now);  // the other partitions go on, and this one pauses
+    }
     // In sync with the leader nobody is throttled.
     const bool is_held = followed.is_behind && x_options.throttle.holds(id, now);
     followed.awaits_log = followed.awaits_log && !partition.log().prepare_append();
@@ -315,7 +319,7 @@ void Fetcher::take(const std::string& topic, const kafka::FetchResponse::Topic::
     list(*found);
     Partition* partition = followed_partition(*found);
     // Meant for an earlier leader epoch, or for a log that was something else then.
-    if (partition == nullptr ||
+    if (partition == nullptr || partition->log().is_paused() ||
         partition->leadership().leader_epoch != found->second.leader_epoch ||
         partition->log().log_end_offset() != found->second.offset) {
         return;
@@ -366,24 +370,7 @@ void Fetcher::append(Entry& entry, Partition& partition,
 void Fetcher::perform(const Follower::Step& step, Entry& entry, Partition& partition) {
     log::PartitionLog& log = partition.log();
     if (const auto* cut = std::get_if<Follower::Cut>(&step)) {
-        const std::int64_t end = log.log_end_offset();
-        const std::int64_t committed = log.high_watermark();
-        // A cut waits for descriptors or for a repair; a disk error takes the directory offline.
-        if (!log.truncate_to(cut->end)) {
-            entry.second.core.failed(x_runtime.loop.now() + x_options.limits.pause_max);
-            return;
-        }
-        // A former leader that wrote nothing only forgets its epoch.
-        if (cut->end < end) {
-            log_info("replica", "{}: cut from {} to {}, where the log of broker {} parts from it",
-                     entry.first.to_string(), end, cut->end, x_options.leader_id);
-        }
-        if (cut->end < committed) {
-            log_error(
-                "replica",
-                "{}: the committed offsets {} to {} are lost: broker {} leads without them, after an unclean election or the loss of its data",
-                entry.first.to_string(), cut->end, committed - 1, x_options.leader_id);
-        }
+        truncate(entry, log, cut->end);
     } else if (const auto* start = std::get_if<Follower::StartAt>(&step)) {
         log_info("replica", "{}: starts anew at {}, where the log of broker {} begins",
                  entry.first.to_string(), start->offset, x_options.leader_id);
@@ -391,6 +378,36 @@ void Fetcher::perform(const Follower::Step& step, Entry& entry, Partition& parti
     } else if (std::holds_alternative<Follower::AskRange>(step)) {
         ask_range(entry);
     }
+}
+
+void Fetcher::truncate(const Entry& entry, log::PartitionLog& log, std::int64_t new_end) {
+    const auto report = [id = entry.first, leader = x_options.leader_id, new_end,
+                         end = log.log_end_offset(), committed = log.high_watermark()] {
+        // A former leader that wrote nothing only forgets its epoch.
+        if (new_end < end) {
+            log_info("replica", "{}: cut from {} to {}, where the log of broker {} parts from it",
+                     id.to_string(), end, new_end, leader);
+        }
+        if (new_end < committed) {
+            log_error("replica",
+                      "{}: the committed offsets {} to {} are lost: broker {} leads without them, "
+                      "after an unclean election or the loss of its data",
+                      id.to_string(), new_end, committed - 1, leader);
+        }
+    };
+    // A cut at damage waits for the repair; a disk error takes the directory offline.
+    const auto pause = x_life.guard([this, id = entry.first] {
+        if (const auto found = x_followed.find(id); found != x_followed.end()) {
+            found->second.core.failed(x_runtime.loop.now() + x_options.limits.pause_max);
+        }
+    });
+    log.truncate_to(new_end, [report, pause = pause](const Status& cut) mutable {
+        if (cut) {
+            report();
+        } else if (cut.error().code != Errc::conflict) {
+            pause();
+        }
+    });
 }
 
 // One request cannot ask for both ends of a partition.

@@ -16,6 +16,7 @@
 #include "broker/replica/throttle.h"
 #include "lib/kafka/broker_protocol.h"
 #include "lib/kafka/client/client.h"
+#include "lib/runtime/life.h"
 #include "lib/runtime/runtime.h"
 
 namespace millrace::broker::replica {
@@ -90,6 +91,7 @@ class Fetcher {
     void append(Entry& entry, Partition& partition,
                 const kafka::FetchResponse::Topic::Partition& answer);
     void perform(const Follower::Step& step, Entry& entry, Partition& partition);
+    void truncate(const Entry& entry, log::PartitionLog& log, std::int64_t new_end);
     void ask_range(Entry& entry);
     void range_answered(const log::TopicPartition& id, std::int32_t leader_epoch,
                         const std::optional<Follower::Range>& range);
@@ -110,6 +112,7 @@ class Fetcher {
     Backoff x_reconnects;
     const Entry* x_storing = nullptr;  // the next request waits for it
     runtime::TimerId x_timer = runtime::TimerId::none;
+    runtime::Life x_life;
 };
 
 }  // namespace millrace::broker::replica

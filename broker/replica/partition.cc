@@ -36,6 +36,9 @@ Result<bool> Partition::apply(const Leadership& leadership) {
     const bool is_new_isr = leadership.partition_epoch > x_leadership.partition_epoch;
     x_leadership = leadership;
     x_log.set_has_followers(leads() && leadership.replicas.size() > 1);
+    if (is_new_epoch) {
+        x_log.cancel_truncation();  // it was ordered by the leader of an earlier epoch
+    }
     if (!leads()) {
         // A sole replica keeps what it has appended, also while nobody leads for a moment.
         if (follows() || leadership.replicas.size() > 1) {
@@ -43,7 +46,11 @@ Result<bool> Partition::apply(const Leadership& leadership) {
         }
         // Nobody can say where records without any epoch part from the leader's.
         if (follows() && is_new_epoch && x_log.latest_epoch() < 0) {
-            TRY(x_log.truncate_to(x_log.high_watermark()));
+            x_log.truncate_to(x_log.high_watermark(), [this, alive = x_alive](const Status& cut) {
+                if (*alive && !cut && cut.error().code != Errc::conflict) {
+                    stop();
+                }
+            });
         }
         tell_all();
         return false;

@@ -46,7 +46,6 @@ Repairs::Repairs(const runtime::Runtime& runtime, ReplicaSet& replicas, Options 
     : x_runtime(runtime),
       x_replicas(replicas),
       x_options(std::move(options)),
-      x_lane(runtime.disk.new_lane()),
       x_hand_over(runtime.loop, replicas, x_options.notify_controller) {
     look();
 }
@@ -146,8 +145,12 @@ void Repairs::probed(const Result<Bytes>& batches) {
     }
     x_attempt->is_copying = true;
     const std::weak_ptr<bool> alive = x_alive;
+    const runtime::ThreadGroup threads = partition->log().threads().background;
+    if (!x_lanes.contains(threads)) {
+        x_lanes[threads] = x_runtime.disk.new_lane_in(threads);
+    }
     partition->log().repair({.segment_base_offset = x_attempt->damage.segment_base_offset,
-                             .lane = x_lane,
+                             .lane = x_lanes[threads],
                              .fetch =
                                  [this, alive](std::int64_t offset, log::RepairJob::Fetched then) {
                                      if (alive.expired()) {

@@ -56,7 +56,7 @@ class Repairs {
     runtime::Runtime x_runtime;
     ReplicaSet& x_replicas;
     Options x_options;
-    runtime::DiskLane x_lane;
+    std::map<runtime::ThreadGroup, runtime::DiskLane> x_lanes;  // one for each log directory
     HandOver x_hand_over;
     std::map<SegmentId, Tries> x_damaged;
     std::optional<Attempt> x_attempt;

@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "lib/runtime/count_down.h"
+
 namespace millrace::broker::replica {
 
 namespace {
@@ -58,6 +60,7 @@ std::vector<Partition*> ReplicaSet::of_topic(const std::string& topic) {
 
 Result<Partition*> ReplicaSet::obtain(const log::TopicPartition& id, const kafka::Uuid& topic_id,
                                       bool is_new) {
+    is_new = drop_uncreated(id) || is_new;
     if (Partition* present = find(id.topic, id.partition)) {
         if (present->log().failed()) {
             return fail(Errc::io_error, "its log directory is offline");
@@ -77,25 +80,49 @@ Result<Partition*> ReplicaSet::obtain(const log::TopicPartition& id, const kafka
         return fail(Errc::io_error, "it is not in the log directories that are online");
     }
     (void)x_mover.cancel(id);  // of an earlier replica; a failure takes its directory offline
-    // A directory that fails goes offline, and the next one is asked.
-    while (log::LogDirectory* directory = directory_for(id)) {
-        const auto log =
-            directory->create(id, topic_id.is_zero() ? std::nullopt : std::optional(topic_id));
-        if (log) {
-            auto partition = std::make_unique<Partition>(**log, x_around);
-            Partition* made = partition.get();
-            x_partitions[id] = std::move(partition);
-            x_preferred.erase(id);
-            return made;
-        }
-        if (directory->online()) {
-            return fail(log.error());
-        }
+    log::LogDirectory* directory = directory_for(id);
+    if (directory == nullptr) {
+        return fail(Errc::io_error, "every log directory is offline");
     }
-    return fail(Errc::io_error, "every log directory is offline");
+    log::PartitionLog* log =
+        TRY(directory->create(id, topic_id.is_zero() ? std::nullopt : std::optional(topic_id)));
+    x_preferred.erase(id);
+    return (x_partitions[id] = std::make_unique<Partition>(*log, x_around)).get();
 }
 
-Status ReplicaSet::stop(const log::TopicPartition& id, bool delete_files) {
+// Forgets a replica whose directory has failed before it was created there. Returns whether it did.
+bool ReplicaSet::drop_uncreated(const log::TopicPartition& id) {
+    if (!is_uncreated(id)) {
+        return false;
+    }
+    (void)x_mover.cancel(id);  // a log without files is never in the middle of its renames
+    x_partitions.at(id)->stop();
+    x_partitions.erase(id);
+    x_mover.directory_of(id)->forget_uncreated(id);
+    return true;
+}
+
+bool ReplicaSet::is_uncreated(const log::TopicPartition& id) const {
+    return std::ranges::any_of(x_directories, [&](const log::LogDirectory* directory) {
+        return directory->is_uncreated(id);
+    });
+}
+
+void ReplicaSet::after_changes(std::span<const log::TopicPartition> partitions,
+                               runtime::Task then) {
+    runtime::CountDown changes;
+    for (log::LogDirectory* directory : x_directories) {
+        for (const log::TopicPartition& id : partitions) {
+            if (directory->is_changing(id)) {
+                directory->after_changes(id, changes.add());
+            }
+        }
+    }
+    std::move(changes).wait(std::move(then));
+}
+
+Status ReplicaSet::stop(const log::TopicPartition& id, bool delete_files,
+                        std::optional<std::string> stray_reason) {
     const auto found = x_partitions.find(id);
     if (found == x_partitions.end()) {
         // What is not deleted now would come back with its directory, beside a new topic of the name.
@@ -113,7 +140,7 @@ Status ReplicaSet::stop(const log::TopicPartition& id, bool delete_files) {
     }
     TRY(x_mover.cancel(id));
     x_partitions.erase(found);
-    return directory->remove(id);
+    return directory->remove(id, std::move(stray_reason));
 }
 
 Status ReplicaSet::move(const log::TopicPartition& id, log::LogDirectory& destination) {
@@ -123,7 +150,9 @@ Status ReplicaSet::move(const log::TopicPartition& id, log::LogDirectory& destin
     }
     if (partition != nullptr) {
         const Status begun = x_mover.move(id, destination);
-        return begun ? begun : fail(Errc::io_error, begun.error().message);
+        return begun || begun.error().code == Errc::busy
+                   ? begun
+                   : fail(Errc::io_error, begun.error().message);
     }
     if (x_preferred.size() >= kPreferredMax) {
         x_preferred.erase(x_preferred.begin());
@@ -146,6 +175,12 @@ bool ReplicaSet::some_offline() const {
 }
 
 log::LogDirectory* ReplicaSet::directory_for(const log::TopicPartition& id) {
+    // In another directory a crash could leave the old log beside the new one.
+    for (log::LogDirectory* directory : x_directories) {
+        if (directory->online() && directory->is_changing(id)) {
+            return directory;
+        }
+    }
     const auto preferred = x_preferred.find(id);
     if (preferred != x_preferred.end() && preferred->second->online()) {
         return preferred->second;

@@ -4,6 +4,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <span>
 #include <string_view>
 #include <vector>
 
@@ -27,17 +28,25 @@ class ReplicaSet {
     std::vector<Partition*> of_topic(const std::string& topic);
     std::size_t size() const { return x_partitions.size(); }
 
-    // The partition, made when it is not there: in its preferred directory, else in that with the fewest partitions.
-    // One that is not new is not made while a directory is offline: its records may lie there. Errors: invalid_argument (no name of a topic), conflict (another
-    // topic of the same name lies there), io_error, disk_full.
+    // Returns the partition, and creates it if it is not here: in its preferred directory, or else in
+    // the one with the fewest partitions. One that is not new is not created while a directory is
+    // offline, because its records may be there. Errors: invalid_argument (not a topic name),
+    // conflict (another topic of the same name is here), io_error.
     Result<Partition*> obtain(const log::TopicPartition& id, const kafka::Uuid& topic_id,
                               bool is_new);
     // Stops serving and, when asked to, deletes the files. Nothing happens when it is not here. Errors: io_error, also when the files
-    // lie, or may lie, in a directory that is offline.
-    Status stop(const log::TopicPartition& id, bool delete_files);
+    // lie, or may lie, in a directory that is offline; busy (a move has to end first; call again soon).
+    // With a reason, the files are not deleted but set aside (LogDirectory::remove).
+    Status stop(const log::TopicPartition& id, bool delete_files,
+                std::optional<std::string> stray_reason = std::nullopt);
+    // obtain and stop only queue their changes to the files. This calls then, which may be at once,
+    // when those of the partitions have been made or have failed.
+    void after_changes(std::span<const log::TopicPartition> partitions, runtime::Task then);
+    // Whether the replica's directory has failed before it was created. obtain then tries another.
+    bool is_uncreated(const log::TopicPartition& id) const;
 
     // Moves a replica to a directory. One that is not here will be made there. Errors: not_found (it is not here), io_error (either
-    // directory is offline).
+    // directory is offline), busy (an earlier move is being completed).
     Status move(const log::TopicPartition& id, log::LogDirectory& destination);
     log::Mover& mover() { return x_mover; }
 
@@ -49,6 +58,7 @@ class ReplicaSet {
     bool lacks(const log::TopicPartition& id) const;
 
  private:
+    bool drop_uncreated(const log::TopicPartition& id);
     bool some_offline() const;
     // Of those online; nullptr: none is.
     log::LogDirectory* directory_for(const log::TopicPartition& id);

@@ -28,6 +28,7 @@ Status LogDirectories::open(const std::function<void(std::string)>& on_progress,
         options.directories = settings().log_directories.size();
         options.config_of = x_hooks.config_of;
         options.is_assigned = x_hooks.is_assigned;
+        options.knows_assignment = x_hooks.knows_assignment;
         options.retention_check_ms = settings().retention_check_ms;
         options.initial_task_delay_ms = settings().initial_task_delay_ms;
         options.checkpoint_ms = settings().recovery_point_checkpoint_ms;

@@ -20,6 +20,7 @@ class LogDirectories {
     struct Hooks {
         std::function<log::LogConfig(const std::string& topic)> config_of;
         std::function<bool(const log::PartitionLog&)> is_assigned;
+        std::function<bool()> knows_assignment;
         // Runs in a later turn after a directory has gone offline, if others remain.
         std::function<void()> on_failure;
         // Runs at once when the last directory has gone offline.

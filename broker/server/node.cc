@@ -52,6 +52,7 @@ LogDirectories::Hooks Node::directory_hooks() {
         return topic != nullptr && topic->partitions.contains(log.partition().partition) &&
                (topic->id.is_zero() || log.topic_id().value_or(topic->id) == topic->id);
     };
+    hooks.knows_assignment = [this] { return x_metadata_epochs.first >= 0; };
     hooks.on_failure = [this] { directory_failed(); };
     hooks.on_last_failure = [this] { end(kExitDisk); };
     return hooks;

@@ -89,7 +89,9 @@ void read_everything(World& world, PartitionLog& log) {
     (void)log.offset_for_timestamp(1000, log.log_end_offset());
     (void)log.offset_of_max_timestamp();
     (void)log.active_producers();
-    (void)log.apply_retention();
+    log.prepare_retention([&](const Result<MissingSegments>& missing) {
+        (void)log.apply_retention(missing.value_or(MissingSegments{}));
+    });
     CHECK(config.segment_bytes > 0);
     world.disk.run_until_idle();
 }

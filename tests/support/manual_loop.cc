@@ -93,6 +93,10 @@ bool ManualDiskPool::run_one(DiskLane lane) {
     return run(std::ranges::find(x_waiting, std::optional(lane), &Piece::lane));
 }
 
+bool ManualDiskPool::run_unordered() {
+    return run(std::ranges::find(x_waiting, std::optional<DiskLane>(), &Piece::lane));
+}
+
 bool ManualDiskPool::run_one() {
     return run(std::ranges::find_if(
         x_waiting, [this](const Piece& piece) { return !x_held.contains(piece.group); }));

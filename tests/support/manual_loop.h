@@ -63,6 +63,8 @@ class ManualDiskPool : public runtime::DiskPool {
     bool run_one();
     // Runs a random piece among those that a real pool could run next.
     bool run_any(Random& random);
+    // Runs the oldest piece that has no lane.
+    bool run_unordered();
     std::size_t waiting() const { return x_waiting.size(); }
 
     // Runs the loop and the pool until both have nothing to do.

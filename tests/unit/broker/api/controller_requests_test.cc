@@ -140,12 +140,17 @@ TEST_CASE("a new partition goes to the next directory when the disk of the first
     REQUIRE(replicas.obtain({"old", 0}, {}, true));
     REQUIRE(second->all().size() == 1);
     REQUIRE(replicas.obtain({"older", 0}, {}, true));
+    broker.disk.run_until_idle();
     broker.files.set_fault([](std::string_view, const std::string& path) {
         return path.starts_with("/second") ? std::optional(Error{Errc::disk_full, "full"})
                                            : std::nullopt;
     });
     REQUIRE(replicas.obtain({"new", 0}, {}, true));
+    broker.disk.run_until_idle();
+    REQUIRE_FALSE(replicas.is_uncreated({"old", 0}));
+    REQUIRE(replicas.obtain({"new", 0}, {}, false));  // LeaderAndIsr asks again
     REQUIRE(broker.directory->find({"new", 0}) != nullptr);
+    REQUIRE(second->find({"new", 0}) == nullptr);
     REQUIRE_FALSE(second->online());
     // Deleted topics would come back with the disk.
     REQUIRE(replicas.stop({"old", 0}, true).error().code == Errc::io_error);
@@ -267,19 +272,55 @@ TEST_CASE("a log that a restored history contradicts is set aside") {
     REQUIRE(broker.directory->space().stray_count == 1);
 }
 
-TEST_CASE("the answer for a new partition waits until a file descriptor is free") {
+TEST_CASE("the answer for a new partition waits for its directory, but not for long") {
     LoneBroker broker;
-    broker.files.set_fault([](std::string_view, const std::string&) {
-        return std::optional(Error{Errc::busy, "too many open files"});
-    });
+    const runtime::ThreadGroup writes = broker.directory->threads().writes;
+    if (GENERATE(false, true)) {
+        broker.disk.hold(writes);
+    } else {
+        broker.files.set_fault([](std::string_view, const std::string&) {
+            return std::optional(Error{Errc::busy, "too many open files"});
+        });
+    }
     const auto exchange = broker.begin(leader_of("t", 2, 1), 7);
-    broker.loop.advance(1s);
+    broker.loop.advance(900ms);
     REQUIRE_FALSE(exchange->answer);
-    REQUIRE(broker.directory->online());
-    broker.files.set_fault(nullptr);
-    broker.loop.advance(1s);
+    broker.loop.advance(100ms);
     REQUIRE(exchange->answer);
     REQUIRE(broker.replicas->find("t", 0)->leads());
+    broker.files.set_fault(nullptr);
+    broker.disk.release(writes);
+    broker.loop.advance(1s);
+    broker.disk.run_until_idle();
+    REQUIRE(broker.directory->online());
+    REQUIRE(broker.files.exists("/logs/t-0/00000000000000000000.log"));
+}
+
+TEST_CASE("a request with many partitions is performed over several turns") {
+    LoneBroker broker;
+    kafka::LeaderAndIsrRequest request = leader_of("t", 2, 1);
+    auto& states = request.topic_states.at(0).partition_states;
+    for (states.resize(1); states.size() < 450; ++states.back().partition_index) {
+        states.push_back(states.back());
+    }
+    broker.disk.hold(broker.directory->threads().writes);
+    const auto exchange = broker.begin(request, 7);
+    REQUIRE(broker.replicas->size() == 200);
+    broker.disk.release(broker.directory->threads().writes);
+    broker.disk.run_until_idle();
+    const auto response = LoneBroker::answer_of<kafka::LeaderAndIsrRequest>(*exchange);
+    REQUIRE(response.value().topics.at(0).partition_errors.at(449).partition_index == 449);
+    REQUIRE(broker.replicas->count_led() == 450);
+}
+
+TEST_CASE("a deletion whose rename fails is answered with an error") {
+    LoneBroker broker;
+    REQUIRE(broker.ask(leader_of("t", 2, 1), 7)->error_code == 0);
+    broker.files.set_fault([](std::string_view, const std::string&) {
+        return std::optional(Error{Errc::io_error, "broken"});
+    });
+    REQUIRE(broker.ask(stop_of("t", 2), 4)->partition_errors.at(0).error_code ==
+            std::to_underlying(ErrorCode::kafka_storage_error));
 }
 
 TEST_CASE("a member of the ISR without a log says so until somebody leads") {

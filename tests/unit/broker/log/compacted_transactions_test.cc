@@ -22,12 +22,12 @@ TEST_CASE("A compacted segment lists the aborted transactions whose markers it k
     log->set_config(config);
     const std::uint64_t bytes_before = log->size_bytes();
 
-    log->compact(*log->compaction_plan(), {.lane = runtime::DiskLane{7},
-                                           .key_memory_bytes = 1 << 20,
-                                           .load_factor = 0.9,
-                                           .piece_bytes = 700,
-                                           .pause = [](std::uint64_t) { return Duration{}; },
-                                           .then = [](const auto& report) { REQUIRE(report); }});
+    log->compact(log->compaction_plan(), {.lane = runtime::DiskLane{7},
+                                          .key_memory_bytes = 1 << 20,
+                                          .load_factor = 0.9,
+                                          .piece_bytes = 700,
+                                          .pause = [](std::uint64_t) { return Duration{}; },
+                                          .then = [](const auto& report) { REQUIRE(report); }});
     world.settle();
 
     REQUIRE(log->size_bytes() < bytes_before);

@@ -105,7 +105,7 @@ CompactionJob job(std::optional<Result<CompactionReport>>& outcome,
 
 Result<CompactionReport> compact(World& world, PartitionLog& log, std::uint64_t memory = 1 << 20) {
     std::optional<Result<CompactionReport>> outcome;
-    log.compact(*log.compaction_plan(), job(outcome, memory));
+    log.compact(log.compaction_plan(), job(outcome, memory));
     world.settle();
     log.invariants();
     REQUIRE(outcome);
@@ -255,7 +255,7 @@ TEST_CASE("A compaction may end at any step, and the log is whole") {
                                      : std::optional(Error{Errc::io_error, "the process is dead"});
             });
             std::optional<Result<CompactionReport>> outcome;
-            log->compact(*log->compaction_plan(), job(outcome));
+            log->compact(log->compaction_plan(), job(outcome));
             world.settle();
             steps = outcome && *outcome ? last : last + 2;
             world.files.set_fault(nullptr);
@@ -290,7 +290,7 @@ TEST_CASE("A log that is cut while it is compacted stays as the cut left it") {
         auto log = world.open(compacted());
         fill(world, *log, random, model, 40);
         std::optional<Result<CompactionReport>> outcome;
-        log->compact(*log->compaction_plan(), job(outcome));
+        log->compact(log->compaction_plan(), job(outcome));
         for (int i = 0; i < pieces && !outcome; ++i) {
             world.disk.run_one(runtime::DiskLane{7});
             world.loop.run_until_idle();
@@ -300,7 +300,7 @@ TEST_CASE("A log that is cut while it is compacted stays as the cut left it") {
             break;
         }
         const std::int64_t cut = log->active_segment_base_offset() / 2;
-        REQUIRE(log->truncate_to(cut));
+        REQUIRE(world.truncate(*log, cut));
         const std::int64_t end = log->log_end_offset();
         model.cut(end);
         world.settle();
@@ -379,13 +379,13 @@ TEST_CASE("Deleted records of a compacted log stay deleted, and their segments g
     const std::int64_t start = log->active_segment_base_offset() / 2;
     REQUIRE(log->advance_log_start_offset(start));
     fill(world, *log, random, model);
-    REQUIRE(log->apply_retention());
+    REQUIRE(world.retain(*log));
     REQUIRE(compact(world, *log));
     REQUIRE(log->log_start_offset() == start);
     REQUIRE_FALSE(log->read({start - 1, start, 100, true}));
     check(world, *log, model);
     REQUIRE(log->advance_log_start_offset(log->active_segment_base_offset()));
-    REQUIRE(*log->apply_retention());
+    REQUIRE(*world.retain(*log));
     REQUIRE(log->first_segment_base_offset() == log->active_segment_base_offset());
     REQUIRE(compact(world, *log).error().code == Errc::conflict);  // nothing is left to do
 }
@@ -400,7 +400,7 @@ TEST_CASE("Retention waits until a log is compacted") {
     auto log = world.open(config);
     fill(world, *log, random, model);
     std::optional<Result<CompactionReport>> outcome;
-    log->compact(*log->compaction_plan(), job(outcome));
+    log->compact(log->compaction_plan(), job(outcome));
     for (int i = 0; i < 5; ++i) {
         REQUIRE(world.disk.run_one(runtime::DiskLane{7}));
         world.loop.run_until_idle();
@@ -470,7 +470,7 @@ TEST_CASE("Records that inflate beyond all measure are not compacted") {
     std::optional<Result<CompactionReport>> outcome;
     CompactionJob bounded = job(outcome);
     bounded.inflated_bytes_max = 16 << 20;
-    log->compact(*log->compaction_plan(), std::move(bounded));
+    log->compact(log->compaction_plan(), std::move(bounded));
     world.settle();
     REQUIRE(outcome);
     REQUIRE(outcome->error().code == Errc::too_large);

@@ -121,7 +121,7 @@ TEST_CASE("A truncation is settled only when its checkpoint has found a descript
     REQUIRE(append(log, make_batch()).ok());
     log.sync_soon();
     world.settle();
-    REQUIRE(log.truncate_to(1));
+    REQUIRE(world.truncate(log, 1));
     world.scarce.opens_left = 0;
     world.wait();
     REQUIRE(world.directory->online());
@@ -142,7 +142,6 @@ TEST_CASE("Retention and truncation wait for descriptors, and fail no directory"
     log.set_high_watermark(10);
     world.settle();
     world.scarce.opens_left = 0;
-    REQUIRE(log.truncate_to(2).error().code == Errc::busy);
     REQUIRE(log.apply_retention().value());
     REQUIRE(log.truncate_fully_and_start_at(20));
     world.wait();
@@ -164,15 +163,14 @@ TEST_CASE("A truncation waits when descriptors run out while it searches for its
     REQUIRE(world.directory->close());
     world.start();
     log = world.directory->find({"t", 0});
-    world.scarce.opens_left = 6;  // just enough for the check before the truncation
-    const Status refused = log->truncate_to(2);
-    REQUIRE_FALSE(refused);
-    REQUIRE(refused.error().code == Errc::busy);
+    world.scarce.opens_left = 0;
+    log->truncate_to(2, [](const Status& cut) { REQUIRE(cut); });
     world.wait();
     REQUIRE(world.directory->online());
+    REQUIRE(log->is_truncating());
     REQUIRE(log->log_end_offset() == 10);
     world.scarce.opens_left.reset();
-    REQUIRE(log->truncate_to(2));
+    world.wait();
     REQUIRE(log->log_end_offset() == 2);
 }
 

@@ -60,6 +60,25 @@ struct World {
         return std::move(*log);
     }
     void settle() { disk.run_until_idle(); }
+    // Truncates the log and its files. Work on lanes, such as syncs and compactions, stays waiting.
+    Status truncate(PartitionLog& log, std::int64_t end_offset) {
+        std::optional<Status> outcome;
+        log.truncate_to(end_offset, [&](const Status& status) { outcome = status; });
+        for (loop.run_until_idle(); !outcome; loop.run_until_idle()) {
+            REQUIRE(disk.run_unordered());
+        }
+        (void)log.drain();
+        return *outcome;
+    }
+    // Loads what retention needs, and applies it.
+    Result<bool> retain(PartitionLog& log) {
+        Result<MissingSegments> missing;
+        if (!log.is_ready_for_retention()) {
+            log.prepare_retention([&](const auto& found) { missing = found; });
+            settle();
+        }
+        return log.apply_retention(missing.value());
+    }
     // As a power failure: what is open is of no use any more.
     void crash() {
         files.crash();

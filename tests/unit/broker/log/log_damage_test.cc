@@ -1,7 +1,6 @@
 // Damaged segments: reads, searches, truncation, compaction and the repair from another replica.
 #include "broker/log/batch_header.h"
 #include "broker/log/file_names.h"
-#include "broker/log/log_copy.h"
 #include "broker/log/stretch_check.h"
 #include "lib/kafka/message_set.h"
 #include "tests/unit/broker/log/fixture.h"
@@ -13,6 +12,12 @@ using namespace millrace::broker::log;
 using namespace millrace::broker::log::testing;
 
 namespace {
+
+Result<Bytes> bytes_of(const ReadResult& piece) {
+    Bytes bytes(piece.size);
+    bytes.resize(TRY(piece.file->read_at(piece.position, bytes)));
+    return bytes;
+}
 
 constexpr std::int64_t kPerSegment = 20;
 constexpr std::int64_t kEnd = 50;
@@ -282,7 +287,7 @@ TEST_CASE("A read error during the check takes the log offline", "[damage]") {
 TEST_CASE("A truncation during the check is not taken for damage", "[damage]") {
     Replica replica;
     const auto read = replica.log->read({20, kEnd, 1 << 20, true});
-    REQUIRE(replica.log->truncate_to(25));
+    REQUIRE(replica.truncate(*replica.log, 25));
     read->check->run();
     REQUIRE(read->check->finish().error().code == Errc::conflict);
     REQUIRE(replica.log->damage().empty());
@@ -307,7 +312,7 @@ TEST_CASE("Damage among messages of the old formats is found", "[damage]") {
 TEST_CASE("A truncation at damage cuts it off", "[damage]") {
     Replica replica;
     replica.harm(30, Harm::zeros);
-    REQUIRE(replica.log->truncate_to(30));
+    REQUIRE(replica.truncate(*replica.log, 30));
     REQUIRE(replica.file_of(20).size() == replica.position_of(30));
     REQUIRE(replica.log->damage().empty());
     REQUIRE(replica.consume(0) == 30);
@@ -317,11 +322,11 @@ TEST_CASE("A truncation behind damage waits for the repair", "[damage]") {
     Replica replica;
     replica.harm(29, Harm::zeros);
     replica.harm(30, Harm::zeros);
-    REQUIRE(replica.log->truncate_to(30).error().code == Errc::malformed);
+    REQUIRE(replica.truncate(*replica.log, 30).error().code == Errc::malformed);
     REQUIRE(replica.log->log_end_offset() == kEnd);
     REQUIRE(replica.failures.empty());
     Replica leader;
-    REQUIRE(leader.log->truncate_to(30));
+    REQUIRE(leader.truncate(*leader.log, 30));
     REQUIRE(replica.repair_from(leader));
     REQUIRE(replica.log->log_end_offset() == 30);
     REQUIRE(replica.file_of(20) == leader.file_of(20));
@@ -336,7 +341,7 @@ TEST_CASE("Compaction leaves a damaged segment as it is", "[damage]") {
     CAPTURE(how);
     const Bytes before = replica.file_of(20);
     std::optional<Errc> error;
-    replica.log->compact(*replica.log->compaction_plan(),
+    replica.log->compact(replica.log->compaction_plan(),
                          {.lane = replica.disk.new_lane(),
                           .key_memory_bytes = 1 << 20,
                           .load_factor = 0.9,

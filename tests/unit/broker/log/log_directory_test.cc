@@ -266,8 +266,8 @@ TEST_CASE("After a truncation nothing may follow before the lower recovery point
     REQUIRE(text_of(world, "recovery-point-offset-checkpoint") == "0\n1\nt 0 3\n");
     int told = 0;
     log->set_on_progress([&] { ++told; });
-    REQUIRE(log->truncate_to(2));
-    REQUIRE(log->truncate_to(1));
+    REQUIRE(world.truncate(*log, 2));
+    REQUIRE(world.truncate(*log, 1));
     REQUIRE_FALSE(log->is_settled());
     world.settle();
     REQUIRE(log->is_settled());
@@ -376,7 +376,7 @@ TEST_CASE("How far a log was compacted is forgotten with its records") {
             REQUIRE(directory->remove({"t", 0}));
             log = *directory->create({"t", 0}, std::nullopt);
         } else if (way == "cut") {
-            REQUIRE(log->truncate_to(0));
+            REQUIRE(world.truncate(*log, 0));
             world.settle();
             REQUIRE(log->is_settled());
         }

@@ -78,7 +78,7 @@ TEST_CASE("Only fresh records are read on the loop", "[look_up]") {
 TEST_CASE("A view that is overtaken by a truncation reports no damage", "[look_up]") {
     LogWorld world;
     world.fill(20);
-    const Status outcome = world.search_while(15, [&] { REQUIRE(world.log->truncate_to(5)); });
+    const Status outcome = world.search_while(15, [&] { REQUIRE(world.truncate(*world.log, 0)); });
     REQUIRE(outcome.error().code == Errc::conflict);
     REQUIRE(world.log->damage().empty());
     REQUIRE(world.failures.empty());

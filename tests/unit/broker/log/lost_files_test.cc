@@ -444,7 +444,7 @@ TEST_CASE("A time index that ends early does not make retention delete its segme
     disk.stop(true);
     disk.change(file_of(0, kTimeIndexSuffix), [](Bytes& bytes) { bytes.resize(12); });
     disk.start();
-    REQUIRE_FALSE(disk.log().apply_retention().value());
+    REQUIRE_FALSE(disk.retain(disk.log()).value());
 }
 
 TEST_CASE("A wrong entry in the middle of an offset index makes no read skip records") {
@@ -496,8 +496,8 @@ TEST_CASE("One check of retention deletes all that is due, of assigned logs only
 TEST_CASE("A stray log outlives delays and restarts, and is counted until a person removes it") {
     Disk disk;
     disk.fill(15);
-    disk.directory->mark_stray(kPartition, "it is assigned to other brokers");
-    REQUIRE(disk.directory->remove(kPartition));
+    REQUIRE(disk.directory->remove(kPartition, "it is assigned to other brokers"));
+    disk.settle();
     disk.loop.advance(3600s);
     disk.stop(true);
     disk.start();
@@ -540,7 +540,7 @@ TEST_CASE("Retention goes on when the files of a segment were removed from an op
     config.retention_ms = -1;
     config.retention_bytes = static_cast<std::int64_t>(15 * disk.batch_bytes);
     disk.log().set_config(config);
-    REQUIRE(disk.log().apply_retention());
+    REQUIRE(disk.retain(disk.log()));
     REQUIRE(disk.log().log_start_offset() == 20);
 }
 

@@ -108,7 +108,7 @@ TEST_CASE("A move follows what happens to the log") {
         world.log().begin_leader_epoch(2);
     }
     SECTION("truncation, and other records in a new epoch or the same") {
-        REQUIRE(world.log().truncate_to(6));
+        REQUIRE(world.truncate(world.log(), 6));
         world.settle();
         world.store(20, GENERATE(0, 1));
     }
@@ -130,7 +130,7 @@ TEST_CASE("A move follows what happens to the log") {
     }
     SECTION("truncation while the destination is offline") {
         world.start("/b");
-        REQUIRE(world.log().truncate_to(6));
+        REQUIRE(world.truncate(world.log(), 6));
         world.store(20);
         world.start();
     }
@@ -141,6 +141,43 @@ TEST_CASE("A move follows what happens to the log") {
         world.start();
     }
     world.require_arrival();
+}
+
+TEST_CASE("A log pauses for the end of its move, and goes on if the destination hangs") {
+    TwoDisks world;
+    world.mover->set_rate(std::nullopt);
+    REQUIRE(world.mover->move(kId, *world.b));
+    while (!world.log().is_paused()) {
+        world.settle();
+        world.loop.advance(1ms);
+    }
+    world.disk.hold(world.b->threads().syncs);
+    REQUIRE(world.log().is_backlogged());
+    REQUIRE_FALSE(append(world.log(), make_batch()).ok());
+    bool is_woken = false;
+    world.log().when_writable([&] { is_woken = true; });
+    world.run(900ms);
+    REQUIRE_FALSE(is_woken);
+    world.run(200ms);
+    REQUIRE(is_woken);
+    world.store(3);
+    REQUIRE(world.log().recovery_point() == 46);
+    world.disk.release(world.b->threads().syncs);
+    world.require_arrival();
+}
+
+TEST_CASE("A truncation that is ordered during the renames of a move applies to the new log") {
+    TwoDisks world;
+    world.mover->set_rate(std::nullopt);
+    REQUIRE(world.mover->move(kId, *world.b));
+    while (!world.a->is_changing(kId)) {
+        world.settle();
+        world.loop.advance(1ms);
+    }
+    REQUIRE(world.mover->cancel(kId).error().code == Errc::busy);
+    world.log().truncate_to(6, [](const Status& cut) { REQUIRE(cut); });
+    world.run(100ms);
+    REQUIRE(world.b->find(kId)->log_end_offset() == 6);
 }
 
 TEST_CASE("A log is not compacted while it is moving") {
@@ -246,6 +283,8 @@ TEST_CASE("A move that is cancelled without a free descriptor fails no directory
     // The caller must not delete the current log while the future log could come back.
     REQUIRE_FALSE(world.mover->cancel(kId));
     REQUIRE_FALSE(world.mover->cancel(kId));
+    world.settle();
+    REQUIRE(world.mover->cancel(kId).error().code == Errc::busy);
     is_short = false;
     world.loop.advance(100ms);
     world.settle();

@@ -326,7 +326,7 @@ TEST_CASE("A file that was read stays readable after its segment was deleted") {
     }
     const auto read = log->read({0, 30, 100, true});
     log->set_high_watermark(30);
-    REQUIRE(*log->apply_retention());
+    REQUIRE(*world.retain(*log));
     log->invariants();
     world.loop.advance(61s);
     world.settle();
@@ -421,13 +421,13 @@ TEST_CASE("Truncation cuts at a batch and forgets what was above") {
     append(*log, make_batch({}, {5, 0, 30}), 2);
     log->sync_soon();
     world.loop.run_until_idle();
-    REQUIRE(log->truncate_to(15));
+    REQUIRE(world.truncate(*log, 15));
     log->invariants();
     REQUIRE(append(*log, make_batch({}, {5, 0, 15}), 3).first_offset == 15);
     // The sync that ran covers nothing of what came after the cut.
     world.settle();
     REQUIRE(log->recovery_point() == 15);
-    REQUIRE(log->truncate_to(15));
+    REQUIRE(world.truncate(*log, 15));
     REQUIRE(log->log_end_offset() == 15);
     REQUIRE(log->latest_epoch() == 1);
     REQUIRE(read_all(world, *log, 0).size() == 15 * make_batch().size());
@@ -529,7 +529,7 @@ TEST_CASE("An epoch that began at the end of a log and wrote nothing is cut away
     append(*log, make_batch(), 1);
     log->begin_leader_epoch(2);
     REQUIRE(log->latest_epoch() == 2);
-    REQUIRE(log->truncate_to(1));
+    REQUIRE(world.truncate(*log, 1));
     REQUIRE(log->latest_epoch() == 1);
     world.settle();
 }
@@ -547,7 +547,7 @@ TEST_CASE("Deleted records move the log start and their segments go") {
     REQUIRE(log->advance_log_start_offset(25));
     log->invariants();
     REQUIRE(log->read({24, 30, 100, true}).error().code == Errc::not_found);
-    REQUIRE(*log->apply_retention());
+    REQUIRE(*world.retain(*log));
     log->invariants();
     REQUIRE(log->log_start_offset() == 25);
     REQUIRE(log->first_segment_base_offset() > 0);

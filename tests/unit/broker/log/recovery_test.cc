@@ -188,7 +188,7 @@ TEST_CASE("A cut into the first batch of a segment takes the damage before it to
     append_bytes(world, "00000000000000000000.log", make_batch({.records = 2}));
     const auto log = world.open(small_segments(), {.recovery_point = 2});
     REQUIRE(log->log_end_offset() == 2);
-    REQUIRE(log->truncate_to(1));
+    REQUIRE(world.truncate(*log, 1));
     REQUIRE(log->log_end_offset() == 0);
     REQUIRE(log->size_bytes() == 0);
 }
@@ -428,7 +428,7 @@ TEST_CASE("After a crash a producer may repeat each of its last five batches") {
     auto log = world.open(config, {.recovery_point = 12, .high_watermark = 12});
     const bool is_cut = GENERATE(false, true);
     if (is_cut) {
-        REQUIRE(log->truncate_to(10));
+        REQUIRE(world.truncate(*log, 10));
     }
     const int end = is_cut ? 10 : 12;
     for (int i = end - 5; i < end; ++i) {

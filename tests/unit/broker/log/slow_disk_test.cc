@@ -1,0 +1,150 @@
+// Truncation, creation, removal and retention go on beside the loop, in the right order.
+#include "tests/unit/broker/log/fixture.h"
+
+namespace slow_disk_test {
+
+using namespace millrace;
+using namespace millrace::broker::log;
+using namespace millrace::broker::log::testing;
+
+namespace {
+
+const TopicPartition kId{"t", 0};
+
+// A directory with a log of 20 batches of one producer. Any file call on the loop fails the test.
+struct Serving : World {
+    Serving() {
+        options.path = "/logs";
+        options.config_of = [](const std::string&) {
+            return LogConfig{.segment_bytes = 500, .retention_ms = 1000};
+        };
+        options.knows_assignment = [this] { return has_metadata; };
+        options.initial_task_delay_ms = 0;
+        start();
+        REQUIRE(directory->create(kId, std::nullopt));
+        for (int i = 0; i < 20; ++i) {
+            REQUIRE(append(log(), make_batch({}, {.id = 7, .epoch = 0, .sequence = i})).ok());
+        }
+        log().set_high_watermark(10);
+        settle();
+        restart();
+    }
+    ~Serving() { files.set_fault(nullptr); }
+    Serving(const Serving&) = delete;
+    Serving& operator=(const Serving&) = delete;
+
+    void start() {
+        directory = LogDirectory::open(runtime, options).value();
+        files.set_fault([](std::string_view operation, const std::string& path) {
+            INFO(operation << " " << path);
+            REQUIRE_FALSE(runtime::is_on_loop());
+            return std::optional<Error>();
+        });
+    }
+    void restart() {
+        files.set_fault(nullptr);
+        REQUIRE(directory->close());
+        start();
+    }
+    PartitionLog& log() const { return *directory->find(kId); }
+
+    LogDirectoryOptions options;
+    bool has_metadata = true;
+    std::unique_ptr<LogDirectory> directory;
+    runtime::LoopMonitor::Scope on_loop{&loop.monitor()};
+};
+
+}  // namespace
+
+TEST_CASE("A truncation changes nothing until a thread has planned it") {
+    Serving world;
+    std::optional<Status> outcome;
+    world.disk.hold(world.directory->threads().reads);
+    world.log().truncate_to(13, [&](const Status& status) { outcome = status; });
+    world.settle();
+    REQUIRE(world.log().is_truncating());
+    REQUIRE(world.log().log_end_offset() == 20);
+    const bool leads = GENERATE(false, true);
+    if (leads) {
+        world.log().begin_leader_epoch(5);
+    }
+    world.disk.release(world.directory->threads().reads);
+    world.settle();
+    REQUIRE(outcome.value().has_value() == !leads);
+    REQUIRE_FALSE(world.log().is_truncating());
+    const int end = leads ? 20 : 13;
+    REQUIRE(world.log().log_end_offset() == end);
+    REQUIRE(world.log().active_producer(7)->last_sequence == end - 1);
+    if (!leads) {
+        REQUIRE(append(world.log(), make_batch({}, {7, 0, 13})).first_offset == 13);
+    }
+}
+
+TEST_CASE("A log is created only after an earlier one of its name has been renamed") {
+    Serving world;
+    // The rename of the old log has to wait for a descriptor, and the new log does not.
+    bool is_short = true;
+    world.files.set_fault([&](std::string_view operation, const std::string& /*path*/) {
+        return is_short && operation == "rename" ? std::optional(Error{Errc::busy, "later"})
+                                                 : std::nullopt;
+    });
+    REQUIRE(world.directory->remove(kId));
+    REQUIRE(world.directory->create(kId, std::nullopt));
+    REQUIRE(append(world.log(), make_batch()).ok());
+    world.log().sync_soon();
+    world.settle();
+    REQUIRE(world.directory->is_changing(kId));
+    REQUIRE(world.log().written_end_offset() == 0);
+    is_short = false;
+    for (int i = 0; i < 5; ++i) {
+        world.loop.advance(100ms);
+        world.settle();
+    }
+    REQUIRE_FALSE(world.directory->is_changing(kId));
+    REQUIRE(world.log().recovery_point() == 1);
+    world.restart();
+    REQUIRE(world.log().log_end_offset() == 1);
+    REQUIRE(world.directory->space().stray_count == 0);
+}
+
+TEST_CASE("A directory that appears while the broker runs is set aside, not overwritten") {
+    Serving world;
+    world.files.put("/logs/u-0/00000000000000000000.log", make_batch());
+    REQUIRE(world.directory->create({"u", 0}, std::nullopt));
+    world.settle();
+    REQUIRE(world.directory->space().stray_count == 1);
+    world.files.set_fault(nullptr);
+    const std::string stray = world.files.list("/logs")->back().name;
+    REQUIRE(world.files.contents("/logs/" + stray + "/00000000000000000000.log") == make_batch());
+    REQUIRE(world.directory->find({"u", 0})->log_end_offset() == 0);
+}
+
+TEST_CASE("Retention waits for the metadata, and for the indexes of old segments") {
+    Serving world;
+    world.has_metadata = false;
+    world.directory->start();
+    world.loop.advance(10s);
+    world.settle();
+    REQUIRE(world.log().log_start_offset() == 0);
+    world.has_metadata = true;
+    world.disk.hold(world.directory->threads().reads);
+    world.loop.advance(10s);
+    world.settle();
+    // By their file times the segments have expired, but those do not count.
+    REQUIRE_FALSE(world.log().apply_retention().value());
+    world.disk.release(world.directory->threads().reads);
+    world.settle();
+    REQUIRE(world.log().log_start_offset() > 0);
+}
+
+TEST_CASE("The free space of a disk that hangs is the last one known") {
+    Serving world;
+    world.disk.hold(world.directory->threads().reads);
+    bool is_answered = false;
+    refresh_space(std::array{world.directory.get()}, [&] { is_answered = true; });
+    world.loop.advance(DirectorySpace::kWaitMax);
+    REQUIRE(is_answered);
+    REQUIRE(world.directory->space().usable_bytes);
+}
+
+}  // namespace slow_disk_test
