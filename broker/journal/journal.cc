@@ -10,7 +10,6 @@ namespace {
 
 // A log with this much in one round syncs its own file: writing it twice would cost more.
 constexpr std::uint64_t kBypassBytes = 64 << 10;
-constexpr std::size_t kStagedBytesMax = 8 << 20;
 constexpr Duration kTick = 100ms;
 // A journal that lasts this long between two syncs of a log is large enough.
 constexpr Duration kCheckpointInterval = 30s;
@@ -49,7 +48,8 @@ Journal::Journal(runtime::Runtime& runtime, std::string directory, const Options
       x_files(runtime, std::move(directory), x_space,
               [this](const Status& status) { status ? schedule() : go_offline(status.error()); }),
       x_activation(options.activation),
-      x_bypass_bytes(std::min(kBypassBytes, x_space.smallest_file_bytes() / 4)) {}
+      x_bypass_bytes(std::min(kBypassBytes, x_space.smallest_file_bytes() / 4)),
+      x_staged_bytes_max(options.staged_bytes_max) {}
 
 bool Journal::takes_appends() const {
     return x_files.phase() == FileSet::Phase::ready && !x_is_stopped && x_status;
@@ -69,7 +69,7 @@ std::uint64_t Journal::tail() const {
 
 void Journal::appended(const LogPtr& log, const Stretch& stretch,
                        std::span<const BytesView> pieces) {
-    const bool may_stage = takes_appends() && x_staged_bytes < kStagedBytesMax;
+    const bool may_stage = takes_appends() && x_staged_bytes < x_staged_bytes_max;
     log->x_member.append(stretch, pieces, may_stage ? x_bypass_bytes : 0);
     update(log);
 }
@@ -124,7 +124,7 @@ bool Journal::update(const LogPtr& log) {
     if (member.route() == Member::Route::journal && !log->x_is_waiting && !takes_appends()) {
         member.bypass();
     }
-    const std::size_t staged = member.staged().bytes.size();
+    const std::size_t staged = member.staged().bytes.capacity();
     x_staged_bytes += staged - std::exchange(log->x_counted_bytes, staged);
     update_pin(log);
     const Member::Route route = member.route();

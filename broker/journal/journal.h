@@ -115,6 +115,7 @@ class Journal {
     FileSet x_files;
     Activation x_activation;
     std::size_t x_bypass_bytes;
+    std::size_t x_staged_bytes_max;
 
     std::deque<LogPtr> x_waiting;  // each log at most once
     std::deque<Forget> x_forgets;  // one for each roll, cut or rename that is in progress

@@ -65,13 +65,15 @@ std::span<std::byte> AlignedBuffer::first(std::size_t size) {
 
 Result<JournalFile> JournalFile::create(runtime::FileSystem& files, const std::string& directory,
                                         const FileHeader& header) {
-    const std::string unused = unused_path(directory);
+    // Replay takes `unused` for a first file that is not in use, so later files need another name.
+    const std::string folder = runtime::parent_of(unused_path(directory));
+    const std::string unused =
+        header.number == 0 ? unused_path(directory) : runtime::join_path(folder, "next");
     const auto is_direct = fill_unused(files, unused, header);
     if (!is_direct) {
         (void)files.open(unused, runtime::OpenMode::truncate);  // the logs need the room
         return fail(is_direct.error());
     }
-    const std::string folder = runtime::parent_of(unused);
     const std::string path = runtime::join_path(folder, file_name(header.number));
     if (header.number == 0) {
         TRY(activate_journal(files, directory));

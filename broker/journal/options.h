@@ -17,6 +17,8 @@ struct Options {
     Duration activation = 500ms;
     // The journal is emptied and removed when it has taken no append for this long.
     Duration idle = 30s;
+    // The memory for appends that wait for a frame. Beyond it, logs sync their own files.
+    std::size_t staged_bytes_max = 8 << 20;
 };
 
 struct Figures {

@@ -287,6 +287,7 @@ Result<std::unique_ptr<LogDirectory>> LogDirectory::open(runtime::Runtime& runti
                             state->options.directories});
     state->removal_lane = runtime.disk.new_lane_in(state->threads.background);
     if (state->options.journal.is_enabled && !state->options.acknowledges_unsynced) {
+        state->options.journal.staged_bytes_max /= state->options.directories;
         state->journal = std::make_shared<journal::Journal>(
             runtime, state->options.path, state->options.journal, state->options.sync_times,
             state->log_context().on_failure);
