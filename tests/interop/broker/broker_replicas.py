@@ -74,6 +74,19 @@ def lose_the_last_replica_standing(cluster, checks, topic, first):
     find_both_records(cluster, checks, topic)
 
 
+def restart_a_follower(cluster, checks):
+    """After a clean restart a follower loads its active segment in the background, and must go on in that segment."""
+    def produce():
+        return cluster.tool("kafka-console-producer.sh", "--topic", "resumed", "--request-required-acks", "all", lines="one\n").returncode
+
+    cluster.topics("--create", "--topic", "resumed", "--replica-assignment", "1:2")
+    checks.check("a follower has a record", shows(cluster, "resumed", 1, {1, 2}) and produce() == 0)
+    cluster.brokers[2].stop()
+    cluster.brokers[2].start()
+    checks.check("it gets another after a restart", shows(cluster, "resumed", 1, {1, 2}) and produce() == 0)
+    checks.equal("both are in one segment", len(list(cluster.brokers[2].data.glob("resumed-0/*.log"))), 1)
+
+
 def lose_the_page_cache(cluster, checks):
     """KIP-966: the only member of the ISR has acknowledged from its page cache, and comes back alone with a shorter log."""
     def metric(name):
@@ -154,6 +167,7 @@ def run(binaries, rdkafka_load, threads):
             cluster.drill(checks, rdkafka_load, "load", [(0, "kill"), (1, "kill"), (2, "kill"), (0, "stop")])
             if threads:
                 checks.check("every broker has network threads", all(broker.network_threads() > 0 for broker in cluster.brokers))
+            restart_a_follower(cluster, checks)
             change_unclean_elections(cluster, checks)
             lose_the_last_replica_standing(cluster, checks, "last", first=2)
             lose_the_last_replica_standing(cluster, checks, "alone", first=1)
