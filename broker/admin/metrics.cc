@@ -183,6 +183,11 @@ void write_directories(std::vector<log::LogDirectory*> directories, runtime::Met
     for (const log::LogDirectory* directory : directories) {
         out.sample(runtime::label("directory", directory->path()), directory->size_bytes());
     }
+    out.family("millrace_broker_log_directory_unwritten_bytes",
+               "Bytes that are appended to a directory's logs and wait for their write.");
+    for (const log::LogDirectory* directory : directories) {
+        out.sample(runtime::label("directory", directory->path()), directory->unwritten_bytes());
+    }
     out.family("millrace_broker_log_directory_stray_logs",
                "Directories with records that were set aside.");
     for (const log::LogDirectory* directory : directories) {

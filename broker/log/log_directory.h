@@ -83,6 +83,8 @@ class LogDirectory {
     std::vector<PartitionLog*> all();
     std::size_t log_count() const;  // with future logs
     std::uint64_t size_bytes() const;
+    // The bytes of all queued writes. The directory must be online.
+    std::uint64_t unwritten_bytes() const;
     journal::Figures journal_figures() const;
     // As last measured; see refresh_space.
     const SpaceFigures& space() const;
