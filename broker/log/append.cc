@@ -144,7 +144,7 @@ bool must_roll(const LogState& state, std::span<const Incoming> batches, std::ui
     for (const Incoming& batch : batches) {
         newest = std::max(newest, batch.header.max_timestamp);
     }
-    const std::int64_t first = active.known_first_timestamp();
+    const std::int64_t first = active.known_first_timestamp().value_or(-1);
     // Less than the age itself, or every append would begin a segment.
     const std::int64_t age_max = config.segment_ms_max();
     const std::int64_t jitter_max = std::min(config.segment_jitter_ms, age_max);
@@ -166,7 +166,7 @@ Status prepare_segment(LogState& state, std::span<const Incoming> batches, std::
         TRY(active.reset_indexes());
     }
     if (!must_roll(state, batches, bytes)) {
-        if (needs_active_end(state)) {
+        if (active.size() > 0 && !active.known_first_timestamp()) {
             load_active_end(state, nullptr);  // its age counts from the next append on
         }
         return {};

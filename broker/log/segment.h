@@ -120,8 +120,8 @@ class Segment {
     const TimestampOffset& largest_timestamp() const { return x_largest; }
     // Of the first batch; -1 when there is none, or when it is damaged.
     Result<std::int64_t> first_timestamp();
-    // Never reads: -1 also when it is not loaded.
-    std::int64_t known_first_timestamp() const { return x_first_timestamp.value_or(-1); }
+    // Nothing while it is not loaded.
+    std::optional<std::int64_t> known_first_timestamp() const { return x_first_timestamp; }
     // Where the batch of the last index entry starts; 0 without entries.
     Result<std::uint64_t> last_indexed_position() const;
     // When the segment was made by this process; -1 for one found on the disk.
