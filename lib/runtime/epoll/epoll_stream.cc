@@ -17,6 +17,8 @@ namespace {
 
 // In-place room used at most for one read of a long frame, so that one stream cannot hold a turn for long.
 constexpr std::size_t kRoomPerRead = 256 * 1024;
+// A stream of large frames is read again in the same turn until it has brought this much.
+constexpr std::size_t kLargeFrameBytesPerTurn = std::size_t{512} * 1024;
 // How much of a large frame is received before it has its buffer, and therefore copied.
 constexpr std::size_t kFrameHead = 1024;
 
@@ -106,6 +108,22 @@ void EpollStream::read_and_show() {
     if (x_phase != Phase::open || x_paused || x_half_closed || x_handler == nullptr) {
         return;
     }
+    // A read ends with its large frame. Frames that arrived together are still shown in one turn,
+    // so that their batches share a write, a sync and a response to each follower.
+    const std::size_t turn_end = x_received + kLargeFrameBytesPerTurn;
+    do {
+        if (!read_once() || x_paused) {
+            return;  // what came before the peer's end is shown when reading goes on
+        }
+    } while (x_had_large_frame && x_readable && x_received < turn_end);
+    if (x_end_seen) {
+        end_input();
+    } else if (x_readable) {
+        schedule_reading();
+    }
+}
+
+bool EpollStream::read_once() {
     BytesView bytes = x_rest.view();
     bool fresh = std::exchange(x_rest_unseen, false) && !bytes.empty();
     if (x_readable) {
@@ -116,19 +134,9 @@ void EpollStream::read_and_show() {
     }
     if (x_failure) {
         finish(fail(std::move(*x_failure)));
-        return;
+        return false;
     }
-    if (fresh && !show(bytes)) {
-        return;
-    }
-    if (x_paused) {
-        return;  // what came before the peer's end is shown when reading goes on
-    }
-    if (x_end_seen) {
-        end_input();
-    } else if (x_readable) {
-        schedule_reading();
-    }
+    return !fresh || show(bytes);
 }
 
 void EpollStream::end_input() {
@@ -185,6 +193,7 @@ std::optional<BytesView> EpollStream::receive_behind_rest() {
 }
 
 ssize_t EpollStream::count_received(ssize_t count, std::size_t room) {
+    x_received += static_cast<std::size_t>(std::max<ssize_t>(count, 0));
     if (count == 0) {
         x_readable = false;
         x_end_seen = true;

@@ -59,6 +59,8 @@ class EpollStream final : public Stream, public KernelTlsStream, private Watched
     void on_flush() override;
 
     void read_and_show();
+    // False when the stream was closed or destroyed.
+    bool read_once();
     // The rest and what came behind it, or nothing. Sets x_readable, x_end_seen and x_failure.
     std::optional<BytesView> receive_behind_rest();
     std::optional<BytesView> receive_without_rest();
@@ -79,6 +81,7 @@ class EpollStream final : public Stream, public KernelTlsStream, private Watched
     StreamLimits x_limits;
     InputBuffer x_rest;  // shown, and not consumed
     OutputQueue x_output;
+    std::size_t x_received = 0;  // all bytes so far
     Phase x_phase = Phase::open;
     bool x_paused = false;
     bool x_has_frames = false;

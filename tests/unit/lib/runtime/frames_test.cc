@@ -60,6 +60,24 @@ TEST_CASE_METHOD(FrameLink, "a large frame is received into a buffer of about it
     REQUIRE(server.copied_frames == 0);
 }
 
+TEST_CASE_METHOD(FrameLink, "large frames that have arrived together are shown in one turn") {
+    connect(0);
+    const std::string frame = make_frame(InputBuffer::kLargeFrame, 1);
+    // The first rounds open the TCP window.
+    std::size_t most_in_a_turn = 0;
+    for (std::size_t sent = 2; sent <= 20; sent += 2) {
+        client.stream->write(to_bytes(frame + frame));
+        most_in_a_turn = 0;
+        std::size_t seen = server.frames.size();
+        run_until(loop, [&] {
+            most_in_a_turn = std::max(most_in_a_turn, server.frames.size() - seen);
+            seen = server.frames.size();
+            return seen == sent;
+        });
+    }
+    REQUIRE(most_in_a_turn == 2);
+}
+
 TEST_CASE_METHOD(FrameLink, "frames are inspected on the network thread of either end") {
     struct Note : FrameNote {
         BytesView body;
