@@ -10,6 +10,9 @@ namespace {
 
 // A log with this much in one round syncs its own file: writing it twice would cost more.
 constexpr std::uint64_t kBypassBytes = 64 << 10;
+// Writes to segments are postponed only if frames serve eight logs or more, which saves many system
+// calls. The number falls with the bypass limit, so that small journals take the same paths.
+constexpr std::uint64_t kBypassBytesPerLog = kBypassBytes / 8;
 constexpr Duration kTick = 100ms;
 // A journal that lasts this long between two syncs of a log is large enough.
 constexpr Duration kCheckpointInterval = 30s;
@@ -76,7 +79,7 @@ void Journal::appended(const LogPtr& log, const Stretch& stretch,
 
 bool Journal::make_durable(const LogPtr& log, std::int64_t end_offset) {
     log->x_member.want(end_offset);
-    return update(log);
+    return update(log) && x_logs_in_last_frame >= x_bypass_bytes / kBypassBytesPerLog;
 }
 
 void Journal::sync_began(const LogPtr& log, const ActiveSegment& segment, std::int64_t end_offset) {
@@ -259,6 +262,7 @@ void Journal::frame_written(Frame& frame, const Status& status) {
     }
     x_space.written(frame.place);
     ++x_figures.writes;
+    x_logs_in_last_frame = frame.appends.size();
     x_figures.appends += frame.appends.size();
     x_figures.written_bytes += frame.bytes;
     if (x_write_times != nullptr && !frame.appends.empty()) {

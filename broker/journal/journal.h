@@ -60,7 +60,8 @@ class Journal {
     void appended(const LogPtr& log, const Stretch& stretch, std::span<const BytesView> pieces);
     void sync_began(const LogPtr& log, const ActiveSegment& segment, std::int64_t end_offset);
     void sync_ended(const LogPtr& log);
-    // Makes the log durable up to its end, by a frame or by LogHooks::sync. Returns false for a sync.
+    // Makes the log durable up to its end, by a frame or by LogHooks::sync. Returns whether the
+    // write to the segment should wait for further appends.
     bool make_durable(const LogPtr& log, std::int64_t end_offset);
 
     // The first step before a file of the log is cut or its directory is renamed. If
@@ -123,6 +124,7 @@ class Journal {
     std::map<std::pair<std::uint64_t, std::uint64_t>, LogPtr> x_pins;
     std::uint64_t x_log_count = 0;
     std::size_t x_staged_bytes = 0;
+    std::size_t x_logs_in_last_frame = 0;
 
     bool x_is_writing = false;
     bool x_is_scheduled = false;

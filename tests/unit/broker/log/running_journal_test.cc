@@ -161,6 +161,13 @@ TEST_CASE("One journal write makes the appends of all logs durable", "[journal]"
     REQUIRE_FALSE(broker.has_journal());
 }
 
+TEST_CASE("While few logs are busy, their segments are written at once", "[journal]") {
+    Broker broker(2, 8 << 20);
+    broker.fill_journal();
+    broker.round();
+    REQUIRE(broker.log(0).written_end_offset() == 3);
+}
+
 TEST_CASE("Large appends bypass the journal, and do not create one", "[journal]") {
     Broker broker(1, 128 << 20);
     broker.round(70'000);
