@@ -219,7 +219,7 @@ replica::Partition* FetchReader::admit(const AskedTopic& topic, const AskedParti
         const std::int64_t stored = asked.stored_offset < 0
                                         ? asked.fetch_offset
                                         : std::min(asked.stored_offset, asked.fetch_offset);
-        served.partition->fetched(x_follower, stored, asked.log_start_offset);
+        served.partition->fetched(x_follower, stored, asked.log_start_offset, asked.fetch_offset);
     }
     if (may_read_followers()) {
         answer.preferred_read_replica =

@@ -115,10 +115,21 @@ Partition* Fetcher::followed_partition(const Entry& entry) {
     return entry.second.is_released ? nullptr : followed_partition(entry.first);
 }
 
-// Only what the last response brought may still be on its way to the disk.
+// Only what the last response brought may still be on its way to the disk. A partition without a
+// backlog does not run ahead, because that would delay its acknowledgements.
 bool Fetcher::may_run_ahead(const Followed& followed, const Partition& partition) const {
-    return x_leader_has_more && partition.log().is_settled() && followed.offset >= 0 &&
+    return x_leader_has_more && followed.has_backlog && partition.log().is_settled() &&
            partition.stored_end() >= followed.offset;
+}
+
+// Records can be durable in the journal while they still wait in memory for their segment.
+bool Fetcher::waits_for_room(const Followed& followed, log::PartitionLog& log) {
+    const bool has_appended = followed.offset >= 0 && log.log_end_offset() > followed.offset;
+    if (!has_appended || log.is_paused() || !log.is_backlogged()) {
+        return false;
+    }
+    log.when_writable(x_life.guard([this] { pump_at(x_reconnects.until()); }));
+    return true;
 }
 
 bool Fetcher::review(Instant& next) {
@@ -137,6 +148,10 @@ bool Fetcher::review(Instant& next) {
             }
             // The request must not wait at the leader, because the next one reports the sync.
             next = x_runtime.loop.now();
+        }
+        if (partition != nullptr && waits_for_room(entry.second, partition->log())) {
+            x_storing = &entry;
+            return false;
         }
         x_listed.pop_front();
         entry.second.is_listed = false;
@@ -361,6 +376,8 @@ void Fetcher::append(Entry& entry, Partition& partition,
     }
     entry.second.core.appended();
     entry.second.is_behind = answer.high_watermark > partition.log().log_end_offset();
+    entry.second.has_backlog =
+        entry.second.is_behind || std::ssize(records) > x_options.limits.partition_max / 2;
     x_options.throttle.record(entry.first, records.size(), x_runtime.loop.now());
     // What the leader has deleted goes here too, as far as it is committed.
     (void)partition.log().advance_log_start_offset(

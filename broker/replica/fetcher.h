@@ -65,6 +65,7 @@ class Fetcher {
         bool is_released = false;
         bool awaits_log = false;       // until PartitionLog::prepare_append is true
         bool is_behind = true;         // the leader has committed more
+        bool has_backlog = false;      // it is behind, or its last response was nearly full
         bool is_listed = false;        // in x_listed
         Instant postponed_until = {};  // its valid entry in x_postponed
         std::unique_ptr<Partition::Watcher> watcher = nullptr;
@@ -80,6 +81,7 @@ class Fetcher {
     // Tells the session what is wanted of the listed partitions. False when one is still being stored.
     bool review(Instant& next);
     bool may_run_ahead(const Followed& followed, const Partition& partition) const;
+    bool waits_for_room(const Followed& followed, log::PartitionLog& log);
     void want(Entry& entry, Partition& partition);
     void greet();
     std::int16_t version_for(kafka::ApiKey key, std::int16_t dictated) const;

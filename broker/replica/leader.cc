@@ -81,15 +81,16 @@ void Leader::stored(std::int64_t end) {
 
 // As Replica.updateFetchState and Partition.maybeExpandIsr.
 void Leader::fetched(std::int32_t id, std::int64_t offset, std::int64_t log_end, Instant now,
-                     std::int64_t log_start) {
+                     std::int64_t log_start, std::int64_t received) {
     const auto found = x_followers.find(id);
     if (found == x_followers.end()) {
         return;
     }
     Follower& follower = found->second;
-    if (offset >= log_end) {
+    received = std::max(received, offset);
+    if (received >= log_end) {
         follower.caught_up = now;
-    } else if (follower.leader_end_then >= 0 && offset >= follower.leader_end_then) {
+    } else if (follower.leader_end_then >= 0 && received >= follower.leader_end_then) {
         follower.caught_up = std::max(follower.caught_up.value_or(Instant{}), follower.last_fetch);
     }
     follower.log_end = offset;

@@ -56,8 +56,9 @@ class Leader {
     // Records below this offset are stored here as well as an acknowledgement promises.
     void stored(std::int64_t end);
     // A follower asks for this offset: it has stored all below, from log_start on. log_end: of the leader, now.
+    // A follower that runs ahead of its disk has received more, which counts for its lag.
     void fetched(std::int32_t follower, std::int64_t offset, std::int64_t log_end, Instant now,
-                 std::int64_t log_start = 0);
+                 std::int64_t log_start = 0, std::int64_t received = -1);
 
     struct IsrAnswer {
         kafka::ErrorCode error = kafka::ErrorCode::none;

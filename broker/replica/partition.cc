@@ -131,8 +131,10 @@ void Partition::count_append(const log::AppendResult& result, std::size_t bytes)
     }
 }
 
-void Partition::fetched(std::int32_t follower, std::int64_t offset, std::int64_t log_start) {
-    x_leader.fetched(follower, offset, x_log.log_end_offset(), x_around.loop.now(), log_start);
+void Partition::fetched(std::int32_t follower, std::int64_t offset, std::int64_t log_start,
+                        std::int64_t received) {
+    x_leader.fetched(follower, offset, x_log.log_end_offset(), x_around.loop.now(), log_start,
+                     received);
     decide();
 }
 

@@ -87,7 +87,8 @@ class Partition {
     bool is_in_sync(std::int32_t broker_id) const {
         return std::ranges::find(x_leader.isr(), broker_id) != x_leader.isr().end();
     }
-    void fetched(std::int32_t follower, std::int64_t offset, std::int64_t log_start = 0);
+    void fetched(std::int32_t follower, std::int64_t offset, std::int64_t log_start = 0,
+                 std::int64_t received = -1);
     // The log start offset that a follower named in its last fetch; 0 before the first.
     std::int64_t follower_log_start(std::int32_t id) const { return x_leader.log_start_of(id); }
     // Raises the log start offset. Errors: invalid_argument above the high watermark.

@@ -113,7 +113,7 @@ TEST_CASE("a follower runs ahead of its disk by one response, and only if the le
         builder.add({.timestamp = 1000, .key = {}, .value = as_bytes("v"), .headers = {}});
         batches.push_back(builder.build());
         batches.back()[7] = static_cast<std::byte>(offset);
-        world.answers.push_back(world.answer(0, batches.back()));
+        world.answers.push_back(world.answer(9, batches.back()));
         world.answers.back().has_more = has_more;
     }
     const auto last_asked = [&] { return world.asked.back().topics.at(0).partitions.at(0); };
@@ -132,6 +132,30 @@ TEST_CASE("a follower runs ahead of its disk by one response, and only if the le
     }
     REQUIRE(last_asked().fetch_offset == 3);
     REQUIRE((last_asked().stored_offset >= 0) == has_more);
+}
+
+TEST_CASE("a follower fetches no more while its log directory has too many unwritten bytes") {
+    World world(17);
+    world.lead("busy");
+    log::PartitionLog& busy = world.replicas->find("busy", 0)->log();
+    world.disk.hold(busy.threads().writes);
+    kafka::RecordBatchBuilder builder({.partition_leader_epoch = kafka::LeaderEpoch(3)});
+    const Bytes value(1'000'000);
+    builder.add({.timestamp = 1000, .key = {}, .value = value, .headers = {}});
+    const Bytes batch = builder.build();
+    while (!busy.is_backlogged()) {
+        REQUIRE(busy.append_as_leader({.records = batch}).ok());
+    }
+    busy.write_soon();
+    world.answers = {world.answer(0, batch)};
+    world.follow();
+    world.loop.advance(10ms);
+    REQUIRE(world.replicas->find("t", 0)->is_stored());
+    REQUIRE(world.asked.size() == 1);
+    world.disk.release(busy.threads().writes);
+    world.disk.run_until_idle();
+    world.loop.advance(1ms);
+    REQUIRE(world.asked.size() == 2);
 }
 
 TEST_CASE("a fetcher drops a partition that it has released") {

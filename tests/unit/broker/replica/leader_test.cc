@@ -68,6 +68,16 @@ using Answers = std::vector<std::string>;
 
 }  // namespace
 
+TEST_CASE("a follower that runs ahead of its disk by one response stays in sync") {
+    World world({1, 2}, {1, 2});
+    for (world.log_end = 2; world.log_end < 50; ++world.log_end) {
+        world.now = world.now + 1s;
+        world.leader.fetched(2, world.log_end - 2, world.log_end, world.now, 0, world.log_end - 1);
+        world.store();
+        REQUIRE(world.high_watermark == world.log_end - 2);
+    }
+}
+
 TEST_CASE(
     "consumers can read followers in sync that have the record, the one that is furthest first") {
     World world({1, 2, 3}, {1, 2, 3, 4});
