@@ -18,6 +18,7 @@ from harness.kafka_wire import Wire, fetch
 from harness.waiting import eventually
 from harness.zk_servers import SKIPPED
 
+SETTINGS = ["offsets.topic.num.partitions=1", "millrace.flush.before.ack=false"]
 PARTITIONS = 8
 RECORDS = 30
 SMALL = [batch(when=TIME + offset, value=b"v" * 1000) for offset in range(RECORDS)]
@@ -119,7 +120,7 @@ def stalled_consumer(broker, checks):
 
 def main(program, coordinator, *settings):
     checks = Checks("broker_cold_reads")
-    with pair(coordinator, program, "cold", ["offsets.topic.num.partitions=1", *settings]) as (_, _, broker):
+    with pair(coordinator, program, "cold", [*SETTINGS, *settings]) as (_, _, broker):
         fill(broker)
         if not can_evict(broker):
             print("skipped: reads from the disk cannot be provoked or counted here")
