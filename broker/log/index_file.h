@@ -22,6 +22,7 @@ class IndexFile {
     Status reset();
 
     std::size_t count() const { return x_stored + x_tail.size() / x_entry_bytes; }
+    std::size_t bytes_in_memory() const { return x_tail.size(); }
     // Errors: io_error, disk_full.
     Status append(BytesView entry);
     // Copies entry number `at`. Errors: io_error, malformed when the file is shorter than it was.

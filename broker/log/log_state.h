@@ -27,6 +27,7 @@ class CutOrder;
 struct ViewFacts {
     std::int64_t now_millis = 0;
     std::vector<TxnIndex> later_aborts = {};  // of the segments behind those of the view
+    std::size_t rebuilt_index_bytes = 0;
 };
 
 // What is to be written and synced, and the sync that runs.
@@ -125,6 +126,9 @@ struct LogState {
     }
 };
 
+// Segment::ensure_indexes for work that visits many segments. A view keeps rebuilt indexes in
+// memory, so once it holds many it fails with conflict: its log takes them over before the retry.
+Status ensure_indexes_of(LogState& state, Segment& segment);
 // read.cc. Both block, except in a NoWaitScope.
 Result<ReadResult> read_batches(LogState& state, const ReadRequest& request);
 Result<std::vector<AbortedTransaction>> find_aborted(LogState& state, std::int64_t first_offset,

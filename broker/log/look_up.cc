@@ -7,6 +7,9 @@ namespace millrace::broker::log {
 
 namespace {
 
+constexpr std::size_t kRebuiltIndexBytesMax =
+    1 << 20;  // a view stops after the index that exceeds it
+
 std::unexpected<Error> log_has_changed() {
     return fail(Errc::conflict, "the log was truncated, compacted or moved while it was read");
 }
@@ -124,7 +127,7 @@ Status LookUp::take_findings(LogState* log) {
 
 Status load_indexes_of_view(LogState& view) {
     for (const auto& [base_offset, segment] : view.segments) {
-        Status loaded = segment->ensure_indexes(view.config.index_interval_bytes);
+        Status loaded = ensure_indexes_of(view, *segment);
         if (loaded) {
             const auto first = segment->first_timestamp();
             loaded = first ? Status{} : fail(first.error());
@@ -137,6 +140,18 @@ Status load_indexes_of_view(LogState& view) {
 }
 
 }  // namespace
+
+Status ensure_indexes_of(LogState& state, Segment& segment) {
+    if (!state.view || segment.has_indexes()) {
+        return segment.ensure_indexes(state.config.index_interval_bytes);
+    }
+    if (state.view->rebuilt_index_bytes > kRebuiltIndexBytesMax) {
+        return fail(Errc::conflict, "more indexes have to be rebuilt than fit in memory at once");
+    }
+    TRY(segment.ensure_indexes(state.config.index_interval_bytes));
+    state.view->rebuilt_index_bytes += segment.index_bytes_in_memory();
+    return {};
+}
 
 void look_up(LogState& log, LookUpRange range, LookUpWork work, LookUpDone then) {
     const bool is_urgent = range.is_urgent;

@@ -199,7 +199,7 @@ Result<std::optional<TimestampAndOffset>> find_timestamp(LogState& state, std::i
                                                          std::int64_t upper_bound) {
     for (auto at = state.floor_segment(state.log_start); at != state.segments.end(); ++at) {
         Segment& segment = *at->second;
-        TRY(segment.ensure_indexes(state.config.index_interval_bytes));
+        TRY(ensure_indexes_of(state, segment));
         // The indexes of a damaged segment may end at the damage.
         if (segment.largest_timestamp().timestamp < timestamp && !segment.damage()) {
             continue;
@@ -216,7 +216,7 @@ Result<std::optional<TimestampAndOffset>> find_max_timestamp(LogState& state) {
     Segment* newest = nullptr;
     TimestampOffset largest;
     for (auto& [base_offset, segment] : state.segments) {
-        TRY(segment->ensure_indexes(state.config.index_interval_bytes));
+        TRY(ensure_indexes_of(state, *segment));
         if (segment->damage() && segment->damage()->offset >= state.log_start) {
             return fail(segment->note_damage(*segment->damage()));
         }

@@ -59,6 +59,9 @@ class Segment {
     std::int64_t modified_millis() const { return x_modified_millis; }
     std::size_t offset_index_entries() const { return x_offset_index.file().count(); }
     std::size_t time_index_entries() const { return x_time_index.file().count(); }
+    std::size_t index_bytes_in_memory() const {
+        return x_offset_index.file().bytes_in_memory() + x_time_index.file().bytes_in_memory();
+    }
     // Of the larger index, also when they are not loaded.
     std::uint64_t index_bytes() const;
     TxnIndex& txn_index() { return x_txn_index; }

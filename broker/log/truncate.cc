@@ -153,7 +153,7 @@ void prepare_retention(LogState& state, std::function<void(const Result<MissingS
     const auto missing = std::make_shared<MissingSegments>();
     const auto load = [missing](LogState& view) -> Status {
         for (const auto& [base_offset, segment] : view.segments) {
-            const Status indexed = segment->ensure_indexes(view.config.index_interval_bytes);
+            const Status indexed = ensure_indexes_of(view, *segment);
             if (!indexed && indexed.error().code == Errc::not_found) {
                 missing->insert(base_offset);  // somebody has removed it; the disk is not at fault
             } else {
