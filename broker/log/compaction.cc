@@ -51,7 +51,7 @@ CompactionPlan compaction_plan_of(const LogState& log) {
             // A segment whose age is not known counts as new.
             fact.largest_timestamp =
                 segment.has_indexes() ? segment.largest_timestamp().timestamp : bounds.now_millis;
-            fact.first_timestamp = segment.known_first_timestamp();
+            fact.first_timestamp = segment.known_first_timestamp().value_or(-1);
             lacks_times |= !segment.has_indexes() || !segment.is_end_loaded();
         }
         facts.push_back(fact);
