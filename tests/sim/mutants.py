@@ -29,6 +29,7 @@ TEST_BYTES = 8 << 30
 QUICKLY = ["-w", "-O0", "-g0", "-Xclang", "-fno-validate-pch"]
 SIMULATOR = "sim_test"
 WORLDS = {"coordinator": ["--ensemble"], "broker": ["--brokers", "3", "--replicas", "3"]}
+ALSO_TESTED_BY = {"broker/journal": "broker/log"}  # its unit tests run and replay a journal
 SEEDS = ["--first", "1", "--seeds", "60"]
 
 
@@ -119,10 +120,11 @@ def unit_test_programs():
 def tests_of(mutant):
     """The tests that may notice it, each as a program and its arguments, the quickest first."""
     path = pathlib.Path(mutant["file"])
-    unit_test = (unit_test_programs()[str(path.parent)], "--abort")
+    modules = filter(None, [str(path.parent), ALSO_TESTED_BY.get(str(path.parent))])
+    unit_tests = [(unit_test_programs()[module], "--abort") for module in modules]
     world = mutant.get("world") or mutant.get("fallback_world") or WORLDS[path.parts[0]]
     simulator = (SIMULATOR, *world, *SEEDS)
-    return [simulator] if "world" in mutant else [unit_test, simulator]
+    return [simulator] if "world" in mutant else [*unit_tests, simulator]
 
 
 @functools.cache
