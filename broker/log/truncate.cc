@@ -47,12 +47,19 @@ void save_recovery_point(LogState& state) {
     if (!state.context.save_recovery_points || std::exchange(state.flushing.cut_unsaved, true)) {
         return;
     }
-    state.context.save_recovery_points([weak = state.self] {
-        if (const auto alive = weak.lock()) {
-            alive->flushing.cut_unsaved = false;
-            tell_progress(*alive);
+    const auto saved = [weak = state.self, generation = state.flushing.generation] {
+        const auto alive = weak.lock();
+        if (!alive) {
+            return;
         }
-    });
+        alive->flushing.cut_unsaved = false;
+        if (alive->flushing.generation == generation) {
+            tell_progress(*alive);
+        } else {  // the file may have been written before the next cut
+            save_recovery_point(*alive);
+        }
+    };
+    state.context.save_recovery_points(saved);
 }
 
 void after_cut(LogState& state, std::int64_t end_offset) {

@@ -194,6 +194,7 @@ TEST_CASE(
     REQUIRE(broker.replicas->size() == 0);
     REQUIRE_FALSE(first->answer);
     broker.cluster.late.at(0)();
+    broker.disk.run_until_idle();
     REQUIRE(first->answer);
     REQUIRE(broker.replicas->find("t", 0)->leads());
     // What is known already waits for nothing.
@@ -240,6 +241,7 @@ TEST_CASE("a replica that the assignment names no more is deleted only by StopRe
         REQUIRE(broker.ask(leader_of("t", 2, 3), 7)->error_code == 0);
     }
     broker.loop.advance(60s);
+    broker.disk.run_until_idle();
     REQUIRE((broker.replicas->find("t", 0) != nullptr) == (next == "LeaderAndIsr"));
     REQUIRE(broker.directory->space().stray_count == (next == "nothing" ? 1 : 0));
 }

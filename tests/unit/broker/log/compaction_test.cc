@@ -292,20 +292,22 @@ TEST_CASE("A log that is cut while it is compacted stays as the cut left it") {
         std::optional<Result<CompactionReport>> outcome;
         log->compact(log->compaction_plan(), job(outcome));
         for (int i = 0; i < pieces && !outcome; ++i) {
-            world.disk.run_one(runtime::DiskLane{7});
+            REQUIRE((world.disk.run_one(runtime::DiskLane{7}) || world.disk.run_unordered()));
             world.loop.run_until_idle();
         }
         if (outcome) {
             REQUIRE(pieces > 10);
             break;
         }
+        const bool was_complete = log->cleaned_to().has_value();
         const std::int64_t cut = log->active_segment_base_offset() / 2;
         REQUIRE(world.truncate(*log, cut));
         const std::int64_t end = log->log_end_offset();
         model.cut(end);
         world.settle();
         REQUIRE(outcome);
-        REQUIRE(outcome->error().code == Errc::conflict);
+        // Only the retention that follows it may have been left to do.
+        REQUIRE((was_complete || outcome->error().code == Errc::conflict));
         REQUIRE(world.failures.empty());
         fill(world, *log, random, model, 5);
         check(world, *log, model);

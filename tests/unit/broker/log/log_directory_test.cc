@@ -163,8 +163,8 @@ TEST_CASE("A deleted partition is renamed at once and removed later") {
     log->sync_soon();
     REQUIRE(directory->remove({"t", 0}));
     REQUIRE(directory->find({"t", 0}) == nullptr);
+    world.settle();
     REQUIRE_FALSE(world.files.exists("/logs/t-0"));
-    world.loop.run_until_idle();
     const auto folders = [&] {
         std::size_t count = 0;
         for (const auto& entry : *world.files.list("/logs")) {
