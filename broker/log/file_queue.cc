@@ -90,7 +90,7 @@ Status FileQueue::run(Operation operation) {
 }
 
 void FileQueue::push_write(LogFile& file, std::uint64_t cuts, std::uint64_t position,
-                           const SharedBytes& piece, std::size_t added_bytes) {
+                           const SharedBytes& piece, std::size_t added_bytes, bool is_copy) {
     const std::lock_guard lock(x_mutex);
     if (!x_status) {
         return;
@@ -108,6 +108,7 @@ void FileQueue::push_write(LogFile& file, std::uint64_t cuts, std::uint64_t posi
     entry.pieces.push_back(piece.slice(piece.size() - size, size));
     entry.bytes += added_bytes;
     entry.number = ++x_progress.queued;
+    x_progress.last_shared = is_copy ? x_progress.last_shared : entry.number;
     x_progress.unwritten_bytes += added_bytes;
     if (x_budget) {
         x_budget->unwritten += added_bytes;

@@ -62,8 +62,13 @@ class FileQueue : public std::enable_shared_from_this<FileQueue> {
     struct Progress {
         std::uint64_t queued = 0;
         std::uint64_t done = 0;
+        std::uint64_t last_shared = 0;  // the last write that holds a buffer of somebody else
         std::size_t unwritten_bytes = 0;
         bool is_idle() const { return done == queued; }
+        // Only copies may wait for more appends: a slice keeps its whole buffer in memory.
+        bool may_gather() const {
+            return last_shared <= done && unwritten_bytes < kGatheredBytesMax;
+        }
     };
     Progress progress() const;
     bool is_idle() const { return progress().is_idle(); }
@@ -97,7 +102,7 @@ class FileQueue : public std::enable_shared_from_this<FileQueue> {
 
     // piece is all that the file holds of one buffer, and its last added_bytes are new.
     void push_write(LogFile& file, std::uint64_t cuts, std::uint64_t position,
-                    const SharedBytes& piece, std::size_t added_bytes);
+                    const SharedBytes& piece, std::size_t added_bytes, bool is_copy);
     Status start();
     Status start_if_gathered();
     void give_up(std::vector<Entry> entries, const Error& error);

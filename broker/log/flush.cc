@@ -235,7 +235,7 @@ void start_write(LogState& state) {
         return;
     }
     if (!is_awaited && flushing.is_journaled && writer.budget()->may_gather() &&
-        progress.unwritten_bytes < FileQueue::kGatheredBytesMax) {
+        progress.may_gather()) {
         writer.write_later(*state.queue);
     } else {
         writer.write_soon(*state.queue);

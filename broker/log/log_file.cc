@@ -86,7 +86,7 @@ void LogFile::append_copy(std::span<const BytesView> parts, std::size_t bytes) {
         used += part.size();
     }
     piece.bytes = x_buffer.share(0, used);
-    x_queue->push_write(*this, x_cuts, x_size, piece.bytes, bytes);
+    x_queue->push_write(*this, x_cuts, x_size, piece.bytes, bytes, true);
     x_size += bytes;
 }
 
@@ -97,7 +97,7 @@ void LogFile::append_shared(const SharedBytes& bytes) {
     const std::lock_guard lock(x_mutex);
     x_buffer = {};
     x_memory.push_back({.position = x_size, .bytes = bytes});
-    x_queue->push_write(*this, x_cuts, x_size, bytes, bytes.size());
+    x_queue->push_write(*this, x_cuts, x_size, bytes, bytes.size(), false);
     x_size += bytes.size();
 }
 

@@ -177,6 +177,20 @@ TEST_CASE("A large append is not copied, and its buffer is released when it is w
     REQUIRE(file->parts(0, 100'000, true).memory.empty());
 }
 
+TEST_CASE("Only copied appends may wait for more, and only up to a limit") {
+    Queued world;
+    const auto file = world.create("a");
+    const SharedBytes received(Bytes(1 << 20));
+    add(*file, received.view().first(16 << 10), received);
+    REQUIRE_FALSE(world.queue->progress().may_gather());
+    world.settle();
+    for (int i = 0; i < 8; ++i) {
+        REQUIRE(world.queue->progress().may_gather());
+        add(*file, received.view().first(4 << 10), received);
+    }
+    REQUIRE_FALSE(world.queue->progress().may_gather());
+}
+
 TEST_CASE("The cache keeps the last small appends of a file, within the budget") {
     Queued world;
     std::vector<std::shared_ptr<LogFile>> files;
