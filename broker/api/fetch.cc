@@ -23,7 +23,7 @@ constexpr int kTurnsWithinLag = 10;
 // fresh records that a follower is to get, so those have a shorter limit.
 constexpr Duration kReadGrace = 250ms;
 constexpr Duration kReplicationReadGrace = 2ms;
-// How long a fetch with nothing else to tell waits for a disk, if its own time-out is shorter.
+// How long a fetch with nothing else to tell waits for a disk after its own time-out.
 constexpr Duration kReadWaitMax = 10s;
 
 // Wakes a partition that rests in a session.
@@ -76,7 +76,7 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
     void start() {
         const Instant now = x_services.loop.now();
         x_deadline = now + std::chrono::milliseconds(std::max(x_request.max_wait_ms, 0));
-        x_read_deadline = std::max(x_deadline, now + kReadWaitMax);
+        x_read_deadline = x_deadline + kReadWaitMax;  // a read may begin at the deadline
         answer_or_wait();
     }
 

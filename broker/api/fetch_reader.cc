@@ -109,7 +109,7 @@ FetchAttempt FetchReader::read_all() {
     x_is_noted = true;
     attempt.has_news |= attempt.has_fresh_records;
     for (const auto& [id, read] : x_reads) {
-        attempt.has_news |= read.is_used && !x_unfinished.contains(read.disk);
+        attempt.has_news |= read.is_used && !x_unfinished.contains(read.line);
     }
     return attempt;
 }
@@ -296,14 +296,15 @@ Result<log::Records> FetchReader::find_records(replica::Partition& partition,
         x_reads.erase(known);
         read = nullptr;
     }
+    std::uint64_t& expected =
+        request.is_urgent ? attempt.expected_urgent_bytes : attempt.expected_bytes;
     if (read == nullptr) {
         auto fresh = reader.read_fresh(request);
         if (fresh || fresh.error().code != Errc::would_block) {
             attempt.has_fresh_records |= fresh && fresh->size > 0;
             return fresh;
         }
-        const bool is_full =
-            attempt.reading_since && attempt.bytes + attempt.expected_bytes >= x_limit;
+        const bool is_full = expected > 0 && attempt.bytes + expected >= x_limit;
         if (is_full || (attempt.bytes > 0 && x_attempts > kFillingAttemptsMax)) {
             attempt.is_final = true;
             return log::Records{};
@@ -313,11 +314,12 @@ Result<log::Records> FetchReader::find_records(replica::Partition& partition,
     if (!read->read->is_done()) {
         const Instant since = read->read->started_at();
         attempt.reading_since = std::min(since, attempt.reading_since.value_or(since));
-        attempt.expected_bytes += reader.estimate(request.range);
+        expected += reader.estimate(request.range);
         return log::Records{};
     }
     auto records = reader.take(*read->read, request);
     read->is_used = records && records->size > 0;
+    attempt.has_fresh_records |= read->is_used && request.is_urgent;
     return records;
 }
 
@@ -325,12 +327,12 @@ FetchReader::Read& FetchReader::start_read(replica::Partition& partition,
                                            const log::RecordRequest& request) {
     Read& read = x_reads[partition.id()];
     read.read = log::RecordReader(partition.log()).start(request);
-    read.disk = partition.log().threads().reads;
+    read.line = {partition.log().threads().reads, request.is_urgent};
     if (!read.read->is_done()) {
-        ++x_unfinished[read.disk];
-        read.read->when_done([this, disk = read.disk] {
-            if (--x_unfinished[disk] == 0) {
-                x_unfinished.erase(disk);
+        ++x_unfinished[read.line];
+        read.read->when_done([this, line = read.line] {
+            if (--x_unfinished[line] == 0) {
+                x_unfinished.erase(line);
                 const std::function<void()> tell = x_on_reads_done;
                 tell();
             }
@@ -341,8 +343,8 @@ FetchReader::Read& FetchReader::start_read(replica::Partition& partition,
 
 void FetchReader::forget(Read& read) {
     read.read->when_done(nullptr);
-    if (!read.read->is_done() && --x_unfinished[read.disk] == 0) {
-        x_unfinished.erase(read.disk);
+    if (!read.read->is_done() && --x_unfinished[read.line] == 0) {
+        x_unfinished.erase(read.line);
     }
 }
 

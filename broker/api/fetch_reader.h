@@ -48,10 +48,11 @@ struct FetchAttempt {
     bool has_gaps = false;  // partitions of an old client have to be read further on
     bool is_final = false;  // an error, or more records behind those: to wait would bring nothing
 
-    // When the oldest read began that is still on a thread, and what all of them may yield.
+    // When the oldest read began that is still on a thread, and what the reads there may yield.
     std::optional<Instant> reading_since;
     std::uint64_t expected_bytes = 0;
-    bool has_fresh_records = false;  // that needed no thread
+    std::uint64_t expected_urgent_bytes = 0;
+    bool has_fresh_records = false;  // that needed no thread, or only an urgent read
     // There is something to tell that does not depend on a disk that is still being read.
     bool has_news = false;
 };
@@ -59,7 +60,7 @@ struct FetchAttempt {
 class FetchReader {
  public:
     // The references outlive it. on_reads_done is called when a log directory has finished all its
-    // reads for this request; it may destroy the reader.
+    // urgent reads for this request, or all its others. It may destroy the reader.
     FetchReader(Services& services, const kafka::FetchRequest& request,
                 const Call<kafka::FetchRequest>& call, std::function<void()> on_reads_done);
     ~FetchReader();
@@ -84,11 +85,12 @@ class FetchReader {
 
  private:
     using Answer = kafka::FetchResponse::Topic::Partition;
-    using Disk = runtime::ThreadGroup;  // each log directory has its own read threads
+    // Reads that wait behind each other: the threads of their log directory, and their urgency.
+    using Line = std::pair<runtime::ThreadGroup, bool>;
 
     struct Read {
         std::shared_ptr<log::BackgroundRead> read;
-        Disk disk{};
+        Line line{};
         bool is_used = false;  // by the latest attempt
         bool is_old = false;   // the fetch has waited for more records since
     };
@@ -121,7 +123,7 @@ class FetchReader {
     bool x_is_noted = false;  // the leader knows what the follower has
     int x_attempts = 0;       // since the fetch last waited for more records
     std::map<log::TopicPartition, Read> x_reads;
-    std::map<Disk, std::size_t> x_unfinished;  // the number of reads on each disk
+    std::map<Line, std::size_t> x_unfinished;  // the number of reads in each line
 };
 
 }  // namespace millrace::broker::api

@@ -2,6 +2,7 @@
 #include <catch2/catch.hpp>
 
 #include "broker/api/coordinator_logs.h"
+#include "broker/log/read_queue.h"
 #include "lib/kafka/record.h"
 #include "tests/support/lone_broker.h"
 
@@ -146,6 +147,46 @@ TEST_CASE("A fetch of old records waits for its minimum of bytes", "[cold]") {
     REQUIRE_FALSE(fetch->answer);
     world.append(0);
     REQUIRE(world.batches_of(*fetch) == Counts{7});
+}
+
+TEST_CASE("A long wait for more bytes ends with the records that there are", "[cold]") {
+    World world;
+    kafka::FetchRequest request = World::fetch_of({5});
+    request.max_wait_ms = 10'000;
+    request.min_bytes = 1 << 20;
+    world.files.set_cold(false);
+    const auto fetch = world.begin(request, 11);
+    world.append(0);
+    world.loop.advance(10s);
+    world.disk.run_until_idle();
+    REQUIRE(world.batches_of(*fetch) == Counts{6});
+}
+
+TEST_CASE("A partition that is in sync does not wait for one that catches up", "[cold]") {
+    World world({kLoneBrokerId, 2});
+    REQUIRE(world.replicas->find("t", 0)->apply({.leader = kLoneBrokerId,
+                                                 .leader_epoch = 1,
+                                                 .partition_epoch = 1,
+                                                 .controller_epoch = 1,
+                                                 .isr = {kLoneBrokerId},
+                                                 .replicas = {kLoneBrokerId, 2}}));
+    world.disk.run_until_idle();
+    world.hang();
+    for (std::size_t i = 0; i < log::ReadQueue::kThreads; ++i) {  // other readers of old records
+        world.replicas->find("t", 2)->log().look_up(
+            {}, [](log::PartitionLog&) { return Status(); }, [](const Status&) {});
+    }
+    world.loop.run_until_idle();
+    kafka::FetchRequest request = World::fetch_of({0, 8});
+    request.replica_id = 2;
+    request.max_bytes = static_cast<std::int32_t>(5 * world.batch_bytes);
+    const auto fetch = world.begin(request, 11);
+    // The loop hears of the urgent read before it can start the one that waits for a thread.
+    world.disk.release(world.directory->threads().reads);
+    while (world.disk.run_one()) {
+    }
+    world.loop.advance(2ms);
+    REQUIRE(world.batches_of(*fetch) == Counts{0, 2});
 }
 
 TEST_CASE("ListOffsets searches by time on threads, several partitions at a time", "[cold]") {
