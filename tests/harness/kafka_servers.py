@@ -17,6 +17,8 @@ from harness.waiting import eventually
 from harness.zk_servers import SKIPPED, Server, java_command, java_jars
 
 START_SECONDS = 30
+# What stopped brokers have logged about file calls on their event loop. Any such call fails the test.
+BLOCKING_CALLS = set()
 
 
 class Checks:
@@ -37,6 +39,8 @@ class Checks:
         return self.check(what, found == wanted, f"found {shorten(found)}, wanted {shorten(wanted)}")
 
     def exit_code(self):
+        if BLOCKING_CALLS:
+            self.check("no broker makes a blocking file call on its event loop", False, shorten(sorted(BLOCKING_CALLS)))
         passed = self.count - self.failures
         print(f"ok {self.name}: {self.count} checks" if self.failures == 0 else
               f"FAILED {self.name}: {passed} of {self.count} checks passed", flush=True)
@@ -129,6 +133,8 @@ class Broker:
             self.process.kill()
             code = self.process.wait()
         self.process = None
+        with contextlib.suppress(FileNotFoundError):
+            BLOCKING_CALLS.update(re.findall(rb"blocking call on the event loop: (.*)\. All", (self.folder / "log").read_bytes()))
         return code
 
     def kill(self):

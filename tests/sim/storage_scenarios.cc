@@ -341,7 +341,7 @@ class ZeroedPagesScenario : public WatchedScenario {
     std::string x_victim;
 };
 
-// Some reads miss the page cache. They hold up the thread that makes them, which may be the loop.
+// Some reads miss the page cache. They hold up the thread that makes them.
 class SlowReadsScenario : public WatchedScenario {
  public:
     using WatchedScenario::WatchedScenario;

@@ -21,7 +21,14 @@ struct World::Life {
           network(world.x_fabric, loop, name),
           files(*machine.disk),
           disk(loop, *machine.disk, machine.sync_extra, world.x_random.next(),
-               [&world, name](const std::string& what) { world.note(name, "wrong", what); }) {}
+               [&world, name](const std::string& what) { world.violation(name + ": " + what); }) {
+        loop.monitor().observe_blocking_calls(
+            [&world, name, this](std::string_view call, std::string_view path) {
+                if (loop.monitor().blocking_calls() == 1) {
+                    world.violation(fmt::format("{} blocks its loop: {} {}", name, call, path));
+                }
+            });
+    }
 
     SimLoop loop;
     SimNetwork network;

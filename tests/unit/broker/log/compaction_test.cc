@@ -299,14 +299,12 @@ TEST_CASE("A log that is cut while it is compacted stays as the cut left it") {
             REQUIRE(pieces > 10);
             break;
         }
-        const bool was_complete = log->cleaned_to().has_value();
-        const std::int64_t cut = log->active_segment_base_offset() / 2;
-        REQUIRE(world.truncate(*log, cut));
+        const bool was_complete = log->cleaned_to().has_value();  // but for its retention
+        REQUIRE(world.truncate(*log, log->active_segment_base_offset() / 2));
         const std::int64_t end = log->log_end_offset();
         model.cut(end);
         world.settle();
         REQUIRE(outcome);
-        // Only the retention that follows it may have been left to do.
         REQUIRE((was_complete || outcome->error().code == Errc::conflict));
         REQUIRE(world.failures.empty());
         fill(world, *log, random, model, 5);
