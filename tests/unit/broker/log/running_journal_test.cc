@@ -361,7 +361,7 @@ TEST_CASE("A future log is never journaled", "[journal]") {
 }
 
 TEST_CASE("A closed segment is compacted only when replay would not write to it", "[journal]") {
-    Broker broker(1, 256 << 10, {.cleanup_compact = true});
+    Broker broker(1, 256 << 10, {.cleanup_delete = false, .cleanup_compact = true});
     broker.fill_journal();
     PartitionLog& log = broker.log(0);
     log.set_high_watermark(2);
