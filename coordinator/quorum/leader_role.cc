@@ -43,7 +43,7 @@ LeaderRole::LeaderRole(const RoleContext& context, std::unique_ptr<tree::NodeTre
          .settled = [this] { x_context.clients.settled(); },
          .logged =
              [this] {
-                 x_has_batch = true;
+                 x_pacer.add();
                  plan_flush();
              }});
     x_context.runtime.loop.post(x_life.guard([this] { listen(); }));
@@ -53,7 +53,7 @@ LeaderRole::~LeaderRole() {
     x_context.runtime.loop.cancel(x_tick);
     x_context.runtime.loop.cancel(x_end_of_wait);
     x_context.database.set_events({});
-    if (x_has_batch) {
+    if (x_pacer.waiting() > 0) {
         x_context.database.flush();
     }
 }
@@ -202,7 +202,7 @@ void LeaderRole::commit() {
     const std::int64_t up_to =
         x_questions.empty() ? x_committed : std::min(x_committed, x_questions.front().behind);
     if (up_to > x_context.database.history().last_committed()) {
-        x_pacer.committed();
+        x_pacer.committed(up_to, x_context.runtime.loop.now());
         x_context.database.commit(up_to);
     }
 }
@@ -234,10 +234,6 @@ void LeaderRole::serve() {
         x_context.statistics.proposal_size.add(
             static_cast<std::int64_t>(txn.entry().encoded_size()));
         x_context.statistics.proposals += 1;
-        // Requests may come in the turn in which the role ends. Nobody is told that they are done.
-        if (x_leader.serving()) {
-            x_leader.propose();
-        }
     };
     x_server = std::make_unique<LeaderServer>(
         x_context.runtime.loop, x_context.options, x_context.statistics, database,
@@ -297,6 +293,7 @@ std::expected<std::string, zk::ErrorCode> LeaderRole::reconfigure(
 }
 
 void LeaderRole::new_views() {
+    send_batch();  // the new views may end this server's right to propose
     x_leader.set_views(x_context.database.views());
     if (x_leader.hands_over()) {
         log_info("quorum", "the new configuration has another leader");
@@ -331,19 +328,26 @@ void LeaderRole::flush() {
     x_flush_planned = false;
     runtime::Loop& loop = x_context.runtime.loop;
     loop.cancel(std::exchange(x_end_of_wait, runtime::TimerId::none));
-    if (x_has_batch) {
-        // A question to the followers has to leave in the turn in which it was asked (confirm()).
-        const bool is_urgent = x_asked || !x_questions.empty() || x_is_over;
-        if (const auto until = is_urgent ? std::nullopt : x_pacer.waits_until(loop.now())) {
-            x_end_of_wait = loop.run_at(*until, [this] { plan_flush(); });
-            return;
-        }
-        x_has_batch = false;
-        const zab::History& history = x_context.database.history();
-        x_pacer.sent(history.last(), history.uncommitted(), loop.now());
-        x_context.database.flush();
+    // A sync is answered after everything that was ordered before it, so nothing waits then.
+    const bool may_wait = x_pacer.waiting() > 0 && x_questions.empty() && !x_is_over;
+    if (const auto until = may_wait ? x_pacer.waits_until(loop.now()) : std::nullopt) {
+        x_end_of_wait = loop.run_at(*until, [this] { plan_flush(); });
+    } else {
+        send_batch();
     }
     x_port.flush();
+}
+
+void LeaderRole::send_batch() {
+    if (x_pacer.waiting() == 0) {
+        return;
+    }
+    x_pacer.sent(x_context.database.history().last(), x_context.runtime.loop.now());
+    // Requests may come in the turn in which the role ends. Nobody is told that they are done.
+    if (x_leader.serving()) {
+        x_leader.propose();
+    }
+    x_context.database.flush();
 }
 
 void LeaderRole::plan_tick() {

@@ -62,10 +62,11 @@ class LeaderRole final : public Role, private LearnerPort::Owner {
                                                           std::int64_t zxid) const;
     void end(std::string why, std::optional<zab::ServerId> next_leader = std::nullopt);
     void plan_tick();
-    // At the end of this turn, new transactions go to the log and output goes to the learners,
-    // unless the pacer makes both wait.
+    // At the end of this turn, output goes to the learners. New transactions go to them and to the
+    // log too, unless the pacer makes them wait.
     void plan_flush();
     void flush();
+    void send_batch();
 
     RoleContext x_context;
     std::unique_ptr<tree::NodeTree> x_backup;  // until a quorum has accepted the epoch
@@ -87,7 +88,6 @@ class LeaderRole final : public Role, private LearnerPort::Owner {
     bool x_hands_over = false;            // orders nothing any more
     zab::ProposalPacer x_pacer;
     runtime::TimerId x_end_of_wait = runtime::TimerId::none;  // of the pacer's wait
-    bool x_has_batch = false;  // transactions were logged since the last flush of the log
     bool x_flush_planned = false;
     bool x_is_over = false;
     runtime::Life x_life;

@@ -434,16 +434,27 @@ void Leader::check_quorum(Instant now, LeaderStep& step) {
 
 void Leader::propose() {
     CHECK(serving(), "nobody has this leader's history");
-    const tree::Txn& txn = *std::prev(x_history.end());
-    x_packet.clear();
-    encode_transaction(PacketType::proposal, txn.entry(), x_packet);
-    for (auto& [id, learner] : x_learners.all()) {
-        learner.propose(txn.header.zxid, x_packet.view());
+    send_proposals();
+}
+
+void Leader::send_proposals() {
+    const std::int64_t from = std::max({x_sent, x_inherited, x_history.begin_zxid()});
+    for (auto txn = x_history.behind(from); txn != x_history.end(); ++txn) {
+        x_packet.clear();
+        encode_transaction(PacketType::proposal, txn->entry(), x_packet);
+        for (auto& [id, learner] : x_learners.all()) {
+            learner.propose(txn->header.zxid, x_packet.view());
+        }
     }
+    x_sent = x_history.last();
 }
 
 void Leader::applied(const tree::Txn& txn) {
     const std::int64_t zxid = txn.header.zxid;
+    // A quorum can have it without a proposal: a learner is synchronized with the whole history.
+    if (zxid > x_sent) {
+        send_proposals();
+    }
     const bool activates = txn.header.type == tree::TxnType::reconfig;
     if (activates && hands_over()) {
         x_successor = longest_log();

@@ -78,7 +78,7 @@ class Leader {
     LeaderStep tick(Instant now);
     Instant deadline() const { return x_next_tick; }
 
-    // The last transaction of the history is new: it goes to the followers.
+    // The transactions of the history that were not proposed yet go to the followers.
     void propose();
     // A transaction was applied: the followers and observers hear of it.
     void applied(const tree::Txn& txn);
@@ -153,6 +153,7 @@ class Leader {
     ServerId longest_log() const;
     void end_handover(LeaderStep& step);
 
+    void send_proposals();
     std::int64_t last_proposed() const;
     // Learners are brought up to date.
     bool synchronises() const { return x_phase >= Phase::synchronises; }
@@ -175,6 +176,7 @@ class Leader {
     std::set<ServerId> x_introduced;  // followers that have named the epoch they accepted
     std::set<ServerId> x_accepted;    // followers that accept this epoch and no other leader in it
 
+    std::int64_t x_sent = 0;  // the last transaction that send_proposals() has sent
     std::int64_t x_synced = 0;
     bool x_stores_current_epoch = false;
     // How far the logs are durable of those whose history this is: followers that have acknowledged NEWLEADER, and this server.
