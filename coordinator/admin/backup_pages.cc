@@ -79,40 +79,41 @@ std::optional<AdminResponse> refuse(Node& node, BackupCommand& command,
     return std::nullopt;
 }
 
-using OpenFile = Result<std::shared_ptr<runtime::File>>;
+struct OpenedFile {
+    std::shared_ptr<runtime::File> file;
+    std::uint64_t size = 0;
+};
 
-// Calls then with the file and its size.
-void open_off_loop(Node& node, std::string path, runtime::OpenMode mode,
-                   std::function<void(OpenFile, std::uint64_t)> then) {
-    const auto opened = std::make_shared<std::pair<OpenFile, std::uint64_t>>();
+// Closing may wait for the disk too, so `then` has to pass the file on to the admin server.
+void open_off_loop(Node& node, std::function<Result<OpenedFile>(runtime::FileSystem&)> open,
+                   std::function<void(Result<OpenedFile>)> then) {
+    const auto opened = std::make_shared<Result<OpenedFile>>();
     node.database().run_admin_work(
-        [opened, &files = node.files(), path = std::move(path), mode] {
-            opened->first = [&]() -> OpenFile {
-                std::shared_ptr<runtime::File> file = TRY(files.open(path, mode));
-                opened->second = mode == runtime::OpenMode::read ? TRY(file->size()) : 0;
-                return file;
-            }();
-        },
-        [opened, then = std::move(then)] { then(std::move(opened->first), opened->second); });
+        [opened, &files = node.files(), open = std::move(open)] { *opened = open(files); },
+        [opened, then = std::move(then)] { then(std::move(*opened)); });
 }
 
 void send_snapshot_file(Node& node, const storage::SnapshotFile& snapshot, bool with_body,
                         const Reply& reply) {
-    open_off_loop(node, snapshot.path, runtime::OpenMode::read,
-                  [zxid = snapshot.zxid, with_body, reply](OpenFile file, std::uint64_t size) {
-                      if (!file) {
-                          reply->send(refusal(500, "snapshot", file.error().message));
-                          return;
-                      }
-                      AdminResponse response =
-                          with_body
-                              ? AdminResponse{.content_type = "application/octet-stream",
-                                              .file = std::move(*file)}
-                              : json_response(200, {{"command", "snapshot"}, {"error", nullptr}});
-                      response.headers = {{"last_zxid", fmt::format("{:#x}", zxid)},
-                                          {"snapshot_size", fmt::format("{}", size)}};
-                      reply->send(std::move(response));
-                  });
+    const auto open = [path = snapshot.path,
+                       with_body](runtime::FileSystem& files) -> Result<OpenedFile> {
+        std::shared_ptr<runtime::File> file = TRY(files.open(path, runtime::OpenMode::read));
+        const std::uint64_t size = TRY(file->size());
+        return OpenedFile{.file = with_body ? std::move(file) : nullptr, .size = size};
+    };
+    open_off_loop(node, open, [zxid = snapshot.zxid, reply](Result<OpenedFile> opened) {
+        if (!opened) {
+            reply->send(refusal(500, "snapshot", opened.error().message));
+            return;
+        }
+        AdminResponse response =
+            opened->file ? AdminResponse{.content_type = "application/octet-stream",
+                                         .file = std::move(opened->file)}
+                         : json_response(200, {{"command", "snapshot"}, {"error", nullptr}});
+        response.headers = {{"last_zxid", fmt::format("{:#x}", zxid)},
+                            {"snapshot_size", fmt::format("{}", opened->size)}};
+        reply->send(std::move(response));
+    });
 }
 
 void send_snapshot(Node& node, const AdminRequest& request, const Reply& reply) {
@@ -163,14 +164,16 @@ void take_upload(Node& node, const Reply& reply) {
             finish(fail(status.error()));
         }
     };
-    open_off_loop(
-        node, path, runtime::OpenMode::create_new, [reply, taken](OpenFile file, std::uint64_t) {
-            if (file) {
-                reply->take_body(std::move(*file), kUploadBytesMax, taken);
-            } else {
-                reply->send(refusal(status_of(file.error()), "restore", file.error().message));
-            }
-        });
+    const auto create = [path](runtime::FileSystem& files) -> Result<OpenedFile> {
+        return OpenedFile{.file = TRY(files.open(path, runtime::OpenMode::create_new))};
+    };
+    open_off_loop(node, create, [reply, taken](Result<OpenedFile> opened) {
+        if (opened) {
+            reply->take_body(std::move(opened->file), kUploadBytesMax, taken);
+        } else {
+            reply->send(refusal(status_of(opened.error()), "restore", opened.error().message));
+        }
+    });
 }
 
 }  // namespace
