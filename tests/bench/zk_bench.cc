@@ -56,6 +56,7 @@ struct Tally {
     Instant began;
     std::uint64_t nodes_left = UINT64_MAX;  // to be created
     std::uint64_t under_way = 0;
+    std::function<void()> session_prepared = [] {};
     std::vector<std::int64_t> latencies_us;
 
     [[noreturn]] void report(Instant now) {
@@ -85,6 +86,7 @@ class LoadSession final : public ZkSession {
     void answered(std::int32_t error) override {
         CHECK(error == 0, "the server refused a request of the bench");
         if (!std::exchange(x_prepared, true)) {
+            x_tally.session_prepared();
             for (int i = 0; i < x_settings.outstanding; ++i) {
                 request();
             }
@@ -138,9 +140,14 @@ int run_load(const Servers& servers, const LoadSettings& settings) {
         tally.nodes_left = static_cast<std::uint64_t>(settings.amount);
         begin();
     } else {
-        runtime.loop.run_after(kWarmUp, begin);
-        runtime.loop.run_after(kWarmUp + std::chrono::seconds(settings.amount),
-                               [&] { tally.report(runtime.loop.now()); });
+        // A cold server may need seconds to open the sessions.
+        tally.session_prepared = [&, left = settings.connections]() mutable {
+            if (--left == 0) {
+                runtime.loop.run_after(kWarmUp, begin);
+                runtime.loop.run_after(kWarmUp + std::chrono::seconds(settings.amount),
+                                       [&] { tally.report(runtime.loop.now()); });
+            }
+        };
     }
     std::vector<std::unique_ptr<LoadSession>> sessions;
     for (int i = 0; i < settings.connections; ++i) {
