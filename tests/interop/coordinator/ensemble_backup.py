@@ -7,6 +7,7 @@ snapshot. Ensembles are also made from copied files. Exit 77 (skipped) without a
 """
 import json
 import shutil
+import socket
 import sys
 import urllib.error
 import urllib.request
@@ -46,6 +47,18 @@ def errors(member, *requests):
 def has_the_backup(member):
     found = errors(member, *((EXISTS, read(path)) for path in ("/before", "/behind", "/lock")))
     return found == [0, 0, NO_NODE, NO_NODE]
+
+
+def check_file_commands(member, checks):
+    """The commands that show files answer from the disk pool."""
+    status, body = command(member, "snapshot?streaming=false")
+    checks.equal("a snapshot that is not sent", (status, json.loads(body)["error"]), (200, None))
+    newest = max(int(path.suffix[1:], 16) for path in (member.data / "version-2").glob("snapshot.*"))
+    checks.equal("lsnp names it", int(json.loads(command(member, "lsnp")[1])["zxid"], 16), newest)
+    with socket.create_connection((member.host, member.port), ANSWER_SECONDS) as asking:
+        asking.sendall(b"dirs")
+        asking.shutdown(socket.SHUT_WR)
+        checks.check("dirs answers a client that has ended its output", asking.makefile().read().startswith("datadir_size: "))
 
 
 def from_copied_files(coordinator, checks):
@@ -102,6 +115,10 @@ def main(coordinator, kinds="ours,ours,ours"):
             status == 409 and f"server {leader.number} leads" in json.loads(body)["error"]
             for member, (status, body) in answers.items() if member is not leader), answers)
         checks.check("all members have it", eventually(lambda: all(has_the_backup(member) for member in ensemble)))
+        for member in answers.keys() - {leader}:  # the leader's rate limit may refuse a second snapshot
+            check_file_commands(member, checks)
+        checks.equal("members whose loop made a blocking call", [str(member) for member in answers
+                                                                 if "blocking call" in member.log_text(1 << 20)], [])
         holder.socket.close()
         with Client(ensemble.members[0].port) as client:
             checks.equal("a session of before has ended", client.open(session=session, password=password)[1], 0)
