@@ -138,11 +138,14 @@ TEST_CASE("a follower fetches no more while its log directory has too many unwri
     World world(17);
     world.lead("busy");
     log::PartitionLog& busy = world.replicas->find("busy", 0)->log();
-    world.disk.hold(busy.threads().writes);
     kafka::RecordBatchBuilder builder({.partition_leader_epoch = kafka::LeaderEpoch(3)});
     const Bytes value(1'000'000);
     builder.add({.timestamp = 1000, .key = {}, .value = value, .headers = {}});
     const Bytes batch = builder.build();
+    // The first append changes the leader epochs, and their sync would write the others too.
+    REQUIRE(busy.append_as_leader({.records = batch}).ok());
+    world.disk.run_until_idle();
+    world.disk.hold(busy.threads().writes);
     while (!busy.is_backlogged()) {
         REQUIRE(busy.append_as_leader({.records = batch}).ok());
     }
@@ -150,7 +153,8 @@ TEST_CASE("a follower fetches no more while its log directory has too many unwri
     world.answers = {world.answer(0, batch)};
     world.follow();
     world.loop.advance(10ms);
-    REQUIRE(world.replicas->find("t", 0)->is_stored());
+    REQUIRE(world.replicas->find("t", 0)->stored_end() == 1);
+    REQUIRE(busy.is_backlogged());
     REQUIRE(world.asked.size() == 1);
     world.disk.release(busy.threads().writes);
     world.disk.run_until_idle();
