@@ -495,7 +495,7 @@ std::vector<Setting> journal_settings() {
     return {
         {.name = "millrace.journal.enable",
          .type = T::boolean,
-         .fallback = "false",
+         .fallback = "true",
          .into = into<&journal::Options::is_enabled>,
          .doc = "Whether small appends to the logs of a directory are made durable by one write to "
                 "a journal. With false, or with millrace.flush.before.ack=false, there is none"},

@@ -2,7 +2,7 @@
 import re
 
 # The first small sync creates the journal.
-USE_JOURNAL = ["millrace.journal.enable=true", "millrace.journal.activation.ms=0"]
+USE_JOURNAL = ["millrace.journal.activation.ms=0"]
 
 
 def has_journal(directory):
