@@ -44,6 +44,8 @@ class ProduceOutcome : public std::enable_shared_from_this<ProduceOutcome> {
     void append(const ProducedBatch& batch);
     // Called once, when every partition has been appended or refused.
     void finish_appending();
+    // Called instead of finish_appending, if nothing was appended.
+    void close_connection(const Error& why) { x_call.refuse(why); }
 
  private:
     kafka::ProduceResponse::Topic::Partition& at(ResponseIndex index) {

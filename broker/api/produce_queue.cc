@@ -1,5 +1,7 @@
 #include "broker/api/produce_queue.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 
 #include "broker/api/handlers.h"
@@ -157,7 +159,7 @@ bool ProduceQueue::find_room(Request& request) {
             request.with_room = i;
         }
     }
-    for (; request.with_room < request.batches.size(); ++request.with_room) {
+    for (; !x_failure && request.with_room < request.batches.size(); ++request.with_room) {
         ProducedBatch& batch = request.batches[request.with_room];
         if (!find_partition(request, batch) || !batch.partition->log().is_backlogged()) {
             continue;
@@ -166,10 +168,11 @@ bool ProduceQueue::find_room(Request& request) {
             wait_for_room(batch.partition->log(), request.deadline);
             return false;
         }
-        batch.partition = nullptr;
-        request.outcome->refuse(batch.index, ErrorCode::request_timed_out,
-                                "the records were not stored because the disk of their log "
-                                "directory does not keep up with its writes");
+        x_failure =
+            Error{Errc::timed_out,
+                  fmt::format("its records for {} have waited too long, because the disk of that "
+                              "log directory does not keep up with its writes",
+                              batch.id.to_string())};
     }
     return true;
 }
@@ -196,7 +199,7 @@ void ProduceQueue::verify_and_append_first() {
             writes.push_back(*batch.transactional);
         }
     }
-    if (writes.empty()) {
+    if (writes.empty() || x_failure) {
         append_first();
         return;
     }
@@ -219,6 +222,10 @@ void ProduceQueue::append_first() {
     x_requests.pop_front();
     x_bytes -= request.bytes;
     --x_validated;
+    if (x_failure) {
+        request.outcome->close_connection(*x_failure);
+        return;
+    }
     for (ProducedBatch& batch : request.batches) {
         if (find_partition(request, batch)) {
             request.outcome->append(batch);

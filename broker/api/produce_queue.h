@@ -6,6 +6,7 @@
 #include <deque>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -45,7 +46,7 @@ class ProduceQueue : public std::enable_shared_from_this<ProduceQueue> {
     void start_validation();
     // Looks up the batch's partition. Refuses the batch and returns false if it is not led here.
     bool find_partition(Request& request, ProducedBatch& batch);
-    // Returns false if the request has to wait. Refuses batches that have waited too long.
+    // Returns false if the request has to wait. Sets x_failure if it has waited too long.
     bool find_room(Request& request);
     void wait_for_room(log::PartitionLog& log, Instant deadline);
     void verify_and_append_first();
@@ -54,6 +55,10 @@ class ProduceQueue : public std::enable_shared_from_this<ProduceQueue> {
     Services& x_services;
     std::function<void()> x_on_progress;
     std::deque<Request> x_requests;
+    // Set when a request has waited too long for room. It and all later ones are dropped and the
+    // connection is closed. An error for that request alone would let the next batch of a new
+    // producer be appended first, and the retry would then be out of sequence for ever.
+    std::optional<Error> x_failure;
     std::size_t x_bytes = 0;       // of x_requests
     std::size_t x_validated = 0;   // how many of the first requests are validated
     bool x_is_validating = false;  // a connection occupies at most one worker thread

@@ -146,14 +146,16 @@ TEST_CASE("a producer is not read while its log directory has no room") {
     SECTION("until the disk catches up") {
         broker.loop.advance(29s);
     }
-    SECTION("and its request times out if the disk hangs") {
+    SECTION("and no later batch overtakes one that has waited too long") {
         broker.loop.advance(30s);
-        expected = {-static_cast<std::int64_t>(kafka::ErrorCode::request_timed_out), end};
+        REQUIRE(producer.connection->is_closing());
+        expected.clear();
     }
     broker.disk.release(broker.log().threads().writes);
     broker.disk.release(broker.log().threads().syncs);
     broker.disk.run_until_idle();
     REQUIRE(producer.results() == expected);
+    REQUIRE(broker.log().log_end_offset() == end + std::ssize(expected));
 }
 
 TEST_CASE("a network thread vouches only for flawless batches that inflate in proportion") {
