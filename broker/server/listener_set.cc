@@ -12,8 +12,8 @@ namespace millrace::broker::server {
 
 namespace {
 
-// A change of the settings may name other key stores or login files. They are small and not in a
-// log directory, so the loop reads them itself.
+// Key stores and login files are read when listeners open, and when the settings change. They are
+// small and not in a log directory, so the loop reads them itself.
 runtime::LoopMonitor::Scope allow_reading_security_files() {
     return runtime::LoopMonitor::Scope(nullptr);
 }
@@ -106,6 +106,7 @@ Status ListenerSet::open(Listeners listeners) {
 }
 
 Status ListenerSet::serve(api::Services& services) {
+    const auto exemption = allow_reading_security_files();
     x_services = &services;
     TRY(x_tls.load(config()));
     TRY(load_logins());
