@@ -356,6 +356,9 @@ void handle_stop_replica(Services& services, kafka::StopReplicaRequest request,
     call.when_gone([is_gone] { *is_gone = true; });
     ReplicaOrders orders{.is_gone = is_gone};
     for (const Stop& wanted : *stops) {
+        if (wanted.deletes) {
+            orders.deletions.push_back(orders.partitions.size());
+        }
         orders.partitions.push_back({wanted.topic, wanted.partition});
     }
     orders.check_epochs = [&services, request = std::move(request)] {

@@ -32,6 +32,14 @@ Result<Bytes> read_load_slice(log::PartitionLog& view, std::int64_t offset, std:
 
 void CoordinatorLogs::append(const log::TopicPartition& to, BytesView batch, Duration timeout,
                              Appended then) {
+    replica::Partition* partition = x_replicas.find(to.topic, to.partition);
+    if (partition != nullptr && partition->leads() &&
+        ((partition->log().is_paused() && partition->log().is_backlogged()) ||
+         x_paused.contains(to))) {
+        postpone(*partition, {Bytes(batch.begin(), batch.end()), timeout,
+                              partition->leadership().leader_epoch, std::move(then)});
+        return;
+    }
     struct Outcome {
         Appended then;
         std::int64_t offset = -1;
@@ -45,7 +53,6 @@ void CoordinatorLogs::append(const log::TopicPartition& to, BytesView batch, Dur
                 std::exchange(outcome->then, nullptr)(error, outcome->offset);
             }
         });
-    replica::Partition* partition = x_replicas.find(to.topic, to.partition);
     if (partition == nullptr || !partition->leads()) {
         x_loop.post([report_once] { report_once(ErrorCode::not_leader_or_follower); });
         return;
@@ -61,6 +68,36 @@ void CoordinatorLogs::append(const log::TopicPartition& to, BytesView batch, Dur
     } else if (partition->leadership().replicas.size() > 1) {
         outcome->timer =
             x_loop.run_after(timeout, [report_once] { report_once(ErrorCode::request_timed_out); });
+    }
+}
+
+void CoordinatorLogs::postpone(replica::Partition& partition, Postponed append) {
+    const auto [at, is_first] = x_paused.try_emplace(partition.id());
+    if (is_first) {
+        at->second.timer = x_loop.run_after(
+            append.timeout, x_life.guard([this, id = partition.id()] { resume(id, true); }));
+        partition.log().when_writable(
+            x_life.guard([this, id = partition.id()] { resume(id, false); }));
+    }
+    at->second.appends.push_back(std::move(append));
+}
+
+void CoordinatorLogs::resume(const log::TopicPartition& id, bool is_too_late) {
+    auto paused = x_paused.extract(id);
+    if (paused.empty()) {
+        return;
+    }
+    x_loop.cancel(paused.mapped().timer);
+    const replica::Partition* partition = x_replicas.find(id.topic, id.partition);
+    const std::int32_t epoch = partition == nullptr ? -1 : partition->leadership().leader_epoch;
+    for (Postponed& waiting : paused.mapped().appends) {
+        if (!is_too_late && waiting.leader_epoch == epoch) {
+            append(id, waiting.batch, waiting.timeout, std::move(waiting.then));
+            continue;
+        }
+        const ErrorCode error =
+            is_too_late ? ErrorCode::request_timed_out : ErrorCode::not_leader_or_follower;
+        x_loop.post(x_life.guard([then = std::move(waiting.then), error] { then(error, -1); }));
     }
 }
 

@@ -3,7 +3,9 @@
 
 #include <deque>
 #include <functional>
+#include <map>
 #include <memory>
+#include <vector>
 
 #include "broker/replica/replica_set.h"
 #include "lib/kafka/record.h"
@@ -38,7 +40,21 @@ class CoordinatorLogs {
     void replay(const replica::Partition& partition, Replay replay);
 
  private:
+    // Appends wait, in order, while their log is paused for the end of a move.
+    struct Postponed {
+        Bytes batch;
+        Duration timeout;
+        std::int32_t leader_epoch = 0;
+        Appended then;
+    };
+    struct Paused {
+        std::vector<Postponed> appends;  // what arrives within one time-out
+        runtime::TimerId timer = runtime::TimerId::none;
+    };
     struct Load;
+
+    void postpone(replica::Partition& partition, Postponed append);
+    void resume(const log::TopicPartition& id, bool is_too_late);
     // Null if the load is to be given up.
     replica::Partition* partition_of(const Load& load);
     void continue_load(const std::shared_ptr<Load>& load);
@@ -48,6 +64,7 @@ class CoordinatorLogs {
     runtime::Loop& x_loop;
     replica::ReplicaSet& x_replicas;
     std::deque<std::shared_ptr<Load>> x_to_replay;  // loads that have a slice in memory
+    std::map<log::TopicPartition, Paused> x_paused;
     runtime::Life x_life;
 };
 

@@ -10,7 +10,11 @@ namespace {
 constexpr std::size_t kOrdersPerTurn = 200;
 constexpr Duration kOrderRetryPause = 10ms;
 constexpr Duration kOrderRetriesEndAfter = 10s;
+// The longest wait for the directories of one turn's partitions. A deletion that takes longer is
+// reported as failed, so it gets more time. Once a wait has run out, the later ones are short.
 constexpr Duration kFolderWaitMax = 1s;
+constexpr Duration kDeletionWaitMax = 10s;
+constexpr Duration kSlowDiskWait = 50ms;
 
 // It is kept alive by what it waits for.
 class OrderRun : public std::enable_shared_from_this<OrderRun> {
@@ -40,9 +44,10 @@ class OrderRun : public std::enable_shared_from_this<OrderRun> {
                 x_postponed.push_back(index);
             }
         }
+        const Duration wait = x_orders.deletions.empty() ? kFolderWaitMax : kDeletionWaitMax;
         // Appends share their threads with these changes, so the next ones wait for them.
         x_timer =
-            x_loop.run_after(x_is_disk_slow ? 0s : kFolderWaitMax, [self = shared_from_this()] {
+            x_loop.run_after(x_is_disk_slow ? kSlowDiskWait : wait, [self = shared_from_this()] {
                 self->x_is_disk_slow = true;
                 self->x_timer = runtime::TimerId::none;
                 self->unless_gone (&OrderRun::after_turn)();
@@ -78,6 +83,11 @@ class OrderRun : public std::enable_shared_from_this<OrderRun> {
 
     void conclude() {
         if (x_online == count_online()) {
+            for (const std::size_t index : x_orders.deletions) {
+                if (x_replicas.is_changing(x_orders.partitions[index])) {
+                    x_errors[index] = kafka::ErrorCode::kafka_storage_error;
+                }
+            }
             x_orders.respond(kafka::ErrorCode::none, x_errors);
             return;
         }
@@ -102,7 +112,7 @@ class OrderRun : public std::enable_shared_from_this<OrderRun> {
     std::deque<std::size_t> x_postponed;
     runtime::TimerId x_timer = runtime::TimerId::none;
     Instant x_started = x_loop.now();
-    bool x_is_disk_slow = false;               // then nothing waits for it any more
+    bool x_is_disk_slow = false;
     std::ptrdiff_t x_online = count_online();  // log directories, when the orders were begun
 };
 

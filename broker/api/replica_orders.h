@@ -20,6 +20,9 @@ struct ReplicaOrders {
     // sends the request again.
     std::shared_ptr<const bool> is_gone;
     std::vector<log::TopicPartition> partitions = {};
+    // The indexes of those that are deleted. After a success the controller forgets a replica, so
+    // one whose directory still has its name gets a storage error.
+    std::vector<std::size_t> deletions = {};
     // Called in each turn. An error ends the request.
     std::function<kafka::ErrorCode()> check_epochs = nullptr;
     // Performs the order with this index. If it returns nothing, it is called again a little

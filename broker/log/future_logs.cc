@@ -64,6 +64,7 @@ void LogDirectory::State::rename_durably(PartitionLog& log, const std::string& f
 // future log alone, which the next start promotes; in Kafka's order it leaves two current logs.
 struct LogDirectory::State::Replacement : std::enable_shared_from_this<Replacement> {
     TopicPartition partition;
+    std::string future_folder;
     std::weak_ptr<State> source;
     std::weak_ptr<State> destination;
     // They keep both directories from closing.
@@ -88,7 +89,7 @@ struct LogDirectory::State::Replacement : std::enable_shared_from_this<Replaceme
         if (!renamed) {
             end(old, state, renamed);
         } else if (const Status online = state.check_online(); !online) {
-            swap_logs(old, state, online);
+            restore(old, state, online);
         } else {
             rename(state, *state.futures.at(partition), state.path_of(partition.to_string()),
                    &Replacement::swap_logs);
@@ -96,13 +97,15 @@ struct LogDirectory::State::Replacement : std::enable_shared_from_this<Replaceme
     }
 
     void swap_logs(State& old, State& state, const Status& promoted) {
-        PartitionLog& current = *old.logs.at(partition);
         if (!promoted) {
-            // The old log serves on. If the new name has reached the failed disk, check_distinct
-            // refuses the next start with it.
-            rename(old, current, old.path_of(partition.to_string()), &Replacement::give_up);
+            restore(old, state, promoted);
             return;
         }
+        if (state.offline) {  // something else has failed there meanwhile
+            rename(state, *state.futures.at(partition), future_folder, &Replacement::restore);
+            return;
+        }
+        PartitionLog& current = *old.logs.at(partition);
         const std::string gone = current.directory();
         const std::unique_ptr<PartitionLog> copy =
             std::move(state.futures.extract(partition).mapped());
@@ -116,6 +119,13 @@ struct LogDirectory::State::Replacement : std::enable_shared_from_this<Replaceme
         old.checkpoints.save_all_soon();
         state.checkpoints.save_all_soon();
         end(old, state, {});
+    }
+
+    // The old log serves on. If the new name has stayed on the failed disk, check_distinct refuses
+    // the next start with it.
+    void restore(State& old, State& /*state*/, const Status& /*cause*/) {
+        rename(old, *old.logs.at(partition), old.path_of(partition.to_string()),
+               &Replacement::give_up);
     }
 
     void give_up(State& old, State& state, const Status& /*renamed*/) {
@@ -134,6 +144,7 @@ void LogDirectory::replace_with_future(const TopicPartition& partition, LogDirec
     State& old = *source.x_state;
     const auto replacement = std::make_shared<State::Replacement>();
     replacement->partition = partition;
+    replacement->future_folder = x_state->futures.at(partition)->directory();
     replacement->source = old.self;
     replacement->destination = x_state;
     replacement->source_ticket = old.changes.begin(partition);

@@ -174,7 +174,6 @@ Status LogDirectory::State::remove(Logs& from, const TopicPartition& partition,
                                                   : deleted_folder_name(entry.key(), id));
     log.discard();
     TRY(log.rename_folder(path));
-    checkpoints.log_removed(entry.key(), logs.size());
     if (stray_reason) {
         log_warning("log",
                     "{}: {}; its log (offsets {} to {}) is set aside as {}. Remove that directory "
@@ -189,6 +188,11 @@ Status LogDirectory::State::remove(Logs& from, const TopicPartition& partition,
     }
     track(log, [partition = entry.key(), path, is_future, is_stray = stray_reason.has_value(),
                 delay_ms = log.config().file_delete_delay_ms](State& at, const Status& status) {
+        // A log that comes back after a crash before the rename needs its entries.
+        at.checkpoints.log_removed(partition, at.logs.size());
+        if (at.logs.contains(partition)) {
+            at.checkpoints.log_created(partition);
+        }
         if (status && is_future) {
             at.leaving_futures.erase(at.leaving_futures.find(partition));
         }
@@ -527,6 +531,11 @@ void LogDirectory::close_when_idle(std::function<void(const Status&)> then) {
 }
 
 void LogDirectory::State::close_when_written(std::function<void(const Status&)> then) {
+    // A truncation that came now could hold a queue that the close has to drain.
+    for (PartitionLog* log : logs_and_futures()) {
+        log->cancel_truncation();
+        log->set_paused(true);
+    }
     checkpoints.when_idle([weak = self, then = std::move(then)] {
         if (const auto alive = weak.lock()) {
             alive->writer->when_idle([state = alive.get(), then] {

@@ -82,7 +82,8 @@ Status LogMove::advance(std::uint32_t piece_bytes) {
         return align();
     }
     TRY(follow_bounds(x_current, *x_future));
-    if (!x_future->is_settled() || x_future->is_backlogged() || x_phase == Phase::checkpointing) {
+    if (!x_future->is_settled() || !x_future->prepare_append() || x_future->is_backlogged() ||
+        x_phase == Phase::checkpointing) {
         return {};
     }
     const bool may_pause = x_phase == Phase::ready && x_has_caught_up && !x_future->is_syncing() &&

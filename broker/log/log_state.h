@@ -100,7 +100,7 @@ struct LogState {
     // A truncation that the leader has ordered and that waits for the repair of damage before it.
     std::optional<std::int64_t> pending_cut;
     std::shared_ptr<CutOrder> cut_order;
-    bool is_paused = false;  // its copy in another directory is about to replace it
+    bool is_paused = false;  // it is about to be replaced by its copy, or to be closed
     std::vector<runtime::Task> pause_waiters;
     // Set while the end of the active segment is being loaded (active_segment.h).
     std::shared_ptr<std::vector<runtime::Task>> end_waiters;

@@ -27,7 +27,7 @@ std::unexpected<Error> fail_unless_busy(LogState& state, const Error& error) {
 AppendResult refusal_while_paused() {
     AppendResult refused;
     refused.error = kafka::ErrorCode::kafka_storage_error;
-    refused.message = "the log is being moved to another log directory; try again";
+    refused.message = "the log is being moved or closed; try again";
     return refused;
 }
 

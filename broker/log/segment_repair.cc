@@ -87,8 +87,8 @@ void SegmentRepair::run(Work work) {
 
 void SegmentRepair::go_on() {
     const auto log = x_log.lock();
-    if (!log || log->failure || log->is_closed || log->flushing.generation != x_generation ||
-        log->pending_cut != x_pending_cut) {
+    if (!log || log->failure || log->is_closed || log->is_paused ||
+        log->flushing.generation != x_generation || log->pending_cut != x_pending_cut) {
         end(fail(Errc::conflict, "the log was truncated or closed meanwhile"));
     } else if (!x_status) {
         end(x_status);

@@ -108,6 +108,12 @@ bool ReplicaSet::is_uncreated(const log::TopicPartition& id) const {
     });
 }
 
+bool ReplicaSet::is_changing(const log::TopicPartition& id) const {
+    return std::ranges::any_of(x_directories, [&](const log::LogDirectory* directory) {
+        return directory->is_changing(id);
+    });
+}
+
 void ReplicaSet::after_changes(std::span<const log::TopicPartition> partitions,
                                runtime::Task then) {
     runtime::CountDown changes;

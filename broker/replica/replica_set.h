@@ -42,6 +42,7 @@ class ReplicaSet {
     // obtain and stop only queue their changes to the files. This calls then, which may be at once,
     // when those of the partitions have been made or have failed.
     void after_changes(std::span<const log::TopicPartition> partitions, runtime::Task then);
+    bool is_changing(const log::TopicPartition& id) const;
     // Whether the replica's directory has failed before it was created. obtain then tries another.
     bool is_uncreated(const log::TopicPartition& id) const;
 

@@ -315,6 +315,42 @@ TEST_CASE("a request with many partitions is performed over several turns") {
     REQUIRE(broker.replicas->count_led() == 450);
 }
 
+TEST_CASE("a deletion is not reported as done while the directory has its name") {
+    LoneBroker broker;
+    REQUIRE(broker.ask(leader_of("t", 2, 1), 7)->error_code == 0);
+    broker.disk.hold(broker.directory->threads().writes);
+    const auto exchange = broker.begin(stop_of("t", 2), 4);
+    broker.loop.advance(9s);
+    REQUIRE_FALSE(exchange->answer);
+    broker.loop.advance(1s);
+    const auto response = LoneBroker::answer_of<kafka::StopReplicaRequest>(*exchange);
+    REQUIRE(response.value().partition_errors.at(0).error_code ==
+            code(ErrorCode::kafka_storage_error));
+}
+
+TEST_CASE("the appends of a coordinator wait in order while a move pauses their log") {
+    LoneBroker broker;
+    broker.lead("t");
+    log::PartitionLog& log = broker.replicas->find("t", 0)->log();
+    api::CoordinatorLogs logs(broker.loop, *broker.replicas);
+    std::vector<std::int64_t> offsets;
+    const auto append = [&] {
+        kafka::RecordBatchBuilder builder(kafka::BatchOptions{});
+        builder.add({.timestamp = broker.loop.wall_now().millis, .key = as_bytes("k")});
+        logs.append({"t", 0}, builder.build(), 5s,
+                    [&, at = offsets.size()](auto, auto offset) { offsets.at(at) = offset; });
+        offsets.push_back(-2);
+    };
+    log.set_paused(true);
+    append();
+    broker.loop.advance(5s);
+    append();
+    log.set_paused(false);
+    append();
+    broker.disk.run_until_idle();
+    REQUIRE(offsets == std::vector<std::int64_t>{-1, 0, 1});
+}
+
 TEST_CASE("a deletion whose rename fails is answered with an error") {
     LoneBroker broker;
     REQUIRE(broker.ask(leader_of("t", 2, 1), 7)->error_code == 0);

@@ -128,6 +128,13 @@ TEST_CASE("A move follows what happens to the log") {
         world.run(10ms);
         REQUIRE(world.b->find_future(kId)->log_end_offset() >= copied);
     }
+    SECTION("a clean restart") {
+        world.mover->stop();
+        world.settle();
+        REQUIRE(world.a->close());
+        REQUIRE(world.b->close());
+        world.start();
+    }
     SECTION("truncation while the destination is offline") {
         world.start("/b");
         REQUIRE(world.truncate(world.log(), 6));
@@ -178,6 +185,28 @@ TEST_CASE("A truncation that is ordered during the renames of a move applies to 
     world.log().truncate_to(6, [](const Status& cut) { REQUIRE(cut); });
     world.run(100ms);
     REQUIRE(world.b->find(kId)->log_end_offset() == 6);
+}
+
+TEST_CASE(
+    "A log stays where it is when something else fails in the destination during the renames") {
+    TwoDisks world;
+    PartitionLog& other = **world.b->create({"other", 0}, std::nullopt);
+    world.mover->set_rate(std::nullopt);
+    REQUIRE(world.mover->move(kId, *world.b));
+    while (!world.a->is_changing(kId)) {
+        world.settle();
+        world.loop.advance(1ms);
+    }
+    world.disk.hold(world.b->threads().writes);
+    world.settle();
+    other.take_offline({Errc::disk_full, "full"});
+    world.settle();
+    world.disk.release(world.b->threads().writes);
+    world.run(100ms);
+    world.store(1);
+    REQUIRE(world.a->find(kId)->recovery_point() == 42);
+    REQUIRE(world.files.exists("/a/t-0"));
+    REQUIRE_FALSE(world.files.exists("/b/t-0"));
 }
 
 TEST_CASE("A log is not compacted while it is moving") {

@@ -80,6 +80,23 @@ TEST_CASE("A truncation changes nothing until a thread has planned it") {
     }
 }
 
+TEST_CASE("A stop cancels a truncation that is being planned") {
+    Serving world;
+    world.disk.hold(world.directory->threads().reads);
+    world.disk.hold(world.directory->threads().background);
+    world.log().truncate_to(13, [](const Status& cut) { REQUIRE_FALSE(cut); });
+    world.settle();
+    world.files.set_fault(nullptr);
+    std::optional<Status> closed;
+    world.directory->close_when_idle([&](const Status& status) { closed = status; });
+    world.disk.release(world.directory->threads().reads);
+    world.settle();
+    world.disk.release(world.directory->threads().background);
+    world.settle();
+    REQUIRE(closed.value());
+    REQUIRE(world.log().log_end_offset() == 20);
+}
+
 TEST_CASE("A log is created only after an earlier one of its name has been renamed") {
     Serving world;
     // The rename of the old log has to wait for a descriptor, and the new log does not.
