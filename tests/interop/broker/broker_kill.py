@@ -2,8 +2,9 @@
 """Kills millrace-broker at random moments under load, now and then the coordinator with it, and checks that every acknowledged
 record is found afterwards, in order and once.
 
-Usage: broker_kill.py BROKER COORDINATOR RDKAFKA_LOAD [KILLS] [SEED] [--network-threads N]. A kill comes when a random number of
-further records has been acknowledged, or at a random moment of the start.
+Usage: broker_kill.py BROKER COORDINATOR RDKAFKA_LOAD [KILLS] [SEED] [--network-threads N] [--without-syncs]. A kill comes when a random
+number of further records has been acknowledged, or at a random moment of the start. Without syncs, an acknowledged record must be in
+the page cache, which outlives the process.
 """
 import argparse
 import random
@@ -49,9 +50,9 @@ class Kills:
         self.broker.spawn()
 
 
-def run(programs, kills, seed, threads):
+def run(programs, kills, seed, threads, syncs):
     broker_program, coordinator, rdkafka_load = programs
-    settings = [*SETTINGS, *([f"num.network.threads={threads}"] if threads else [])]
+    settings = [*SETTINGS, f"millrace.flush.before.ack={str(syncs).lower()}", *([f"num.network.threads={threads}"] if threads else [])]
     with pair(coordinator, broker_program, "broker-kill", settings, ["tickTime=250"]) as (folder, zookeeper, broker):
         try:
             with RecordLoad(rdkafka_load, broker.address, TOPIC, PARTITIONS, folder / "acknowledged") as load:
@@ -69,7 +70,7 @@ def run(programs, kills, seed, threads):
             print(f"{kills} kills, {told}")
             print(f"{tally.while_starting} kills while starting, {tally.with_coordinator} with the coordinator")
             print(f"{replays(broker)} starts replayed records of the journal", *replay_faults(broker), sep="\n")
-            return 0 if holds and replays(broker) > 0 and not replay_faults(broker) else 1
+            return 0 if holds and (replays(broker) > 0) == syncs and not replay_faults(broker) else 1
         except (RuntimeError, subprocess.TimeoutExpired) as error:
             print(f"FAILED with seed {seed}: {error}\n{broker.log_text()}")
             return 1
@@ -81,9 +82,10 @@ def main():
     parser.add_argument("kills", nargs="?", type=int, default=50)
     parser.add_argument("seed", nargs="?", type=int, default=random.randrange(1 << 32))
     parser.add_argument("--network-threads", type=int)
+    parser.add_argument("--without-syncs", action="store_true")
     given = parser.parse_args()
     print(f"seed {given.seed}", flush=True)
-    return run(given.programs, given.kills, given.seed, given.network_threads)
+    return run(given.programs, given.kills, given.seed, given.network_threads, not given.without_syncs)
 
 
 if __name__ == "__main__":
