@@ -16,6 +16,8 @@ constexpr std::int16_t kFollowersServeFrom = 11;  // versions whose consumers kn
 constexpr std::int16_t kTopicIdsFrom = 13;
 // Limits what a client that does not read can keep in memory beyond the time in the cache.
 constexpr std::uint64_t kCachedBytesMax = 1 << 20;
+// Limits the time that one attempt spends on checksums.
+constexpr std::uint64_t kVerifiedBytesMax = 2 << 20;
 // The first attempts start reads to fill the response. Later ones do so only while it is empty.
 constexpr int kFillingAttemptsMax = 4;
 
@@ -278,7 +280,8 @@ std::optional<log::RecordRequest> FetchReader::request_for(replica::Partition& p
         .with_aborted = x_request.isolation_level == kReadCommitted && !is_follower(),
         .skips_empty_batches = !is_follower() && !is_repair(),
         .is_urgent = is_in_sync,
-        .prefers_memory = bytes_so_far < kCachedBytesMax};
+        .prefers_memory = bytes_so_far < kCachedBytesMax,
+        .may_verify_on_loop = bytes_so_far < kVerifiedBytesMax};
 }
 
 // A partition that has to wait for a thread has no records in this attempt. Each read may take all

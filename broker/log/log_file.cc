@@ -274,7 +274,7 @@ Result<std::size_t> LogFile::read_at(std::uint64_t offset, std::span<std::byte> 
     if (must_not_wait) {
         TRY(NoWaitScope::count_read());
     }
-    const Parts found = parts(offset, buffer.size(), must_not_wait);
+    const Parts found = parts(offset, buffer.size(), NoWaitScope::uses_recent_batches());
     std::size_t count = 0;
     if (found.file_bytes > 0) {
         const auto descriptor = TRY(open_descriptor());

@@ -13,7 +13,9 @@ thread_local NoWaitScope* active_no_wait_scope = nullptr;
 
 }  // namespace
 
-NoWaitScope::NoWaitScope() : x_outer(std::exchange(active_no_wait_scope, this)) {}
+NoWaitScope::NoWaitScope(bool uses_recent_batches)
+    : x_outer(std::exchange(active_no_wait_scope, this)),
+      x_uses_recent_batches(uses_recent_batches) {}
 
 NoWaitScope::~NoWaitScope() {
     active_no_wait_scope = x_outer;
@@ -21,6 +23,10 @@ NoWaitScope::~NoWaitScope() {
 
 bool NoWaitScope::is_active() {
     return active_no_wait_scope != nullptr;
+}
+
+bool NoWaitScope::uses_recent_batches() {
+    return is_active() && active_no_wait_scope->x_uses_recent_batches;
 }
 
 Status NoWaitScope::count_read() {

@@ -10,17 +10,20 @@ namespace millrace::broker::log {
 // that needs many reads. The log is unchanged after that error.
 class NoWaitScope {
  public:
-    NoWaitScope();
+    // A verification must see what is in the file, so it skips the cache of recent batches.
+    explicit NoWaitScope(bool uses_recent_batches = true);
     ~NoWaitScope();
     NoWaitScope(const NoWaitScope&) = delete;
     NoWaitScope& operator=(const NoWaitScope&) = delete;
 
     static bool is_active();
+    static bool uses_recent_batches();  // false outside a scope
     // Counts a read in the active scope. Errors: would_block (the look-up has taken long enough).
     static Status count_read();
 
  private:
     NoWaitScope* x_outer;
+    bool x_uses_recent_batches;
     int x_reads = 0;
 };
 

@@ -13,7 +13,8 @@ namespace {
 
 constexpr int kEmptySegmentsMax = 1000;  // that one read passes
 constexpr std::size_t kEmptyHeadersWindow = 4096;
-constexpr std::size_t kParkedReadsMax = 8;  // for each log
+constexpr std::uint32_t kVerifiedOnLoopMax = 16 << 10;  // bytes of one read
+constexpr std::size_t kParkedReadsMax = 8;              // for each log
 constexpr Duration kParkedFor = 5s;
 
 // A batch without records is only a header, so nearly all other stretches are told by their size.
@@ -62,17 +63,21 @@ std::int64_t last_segment_needed(LogState& log, std::int64_t offset) {
     return at->first;
 }
 
-// Blocks, except in a NoWaitScope, where it also refuses what would have to be verified.
+// Blocks, except in a NoWaitScope, where it also refuses to verify much.
 Result<Records> collect_records(LogState& log, const RecordRequest& request) {
     ReadResult read = TRY(find_stretch(log, request));
     if (read.size == 0) {
         return Records{.end_offset = read.end_offset};
     }
     if (const auto check = read.check) {
-        if (NoWaitScope::is_active()) {
+        if (!NoWaitScope::is_active()) {
+            check->run();
+        } else if (request.may_verify_on_loop && read.size <= kVerifiedOnLoopMax) {
+            const NoWaitScope from_file(false);
+            check->run();
+        } else {
             return would_block();
         }
-        check->run();
         read = TRY(check->finish());
     }
     Records records{.size = read.size, .end_offset = read.end_offset, .position = read.position};

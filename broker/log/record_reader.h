@@ -22,6 +22,8 @@ struct RecordRequest {
     bool is_urgent = false;  // acknowledgements wait for this reader
     // Takes written bytes from the cache of recent batches, and holds them until they are sent.
     bool prefers_memory = false;
+    // A short, fresh stretch is verified on the loop, which costs less than waking a thread.
+    bool may_verify_on_loop = false;
 };
 
 // Whole batches that are ready to be sent: first a range of a file, then bytes from memory.

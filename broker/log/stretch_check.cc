@@ -38,6 +38,9 @@ Result<ReadResult> StretchCheck::finish() {
     if (x_status && !x_fault) {
         return x_stretch;
     }
+    if (!x_status && x_status.error().code == Errc::would_block) {
+        return fail(x_status.error());
+    }
     const auto log = x_log.lock();
     const auto segment = x_segment.lock();
     if (!log || !segment || log->flushing.generation != x_generation) {

@@ -20,7 +20,8 @@ class StretchCheck {
     void run();
     // On the loop, after run: returns the stretch, shortened to the batches before any damage,
     // which is recorded in the log. Errors: malformed (the first batch is damaged), conflict (the
-    // log was truncated meanwhile), io_error (the log directory is offline now).
+    // log was truncated meanwhile), io_error (the log directory is offline now), would_block (it
+    // ran in a NoWaitScope).
     Result<ReadResult> finish();
 
  private:

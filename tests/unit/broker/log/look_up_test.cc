@@ -75,6 +75,24 @@ TEST_CASE("Only fresh records are read on the loop", "[look_up]") {
     REQUIRE(world.read(world.request_at(3))->end_offset == 4);
 }
 
+TEST_CASE("A short, fresh stretch is verified on the loop if it is cached", "[look_up]") {
+    LogWorld world;
+    world.fill(2);
+    REQUIRE(world.log->drain());
+    RecordRequest request = world.request_at(0);
+    request.may_verify_on_loop = true;
+    RecordReader reader(*world.log);
+    REQUIRE(reader.read_fresh(request)->end_offset == 1);
+    request.range.max_bytes = 1 << 20;
+    world.files.set_cold(true);
+    REQUIRE(reader.read_fresh(request).error().code == Errc::would_block);
+    REQUIRE_FALSE(world.log->failed());
+    world.files.set_cold(false);
+    REQUIRE((*world.files.open("/logs/t-0/00000000000000000000.log", runtime::OpenMode::read_write))
+                ->write_at(100, as_bytes("!")));
+    REQUIRE(reader.read_fresh(request).error().code == Errc::malformed);
+}
+
 TEST_CASE("A view that is overtaken by a truncation reports no damage", "[look_up]") {
     LogWorld world;
     world.fill(20);
