@@ -190,7 +190,7 @@ TEST_CASE("A journal grows to its limit, and checkpoints keep it from filling", 
     }
     const journal::Figures figures = broker.figures();
     REQUIRE(figures.size_bytes == 256 << 10);
-    REQUIRE(figures.appends == 3 * 199);
+    REQUIRE(figures.appends == std::uint64_t{3} * 199);
     REQUIRE(figures.full == 0);
     REQUIRE((figures.checkpoint_syncs > 3 && figures.checkpoint_syncs < 40));
     broker.crash(Crash::power);
