@@ -269,7 +269,6 @@ void MetricsPage::scrape(std::shared_ptr<runtime::AdminReply> reply) {
 void MetricsPage::collect() {
     const auto page = std::make_shared<runtime::MetricText>();
     runtime::MetricText& out = *page;
-    LongSeries long_series = [](runtime::MetricText&) {};
     out.text().reserve(x_last_size + x_last_size / 16);
     write_process(out);
     write_sessions(x_node.sessions(), x_node.loop().now(), out);
@@ -280,19 +279,29 @@ void MetricsPage::collect() {
     out.summary("kafka_log_logflushstats_logflushrateandtimems",
                 "Milliseconds that a sync of a log takes.");
     out.latency("", x_node.sync_times(), x_node.loop().now());
-    if (x_node.services() != nullptr) {
-        out.family("kafka_broker_info", "Always 1; the label is the id of this broker.");
-        out.sample(runtime::label("id", std::to_string(x_node.broker_id())), 1);
-        long_series = write_service_metrics(*x_node.services(), out);
-    }
+    x_node.loop().post(x_life.guard([this, page] { collect_cluster(page); }));
+}
+
+void MetricsPage::collect_cluster(const std::shared_ptr<runtime::MetricText>& page) {
     if (x_node.controller() != nullptr) {
-        write_controller(x_node.controller()->core(), out);
-        write_channels(*x_node.controller(), x_node.loop().now(), out);
+        write_controller(x_node.controller()->core(), *page);
+        write_channels(*x_node.controller(), x_node.loop().now(), *page);
     }
     if (x_node.cleaner() != nullptr) {
-        write_cleaner(x_node, out);
+        write_cleaner(x_node, *page);
     }
-    x_lag.write(out);
+    x_lag.write(*page);
+    x_node.loop().post(x_life.guard([this, page] { collect_services(page); }));
+}
+
+void MetricsPage::collect_services(const std::shared_ptr<runtime::MetricText>& page) {
+    if (x_node.services() == nullptr) {
+        respond(*page);
+        return;
+    }
+    page->family("kafka_broker_info", "Always 1; the label is the id of this broker.");
+    page->sample(runtime::label("id", std::to_string(x_node.broker_id())), 1);
+    LongSeries long_series = write_service_metrics(*x_node.services(), *page);
     x_node.workers().submit_to(
         runtime::ThreadGroup::shared,
         [page, long_series = std::move(long_series)]() mutable { long_series(*page); },

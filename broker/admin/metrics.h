@@ -21,8 +21,11 @@ class MetricsPage {
 
  private:
     void scrape(std::shared_ptr<runtime::AdminReply> reply);
-    // Writes the page. A worker thread adds the series of partitions and topics.
+    // These write the page, each in a turn of its own, because each visits every partition. A worker
+    // thread then adds the series of partitions and topics.
     void collect();
+    void collect_cluster(const std::shared_ptr<runtime::MetricText>& page);
+    void collect_services(const std::shared_ptr<runtime::MetricText>& page);
     void respond(runtime::MetricText& out);
     void write_process(runtime::MetricText& out);
 

@@ -20,6 +20,8 @@ struct Row {
     std::int64_t leader, replicas, in_sync;
     std::int64_t leads, is_preferred, under_replicated, under_min, at_min, reassigning,
         offline;  // 0 or 1
+    std::int64_t is_late = 0;
+    std::vector<log::SegmentDamage> damage = {};
     std::string labels = {};
 };
 
@@ -103,23 +105,18 @@ void write_columns(std::span<const Column> columns, const std::vector<Row>& rows
     }
 }
 
-void write_damage(replica::ReplicaSet& replicas, runtime::MetricText& out) {
+void write_damage(const std::vector<Row>& rows, runtime::MetricText& out) {
     std::size_t count = 0;
     out.family("millrace_broker_log_damage_position_bytes",
                "The position of the first damage that was found in a segment file.");
-    for (const replica::Partition* partition : replicas.all()) {
-        for (const log::SegmentDamage& damage : partition->log().damage()) {
-            out.sample(runtime::partition_labels(partition->id().topic, partition->id().partition) +
-                           "," + runtime::label("file", damage.file),
-                       damage.position);
+    for (const Row& row : rows) {
+        for (const log::SegmentDamage& damage : row.damage) {
+            out.sample(row.labels + "," + runtime::label("file", damage.file), damage.position);
             ++count;
         }
     }
     out.single("millrace_broker_log_damaged_segments",
                "Segments in which damage was found and is not repaired.", count);
-    out.single("millrace_broker_log_repaired_segments_total",
-               "Damaged segments that were repaired from another replica.",
-               replicas.statistics().repaired_segments);
 }
 
 void write_partitions(std::vector<Row>& rows, runtime::MetricText& out) {
@@ -144,6 +141,10 @@ void write_partitions(std::vector<Row>& rows, runtime::MetricText& out) {
             out.sample(runtime::label("clientId", fetcher) + "," + row.labels, row.follower_lag);
         }
     }
+    out.single("kafka_server_replicamanager_partitionswithlatetransactionscount",
+               "Partitions led here whose consumers wait for a transaction that should have ended.",
+               std::ranges::count(rows, 1, &Row::is_late));
+    write_damage(rows, out);
     write_columns(kOfReplicas, rows, out);
     std::erase_if(rows, [](const Row& row) { return row.leads == 0; });
     write_columns(kOfLeaders, rows, out);
@@ -185,6 +186,9 @@ void write_counters(const replica::Statistics& statistics, runtime::MetricText& 
             }
         }
     }
+    out.single("millrace_broker_log_repaired_segments_total",
+               "Damaged segments that were repaired from another replica.",
+               statistics.repaired_segments);
     out.single("kafka_server_replicamanager_isrshrinks_total",
                "Times that a leader here dropped followers from an ISR.", statistics.isr_shrinks);
     out.single("kafka_server_replicamanager_isrexpands_total",
@@ -292,8 +296,9 @@ void write_transactions(const txn::Coordinator& coordinator, WallTime now,
                static_cast<double>(oldest_ms) / 1000);
 }
 
+// Visits each partition once, because the time goes into cache misses.
 // A transaction is late when its producer has been silent for longer than any coordinator waits (KIP-664).
-void write_late_transactions(const api::Services& services, runtime::MetricText& out) {
+std::vector<Row> read_rows(const api::Services& services) {
     constexpr Duration kGrace = 300s;
     const std::int64_t late_before =
         services.loop.wall_now().millis -
@@ -302,14 +307,15 @@ void write_late_transactions(const api::Services& services, runtime::MetricText&
         return producer.current_transaction_first_offset >= 0 && producer.last_timestamp > 0 &&
                producer.last_timestamp < late_before;
     };
-    const auto has_late = [&](const replica::Partition* partition) {
-        return partition->leads() &&
-               partition->last_stable_offset() < partition->high_watermark() &&
-               std::ranges::any_of(partition->log().active_producers(), is_late);
-    };
-    out.single("kafka_server_replicamanager_partitionswithlatetransactionscount",
-               "Partitions led here whose consumers wait for a transaction that should have ended.",
-               std::ranges::count_if(services.replicas.all(), has_late));
+    std::vector<Row> rows;
+    rows.reserve(services.replicas.size());
+    for (const replica::Partition* partition : services.replicas.all()) {
+        Row& row = rows.emplace_back(row_of(*partition));
+        row.is_late = row.leads != 0 && row.stable_lag > 0 &&
+                      std::ranges::any_of(partition->log().active_producers(), is_late);
+        row.damage = partition->log().damage();
+    }
+    return rows;
 }
 
 void write_groups(const group::Coordinator& groups, runtime::MetricText& out) {
@@ -330,22 +336,15 @@ void write_groups(const group::Coordinator& groups, runtime::MetricText& out) {
 }  // namespace
 
 LongSeries write_service_metrics(const api::Services& services, runtime::MetricText& out) {
-    write_damage(services.replicas, out);
     write_requests(services.requests, services.loop.now(), out);
     write_waiting(services.requests, out);
     write_groups(services.groups.core(), out);
     write_transactions(services.transactions.core(), services.loop.wall_now(), out);
-    write_late_transactions(services, out);
     out.single("kafka_server_fetchsessioncache_numincrementalfetchsessions", "Fetch sessions.",
                services.fetch_sessions.size());
     out.single("kafka_server_fetchsessioncache_numincrementalfetchpartitionscached",
                "Partitions of all fetch sessions.", services.fetch_sessions.partitions());
-    std::vector<Row> rows;
-    rows.reserve(services.replicas.size());
-    for (const replica::Partition* partition : services.replicas.all()) {
-        rows.push_back(row_of(*partition));
-    }
-    return [rows = std::move(rows),
+    return [rows = read_rows(services),
             statistics = services.replicas.statistics()](runtime::MetricText& rest) mutable {
         write_partitions(rows, rest);
         write_counters(statistics, rest);
