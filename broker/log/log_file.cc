@@ -5,6 +5,7 @@
 #include "broker/log/file_names.h"
 #include "broker/log/no_wait.h"
 #include "lib/base/check.h"
+#include "lib/runtime/block_reservation.h"
 
 namespace millrace::broker::log {
 
@@ -191,6 +192,7 @@ Status LogFile::write(std::uint64_t cuts, std::uint64_t position,
     for (const SharedBytes& piece : pieces) {
         views.push_back(piece.view());
     }
+    runtime::reserve_blocks_ahead(*descriptor->file, position, bytes);
     TRY(descriptor->file->write_pieces_at(position, views));
     descriptor->is_unsynced = true;
     note_written(cuts, position + bytes);
