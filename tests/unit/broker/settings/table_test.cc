@@ -195,8 +195,10 @@ TEST_CASE("the greatest values of all times can be added to a clock") {
     for (const ConfigKey& key : schema().keys) {
         const bool is_number = key.type == KeyType::int32 || key.type == KeyType::int64;
         if (is_number && key.effect == KeyEffect::honoured && key.max > 2e9) {
-            file.push_back({std::string(key.name),
-                            key.type == KeyType::int32 ? "2147483647" : "9223372036854775807", 1});
+            const std::string widest =
+                key.max < 9e18 ? fmt::format("{:.0f}", key.max) : "9223372036854775807";
+            file.push_back(
+                {std::string(key.name), key.type == KeyType::int32 ? "2147483647" : widest, 1});
         }
     }
     REQUIRE(file.size() > 30);
@@ -206,7 +208,8 @@ TEST_CASE("the greatest values of all times can be added to a clock") {
     REQUIRE(settings.idle_max > ever);
     for (const Duration each :
          {settings.groups.offsets_retention, settings.groups.retention_check_interval,
-          settings.idle_max, settings.session_timeout,
+          settings.idle_max, settings.session_timeout, settings.journal.idle,
+          settings.journal.activation,
           Duration(std::chrono::milliseconds(settings.retention_check_ms)),
           Duration(std::chrono::milliseconds(settings.high_watermark_checkpoint_ms)),
           Duration(std::chrono::milliseconds(settings.topics.log.file_delete_delay_ms))}) {

@@ -139,7 +139,7 @@ TEST_CASE("verify: what the journal will restore is no damage, and a damaged jou
     disk.crash_at(25);
     disk.write("/d/replication-offset-checkpoint", "0\n1\nt 0 30\n");
     const Bytes whole = disk.files.contents(BrokerDisk::path(20));
-    disk.cut(BrokerDisk::path(20), GENERATE(kBatchBytes, kBatchBytes + 7));
+    disk.cut(BrokerDisk::path(20), kBatchBytes + GENERATE(0U, 7U));
     REQUIRE(disk.damages() == 1);
 
     testing::WrittenJournal journal(disk.files, "/d");
