@@ -288,6 +288,11 @@ AppendResult append_records(LogState& state, const LeaderAppend& append) {
             checked.base_sequence = kafka::kNoSequence;  // a coordinator writes 0 every time
         }
         const ProducerVerdict verdict = state.producers.check(checked, batch.marker);
+        if (verdict.error == ErrorCode::out_of_order_sequence_number &&
+            is_recalling(state, checked)) {
+            return refuse_append(state, ErrorCode::request_timed_out,
+                                 "the producer's batches from before the restart are being read");
+        }
         if (verdict.error != ErrorCode::none) {
             return refuse_append(state, verdict.error, verdict.message);
         }

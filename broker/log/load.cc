@@ -168,6 +168,8 @@ Status load_segments(LogState& state, const LoadHints& hints, const FolderConten
         TRY(rebuild_producers(state, state.log_end));
         if (state.high_watermark < state.log_end) {  // producers may wait for an answer
             TRY(recall_batches(state, state.log_end));
+        } else {
+            state.unrecalled_end = state.log_end;
         }
     }
     state.producers.on_high_watermark(state.high_watermark);

@@ -106,6 +106,9 @@ struct LogState {
     std::shared_ptr<std::vector<runtime::Task>> end_waiters;
     bool has_followers = false;
     bool is_discarded = false;  // its queue is completed even after the log is gone
+    // The producer state knows only each producer's last batch below this offset (is_recalling).
+    std::optional<std::int64_t> unrecalled_end;
+    bool is_recall_running = false;
     bool is_suspect = false;
     bool is_compacting = false;  // or being repaired; retention waits
     bool is_moving = false;      // compaction waits
@@ -171,6 +174,9 @@ Status load_log(LogState& state, const LoadHints& hints);
 Status rebuild_producers(LogState& state, std::int64_t end_offset);
 // Adds the batches before the last one of each producer, as far as they lie close to the offset.
 Status recall_batches(LogState& state, std::int64_t end_offset);
+// Whether a batch that is out of sequence may repeat one from before a clean start, which reads no
+// batches. They are then read on a thread, and the producer must send its batch again.
+bool is_recalling(LogState& state, const BatchHeader& batch);
 // Writes the epochs before the next sync of the log ends; what the records say can be found again, so nobody waits.
 void save_epochs(LogState& state);
 Status save_epochs_now(LogState& state);

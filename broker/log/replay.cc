@@ -1,12 +1,15 @@
 #include "broker/log/replay.h"
 
 #include "broker/log/file_names.h"
+#include "broker/log/look_up.h"
 #include "broker/log/segment_walk.h"
 #include "lib/base/log.h"
 
 namespace millrace::broker::log {
 
 namespace {
+
+constexpr std::int64_t kRecalledOffsets = 2'000;
 
 // Loads the newest snapshot at or below an offset, and returns its offset. Damaged ones are
 // removed.
@@ -105,15 +108,58 @@ Status rebuild_producers(LogState& state, std::int64_t end_offset) {
 // A producer that got no answer sends its last five batches again, and a snapshot knows one of
 // them.
 Status recall_batches(LogState& state, std::int64_t end_offset) {
-    constexpr std::int64_t kOffsetsBack = 2'000;
     if (state.producers.producers().empty()) {
         return {};
     }
-    return visit_batches(state, end_offset - kOffsetsBack, end_offset,
+    return visit_batches(state, end_offset - kRecalledOffsets, end_offset,
                          [&](BatchCursor&, const BatchHeader& header) -> Status {
                              state.producers.recall(header);
                              return {};
                          });
+}
+
+bool is_recalling(LogState& state, const BatchHeader& batch) {
+    const auto producer = state.producers.producers().find(batch.producer_id);
+    if (!state.unrecalled_end || producer == state.producers.producers().end() ||
+        producer->second.epoch != batch.producer_epoch || producer->second.batches.empty()) {
+        return false;
+    }
+    const std::int64_t end = *state.unrecalled_end;
+    const ProducerBatch& oldest = producer->second.batches.front();
+    if (oldest.last_offset >= end || batch.last_sequence() >= oldest.first_sequence()) {
+        return false;
+    }
+    if (std::exchange(state.is_recall_running, true)) {
+        return true;
+    }
+    const auto headers = std::make_shared<std::vector<BatchHeader>>();
+    look_up(
+        state, {.first_offset = end - kRecalledOffsets, .last_offset = end - 1, .is_urgent = true},
+        [headers, end](LogState& view) {
+            return visit_batches(view, end - kRecalledOffsets, end,
+                                 [&](BatchCursor&, const BatchHeader& header) -> Status {
+                                     headers->push_back(header);
+                                     return {};
+                                 });
+        },
+        [headers, weak = state.self](const Status& status) {
+            const auto log = weak.lock();
+            if (!log) {
+                return;
+            }
+            log->is_recall_running = false;
+            if (status) {
+                for (const BatchHeader& header : *headers) {
+                    log->producers.recall(header);
+                }
+            }
+            // After these two errors the producer's next attempt reads again.
+            if (status ||
+                (status.error().code != Errc::busy && status.error().code != Errc::conflict)) {
+                log->unrecalled_end.reset();
+            }
+        });
+    return true;
 }
 
 Result<bool> has_transactions_in_snapshot(LogState& state) {

@@ -410,6 +410,28 @@ TEST_CASE("An aborted transaction is listed again after a crash") {
     REQUIRE(log->last_stable_offset() == 3);
 }
 
+TEST_CASE("After a clean start a producer may repeat its last five batches once they are read") {
+    World world;
+    std::vector<Bytes> sent;
+    {
+        auto log = world.open(small_segments());
+        for (int i = 0; i < 12; ++i) {
+            sent.push_back(make_batch({.value_bytes = 300}, {5, 0, i}));
+            REQUIRE(append(*log, sent.back()).ok());
+        }
+        world.settle();
+        REQUIRE(log->close());
+    }
+    auto log =
+        world.open(small_segments(), {.clean = true, .recovery_point = 12, .high_watermark = 12});
+    const auto out_of_order = kafka::ErrorCode::out_of_order_sequence_number;
+    REQUIRE(append(*log, make_batch({}, {5, 0, 13})).error == out_of_order);
+    REQUIRE(append(*log, sent[7]).error == kafka::ErrorCode::request_timed_out);
+    world.settle();
+    REQUIRE(append(*log, sent[7]).duplicate);
+    REQUIRE(append(*log, sent[6]).error == out_of_order);
+}
+
 TEST_CASE("After a crash a producer may repeat each of its last five batches") {
     World world;
     const LogConfig config = small_segments();
