@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""After a crash with a journal, earlier releases and Apache Kafka refuse the log directory, say what to do, and change nothing in it.
+"""After a crash with a journal, earlier releases and Apache Kafka refuse the log directory, say why, and change nothing in it.
 After `millrace recover` each of them serves every record.
 
 Usage: journal_marks.py BIN_DIRECTORY [OLD_BROKER...]. Without OLD_BROKER the brokers of formats 1 and 2 are built from the git history,
@@ -74,7 +74,8 @@ def check_refusal(checks, name, other, directories):
     other.settings = settings
     what = f"{name}, {len(directories)} log directories"
     said = other.log_text(100000)
-    checks.check(f"{what}: it exits and names the command", status != 0 and "millrace recover" in said, said[-2000:])
+    reason = "millrace recover" if isinstance(other, JavaBroker) else "meta.properties of version 00"
+    checks.check(f"{what}: it exits with '{reason}'", status != 0 and reason in said, said[-2000:])
     checks.check(f"{what}: the files are unchanged", contents(marked) == before)
 
 

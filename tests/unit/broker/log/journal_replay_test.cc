@@ -264,7 +264,7 @@ TEST_CASE("A journal whose mark was removed overwrites nothing that came later")
     Crashed crashed(files);
     crashed.written.write({bytes_at(0, 0, "one"), bytes_at(1, 0, "old")});
     std::string meta = crashed.text("/logs/meta.properties");
-    meta.erase(meta.find(GENERATE("# Do not edit", "version=0 with")));
+    meta.erase(meta.find(GENERATE("# Do not edit", "version=00")));
     files.put("/logs/meta.properties", as_bytes(meta));
     files.put(segment_path(0), as_bytes(std::string_view("o\0", 2)));
     files.put(segment_path(1), as_bytes("new"));
@@ -357,14 +357,16 @@ TEST_CASE("A crash while the journal is prepared is no fault") {
     }
 }
 
-TEST_CASE("The mark hides nothing from this release, and gives older ones another version") {
+TEST_CASE("The mark hides nothing from this release, and gives others values that they refuse") {
     MemoryFileSystem files;
     const Crashed crashed(files);
     const std::string text = crashed.text("/logs/meta.properties");
     REQUIRE(decode_meta_properties(text)->cluster_id == "c");
     const auto properties = parse_properties(text);
     const auto version = std::ranges::find(*properties, "version", &Property::key);
-    REQUIRE(version->value.contains("millrace recover"));
+    REQUIRE(version->value == "00");
+    const auto cluster_id = std::ranges::find(*properties, "cluster.id", &Property::key);
+    REQUIRE(cluster_id->value.contains("millrace recover"));
 }
 
 TEST_CASE("A log directory is opened with the records of its journal") {
