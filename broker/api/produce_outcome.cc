@@ -128,7 +128,11 @@ void ProduceOutcome::finish_appending() {
 }
 
 void ProduceOutcome::finish_one() {
-    if (x_open == 0 || --x_open > 0) {
+    if (x_open == 0) {
+        return;
+    }
+    --x_open;
+    if (x_open > 0) {
         return;
     }
     x_loop.cancel(x_timer);

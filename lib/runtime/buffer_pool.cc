@@ -1,6 +1,9 @@
 #include "lib/runtime/buffer_pool.h"
 
+// The header comes with the sanitizers' package, which a plain build does not install.
+#if __has_feature(address_sanitizer)
 #include <sanitizer/asan_interface.h>
+#endif
 
 #include <algorithm>
 #include <bit>
@@ -39,7 +42,9 @@ class BufferPool {
                 Block block = std::move(*found);
                 x_idle.erase(std::next(found).base());
                 x_idle_bytes -= block.capacity;
+#if __has_feature(address_sanitizer)
                 ASAN_UNPOISON_MEMORY_REGION(block.bytes.get(), block.capacity);
+#endif
                 return block;
             }
         }
@@ -53,7 +58,9 @@ class BufferPool {
         if (block.capacity > kPooledBytesMax) {
             return;
         }
+#if __has_feature(address_sanitizer)
         ASAN_POISON_MEMORY_REGION(block.bytes.get(), block.capacity);
+#endif
         std::vector<Block> evicted;  // freed after the lock is released
         const std::lock_guard lock(x_mutex);
         x_idle_bytes += block.capacity;

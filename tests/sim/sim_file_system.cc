@@ -1,4 +1,6 @@
 // The files and directories of the simulated disk, as one life of a machine sees them.
+#include <fmt/format.h>
+
 #include <algorithm>
 
 #include "tests/sim/sim_disk.h"
@@ -224,7 +226,7 @@ Status SimFileSystem::make_directories(const std::string& path) {
             x_disk.x_changes.push_back({nullptr, "", at, part, child});
         }
         if (!child->is_directory) {
-            return fail(Errc::io_error, path + ": " + part + " is a file");
+            return fail(Errc::io_error, fmt::format("{}: {} is a file", path, part));
         }
         at = child;
     }

@@ -111,7 +111,7 @@ TEST_CASE("A thread rebuilds a damaged index while appends go on", "[look_up]") 
     REQUIRE(world.search_while(15, [] {}));
     REQUIRE(world.search_while(15, [&] { REQUIRE(append(*world.log, make_batch()).ok()); }));
     Bytes rebuilt = world.files.contents(kFirstIndex);
-    REQUIRE(rebuilt.size() == 599 * 8);
+    REQUIRE(rebuilt.size() == std::size_t{599} * 8);
     rebuilt.resize(intact.size());
     REQUIRE(rebuilt == intact);
     world.fill(3);
