@@ -199,6 +199,7 @@ class IdempotentProducerProgram : public ProducerProgram {
         Instant made;
     };
     struct Lane {
+        kafka::LeaderEpoch newest_leader_epoch = kafka::kNoLeaderEpoch;
         std::deque<Batch> open;  // not acknowledged, in order
         std::size_t sent = 0;    // that many of them are under way
         // Before the broker knows the producer it takes any sequence number, so the first batch goes alone.
@@ -261,15 +262,25 @@ class IdempotentProducerProgram : public ProducerProgram {
                 return;
             }
             const Batch& batch = lane.open[lane.sent++];
-            send(*client, partition, -1, batch.bytes,
-                 [this, partition, id = batch.id](std::optional<Answered> answer) {
-                     answered(partition, id, answer);
-                 });
+            send(
+                *client, partition, -1, batch.bytes,
+                [this, partition, id = batch.id, is_stale = is_leader_stale(partition)](
+                    std::optional<Answered> answer) { answered(partition, id, answer, is_stale); });
         }
     }
 
-    void answered(std::int32_t partition, KafkaHistory::BatchId id,
-                  std::optional<Answered> answer) {
+    // A broker that was cut off may still name itself as the leader, and lacks the later batches.
+    // Java's clients ignore such metadata. This one goes there, but draws no conclusion from a gap.
+    bool is_leader_stale(std::int32_t partition) {
+        const auto& partitions = x_cluster.view().topic(std::string(kTopic))->partitions;
+        const kafka::LeaderEpoch epoch = partitions.at(kafka::PartitionId(partition)).leader_epoch;
+        kafka::LeaderEpoch& newest = x_lanes[partition].newest_leader_epoch;
+        newest = std::max(newest, epoch);
+        return epoch < newest;
+    }
+
+    void answered(std::int32_t partition, KafkaHistory::BatchId id, std::optional<Answered> answer,
+                  bool is_stale) {
         Lane& lane = x_lanes[partition];
         --lane.sent;
         const bool is_first = lane.open.front().id == id;
@@ -281,7 +292,7 @@ class IdempotentProducerProgram : public ProducerProgram {
             --x_workload.outstanding[x_name];
         } else {
             // Behind a failed batch the others fail too; they may only succeed when it was there all the time.
-            const bool is_gap = answer && is_first &&
+            const bool is_gap = answer && is_first && !is_stale &&
                                 (answer->error == ErrorCode::out_of_order_sequence_number ||
                                  answer->error == ErrorCode::unknown_producer_id ||
                                  answer->error == ErrorCode::duplicate_sequence_number ||
