@@ -10,8 +10,8 @@ namespace {
 constexpr std::size_t kOrdersPerTurn = 200;
 constexpr Duration kOrderRetryPause = 10ms;
 constexpr Duration kOrderRetriesEndAfter = 10s;
-// The longest wait for the directories of one turn's partitions. A deletion that takes longer is
-// reported as failed, so it gets more time. Once a wait has run out, the later ones are short.
+// The longest wait for the directories of one turn's partitions. Once a wait has run out, the later
+// ones are short. The response waits for deletions without a limit; see conclude.
 constexpr Duration kFolderWaitMax = 1s;
 constexpr Duration kDeletionWaitMax = 10s;
 constexpr Duration kSlowDiskWait = 50ms;
@@ -40,7 +40,8 @@ class OrderRun : public std::enable_shared_from_this<OrderRun> {
             performed.push_back(x_orders.partitions[index]);
             const auto error = x_orders.perform(performed.back(), index);
             x_errors[index] = error.value_or(kafka::ErrorCode::kafka_storage_error);
-            if (!error && x_loop.now() - x_started < kOrderRetriesEndAfter) {
+            if (!error &&
+                (x_loop.now() - x_started < kOrderRetriesEndAfter || is_deleting(index))) {
                 x_postponed.push_back(index);
             }
         }
@@ -81,7 +82,26 @@ class OrderRun : public std::enable_shared_from_this<OrderRun> {
         }
     }
 
+    // Whether a deletion waits for changes to the partition's directories, on disks that are online.
+    bool is_deleting(std::size_t index) const {
+        const log::TopicPartition& id = x_orders.partitions[index];
+        const auto has_failed = [&](const log::LogDirectory* directory) {
+            return !directory->online() && directory->is_changing(id);
+        };
+        return std::ranges::binary_search(x_orders.deletions, index) &&
+               x_replicas.is_changing(id) &&
+               std::ranges::none_of(x_replicas.directories(), has_failed);
+    }
+
     void conclude() {
+        // After an error the controller halts the topic's deletion, so a slow disk must not cause one.
+        // This polls because a directory can go offline while its rename hangs.
+        if (std::ranges::any_of(x_orders.deletions, [this](std::size_t index) {
+                return x_errors[index] == kafka::ErrorCode::none && is_deleting(index);
+            })) {
+            x_loop.run_after(kSlowDiskWait, unless_gone(&OrderRun::conclude));
+            return;
+        }
         if (x_online == count_online()) {
             for (const std::size_t index : x_orders.deletions) {
                 if (x_replicas.is_changing(x_orders.partitions[index])) {

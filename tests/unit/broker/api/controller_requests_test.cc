@@ -320,12 +320,24 @@ TEST_CASE("a deletion is not reported as done while the directory has its name")
     REQUIRE(broker.ask(leader_of("t", 2, 1), 7)->error_code == 0);
     broker.disk.hold(broker.directory->threads().writes);
     const auto exchange = broker.begin(stop_of("t", 2), 4);
-    broker.loop.advance(9s);
+    broker.loop.advance(11s);
     REQUIRE_FALSE(exchange->answer);
-    broker.loop.advance(1s);
+    const bool fails = GENERATE(false, true);
+    if (fails) {
+        broker.files.set_fault([](std::string_view, const std::string&) {
+            return std::optional(Error{Errc::io_error, "broken"});
+        });
+        REQUIRE_FALSE(broker.directory->set_meta(kLoneBrokerId, "cluster"));
+        REQUIRE_FALSE(broker.directory->online());
+    } else {
+        broker.disk.release(broker.directory->threads().writes);
+        broker.disk.run_until_idle();
+    }
+    broker.loop.advance(100ms);
     const auto response = LoneBroker::answer_of<kafka::StopReplicaRequest>(*exchange);
     REQUIRE(response.value().partition_errors.at(0).error_code ==
-            code(ErrorCode::kafka_storage_error));
+            code(fails ? ErrorCode::kafka_storage_error : ErrorCode::none));
+    REQUIRE(broker.files.exists("/logs/t-0") == fails);
 }
 
 TEST_CASE("the appends of a coordinator wait in order while a move pauses their log") {
