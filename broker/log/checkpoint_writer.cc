@@ -59,10 +59,20 @@ void CheckpointWriter::note_stored(std::string_view name, std::string text) {
 
 std::string CheckpointWriter::text_of(std::string_view name) const {
     OffsetCheckpointText text;
+    OffsetCheckpoint leaving;
+    for (const auto& [partition, entries] : x_leaving) {
+        if (const auto entry = entries.find(name); entry != entries.end()) {
+            leaving.emplace(partition, entry->second);
+        }
+    }
     for (const PartitionLog* log : x_owner.logs()) {
+        leaving.erase(log->partition());
         if (const auto offset = offset_in(name, *log)) {
             text.add(log->partition(), *offset);
         }
+    }
+    for (const auto& [partition, offset] : leaving) {
+        text.add(partition, offset);
     }
     return text.finish();
 }
@@ -129,8 +139,20 @@ void CheckpointWriter::written(std::string_view name, const Status& status) {
     }
 }
 
+void CheckpointWriter::log_leaving(const PartitionLog& log) {
+    auto& entries = x_leaving.insert({log.partition(), {}})->second;
+    for (const std::string_view name : kCheckpointFiles) {
+        if (const auto offset = offset_in(name, log)) {
+            entries[name] = *offset;
+        }
+    }
+}
+
 // After a crash during the pause, the next start removes the entries.
 void CheckpointWriter::log_removed(const TopicPartition& partition, std::size_t log_count) {
+    if (const auto [first, end] = x_leaving.equal_range(partition); first != end) {
+        x_leaving.erase(first);
+    }
     if (log_count <= kLogsWithoutPause) {
         save_all_soon();
         return;

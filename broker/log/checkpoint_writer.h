@@ -35,6 +35,9 @@ class CheckpointWriter {
     void save(std::span<const std::string_view> names);
     // Saves all files at the end of this turn.
     void save_all_soon();
+    // A log comes back after a crash until its directory has been renamed, so its entries stay as
+    // they are now until log_removed. A new log of the same name replaces them.
+    void log_leaving(const PartitionLog& log);
     // The entries of a log that has left must not be applied to a new log of the same name. They
     // are removed at the end of this turn. With many logs left, that happens after a pause that
     // grows with their number, or as soon as such a new log is created.
@@ -63,6 +66,8 @@ class CheckpointWriter {
     std::vector<runtime::Task> x_waiting;              // for the recovery points of this turn
     bool x_saves_all = false;                          // at the end of this turn
     bool x_is_pacing = false;
+    // The entries of each leaving log by file name. Logs of the same name leave in order.
+    std::multimap<TopicPartition, std::map<std::string_view, std::int64_t>> x_leaving;
     std::set<TopicPartition> x_removed;  // logs whose entries are still in the files
     bool x_is_removal_due = false;
     runtime::Life x_life;

@@ -172,6 +172,7 @@ Status LogDirectory::State::remove(Logs& from, const TopicPartition& partition,
     const kafka::Uuid id = kafka::Uuid::make(runtime.loop.random());
     const std::string path = path_of(stray_reason ? stray_folder_name(entry.key(), id)
                                                   : deleted_folder_name(entry.key(), id));
+    checkpoints.log_leaving(log);
     log.discard();
     TRY(log.rename_folder(path));
     if (stray_reason) {
@@ -188,7 +189,6 @@ Status LogDirectory::State::remove(Logs& from, const TopicPartition& partition,
     }
     track(log, [partition = entry.key(), path, is_future, is_stray = stray_reason.has_value(),
                 delay_ms = log.config().file_delete_delay_ms](State& at, const Status& status) {
-        // A log that comes back after a crash before the rename needs its entries.
         at.checkpoints.log_removed(partition, at.logs.size());
         if (at.logs.contains(partition)) {
             at.checkpoints.log_created(partition);

@@ -207,6 +207,37 @@ TEST_CASE(
     REQUIRE_FALSE(has_old_entry());
 }
 
+TEST_CASE("A deleted log stays in the checkpoints until its directory has been renamed") {
+    World world;
+    auto directory = open(world);
+    directory->start();
+    PartitionLog* log = *directory->create({"t", 0}, std::nullopt);
+    append(*log, make_batch());
+    append(*log, make_batch());
+    log->sync_soon();
+    world.settle();
+    log->set_high_watermark(2);
+    REQUIRE(log->advance_log_start_offset(1));
+    log->set_suspect(true);
+    world.settle();
+    world.disk.hold(directory->threads().writes);
+    REQUIRE(directory->remove({"t", 0}));
+    directory->save_checkpoints([] {});
+    world.settle();
+    REQUIRE(world.files.exists("/logs/t-0"));
+    const std::map<std::string_view, int> entries{
+        {kRecoveryPointFile, 2}, {kHighWatermarkFile, 2}, {kLogStartFile, 1}, {kSuspectFile, 0}};
+    for (const auto& [name, offset] : entries) {
+        REQUIRE(text_of(world, std::string(name)) == "0\n1\nt 0 " + std::to_string(offset) + "\n");
+    }
+    world.disk.release(directory->threads().writes);
+    world.settle();
+    REQUIRE_FALSE(world.files.exists("/logs/t-0"));
+    for (const auto& [name, offset] : entries) {
+        REQUIRE(text_of(world, std::string(name)) == "0\n0\n");
+    }
+}
+
 TEST_CASE("A folder left by an unfinished deletion is removed") {
     World world;
     world.files.put("/logs/t-0.0123456789abcdef0123456789abcdef-delete/x", Bytes(1));
