@@ -198,14 +198,19 @@ class IdempotentProducerProgram : public ProducerProgram {
         std::shared_ptr<const Bytes> bytes;
         Instant made;
     };
+    // The leader that a batch was sent to, as the metadata named it.
+    struct Target {
+        kafka::BrokerId broker = kafka::kNoBroker;
+        kafka::LeaderEpoch epoch = kafka::kNoLeaderEpoch;
+    };
     struct Lane {
-        kafka::LeaderEpoch newest_leader_epoch = kafka::kNoLeaderEpoch;
         std::deque<Batch> open;  // not acknowledged, in order
         std::size_t sent = 0;    // that many of them are under way
         // Before the broker knows the producer it takes any sequence number, so the first batch goes alone.
         bool is_known = false;
         bool failed = false;  // what is under way is waited for, then all of it goes again
         std::int32_t next_sequence = 0;
+        Target acknowledged_by;  // the newest leader that has acknowledged a batch
     };
 
     void ask_id() {
@@ -262,25 +267,19 @@ class IdempotentProducerProgram : public ProducerProgram {
                 return;
             }
             const Batch& batch = lane.open[lane.sent++];
-            send(
-                *client, partition, -1, batch.bytes,
-                [this, partition, id = batch.id, is_stale = is_leader_stale(partition)](
-                    std::optional<Answered> answer) { answered(partition, id, answer, is_stale); });
+            const auto& known = x_cluster.view()
+                                    .topic(std::string(kTopic))
+                                    ->partitions.at(kafka::PartitionId(partition));
+            const Target target{known.leader, known.leader_epoch};
+            send(*client, partition, -1, batch.bytes,
+                 [this, partition, id = batch.id, target](std::optional<Answered> answer) {
+                     answered(partition, id, target, answer);
+                 });
         }
     }
 
-    // A broker that was cut off may still name itself as the leader, and lacks the later batches.
-    // Java's clients ignore such metadata. This one goes there, but draws no conclusion from a gap.
-    bool is_leader_stale(std::int32_t partition) {
-        const auto& partitions = x_cluster.view().topic(std::string(kTopic))->partitions;
-        const kafka::LeaderEpoch epoch = partitions.at(kafka::PartitionId(partition)).leader_epoch;
-        kafka::LeaderEpoch& newest = x_lanes[partition].newest_leader_epoch;
-        newest = std::max(newest, epoch);
-        return epoch < newest;
-    }
-
-    void answered(std::int32_t partition, KafkaHistory::BatchId id, std::optional<Answered> answer,
-                  bool is_stale) {
+    void answered(std::int32_t partition, KafkaHistory::BatchId id, Target target,
+                  std::optional<Answered> answer) {
         Lane& lane = x_lanes[partition];
         --lane.sent;
         const bool is_first = lane.open.front().id == id;
@@ -289,15 +288,25 @@ class IdempotentProducerProgram : public ProducerProgram {
             x_workload.answered(x_name, lane.open.front().made);
             lane.open.pop_front();
             lane.is_known = true;
+            if (target.epoch >= lane.acknowledged_by.epoch) {
+                lane.acknowledged_by = target;
+            }
             --x_workload.outstanding[x_name];
         } else {
             // Behind a failed batch the others fail too; they may only succeed when it was there all the time.
-            const bool is_gap = answer && is_first && !is_stale &&
+            const bool is_gap = answer && is_first &&
                                 (answer->error == ErrorCode::out_of_order_sequence_number ||
                                  answer->error == ErrorCode::unknown_producer_id ||
                                  answer->error == ErrorCode::duplicate_sequence_number ||
                                  answer->error == ErrorCode::invalid_producer_epoch);
-            if (is_gap) {
+            // A deposed leader that has not heard of its successor lacks the batches that the
+            // successor has acknowledged, and refuses the next one, as in Kafka. The batch is sent
+            // again, so a real gap is still reported once the metadata is current.
+            const bool is_from_deposed_leader =
+                is_gap && answer->error == ErrorCode::out_of_order_sequence_number &&
+                target.broker != lane.acknowledged_by.broker &&
+                target.epoch < lane.acknowledged_by.epoch;
+            if (is_gap && !is_from_deposed_leader) {
                 x_world.violation(fmt::format("lost: the next batch of {} in partition {} got {}",
                                               x_life, partition, kafka::name_of(answer->error)));
             }
