@@ -6,8 +6,10 @@
 #include <limits>
 
 #include "broker/journal/journal_directory.h"
+#include "broker/log/file_names.h"
 #include "lib/base/log.h"
 #include "lib/base/properties.h"
+#include "lib/runtime/file_rights.h"
 
 namespace millrace::broker::log {
 
@@ -113,17 +115,65 @@ std::optional<OffsetCheckpoint> read_offset_checkpoint(runtime::FileSystem& file
     return std::move(*offsets);
 }
 
+Result<std::unique_ptr<runtime::File>> open_for_broker(runtime::FileSystem& files,
+                                                       const std::string& directory,
+                                                       const std::string& path,
+                                                       runtime::OpenMode mode) {
+    auto file = TRY(files.open(path, mode));
+    const std::string meta = runtime::join_path(directory, kMetaPropertiesFile);
+    TRY(runtime::copy_rights(files.exists(meta) ? meta : directory, *file));
+    return file;
+}
+
+Result<StoredSuspects> read_suspects(runtime::FileSystem& files, const std::string& directory) {
+    const std::string path = runtime::join_path(directory, kSuspectFile);
+    const auto bytes = files.read_file(path, kCheckpointBytesMax);
+    if (!bytes && bytes.error().code == Errc::not_found) {
+        return StoredSuspects{};
+    }
+    auto listed = [&]() -> Result<OffsetCheckpoint> {
+        if (!bytes) {
+            return fail(bytes.error());
+        }
+        if (bytes->empty()) {  // it is never written without its version and count
+            return fail(Errc::malformed, "the file is empty");
+        }
+        return decode_offset_checkpoint(as_text(*bytes));
+    }();
+    if (listed) {
+        return StoredSuspects{.partitions = std::move(*listed)};
+    }
+    log_warning(
+        "log",
+        "{}: {}; all logs of the directory are suspect, and are compared with their replicas", path,
+        listed.error().to_string());
+    StoredSuspects all{.partitions = {}, .is_intact = false};
+    for (const runtime::DirectoryEntry& entry : TRY(files.list(directory))) {
+        const auto future = parse_future_folder(entry.name);
+        const auto partition = future ? future : parse_partition_folder(entry.name);
+        if (partition && entry.is_directory) {
+            all.partitions.emplace(*partition, 0);
+        }
+    }
+    return all;
+}
+
 Status add_suspects(runtime::FileSystem& files, const std::string& directory,
                     const std::vector<TopicPartition>& partitions) {
     if (partitions.empty()) {
         return {};
     }
     const std::string path = runtime::join_path(directory, kSuspectFile);
-    auto suspects = read_offset_checkpoint(files, path).value_or(OffsetCheckpoint{});
+    auto suspects = TRY(read_suspects(files, directory)).partitions;
     for (const TopicPartition& partition : partitions) {
         suspects.insert_or_assign(partition, 0);
     }
-    return files.replace_file(path, as_bytes(encode_offset_checkpoint(suspects)));
+    const std::string beside = path + ".tmp";
+    const auto file = TRY(open_for_broker(files, directory, beside, runtime::OpenMode::truncate));
+    TRY(file->write_at(0, as_bytes(encode_offset_checkpoint(suspects))));
+    TRY(file->sync_data());
+    TRY(files.rename(beside, path));
+    return files.sync_directory(directory);
 }
 
 std::string encode_partition_metadata(const kafka::Uuid& topic_id) {

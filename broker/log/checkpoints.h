@@ -53,6 +53,21 @@ Result<OffsetCheckpoint> decode_offset_checkpoint(std::string_view text);
 std::optional<OffsetCheckpoint> read_offset_checkpoint(runtime::FileSystem& files,
                                                        const std::string& path);
 
+// Opens a file that may be new, and gives it the owner and mode of meta.properties, or else of the log directory. The broker can then
+// use a file that root has created.
+Result<std::unique_ptr<runtime::File>> open_for_broker(runtime::FileSystem& files,
+                                                       const std::string& directory,
+                                                       const std::string& path,
+                                                       runtime::OpenMode mode);
+
+struct StoredSuspects {
+    OffsetCheckpoint partitions;
+    // False if the file exists and cannot be read or parsed. Every partition of the directory is listed then.
+    bool is_intact = true;
+};
+// Fails only if the log directory cannot be listed. Blocks.
+Result<StoredSuspects> read_suspects(runtime::FileSystem& files, const std::string& directory);
+
 // Adds partitions to the file of suspects in a log directory whose logs are not loaded yet. Blocks.
 Status add_suspects(runtime::FileSystem& files, const std::string& directory,
                     const std::vector<TopicPartition>& partitions);

@@ -182,10 +182,9 @@ void LogDirectory::State::save_suspect(const TopicPartition& partition) {
     }
 }
 
-void LogDirectory::State::find_suspects(const OffsetCheckpoint& watermarks) {
-    const OffsetCheckpoint earlier =
-        read_offset_checkpoint(runtime.files, path_of(kSuspectFile)).value_or(OffsetCheckpoint{});
-    checkpoints.note_stored(kSuspectFile, encode_offset_checkpoint(earlier));
+Status LogDirectory::State::find_suspects(const OffsetCheckpoint& watermarks) {
+    const auto [earlier, is_intact] = TRY(read_suspects(runtime.files, options.path));
+    checkpoints.note_stored(kSuspectFile, is_intact ? encode_offset_checkpoint(earlier) : "");
     const bool was_unsynced = !clean && options.acknowledges_unsynced && !logs.empty();
     if (was_unsynced) {
         log_warning(
@@ -207,6 +206,7 @@ void LogDirectory::State::find_suspects(const OffsetCheckpoint& watermarks) {
             log->set_suspect(true);
         }
     }
+    return {};
 }
 
 Status LogDirectory::State::load() {
@@ -240,7 +240,7 @@ Status LogDirectory::State::load() {
     }
     TRY(open_logs(folders));
     TRY(find_strays());
-    find_suspects(watermarks);
+    TRY(find_suspects(watermarks));
     // A crash may have come between the end of a log, or a cut, and that of its entries.
     const auto is_gone = [this](const auto& entry) {
         return !logs.contains(entry.first) && !futures.contains(entry.first);

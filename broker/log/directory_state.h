@@ -64,7 +64,7 @@ struct LogDirectory::State {
     Status find_strays();
     Status open_logs(std::vector<Folder>& folders);
     void save_suspect(const TopicPartition& partition);
-    void find_suspects(const OffsetCheckpoint& watermarks);
+    Status find_suspects(const OffsetCheckpoint& watermarks);
 
     // These two queue their changes to the files.
     Result<PartitionLog*> create(Logs& into, const TopicPartition& partition,

@@ -11,6 +11,7 @@
 #include "broker/log/checkpoints.h"
 #include "broker/log/file_names.h"
 #include "lib/base/random.h"
+#include "lib/runtime/file_rights.h"
 #include "lib/runtime/volume.h"
 
 namespace millrace::broker::log {
@@ -186,10 +187,13 @@ class LogRestorer {
             const std::int64_t base = first ? std::max<std::int64_t>(first->base_offset, 0) : 0;
             x_stray_file = runtime::join_path(x_stray_folder, segment_file_name(base, kLogSuffix));
             TRY(x_shared.files.make_durable_directories(x_stray_folder));
+            const auto created = TRY(open_for_broker(x_shared.files, x_shared.directory,
+                                                     x_stray_file, runtime::OpenMode::create));
+            TRY(runtime::copy_directory_rights(x_shared.directory, x_stray_folder, *created));
             x_shared.stray_folders.push_back(x_stray_folder);
             x_shared.unsynced_files.insert(x_stray_file);
         }
-        const auto file = TRY(x_shared.files.open(x_stray_file, runtime::OpenMode::create));
+        const auto file = TRY(x_shared.files.open(x_stray_file, runtime::OpenMode::read_write));
         return file->write_at(std::exchange(x_stray_bytes, x_stray_bytes + bytes.size()), bytes);
     }
 
@@ -278,7 +282,8 @@ Status keep_files(runtime::FileSystem& files, const std::string& directory,
         return {};
     }
     const std::string folder = runtime::parent_of(paths.front());
-    TRY(files.open(journal::unused_path(directory), runtime::OpenMode::create));
+    TRY(open_for_broker(files, directory, journal::unused_path(directory),
+                        runtime::OpenMode::create));
     TRY(files.sync_directory(folder));
     std::size_t number = 0;
     for (const std::string& path : paths) {
@@ -294,10 +299,8 @@ Status keep_files(runtime::FileSystem& files, const std::string& directory,
     return {};
 }
 
-}  // namespace
-
-Result<JournalReplay> replay_journal(runtime::FileSystem& files, const std::string& directory,
-                                     ReplayMode mode) {
+Result<JournalReplay> replay_and_remove(runtime::FileSystem& files, const std::string& directory,
+                                        ReplayMode mode) {
     const journal::JournalTraces traces = TRY(journal::find_journal(files, directory));
     JournalReplay result;
     result.has_journal = traces.any();
@@ -312,9 +315,12 @@ Result<JournalReplay> replay_journal(runtime::FileSystem& files, const std::stri
     if (!is_complete) {
         result.faults.push_back(fmt::format(
             "the journal of {} is incomplete: {}. Acknowledged records may be missing, so all its "
-            "logs are compared with their replicas. Check the disk. What is left of the journal "
-            "is kept as millrace.damaged.journal.N; remove those files when they are not needed",
-            directory, fmt::join(reader.losses(), "; ")));
+            "logs are compared with their replicas. Check the disk{}",
+            directory, fmt::join(reader.losses(), "; "),
+            reader.paths().empty()
+                ? ""
+                : ". What is left of the journal is kept as millrace.damaged.journal.N; "
+                  "remove those files when they are not needed"));
     }
     std::unique_ptr<runtime::Volume> volume;
     if (auto* volumes = dynamic_cast<runtime::Volumes*>(&files); volumes != nullptr && !is_dry) {
@@ -344,6 +350,19 @@ Result<JournalReplay> replay_journal(runtime::FileSystem& files, const std::stri
     }
     TRY(journal::remove_journal(files, directory));
     return result;
+}
+
+}  // namespace
+
+Result<JournalReplay> replay_journal(runtime::FileSystem& files, const std::string& directory,
+                                     ReplayMode mode) {
+    auto replay = replay_and_remove(files, directory, mode);
+    if (!replay && replay.error().code == Errc::disk_full) {
+        replay.error().message +=
+            ". The replay of the journal needs free space. Enlarge the volume, or delete the "
+            "oldest segments of a partition, but never its newest segment or the journal. Then try again";
+    }
+    return replay;
 }
 
 }  // namespace millrace::broker::log

@@ -9,6 +9,11 @@ namespace millrace::runtime {
 
 // Gives the file the mode of the model, writable by its owner, and the model's owner and group as far as this process may. Nothing
 // happens without a model, or in a simulation. Errors: io_error.
+// A model that is a directory gives its mode without the permission to execute.
 Status copy_rights(const std::string& model, const File& file);
+
+// The same for a directory, whose model is a directory too. `inside` is any open file in it, and tells whether this is a simulation.
+Status copy_directory_rights(const std::string& model, const std::string& directory,
+                             const File& inside);
 
 }  // namespace millrace::runtime

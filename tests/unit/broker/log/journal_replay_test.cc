@@ -1,8 +1,14 @@
 #include "broker/log/journal_replay.h"
 
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <filesystem>
+
 #include "broker/log/checkpoints.h"
 #include "broker/log/file_names.h"
 #include "lib/base/properties.h"
+#include "lib/runtime/posix/posix_file_system.h"
 #include "lib/wire/crc32c.h"
 #include "tests/support/written_journal.h"
 #include "tests/unit/broker/log/fixture.h"
@@ -237,7 +243,9 @@ TEST_CASE("A journal that is missing, cut or foreign makes every log suspect") {
         crashed.written.add_file(0, 1, WrittenJournal::kId + 1);
         reason = "another journal";
     }
-    REQUIRE(crashed.replay().faults.at(0).contains(reason));
+    const std::string fault = crashed.replay().faults.at(0);
+    REQUIRE(fault.contains(reason));
+    REQUIRE(fault.contains("is kept as") == files.exists("/logs/millrace.damaged.journal.1"));
     REQUIRE(crashed.suspects() == "t-0 t-1 ");
 }
 
@@ -385,6 +393,93 @@ TEST_CASE("A log directory is opened with the records of its journal") {
     REQUIRE(directory);
     REQUIRE((*directory)->find({"t", 0})->log_end_offset() == (is_lost ? 0 : 3));
     REQUIRE((*directory)->find({"t", 0})->is_suspect() == is_lost);
+}
+
+TEST_CASE("A file of suspects that cannot be parsed makes every log suspect") {
+    testing::World world;
+    Crashed crashed(world.files);
+    const std::string path = "/logs/" + std::string(kSuspectFile);
+    world.files.put(path, as_bytes(GENERATE(as<std::string_view>{}, "", "garbage\n")));
+    if (GENERATE(false, true)) {  // the replay adds one suspect first
+        crashed.written.write({bytes_at(1, 9, "misfit")});
+    }
+    LogDirectoryOptions options;
+    options.path = "/logs";
+    options.config_of = [](const std::string&) { return LogConfig{}; };
+    const auto directory = LogDirectory::open(world.runtime, options);
+    REQUIRE(directory);
+    REQUIRE((*directory)->find({"t", 0})->is_suspect());
+    REQUIRE(crashed.suspects() == "t-0 t-1 ");
+}
+
+struct ScratchDirectory {
+    ScratchDirectory() { REQUIRE(::mkdtemp(path.data()) != nullptr); }
+    ~ScratchDirectory() { (void)runtime::make_posix_file_system()->remove_tree(path); }
+
+    std::string path = std::filesystem::temp_directory_path() / "millrace-replay-XXXXXX";
+};
+
+TEST_CASE("A file of suspects that cannot be read makes every log suspect") {
+    const ScratchDirectory scratch;
+    const auto files = runtime::make_posix_file_system();
+    REQUIRE(files->make_directories(scratch.path + "/t-0"));
+    REQUIRE(read_suspects(*files, scratch.path)->partitions.empty());
+    // Not even root can open a link to itself.
+    std::filesystem::create_symlink(kSuspectFile, runtime::join_path(scratch.path, kSuspectFile));
+    REQUIRE(read_suspects(*files, scratch.path)->partitions.contains({"t", 0}));
+}
+
+TEST_CASE("A replay on a full disk says what may be deleted, and can be repeated") {
+    MemoryFileSystem files;
+    Crashed crashed(files);
+    crashed.written.write({bytes_at(0, 0, "one")});
+    files.set_fault([](std::string_view, const std::string& path) {
+        return path == segment_path(0) ? std::optional(Error{Errc::disk_full, "full"})
+                                       : std::nullopt;
+    });
+    const auto replay = replay_journal(files, "/logs", ReplayMode::apply);
+    files.set_fault(nullptr);
+    REQUIRE_FALSE(replay);
+    REQUIRE(replay.error().code == Errc::disk_full);
+    REQUIRE(replay.error().message.contains("oldest segments"));
+    REQUIRE(crashed.replay().faults.empty());
+    REQUIRE(crashed.text(segment_path(0)) == "one");
+}
+
+TEST_CASE("What a replay creates has the owner and mode of the broker's files") {
+    MemoryFileSystem memory;
+    Crashed crashed(memory);
+    crashed.written.write({bytes_at(0, 0, "misfit")});
+    const ScratchDirectory scratch;
+    const std::string& root = scratch.path;
+    const auto files = runtime::make_posix_file_system();
+    REQUIRE(files->make_directories(runtime::parent_of(journal::journal_path(root))));
+    REQUIRE(
+        files->replace_file(journal::journal_path(root), memory.contents(crashed.written.path())));
+    const uid_t owner = ::geteuid() == 0 ? 4321 : ::geteuid();
+    const auto give_away = [owner](const std::string& path, mode_t mode) {
+        REQUIRE(::chown(path.c_str(), owner, static_cast<gid_t>(-1)) == 0);
+        REQUIRE(::chmod(path.c_str(), mode) == 0);
+    };
+    give_away(root, 0730);
+    const bool has_meta = GENERATE(true, false);
+    if (has_meta) {
+        REQUIRE(files->replace_file(root + "/meta.properties",
+                                    memory.contents("/logs/meta.properties")));
+        give_away(root + "/meta.properties", 0604);
+    }
+    REQUIRE(replay_journal(*files, root, ReplayMode::apply));
+    const mode_t file_mode = has_meta ? 0604 : 0620;
+    int count = 0;
+    for (const auto& entry : std::filesystem::recursive_directory_iterator(root)) {
+        INFO(entry.path());
+        struct stat found{};
+        REQUIRE(::stat(entry.path().c_str(), &found) == 0);
+        REQUIRE(found.st_uid == owner);
+        REQUIRE((found.st_mode & ACCESSPERMS) == (entry.is_directory() ? 0730 : file_mode));
+        ++count;
+    }
+    REQUIRE(count == (has_meta ? 4 : 3));  // with the suspects, the stray directory and its segment
 }
 
 }  // namespace
