@@ -125,7 +125,8 @@ class Walk:
             self.cluster.shell("set", path, json.dumps(stored))
             self.cluster.shell("create", "-s", "/config/changes/config_change_", json.dumps({"version": 2, "entity_path": f"brokers/{ours.id}"}))
             checks.check("a stored port that is taken is logged", eventually(lambda: "are not in force" in ours.log_text()), ours.log_text())
-            checks.check("other settings still change", "Completed" in self.alter(ours, "listener.name.extra.max.connections=1"))
+            said = self.alter(ours, "listener.name.extra.max.connections=1")
+            checks.check("other settings still change", "Completed" in said, said)
         self.alter(ours, "log.cleaner.threads=1")
         checks.check("the next change opens it", eventually(lambda: len(self.znode(ours)[0]) == 3), ours.log_text())
         with Wire(port) as first, Wire(port) as second:
