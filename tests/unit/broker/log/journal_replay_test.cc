@@ -424,9 +424,11 @@ TEST_CASE("A file of suspects that cannot be read makes every log suspect") {
     const auto files = runtime::make_posix_file_system();
     REQUIRE(files->make_directories(scratch.path + "/t-0"));
     REQUIRE(read_suspects(*files, scratch.path)->partitions.empty());
-    // Not even root can open a link to itself.
-    std::filesystem::create_symlink(kSuspectFile, runtime::join_path(scratch.path, kSuspectFile));
-    REQUIRE(read_suspects(*files, scratch.path)->partitions.contains({"t", 0}));
+    // Not even root can read a directory as a file.
+    REQUIRE(files->make_directories(runtime::join_path(scratch.path, kSuspectFile)));
+    const auto stored = read_suspects(*files, scratch.path);
+    REQUIRE(stored);
+    REQUIRE(stored->partitions.contains({"t", 0}));
 }
 
 TEST_CASE("A replay on a full disk says what may be deleted, and can be repeated") {
