@@ -31,7 +31,7 @@ class StreamHandler {
     virtual ~StreamHandler() = default;
 
     // Bytes that arrived and were not consumed yet, as one stretch. Returns how many are consumed;
-    // the rest is shown again with what follows. Called once per turn and stream. Must return 0 to
+    // the rest is shown again with what follows. It may be called often in a turn. Must return 0 to
     // wait for more. May call write, close, pause_reading.
     virtual std::size_t on_bytes(BytesView bytes) = 0;
     // The last call: the peer closed (ok), the connection broke, or a limit was passed. The stream
