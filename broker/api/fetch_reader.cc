@@ -280,7 +280,8 @@ std::optional<log::RecordRequest> FetchReader::request_for(replica::Partition& p
         .with_aborted = x_request.isolation_level == kReadCommitted && !is_follower(),
         .skips_empty_batches = !is_follower() && !is_repair(),
         .is_urgent = is_in_sync,
-        .prefers_memory = bytes_so_far < kCachedBytesMax,
+        // A tool that compares replicas must see what their files hold.
+        .prefers_memory = bytes_so_far < kCachedBytesMax && !is_repair(),
         .may_verify_on_loop = bytes_so_far < kVerifiedBytesMax};
 }
 
