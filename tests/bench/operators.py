@@ -4,6 +4,7 @@ coordinators and three brokers for it. Topics have one partition and one replica
 
 Usage on its own: operators.py BIN [TOPICS].
 """
+import os
 import pathlib
 import sys
 import time
@@ -23,11 +24,6 @@ TARGETS = {"topics created/s": (500, None), f"{TOPICS} topics: idle cpu %": (Non
            "first rebalance plan ms": (None, 1000)}
 
 
-def exact_cpu_seconds(pid):
-    """From the process's CPU clock; the ticks of /proc are too coarse for a tenth of a percent."""
-    return time.clock_gettime(~pid << 3 | 2)  # what clock_getcpuclockid(3) returns
-
-
 def steady(operator, title, seconds):
     def calls():  # those for the Lease are not counted
         return operator.metric("api_requests_total") - operator.metric("api_requests_total", 'verb="watch"')
@@ -39,16 +35,16 @@ def steady(operator, title, seconds):
         return calls() == before and not operator.metric("queue_keys", 'state="ready"')
 
     eventually(is_quiet, READY_SECONDS, 0.1, what="the operator has come to rest")
-    calls_before, cpu = calls(), exact_cpu_seconds(operator.pid)
+    calls_before, cpu = calls(), cpu_seconds(operator.pid)
     time.sleep(seconds)
-    used = exact_cpu_seconds(operator.pid) - cpu
+    used = cpu_seconds(operator.pid) - cpu
     return {f"{title}: idle cpu %": used / seconds * 100, f"{title}: idle API calls": calls() - calls_before,
             f"{title}: RSS MiB": rss_mib(operator.pid)}
 
 
 def create_topics(installed, api, operator, count):
     """From the first call until all are ready."""
-    pids = {"operator": [operator.pid], "API server": [installed.server.process.pid], "nodes": installed.pods.processes().values(), "client": ["self"]}
+    pids = {"operator": [operator.pid], "API server": [installed.server.process.pid], "nodes": installed.pods.processes().values(), "client": [os.getpid()]}
 
     def used():
         return {name: sum(map(cpu_seconds, some)) for name, some in pids.items()}
