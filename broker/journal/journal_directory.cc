@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <charconv>
 
 #include "lib/base/properties.h"
@@ -13,7 +14,7 @@ namespace {
 constexpr std::string_view kJournalName = "journal";
 constexpr std::string_view kUnusedName = "unused";
 constexpr std::size_t kIdDigits = 16;
-// The mark begins with the first line that has these words.
+// A text without these words has no mark.
 constexpr std::string_view kMarkWords = "Millrace journal";
 // The mark follows the original text, and a later value of a key replaces an earlier one.
 // - Older releases refuse every version but "0" before they load a log.
@@ -27,6 +28,14 @@ constexpr std::string_view kMark =
     "# Do not change this version. Run 'millrace recover' of the newer release on this directory.\n"
     "version=00\n"
     "millrace.journal.id=";
+
+constexpr std::string_view kIdKey = kMark.substr(kMark.rfind('\n') + 1);
+
+bool is_line_of_mark(std::string_view line) {
+    const std::string_view bare = line.substr(0, line.find_first_of("\r\n"));
+    return bare.contains(kMarkWords) || bare.starts_with(kIdKey) ||
+           kMark.contains(fmt::format("\n{}\n", bare));
+}
 
 std::string mark_of(std::uint64_t id) {
     return fmt::format("{}{:0{}x}\n", kMark, id, kIdDigits);
@@ -51,7 +60,7 @@ Result<std::string> read_meta_text(runtime::FileSystem& files, const std::string
 
 Status remove_mark(runtime::FileSystem& files, const std::string& directory) {
     const std::string text = TRY(read_meta_text(files, directory));
-    const std::string_view rest = without_mark(text);
+    const std::string rest = without_mark(text);
     if (rest != text && !rest.empty()) {
         return files.replace_file(meta_path(directory), as_bytes(rest));
     }
@@ -64,13 +73,19 @@ Status remove_mark(runtime::FileSystem& files, const std::string& directory) {
 
 }  // namespace
 
-std::string_view without_mark(std::string_view meta_text) {
-    const std::size_t words = meta_text.find(kMarkWords);
-    if (words == std::string_view::npos) {
-        return meta_text;
+std::string without_mark(std::string_view meta_text) {
+    if (!meta_text.contains(kMarkWords)) {
+        return std::string(meta_text);
     }
-    const std::size_t line_end = meta_text.rfind('\n', words);
-    return meta_text.substr(0, line_end == std::string_view::npos ? 0 : line_end + 1);
+    std::string rest;
+    while (!meta_text.empty()) {
+        const std::size_t end = std::min(meta_text.find('\n'), meta_text.size() - 1) + 1;
+        if (const std::string_view line = meta_text.substr(0, end); !is_line_of_mark(line)) {
+            rest += line;
+        }
+        meta_text.remove_prefix(end);
+    }
+    return rest;
 }
 
 std::string journal_path(const std::string& directory) {
@@ -84,6 +99,7 @@ std::string unused_path(const std::string& directory) {
 Result<JournalTraces> find_journal(runtime::FileSystem& files, const std::string& directory) {
     JournalTraces traces;
     const std::string text = TRY(read_meta_text(files, directory));
+    // Unless the file was edited, these last bytes are exactly the mark.
     const std::string_view mark = std::string_view(text).substr(without_mark(text).size());
     traces.has_mark = !mark.empty();
     if (mark.starts_with(kMark)) {
@@ -110,8 +126,7 @@ Status prepare_journal(runtime::FileSystem& files, const std::string& directory,
     TRY(files.make_durable_directories(folder_path(directory)));
     TRY(files.open(unused_path(directory), runtime::OpenMode::truncate));
     TRY(files.sync_directory(folder_path(directory)));
-    std::string text = TRY(read_meta_text(files, directory));
-    text.resize(without_mark(text).size());
+    std::string text = without_mark(TRY(read_meta_text(files, directory)));
     if (!text.empty() && !text.ends_with('\n')) {
         text += '\n';
     }

@@ -18,8 +18,8 @@ namespace millrace::broker::journal {
 // Kafka refuses a directory whose name is not that of a partition, and prints the name.
 inline constexpr std::string_view kFolderName = "millrace.journal.run_millrace_recover_first";
 
-// The text of meta.properties without the mark, which is at its end.
-std::string_view without_mark(std::string_view meta_text);
+// The text of meta.properties without the lines of the mark, wherever an edit has moved them.
+std::string without_mark(std::string_view meta_text);
 
 // The journal while entries count. It must be replayed after a crash.
 std::string journal_path(const std::string& directory);

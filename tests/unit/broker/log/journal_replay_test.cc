@@ -377,6 +377,18 @@ TEST_CASE("The mark hides nothing from this release, and gives others values tha
     REQUIRE(cluster_id->value.contains("millrace recover"));
 }
 
+TEST_CASE("Lines of meta.properties that follow the mark are read, and stay when it is removed") {
+    MemoryFileSystem files;
+    Crashed crashed(files);
+    const std::string marked = crashed.text("/logs/meta.properties");
+    const std::string original(journal::without_mark(marked));
+    const std::string edited = marked.substr(original.size()) + original + "directory.id=d\n";
+    files.put("/logs/meta.properties", as_bytes(edited));
+    REQUIRE(decode_meta_properties(edited)->cluster_id == "c");
+    REQUIRE(crashed.replay().has_journal);
+    REQUIRE(crashed.text("/logs/meta.properties") == original + "directory.id=d\n");
+}
+
 TEST_CASE("A log directory is opened with the records of its journal") {
     testing::World world;
     Crashed crashed(world.files);
