@@ -16,15 +16,23 @@ using Run = void (*)(Services&, std::shared_ptr<Exchange>, wire::Reader&);
 
 struct Served {
     std::int16_t key = 0;
+    std::int16_t max_version = 0;
     Run run = nullptr;
 };
 
 constexpr bool is_between_brokers(std::int16_t key) {
-    constexpr std::array kKeys{
-        kafka::LeaderAndIsrRequest::kApiKey,   kafka::StopReplicaRequest::kApiKey,
-        kafka::UpdateMetadataRequest::kApiKey, kafka::ControlledShutdownRequest::kApiKey,
-        kafka::AlterPartitionRequest::kApiKey, kafka::AllocateProducerIdsRequest::kApiKey,
-        kafka::WriteTxnMarkersRequest::kApiKey};
+    constexpr std::array kKeys{kafka::LeaderAndIsrRequest::kApiKey,
+                               kafka::StopReplicaRequest::kApiKey,
+                               kafka::UpdateMetadataRequest::kApiKey,
+                               kafka::ControlledShutdownRequest::kApiKey,
+                               kafka::AlterPartitionRequest::kApiKey,
+                               kafka::AllocateProducerIdsRequest::kApiKey,
+                               kafka::WriteTxnMarkersRequest::kApiKey,
+                               kafka::InitializeShareGroupStateRequest::kApiKey,
+                               kafka::ReadShareGroupStateRequest::kApiKey,
+                               kafka::WriteShareGroupStateRequest::kApiKey,
+                               kafka::DeleteShareGroupStateRequest::kApiKey,
+                               kafka::ReadShareGroupStateSummaryRequest::kApiKey};
     return std::ranges::find(kKeys, key) != kKeys.end();
 }
 
@@ -61,11 +69,12 @@ bool is_refused(const Services& services, const Request& request, const Call<Req
     return false;
 }
 
+// A version that Kafka 4 added is served only where max_version says so.
 template <class Request, Handler<Request>* handle>
-constexpr Served serve() {
+constexpr Served serve(std::int16_t max_version = kafka::kDefaultMaxVersion<Request>) {
     static_assert(HasGate<Request> || CheckedByHandler<Request> || OpenToAll<Request>,
                   "gate.h must say who may make this request");
-    return {Request::kApiKey,
+    return {Request::kApiKey, max_version,
             [](Services& services, std::shared_ptr<Exchange> exchange, wire::Reader& body) {
                 auto request = decode_within_budget<Request>(services, exchange->header, body);
                 if (!request) {
@@ -169,8 +178,9 @@ void run_with_quota(const Served& served, Services& services,
 std::vector<kafka::ApiInfo> served_apis() {
     std::vector<kafka::ApiInfo> apis;
     for (const kafka::ApiInfo& api : kafka::all_apis()) {
-        if (find_served(api.key) != nullptr) {
+        if (const Served* served = find_served(api.key)) {
             apis.push_back(api);
+            apis.back().max_version = served->max_version;
         }
     }
     return apis;
@@ -181,18 +191,18 @@ void dispatch(Services& services, std::shared_ptr<Exchange> exchange, wire::Read
     const std::int16_t version = exchange->header.version;
     const kafka::ApiInfo* api = kafka::find_api(key);
     const Served* served = find_served(key);
-    const bool versions_unknown =
-        key == kafka::ApiVersionsRequest::kApiKey && !api->serves(version);
-    if (versions_unknown) {
+    const bool is_served =
+        served != nullptr && version >= api->min_version && version <= served->max_version;
+    if (!is_served && key == kafka::ApiVersionsRequest::kApiKey) {
         // The client cannot know which versions there are: it learns them from an answer in version 0.
         exchange->header.version = 0;
         kafka::ApiVersionsResponse response;
         response.error_code = wire_code(kafka::ErrorCode::unsupported_version);
-        response.api_keys.push_back({key, api->min_version, api->max_version});
+        response.api_keys.push_back({key, api->min_version, served->max_version});
         Call<kafka::ApiVersionsRequest>(std::move(exchange)).respond(response);
         return;
     }
-    if (served == nullptr || !api->serves(version)) {
+    if (!is_served) {
         exchange->refuse(
             {Errc::unsupported, fmt::format("API key {} version {} is not served", key, version)});
         return;

@@ -262,7 +262,8 @@ void handle_offset_fetch(Services& services, kafka::OffsetFetchRequest request,
     if (request.topics) {
         asked.topics.emplace();
         for (const auto& topic : *request.topics) {
-            asked.topics->push_back({topic.name, topic.partition_indexes});
+            asked.topics->push_back(
+                {.name = topic.name, .partition_indexes = topic.partition_indexes});
         }
     }
     drop_repeated_offsets(asked, named[asked.group_id]);

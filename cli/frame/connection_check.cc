@@ -14,7 +14,8 @@ namespace {
 constexpr Duration kStartDelay = 1s;
 constexpr Duration kProbeTime = 1s;
 constexpr Duration kConnectTime = 5s;
-constexpr kafka::VersionRange kMetadataVersions{4, kafka::MetadataRequest::kMaxVersion};
+constexpr kafka::VersionRange kMetadataVersions{4,
+                                                kafka::kDefaultMaxVersion<kafka::MetadataRequest>};
 constexpr kafka::VersionRange kFirstVersion{0, 0};
 
 // A broker answers ApiVersions before a login.

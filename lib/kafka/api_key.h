@@ -1,8 +1,11 @@
-// The APIs of the Kafka protocol that a ZooKeeper-mode broker of Kafka 3.9 lists: 62 keys.
+// The APIs of the Kafka protocol that have a schema here: those of Kafka 3.9 in ZooKeeper mode, and
+// those that Kafka 4 added for configuration, topics and share groups.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <string_view>
+#include <utility>
 
 #include "lib/kafka/api_table.h"
 
@@ -71,11 +74,60 @@ enum class ApiKey : std::int16_t {
     allocate_producer_ids = 67,
     consumer_group_heartbeat = 68,
     consumer_group_describe = 69,
+    list_config_resources = 74,
+    describe_topic_partitions = 75,
+    share_group_heartbeat = 76,
+    share_group_describe = 77,
+    share_fetch = 78,
+    share_acknowledge = 79,
+    initialize_share_group_state = 83,
+    read_share_group_state = 84,
+    write_share_group_state = 85,
+    delete_share_group_state = 86,
+    read_share_group_state_summary = 87,
+    describe_share_group_offsets = 90,
+    alter_share_group_offsets = 91,
+    delete_share_group_offsets = 92,
 };
 
 constexpr std::int16_t to_wire(ApiKey key) {
     return static_cast<std::int16_t>(key);
 }
+
+// The highest version that a client sends unless its caller names a range. Where Kafka 4 raised an
+// API, this is the version of Kafka 3.9: later ones may change the meaning of a request or replace
+// names with topic ids, and brokers send requests to Java brokers without negotiating.
+constexpr std::int16_t default_max_version(ApiKey key, std::int16_t newest) {
+    constexpr auto kOfKafka39 = std::to_array<std::pair<ApiKey, std::int16_t>>({
+        {ApiKey::produce, 11},
+        {ApiKey::fetch, 17},
+        {ApiKey::list_offsets, 9},
+        {ApiKey::metadata, 12},
+        {ApiKey::offset_commit, 9},
+        {ApiKey::offset_fetch, 9},
+        {ApiKey::describe_groups, 5},
+        {ApiKey::api_versions, 4},
+        {ApiKey::end_txn, 4},
+        {ApiKey::write_txn_markers, 1},
+        {ApiKey::txn_offset_commit, 4},
+        {ApiKey::describe_log_dirs, 4},
+        {ApiKey::delete_groups, 2},
+        {ApiKey::alter_partition_reassignments, 0},
+        {ApiKey::update_features, 1},
+        {ApiKey::describe_cluster, 1},
+        {ApiKey::list_transactions, 1},
+    });
+    for (const auto& [raised, version] : kOfKafka39) {
+        if (raised == key) {
+            return version;
+        }
+    }
+    return newest;
+}
+
+template <class Request>
+constexpr std::int16_t kDefaultMaxVersion =
+    default_max_version(static_cast<ApiKey>(Request::kApiKey), Request::kMaxVersion);
 
 // Its row in the table of APIs (see api_table.h for look-ups by number).
 const ApiInfo& info_of(ApiKey key);

@@ -268,6 +268,20 @@ constexpr auto kErrors = std::to_array<ErrorFacts>({
      "The voter is a member of the set already."},
     {ErrorCode::voter_not_found, kFinal, "VOTER_NOT_FOUND",
      "The voter is not a member of the set."},
+    {ErrorCode::invalid_regular_expression, kFinal, "INVALID_REGULAR_EXPRESSION",
+     "The regular expression is not valid."},
+    {ErrorCode::rebootstrap_required, kFinal, "REBOOTSTRAP_REQUIRED",
+     "The metadata of the client is stale; it must start again from its bootstrap servers."},
+    {ErrorCode::streams_invalid_topology, kFinal, "STREAMS_INVALID_TOPOLOGY",
+     "The topology is not valid."},
+    {ErrorCode::streams_invalid_topology_epoch, kFinal, "STREAMS_INVALID_TOPOLOGY_EPOCH",
+     "The epoch of the topology is not valid."},
+    {ErrorCode::streams_topology_fenced, kFinal, "STREAMS_TOPOLOGY_FENCED",
+     "The epoch of the topology is outdated."},
+    {ErrorCode::share_session_limit_reached, kRetriable, "SHARE_SESSION_LIMIT_REACHED",
+     "The broker has reached its limit of share sessions."},
+    {ErrorCode::group_deletion_failed, kFinal, "GROUP_DELETION_FAILED",
+     "The group could not be deleted."},
 });
 
 constexpr bool in_order() {

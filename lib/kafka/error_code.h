@@ -136,6 +136,13 @@ enum class ErrorCode : std::int16_t {
     invalid_voter_key = 125,
     duplicate_voter = 126,
     voter_not_found = 127,
+    invalid_regular_expression = 128,
+    rebootstrap_required = 129,
+    streams_invalid_topology = 130,
+    streams_invalid_topology_epoch = 131,
+    streams_topology_fenced = 132,
+    share_session_limit_reached = 133,
+    group_deletion_failed = 134,
 };
 
 constexpr std::int16_t to_wire(ErrorCode code) {

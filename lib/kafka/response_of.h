@@ -11,6 +11,7 @@
 #include "lib/kafka/metadata.h"
 #include "lib/kafka/produce_fetch.h"
 #include "lib/kafka/security.h"
+#include "lib/kafka/share.h"
 #include "lib/kafka/topics.h"
 #include "lib/kafka/transactions.h"
 
@@ -81,6 +82,20 @@ ListTransactionsResponse to(const ListTransactionsRequest&);
 AllocateProducerIdsResponse to(const AllocateProducerIdsRequest&);
 ConsumerGroupHeartbeatResponse to(const ConsumerGroupHeartbeatRequest&);
 ConsumerGroupDescribeResponse to(const ConsumerGroupDescribeRequest&);
+ListConfigResourcesResponse to(const ListConfigResourcesRequest&);
+DescribeTopicPartitionsResponse to(const DescribeTopicPartitionsRequest&);
+ShareGroupHeartbeatResponse to(const ShareGroupHeartbeatRequest&);
+ShareGroupDescribeResponse to(const ShareGroupDescribeRequest&);
+ShareFetchResponse to(const ShareFetchRequest&);
+ShareAcknowledgeResponse to(const ShareAcknowledgeRequest&);
+InitializeShareGroupStateResponse to(const InitializeShareGroupStateRequest&);
+ReadShareGroupStateResponse to(const ReadShareGroupStateRequest&);
+WriteShareGroupStateResponse to(const WriteShareGroupStateRequest&);
+DeleteShareGroupStateResponse to(const DeleteShareGroupStateRequest&);
+ReadShareGroupStateSummaryResponse to(const ReadShareGroupStateSummaryRequest&);
+DescribeShareGroupOffsetsResponse to(const DescribeShareGroupOffsetsRequest&);
+AlterShareGroupOffsetsResponse to(const AlterShareGroupOffsetsRequest&);
+DeleteShareGroupOffsetsResponse to(const DeleteShareGroupOffsetsRequest&);
 
 }  // namespace response
 

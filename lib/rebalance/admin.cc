@@ -34,7 +34,8 @@ class Sequence : public std::enable_shared_from_this<Sequence> {
     template <class Request>
     void add(const kafka::Target& target, Request request,
              std::function<Status(const kafka::ResponseOf<Request>&)> take,
-             kafka::VersionRange versions = {Request::kMinVersion, Request::kMaxVersion}) {
+             kafka::VersionRange versions = {Request::kMinVersion,
+                                             kafka::kDefaultMaxVersion<Request>}) {
         x_waiting.emplace_back(
             [this, target, versions, request = std::move(request), take = std::move(take)] {
                 x_client.call<Request>(
@@ -293,7 +294,7 @@ void add_offsets(Survey& survey, std::int64_t timestamp, std::int64_t Offsets::*
     for (auto& [leader, request] : requests) {
         request.replica_id = -1;
         sequence.add(kafka::BrokerId(leader), std::move(request), take,
-                     {1, kafka::ListOffsetsRequest::kMaxVersion});
+                     {1, kafka::kDefaultMaxVersion<kafka::ListOffsetsRequest>});
     }
 }
 

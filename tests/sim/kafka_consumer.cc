@@ -346,7 +346,7 @@ class ReaderProgram : public Program {
                     x_loop.run_after(kFetchRetry, [this] { ask_topics(); });
                 }
             },
-            {.versions = {4, kafka::MetadataRequest::kMaxVersion}});
+            {.versions = {4, kafka::kDefaultMaxVersion<kafka::MetadataRequest>}});
     }
 
     bool take(const kafka::MetadataResponse::Topic& topic) {

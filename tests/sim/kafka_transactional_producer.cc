@@ -35,7 +35,7 @@ ErrorCode error_of(const Response& response) {
 
 // The versions that clients send, with one group or transaction in a request.
 template <class Request>
-constexpr kafka::VersionRange kVersions{Request::kMinVersion, Request::kMaxVersion};
+constexpr kafka::VersionRange kVersions{Request::kMinVersion, kafka::kDefaultMaxVersion<Request>};
 template <>
 constexpr kafka::VersionRange kVersions<kafka::AddPartitionsToTxnRequest>{3, 3};
 template <>
@@ -158,7 +158,8 @@ class TransactionalProducerProgram : public Program {
     // A former coordinator of the group would answer with an old offset; one that has just stored a commit is the present one.
     void read_counter() {
         kafka::OffsetCommitRequest commit{.group_id = std::string(kGroup)};
-        commit.topics.push_back({std::string(kTopic), {{.partition_index = kSparePartition}}});
+        commit.topics.push_back(
+            {.name = std::string(kTopic), .partitions = {{.partition_index = kSparePartition}}});
         ask<kafka::OffsetCommitRequest>(group(), commit, [this](const auto&) {
             kafka::OffsetFetchRequest fetch{.group_id = std::string(kGroup),
                                             .require_stable = true};
@@ -222,8 +223,8 @@ class TransactionalProducerProgram : public Program {
         const auto batch =
             std::make_shared<const Bytes>(builder.build());  // the request refers to it
         kafka::ProduceRequest request{.transactional_id = x_id, .acks = -1, .timeout_ms = 5'000};
-        request.topics.push_back(
-            {std::string(kTopic), {{partition, kafka::Records{.bytes = *batch}}}});
+        request.topics.push_back({.name = std::string(kTopic),
+                                  .partitions = {{partition, kafka::Records{.bytes = *batch}}}});
         const auto take = [this, partition, values, batch](const kafka::ProduceResponse& response) {
             std::int64_t offset = response.topics[0].partitions[0].base_offset;
             for (const std::string& value : values) {
@@ -245,8 +246,8 @@ class TransactionalProducerProgram : public Program {
                                               .producer_id = x_producer_id,
                                               .producer_epoch = x_epoch};
         request.topics.push_back(
-            {std::string(kTopic),
-             {{.partition_index = x_counter, .committed_offset = x_number + 1}}});
+            {.name = std::string(kTopic),
+             .partitions = {{.partition_index = x_counter, .committed_offset = x_number + 1}}});
         ask<kafka::TxnOffsetCommitRequest>(group(), request,
                                            [this](const auto&) { finish_part(); });
     }

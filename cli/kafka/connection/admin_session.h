@@ -70,7 +70,7 @@ class AdminSession {
     template <class Request>
     auto ask_since(std::int16_t version, kafka::Target whom, Request request) {
         return ask(std::move(whom), std::move(request),
-                   {.versions = {version, Request::kMaxVersion}});
+                   {.versions = {version, kafka::kDefaultMaxVersion<Request>}});
     }
 
     Result<kafka::MetadataResponse> metadata(const std::vector<std::string>& topics = {}) {

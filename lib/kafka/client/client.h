@@ -100,7 +100,7 @@ class Client {
     // The newest version that both sides know.
     template <class Request>
     void send(Request request, Callback<Request> then) {
-        send(std::move(request), VersionRange{Request::kMinVersion, Request::kMaxVersion},
+        send(std::move(request), VersionRange{Request::kMinVersion, kDefaultMaxVersion<Request>},
              std::move(then));
     }
     void send_raw(RawRequest request);

@@ -164,7 +164,7 @@ void ClusterClient::ask_metadata(const CallPtr& call) {
         request.topics->emplace_back().name = of->partition.topic;
     }
     // Below version 4 the field cannot be sent, and a broker may create the topic.
-    constexpr VersionRange kVersions{4, MetadataRequest::kMaxVersion};
+    constexpr VersionRange kVersions{4, kDefaultMaxVersion<MetadataRequest>};
     const auto take = [this, alive = std::weak_ptr(x_alive),
                        call](const Result<MetadataResponse>& response) {
         if (alive.expired()) {

@@ -64,7 +64,7 @@ class ClusterClient {
 
     template <class Request>
     struct Plan {
-        VersionRange versions{Request::kMinVersion, Request::kMaxVersion};
+        VersionRange versions{Request::kMinVersion, kDefaultMaxVersion<Request>};
         // Finds the error that decides on a retry; a response with a retriable one is not delivered
         // but asked for again. Errors of single topics or partitions are the caller's to look for.
         ErrorCode (*error_of)(const ResponseOf<Request>&) = top_error<ResponseOf<Request>>;

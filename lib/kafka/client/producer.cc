@@ -433,7 +433,7 @@ void Producer::transmit_unanswered(std::size_t index) {
     }
     RawRequest raw;
     raw.key = ApiKey::produce;
-    raw.versions = {kFirstWithBatches, ProduceRequest::kMaxVersion};
+    raw.versions = {kFirstWithBatches, kDefaultMaxVersion<ProduceRequest>};
     raw.answered = false;
     raw.encode = [request = request_for(index)](wire::Writer& writer, std::int16_t version) {
         request.encode(writer, version);
@@ -446,7 +446,7 @@ void Producer::transmit_unanswered(std::size_t index) {
     };
     client->send_raw(std::move(raw));
     client->send<MetadataRequest>(
-        probe(), {kFirstMetadata, MetadataRequest::kMaxVersion},
+        probe(), {kFirstMetadata, kDefaultMaxVersion<MetadataRequest>},
         [this, index, handed_over](const Result<MetadataResponse>& response) {
             if (response && *handed_over) {
                 finish(index, std::nullopt);

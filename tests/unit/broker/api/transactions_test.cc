@@ -95,7 +95,7 @@ struct Transacting : broker::testing::LoneBroker {
                                               .group_id = "g",
                                               .producer_id = producer.id,
                                               .producer_epoch = producer.epoch};
-        request.topics = {{"orders", {{.committed_offset = offset}}}};
+        request.topics = {{.name = "orders", .partitions = {{.committed_offset = offset}}}};
         return error_from_wire(ask(request, 3).value().topics.at(0).partitions.at(0).error_code);
     }
     group::FetchedOffset stable_offset() {
