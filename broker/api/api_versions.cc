@@ -9,7 +9,7 @@ void handle_api_versions(Services& services, kafka::ApiVersionsRequest,
     for (const kafka::ApiInfo& api : served_apis()) {
         response.api_keys.push_back({api.key, api.min_version, api.max_version});
     }
-    response.finalized_features_epoch = services.features_epoch;
+    response.finalized_features_epoch = services.features.epoch();
     call.respond(response);
 }
 

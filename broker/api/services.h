@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "broker/api/features.h"
 #include "broker/api/loggers.h"
 #include "broker/api/offload.h"
 #include "broker/api/request_statistics.h"
@@ -122,8 +123,7 @@ struct Services {
     std::function<std::int64_t()> broker_epoch;
     // Highest epoch seen of any controller; a request with a lower one is refused.
     std::int32_t controller_epoch = 0;
-    // The version of the znode /feature; -1 while it is unknown.
-    std::int64_t features_epoch = -1;
+    Features& features;
     replica::ReplicaSet& replicas;
     replica::Replication& replication;
     controller::MetadataCache& metadata;

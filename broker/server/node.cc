@@ -5,9 +5,9 @@
 
 #include "broker/cluster/acl_store.h"
 #include "broker/cluster/feature_epoch.h"
+#include "broker/cluster/stored_passwords.h"
 #include "broker/metadata/zk_paths.h"
 #include "broker/server/exit_code.h"
-#include "broker/settings/password_encoder.h"
 #include "broker/settings/protocol_version.h"
 #include "lib/base/log.h"
 #include "lib/kafka/topic_name.h"
@@ -16,12 +16,6 @@
 namespace millrace::broker::server {
 
 using controller::paths::topic_entity;
-
-namespace {
-
-constexpr Duration kSyncRetry = 500ms;
-
-}  // namespace
 
 Node::Node(runtime::Runtime runtime, Config config, std::function<void(int)> on_end)
     : x_runtime(runtime),
@@ -33,6 +27,11 @@ Node::Node(runtime::Runtime runtime, Config config, std::function<void(int)> on_
                   }),
       x_directories(runtime, x_config, directory_hooks()),
       x_session(runtime, x_config, session_hooks()),
+      x_deleted_topics(
+          runtime.loop, x_session, x_metadata,
+          [this](const std::set<std::string>& topics) {
+              x_groups->perform(x_groups->core().forget_topics(topics, x_groups->moment()));
+          }),
       x_configs(runtime.loop, [this](const std::string& entity) { config_changed(entity); }),
       x_scram_users(x_configs),
       x_offload(runtime.disk) {}
@@ -160,7 +159,7 @@ void Node::registered() {
                                     }
                                 });
     watch_feature_epoch(*x_session.reads(),
-                        [this](std::int64_t epoch) { x_services->features_epoch = epoch; });
+                        [this](std::int64_t epoch) { x_features.set({}, {}, epoch); });
     x_cluster->set_client(&x_session.client());
     learn_transaction_topic();
     x_configs.attach(x_session.client(), broker_id(), [this] {
@@ -261,6 +260,7 @@ void Node::make_services() {
                       .broker_id = broker_id(),
                       .cluster_id = cluster_id(),
                       .broker_epoch = [this] { return x_session.identity().broker_epoch; },
+                      .features = x_features,
                       .replicas = *x_replicas,
                       .replication = *x_replication,
                       .metadata = x_metadata,
@@ -354,35 +354,11 @@ void Node::settings_loaded() {
         }
         x_state = BrokerState::running;
         update_listeners();  // the settings may have changed since the registration
-        renew_stored_passwords();
+        renew_stored_passwords(x_config, broker_id(), *x_cluster);
         // In Kafka's words: Testcontainers and start scripts wait for them.
         log_info("broker", "[KafkaServer id={}] started", broker_id());
     }
     x_controller->start(x_session.client(), *x_session.reads());
-}
-
-void Node::renew_stored_passwords() {
-    api::ConfigChanges changes;
-    for (const auto& [key, stored] : x_config.own()) {
-        const auto decoded = settings::decode_password(config(), stored);
-        if (decoded && decoded->by_old_secret) {
-            changes[key] = settings::encode_password(config(), decoded->password).value_or(stored);
-        }
-    }
-    if (!changes.empty()) {
-        x_cluster->alter_config(
-            controller::paths::broker_entity(broker_id()), std::move(changes), false,
-            [](kafka::ErrorCode error, const std::string& why) {
-                if (error == kafka::ErrorCode::none) {
-                    log_info(
-                        "config",
-                        "passwords are stored under password.encoder.secret now; the old secret can go");
-                } else {
-                    log_warning("config", "passwords still need password.encoder.old.secret: {}",
-                                why);
-                }
-            });
-    }
 }
 
 std::optional<runtime::Endpoint> Node::address_of(std::int32_t id) const {
@@ -400,7 +376,7 @@ void Node::metadata_changed() {
     const std::pair epochs(x_session.identity().broker_epoch, controller_epoch());
     if (const auto before = std::exchange(x_metadata_epochs, epochs);
         before.first >= 0 && before != epochs) {
-        drop_deleted_topics();
+        x_deleted_topics.check();
     }
     learn_transaction_topic();
     if (const controller::CachedTopic* topic = x_metadata.topic(kafka::kGroupTopic)) {
@@ -413,48 +389,6 @@ void Node::metadata_changed() {
         std::exchange(x_shutdown_epoch, controller_epoch()) != controller_epoch()) {
         x_shutdown->controller_changed();
     }
-}
-
-// UpdateMetadata names what is there and what is going, never what has gone. A broker misses deletions while it is not registered, and
-// when their controller dies before it has told everybody. Kafka's brokers list such topics until they are restarted.
-void Node::drop_deleted_topics() {
-    if (x_session.reads() == nullptr) {
-        return;  // the next session brings another broker epoch
-    }
-    // Only topics that are older than the read can be missing from it.
-    std::map<std::string, kafka::Uuid> missing;
-    for (const auto& [name, topic] : x_metadata.topics()) {
-        missing.emplace(name, topic.id);
-    }
-    const auto drop = [this, missing](const zk::Answer<zk::NodeChildren>& answer) mutable {
-        for (const std::string& name : answer.value.names) {
-            missing.erase(name);
-        }
-        std::set<std::string> dropped;
-        for (const auto& [name, id] : missing) {
-            if (answer.ok() && x_metadata.forget(name, id)) {
-                log_info("broker", "topic {} was deleted while this broker received no metadata",
-                         name);
-                dropped.insert(name);
-            }
-        }
-        if (!dropped.empty()) {
-            x_groups->perform(x_groups->core().forget_topics(dropped, x_groups->moment()));
-        }
-    };
-    // The coordinator of this session may be behind the controller's.
-    x_session.client().sync(
-        controller::paths::kTopics, [this, drop](const zk::Answer<zk::Nothing>& synced) {
-            if (synced.ok() && x_session.reads() != nullptr) {
-                x_session.reads()->get_children(std::string(controller::paths::kTopics), {}, drop);
-            } else if (synced.error != zk::ErrorCode::session_expired) {
-                x_runtime.loop.run_after(kSyncRetry, x_life.guard([this] {
-                    if (!x_stopping) {
-                        drop_deleted_topics();
-                    }
-                }));
-            }
-        });
 }
 
 // Kafka's ReplicaManager.handleLogDirFailure.
@@ -551,6 +485,7 @@ void Node::stop() {
     const BrokerState before = x_state;
     x_state = BrokerState::pending_shutdown;
     x_session.stop();
+    x_deleted_topics.stop();
     // A broker that no controller has contacted yet leads no partitions.
     if (before != BrokerState::running || !settings().controlled_shutdown ||
         controller_epoch() == 0) {

@@ -15,6 +15,7 @@
 #include "broker/cluster/dynamic_configs.h"
 #include "broker/cluster/scram_users.h"
 #include "broker/replica/replication.h"
+#include "broker/server/deleted_topics.h"
 #include "broker/server/listener_set.h"
 #include "broker/server/log_directories.h"
 #include "broker/server/zk_session.h"
@@ -107,12 +108,8 @@ class Node {
     // The settings of topics and brokers are known.
     void settings_loaded();
     void metadata_changed();
-    // Drops from the metadata the topics that the coordinators do not have.
-    void drop_deleted_topics();
     void config_changed(const std::string& entity);
     void set_broker_config();
-    // Stores the passwords that only password.encoder.old.secret opens under the present secret.
-    void renew_stored_passwords();
     // To the logs of one topic, or of all.
     void apply_topic_settings(const std::optional<std::string>& only);
     // The rates, and which replicas of the topic count for them.
@@ -125,9 +122,11 @@ class Node {
     std::function<void(int)> x_on_end;
     BrokerState x_state = BrokerState::not_running;
     controller::MetadataCache x_metadata;
+    api::Features x_features;
     ListenerSet x_listeners;
     LogDirectories x_directories;
     ZkSession x_session;
+    DeletedTopics x_deleted_topics;
     // The epochs of this broker and of the controller at the last UpdateMetadata.
     std::pair<std::int64_t, std::int32_t> x_metadata_epochs{-1, 0};
     DynamicConfigs x_configs;

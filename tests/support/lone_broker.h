@@ -90,6 +90,7 @@ struct LoneBroker {
     runtime::Runtime runtime{loop, network, files, disk};
     AgreeableCluster cluster{loop};
     controller::MetadataCache metadata;
+    api::Features features;
     std::unique_ptr<log::LogDirectory> directory;
     std::optional<replica::ReplicaSet> replicas;
     std::optional<replica::Replication> replication;
@@ -137,6 +138,7 @@ struct LoneBroker {
                           .broker_id = kLoneBrokerId,
                           .cluster_id = "lone",
                           .broker_epoch = [] { return std::int64_t{5}; },
+                          .features = features,
                           .replicas = *replicas,
                           .replication = *replication,
                           .metadata = metadata,
