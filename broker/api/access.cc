@@ -1,6 +1,7 @@
 #include "broker/api/access.h"
 
 #include "broker/api/authorization.h"
+#include "broker/api/config_entries.h"
 
 namespace millrace::broker::api {
 namespace {
@@ -11,6 +12,11 @@ std::string_view host_of(std::string_view client_host) {
 }
 
 }  // namespace
+
+bool has_group_settings(const Services& services) {
+    return services.features.has(kafka::Feature::group) ||
+           services.features.has(kafka::Feature::share);
+}
 
 bool Access::decide(AclOperation operation, ResourceType type, std::string_view name,
                     bool log_denial) const {
@@ -42,7 +48,9 @@ bool Access::may_on_any(AclOperation operation, ResourceType type) const {
 kafka::ErrorCode Access::check_configs(AclOperation operation, std::int8_t resource_type,
                                        std::string_view name) const {
     using enum kafka::ErrorCode;
-    constexpr std::int8_t kTopicResource = 2;
+    if (resource_type == kGroupResource) {
+        return may(operation, ResourceType::group, name) ? none : group_authorization_failed;
+    }
     if (resource_type == kTopicResource) {
         return may_on_topic(operation, name) ? none : topic_authorization_failed;
     }
@@ -50,7 +58,11 @@ kafka::ErrorCode Access::check_configs(AclOperation operation, std::int8_t resou
 }
 
 kafka::AclOperations Access::operations(ResourceType type, std::string_view name) const {
-    const kafka::AclOperations all = kafka::operations_of(type);
+    kafka::AclOperations all = kafka::operations_of(type);
+    if (type == ResourceType::group && !has_group_settings(x_services)) {
+        all &= ~(kafka::bit_of(AclOperation::describe_configs) |
+                 kafka::bit_of(AclOperation::alter_configs));
+    }
     if (!is_checked()) {
         return all;
     }

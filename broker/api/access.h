@@ -12,6 +12,9 @@ namespace millrace::broker::api {
 using kafka::AclOperation;
 using kafka::ResourceType;
 
+// Whether the feature levels allow groups to have settings, and so rights to read and alter them.
+bool has_group_settings(const Services& services);
+
 // The rights of the client of one call. It refers to the services and the call, and must not outlive them.
 class Access {
  public:
@@ -48,8 +51,8 @@ class Access {
     }
     // Whether it may do this with some resource of the type.
     bool may_on_any(AclOperation operation, ResourceType type) const;
-    // For the settings of a resource of DescribeConfigs and AlterConfigs: none, or the error to answer. Those of a topic need the
-    // right on the topic, all others the right on the cluster.
+    // For the settings of a resource of DescribeConfigs and AlterConfigs: none, or the error to answer. Those of a topic or a
+    // group need the right on that resource, all others the right on the cluster.
     kafka::ErrorCode check_configs(AclOperation operation, std::int8_t resource_type,
                                    std::string_view name) const;
     // The authorized operations of Metadata, DescribeCluster and DescribeGroups (KIP-430).

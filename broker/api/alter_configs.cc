@@ -8,6 +8,7 @@
 #include "broker/api/config_entries.h"
 #include "broker/api/handlers.h"
 #include "broker/metadata/zk_paths.h"
+#include "broker/settings/group_values.h"
 #include "broker/settings/password_encoder.h"
 #include "lib/base/text.h"
 
@@ -72,6 +73,25 @@ class Topic final : public Subject {
     std::string x_entity;
 };
 
+class GroupSubject final : public Subject {
+ public:
+    explicit GroupSubject(std::string_view group_id) : x_entity(group_entity(group_id)) {}
+
+    std::string entity() const override { return x_entity; }
+    ErrorCode refusal() const override { return ErrorCode::invalid_config; }
+    // read() refuses an unknown name. Deleting one is allowed, since anyone may have stored it.
+    Status find(const std::string& /*name*/) const override { return {}; }
+    bool is_list(const std::string& /*name*/) const override { return false; }
+    std::string own_value(const std::string& /*name*/) const override { return ""; }
+    Result<std::string> read(const std::string& name, const std::string& value) const override {
+        const settings::GroupSetting* setting = TRY(settings::find_group_setting(name));
+        return settings::read_client_value(setting->key, value);
+    }
+
+ private:
+    std::string x_entity;
+};
+
 // One broker, which is this one, or all of them.
 class Brokers final : public Subject {
  public:
@@ -122,11 +142,27 @@ std::unique_ptr<Subject> find_subject(const Services& services, std::int8_t type
                             fmt::format("The topic '{}' does not exist.", name));
         return nullptr;
     }
+    if (type == kGroupResource) {
+        if (name.empty()) {
+            plan = refused_plan(ErrorCode::invalid_request,
+                                "Default group resources are not allowed.");
+        } else if (!has_group_settings(services)) {
+            // A Java broker would log an error for the notification of the change.
+            plan =
+                refused_plan(ErrorCode::invalid_config,
+                             "Groups have settings only while the feature group.version or "
+                             "share.version is enabled. Enable it with kafka-features.sh upgrade.");
+        } else {
+            return std::make_unique<GroupSubject>(name);
+        }
+        return nullptr;
+    }
     if (type != kBrokerResource) {
         plan = refused_plan(
             ErrorCode::invalid_request,
-            fmt::format("resource type {} has no settings here; topics (2) and brokers (4) have",
-                        type));
+            fmt::format(
+                "resource type {} has no settings here; topics (2), brokers (4) and groups (32) have",
+                type));
         return nullptr;
     }
     if (name.empty()) {
@@ -213,18 +249,33 @@ void plan_value(const Subject& subject, const kafka::AlterConfigsRequest::Resour
     }
 }
 
-// Tries the changes of this broker's own settings on a copy: new stores and logins must load, and fit the present ones.
-void try_out(const Services& services, bool replace, Planned& plan) {
-    if (plan.entity != controller::paths::broker_entity(services.broker_id)) {
-        return;
-    }
-    settings::ConfigMap own = replace ? settings::ConfigMap() : services.config.own();
-    for (const auto& [key, value] : plan.changes) {
+settings::ConfigMap after_changes(settings::ConfigMap own, const ConfigChanges& changes) {
+    for (const auto& [key, value] : changes) {
         own.erase(key);
         if (value) {
             own.emplace(key, *value);
         }
     }
+    return own;
+}
+
+// Checks the settings that a group would have against each other and the broker's bounds.
+void check_group(const Services& services, bool replace, Planned& plan) {
+    const settings::ConfigMap own = after_changes(
+        replace ? settings::ConfigMap() : services.cluster.config_of(plan.entity), plan.changes);
+    if (const Status valid = settings::check_group_values(own, services.config.in_force());
+        !valid) {
+        plan = refused_plan(ErrorCode::invalid_config, valid.error().message);
+    }
+}
+
+// Tries the changes of this broker's own settings on a copy: new stores and logins must load, and fit the present ones.
+void try_out(const Services& services, bool replace, Planned& plan) {
+    if (plan.entity != controller::paths::broker_entity(services.broker_id)) {
+        return;
+    }
+    settings::ConfigMap own =
+        after_changes(replace ? settings::ConfigMap() : services.config.own(), plan.changes);
     settings::BrokerConfig next = services.config;
     next.set_dynamic(next.for_all(), std::move(own));
     if (const Status usable = services.check_settings(next.in_force()); !usable) {
@@ -340,7 +391,8 @@ void alter_resources(Services& services, const Request& request, const Call<Requ
         }
         if (plan.error == ErrorCode::none) {
             plan.entity = subject->entity();
-            try_out(services, replace, plan);
+            (resource.resource_type == kGroupResource ? check_group : try_out)(services, replace,
+                                                                               plan);
         }
         carry_out(services, pending, i, std::move(plan), replace, request.validate_only);
     }

@@ -153,6 +153,7 @@ constexpr std::array kServed{
     serve<kafka::AlterPartitionRequest, handle_alter_partition>(),
     serve<kafka::UpdateFeaturesRequest, handle_update_features>(),
     serve<kafka::AllocateProducerIdsRequest, handle_allocate_producer_ids>(),
+    serve<kafka::ListConfigResourcesRequest, handle_list_config_resources>(),
 };
 
 const Served* find_served(std::int16_t key) {

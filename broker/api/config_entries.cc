@@ -1,12 +1,19 @@
 #include "broker/api/config_entries.h"
 
+#include <fmt/format.h>
+
 #include <set>
+
+#include "broker/quota/entity.h"
+#include "broker/settings/group_values.h"
 
 namespace millrace::broker::api {
 namespace {
 
 using settings::ConfigLayer;
 using settings::ConfigMap;
+
+constexpr std::string_view kGroupsFolder = "groups";
 
 // The number of a type in DescribeConfigs.
 std::int8_t type_of(KeyType type) {
@@ -91,6 +98,50 @@ std::vector<ConfigEntry> topic_config_entries(const settings::BrokerConfig& brok
             entry.value = own->second;
             entry.synonyms.insert(entry.synonyms.begin(),
                                   {own->first, own->second, ConfigLayer::topic});
+        }
+        entry.layer = strongest(entry.synonyms);
+        entries.push_back(std::move(entry));
+    }
+    return entries;
+}
+
+std::string group_entity(std::string_view group_id) {
+    // "." and ".." are legal group ids, but no legal names of znodes.
+    const bool is_relative = group_id == "." || group_id == "..";
+    return fmt::format("{}/{}{}", kGroupsFolder, is_relative ? "%2E" : "",
+                       quota::sanitize(group_id.substr(is_relative ? 1 : 0)));
+}
+
+std::optional<std::string> group_of_entity(std::string_view entity) {
+    if (!entity.starts_with(kGroupsFolder) || entity.size() <= kGroupsFolder.size() + 1) {
+        return std::nullopt;
+    }
+    std::string group_id = quota::desanitize(entity.substr(kGroupsFolder.size() + 1));
+    return group_entity(group_id) == entity ? std::optional(std::move(group_id)) : std::nullopt;
+}
+
+bool is_sparse_entity(std::string_view entity) {
+    return quota::Entity::from_path(entity) || group_of_entity(entity);
+}
+
+std::vector<ConfigEntry> group_config_entries(const settings::BrokerConfig& broker,
+                                              const std::string& group_id) {
+    const auto found = broker.group_overrides().find(group_id);
+    const ConfigMap own = found == broker.group_overrides().end() ? ConfigMap() : found->second;
+    std::vector<ConfigEntry> entries;
+    for (const settings::GroupSetting& each : settings::settings_of_groups()) {
+        ConfigEntry entry{.name = std::string(each.key.name),
+                          .value = settings::group_value(each, own, broker.in_force()),
+                          .type = type_of(each.key.type),
+                          .doc = std::string(each.key.doc)};
+        if (each.broker_name.empty()) {
+            entry.synonyms = {{entry.name, std::string(each.key.default_value.value_or(""))}};
+        } else {
+            entry.synonyms = synonyms_of(broker, each.broker_name);
+        }
+        if (const auto set = own.find(entry.name); set != own.end()) {
+            entry.synonyms.insert(entry.synonyms.begin(),
+                                  {set->first, set->second, ConfigLayer::group});
         }
         entry.layer = strongest(entry.synonyms);
         entries.push_back(std::move(entry));

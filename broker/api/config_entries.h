@@ -3,6 +3,7 @@
 
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "broker/settings/broker_config.h"
@@ -12,6 +13,14 @@ namespace millrace::broker::api {
 // The resource types of DescribeConfigs and AlterConfigs.
 inline constexpr std::int8_t kTopicResource = 2;
 inline constexpr std::int8_t kBrokerResource = 4;
+inline constexpr std::int8_t kGroupResource = 32;
+
+// The entity below /config that holds a group's settings. Java 3.9 never reads it.
+std::string group_entity(std::string_view group_id);
+// Nothing for the entities of anything else.
+std::optional<std::string> group_of_entity(std::string_view entity);
+// Whether the entity has a znode only while it has settings: a group or a quota entity.
+bool is_sparse_entity(std::string_view entity);
 
 struct ConfigSynonym {
     std::string name;
@@ -33,6 +42,10 @@ struct ConfigEntry {
 // Every key a topic can have, with the value in force. topic: what is set for it alone.
 std::vector<ConfigEntry> topic_config_entries(const settings::BrokerConfig& broker,
                                               const settings::ConfigMap& topic);
+
+// Every key a group can have, with the value in force.
+std::vector<ConfigEntry> group_config_entries(const settings::BrokerConfig& broker,
+                                              const std::string& group_id);
 
 // Every setting of the broker. The value of a key that it does not know may be a secret and is not shown.
 std::vector<ConfigEntry> broker_config_entries(const settings::BrokerConfig& broker);

@@ -1,6 +1,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <set>
 #include <utility>
 
@@ -98,10 +99,16 @@ Entries entries_of(Services& services, const DescribeConfigsRequest::Resource& r
     if (resource.resource_type == kBrokerLoggerResource) {
         return logger_entries(services, name);
     }
+    if (resource.resource_type == kGroupResource) {
+        if (name.empty()) {
+            return {ErrorCode::invalid_request, "Group name must not be empty", {}};
+        }
+        return {.entries = group_config_entries(services.config, name)};
+    }
     return {
         ErrorCode::invalid_request,
         fmt::format(
-            "resource type {} has no settings here; topics (2), brokers (4) and their loggers (8) have",
+            "resource type {} has no settings here; topics (2), brokers (4), their loggers (8) and groups (32) have",
             resource.resource_type),
         {}};
 }
@@ -174,6 +181,8 @@ void handle_describe_configs(Services& services, DescribeConfigsRequest request,
         } else if (resource.resource_type == kTopicResource &&
                    services.metadata.topic(resource.resource_name) != nullptr) {
             entities.insert(controller::paths::topic_entity(resource.resource_name));
+        } else if (resource.resource_type == kGroupResource && !resource.resource_name.empty()) {
+            entities.insert(group_entity(resource.resource_name));
         }
     }
     auto open = std::make_shared<std::size_t>(entities.size() + 1);
@@ -188,6 +197,45 @@ void handle_describe_configs(Services& services, DescribeConfigsRequest request,
         services.cluster.refresh_config(entity, finish);
     }
     finish();
+}
+
+void handle_list_config_resources(Services& services, kafka::ListConfigResourcesRequest request,
+                                  Call<kafka::ListConfigResourcesRequest> call) {
+    constexpr std::int8_t kClientMetricsResource = 16;  // of which this broker has none
+    constexpr std::array kListedTypes{kGroupResource, kClientMetricsResource, kBrokerLoggerResource,
+                                      kBrokerResource, kTopicResource};
+    const auto is_known = [&](std::int8_t type) {
+        return std::ranges::count(kListedTypes, type) > 0;
+    };
+    const auto is_wanted = [&](std::int8_t type) {
+        return call.version() > 0 && (request.resource_types.empty() ||
+                                      std::ranges::count(request.resource_types, type) > 0);
+    };
+    kafka::ListConfigResourcesResponse response;
+    if (!std::ranges::all_of(request.resource_types, is_known)) {
+        response.error_code = wire_code(ErrorCode::unsupported_version);
+        call.respond(response);
+        return;
+    }
+    if (is_wanted(kGroupResource)) {
+        for (const auto& [group_id, own] : services.config.group_overrides()) {
+            response.config_resources.push_back({group_id, kGroupResource});
+        }
+    }
+    for (const std::int8_t type : {kBrokerLoggerResource, kBrokerResource}) {
+        if (is_wanted(type)) {
+            for (const controller::BrokerView& broker :
+                 services.metadata.brokers(call.listener())) {
+                response.config_resources.push_back({std::to_string(broker.id), type});
+            }
+        }
+    }
+    if (is_wanted(kTopicResource)) {
+        for (const auto& [name, topic] : services.metadata.topics()) {
+            response.config_resources.push_back({name, kTopicResource});
+        }
+    }
+    call.respond(response);
 }
 
 }  // namespace millrace::broker::api

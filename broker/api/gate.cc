@@ -321,6 +321,12 @@ Refusal<kafka::UpdateFeaturesRequest> refusal(const Access& access,
     return answer(request, on_cluster(access, alter));
 }
 
+Refusal<kafka::ListConfigResourcesRequest> refusal(const Access& access,
+                                                   const kafka::ListConfigResourcesRequest& request,
+                                                   std::int16_t) {
+    return answer(request, on_cluster(access, describe_configs));
+}
+
 Refusal<kafka::DescribeClientQuotasRequest> refusal(
     const Access& access, const kafka::DescribeClientQuotasRequest& request, std::int16_t) {
     return answer(request, on_cluster(access, describe_configs),

@@ -46,6 +46,7 @@ Gate<kafka::DescribeLogDirsRequest> refusal;
 Gate<kafka::ElectLeadersRequest> refusal;
 Gate<kafka::AlterPartitionReassignmentsRequest> refusal;
 Gate<kafka::ListPartitionReassignmentsRequest> refusal;
+Gate<kafka::ListConfigResourcesRequest> refusal;
 Gate<kafka::DescribeClientQuotasRequest> refusal;
 Gate<kafka::AlterClientQuotasRequest> refusal;
 Gate<kafka::DescribeUserScramCredentialsRequest> refusal;

@@ -50,6 +50,7 @@ Handler<kafka::CreateTopicsRequest> handle_create_topics;
 Handler<kafka::CreatePartitionsRequest> handle_create_partitions;
 Handler<kafka::DeleteTopicsRequest> handle_delete_topics;
 Handler<kafka::DescribeConfigsRequest> handle_describe_configs;
+Handler<kafka::ListConfigResourcesRequest> handle_list_config_resources;
 Handler<kafka::AlterConfigsRequest> handle_alter_configs;
 Handler<kafka::IncrementalAlterConfigsRequest> handle_incremental_alter_configs;
 Handler<kafka::InitProducerIdRequest> handle_init_producer_id;

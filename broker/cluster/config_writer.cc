@@ -1,9 +1,10 @@
 // As in Kafka's AdminZkClient, the znode of a quota entity (users/U/clients/C) is created with its
-// parents and removed when it is empty.
+// parents and removed when it is empty. The znode of a group is treated in the same way.
 #include "broker/cluster/config_writer.h"
 
 #include <fmt/format.h>
 
+#include "broker/api/config_entries.h"
 #include "broker/cluster/coordinator_errors.h"
 #include "broker/metadata/zk_paths.h"
 
@@ -83,18 +84,18 @@ void ConfigWriter::config_failed(const ConfigChangePtr& change, zk::ErrorCode er
 
 void ConfigWriter::write_config(const controller::ConfigWrite& write,
                                 std::function<void(zk::ErrorCode)> then) {
-    const bool is_quota = quota::Entity::from_path(write.entity).has_value();
+    const bool is_sparse = api::is_sparse_entity(write.entity);
     x_client->multi(controller::config_ops(write),
-                    [this, is_quota, entity = write.entity,
+                    [this, is_sparse, entity = write.entity,
                      then = std::move(then)](const zk::Answer<zk::MultiResults>& written) {
-                        if (is_quota && written.error == zk::ErrorCode::no_node) {
+                        if (is_sparse && written.error == zk::ErrorCode::no_node) {
                             // With no_node the caller reads and writes again.
                             create_config_parents(entity, [then](zk::ErrorCode error) {
                                 then(error == zk::ErrorCode::ok ? zk::ErrorCode::no_node : error);
                             });
                             return;
                         }
-                        if (is_quota && written.ok()) {
+                        if (is_sparse && written.ok()) {
                             remove_empty_config(entity);
                         }
                         then(written.error);

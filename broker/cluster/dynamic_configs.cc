@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <set>
 
+#include "broker/api/config_entries.h"
 #include "broker/metadata/zk_paths.h"
-#include "broker/quota/entity.h"
 #include "broker/settings/keep_records.h"
 #include "broker/settings/topic_values.h"
 #include "lib/base/log.h"
@@ -30,7 +30,7 @@ std::string notice_path(const std::string& name) {
 void warn_unreadable(const std::string& entity) {
     log_warning(
         "config",
-        "the ACL of {} does not let this broker read it; its quotas and credentials do not count here",
+        "the ACL of {} does not let this broker read it; its settings and credentials do not count here",
         paths::config(entity));
 }
 
@@ -101,13 +101,13 @@ void DynamicConfigs::attach(zk::Client& client, std::int32_t broker_id,
     load(std::string(paths::kAllBrokersEntity), loading);
     load(paths::broker_entity(broker_id), loading);
     for (const auto& [entity, config] : x_configs) {
-        if (entity.starts_with(kTopicPrefix) || quota::Entity::from_path(entity)) {
+        if (entity.starts_with(kTopicPrefix) || api::is_sparse_entity(entity)) {
             load(entity, loading);
         }
     }
     read_topics(loading);
-    for (const char* folder : {"users", "clients", "ips"}) {
-        read_quotas(folder, loading);
+    for (const char* folder : {"users", "clients", "ips", "groups"}) {
+        read_folder(folder, loading);
     }
 }
 
@@ -235,7 +235,7 @@ void DynamicConfigs::take_topics(const std::vector<std::string>& names, const Lo
     });
 }
 
-void DynamicConfigs::read_quotas(const std::string& folder, const Loading& loading) {
+void DynamicConfigs::read_folder(const std::string& folder, const Loading& loading) {
     const auto on_names = [this, folder, loading, session = std::weak_ptr(x_session)](
                               const zk::Answer<zk::NodeChildren>& answer) {
         if (!is_current(session) || answer.error == zk::ErrorCode::no_node) {
@@ -246,14 +246,14 @@ void DynamicConfigs::read_quotas(const std::string& folder, const Loading& loadi
             return;
         }
         if (!answer.ok()) {
-            later([this, folder, loading] { read_quotas(folder, loading); });
+            later([this, folder, loading] { read_folder(folder, loading); });
             return;
         }
         for (const std::string& name : answer.value.names) {
             const std::string entity = fmt::format("{}/{}", folder, name);
             load(entity, loading);
             if (folder == "users") {
-                read_quotas(entity + "/clients", loading);
+                read_folder(entity + "/clients", loading);
             }
         }
     };
@@ -270,7 +270,7 @@ void DynamicConfigs::load(const std::string& entity, const Loading& loading) {
             }
             if (answer.ok() || answer.error == zk::ErrorCode::no_node) {
                 take(entity, answer);
-            } else if (answer.error == zk::ErrorCode::no_auth && quota::Entity::from_path(entity)) {
+            } else if (answer.error == zk::ErrorCode::no_auth && api::is_sparse_entity(entity)) {
                 warn_unreadable(entity);
             } else {
                 later([this, entity, loading] { load(entity, loading); });
@@ -291,7 +291,7 @@ void DynamicConfigs::take(const std::string& entity, const zk::Answer<zk::NodeDa
         return;
     }
     auto config = controller::decode_config(answer.value.data);
-    if (!config && (x_configs.contains(entity) || quota::Entity::from_path(entity))) {
+    if (!config && (x_configs.contains(entity) || api::is_sparse_entity(entity))) {
         log_error("config", "settings of {}: {}; the present ones stay", entity,
                   config.error().message);
         return;
@@ -362,7 +362,7 @@ void DynamicConfigs::read_notice(const std::string& name, bool apply) {
                 return;
             }
             if (entity->starts_with(kTopicPrefix) || *entity == paths::kAllBrokersEntity ||
-                *entity == paths::broker_entity(x_broker_id) || quota::Entity::from_path(*entity)) {
+                *entity == paths::broker_entity(x_broker_id) || api::is_sparse_entity(*entity)) {
                 load(*entity, nullptr);
             }
         });

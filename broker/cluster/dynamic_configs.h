@@ -1,4 +1,4 @@
-// The settings that the coordinators hold, of topics, quota entities, this broker and all brokers: read at start, kept current by watches on
+// The settings that the coordinators hold, of topics, groups, quota entities, this broker and all brokers: read at start, kept current by watches on
 // new topics and by the notices of changes that every tool writes.
 #pragma once
 
@@ -53,7 +53,7 @@ class DynamicConfigs {
     void read_topics(const Loading& loading);
     void take_topics(const std::vector<std::string>& names, const Loading& loading);
     // All entities in a folder below /config, and the clients of users.
-    void read_quotas(const std::string& folder, const Loading& loading);
+    void read_folder(const std::string& folder, const Loading& loading);
     void after_round_trips(int count, std::function<void()> then);
     // Until the coordinators have answered.
     void load(const std::string& entity, const Loading& loading);

@@ -3,6 +3,7 @@
 #include <map>
 #include <set>
 
+#include "broker/api/config_entries.h"
 #include "broker/cluster/acl_store.h"
 #include "broker/cluster/feature_epoch.h"
 #include "broker/cluster/stored_passwords.h"
@@ -418,6 +419,8 @@ void Node::config_changed(const std::string& entity) {
         for (const std::string& remark : x_services->quotas.set(*limited, x_configs.of(entity))) {
             log_warning("config", "quotas of {}: {}", entity, remark);
         }
+    } else if (const auto group_id = api::group_of_entity(entity)) {
+        x_config.set_group(*group_id, x_configs.of(entity));
     } else {
         set_broker_config();
         update_listeners();

@@ -6,10 +6,12 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/settings/group_values.h"
 #include "broker/settings/keep_records.h"
 #include "broker/settings/listener_limits.h"
 #include "broker/settings/password_encoder.h"
 #include "lib/base/check.h"
+#include "lib/base/log.h"
 #include "lib/base/text.h"
 
 namespace millrace::broker::settings {
@@ -131,7 +133,10 @@ Status check_dynamic(const ConfigMap& settings, bool all_brokers) {
 }
 
 BrokerConfig::BrokerConfig(Config file)
-    : x_file(std::move(file)), x_in_force(x_file), x_values(fill(x_in_force)) {}
+    : x_file(std::move(file)),
+      x_in_force(x_file),
+      x_values(fill(x_in_force)),
+      x_groups(fill_group_defaults(x_in_force)) {}
 
 std::vector<std::string> BrokerConfig::set_dynamic(ConfigMap for_all, ConfigMap own) {
     x_for_all = std::move(for_all);
@@ -141,7 +146,28 @@ std::vector<std::string> BrokerConfig::set_dynamic(ConfigMap for_all, ConfigMap 
     overlay(x_for_all, ConfigLayer::all_brokers, remarks);
     overlay(x_own, ConfigLayer::broker, remarks);
     x_values = fill(x_in_force);
+    x_groups = fill_group_defaults(x_in_force);
+    for (const auto& [group_id, overrides] : x_group_overrides) {
+        x_groups.by_group[group_id] = fill_group(overrides, x_in_force);
+    }
     return remarks;
+}
+
+void BrokerConfig::set_group(const std::string& group_id, const ConfigMap& own) {
+    if (own.empty()) {
+        x_group_overrides.erase(group_id);
+        x_groups.by_group.erase(group_id);
+        return;
+    }
+    if (std::exchange(x_group_overrides[group_id], own) != own) {
+        if (const Status valid = check_group_values(own, x_in_force); !valid) {
+            log_warning(
+                "config",
+                "settings of group {:.200}: {}; a value outside its bounds counts as the bound, an unreadable one as the default",
+                group_id, valid.error().message);
+        }
+    }
+    x_groups.by_group[group_id] = fill_group(own, x_in_force);
 }
 
 void BrokerConfig::overlay(const ConfigMap& settings, ConfigLayer layer,

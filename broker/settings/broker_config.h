@@ -2,10 +2,12 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "broker/group/group_config.h"
 #include "broker/settings/topic_values.h"
 #include "lib/base/config.h"
 
@@ -18,6 +20,7 @@ enum class ConfigLayer : std::int8_t {
     all_brokers = 3,  // /config/brokers/<default>
     file = 4,         // server.properties, environment, command line
     fallback = 5,
+    group = 8,  // /config/groups/NAME; as strong as a topic's own value
 };
 
 // Refuses log.retention.ms=0, under any of its names: every record would be deleted at once, and Kafka does not start with it. A
@@ -57,6 +60,13 @@ class BrokerConfig {
     // effect.
     std::vector<std::string> set_dynamic(ConfigMap for_all, ConfigMap own);
 
+    // The settings in force for consumer groups and share groups; the same object for life.
+    const group::GroupConfigs& groups() const { return x_groups; }
+    // What the coordinators hold, by group id, for the groups that have settings of their own.
+    const std::map<std::string, ConfigMap>& group_overrides() const { return x_group_overrides; }
+    // Takes what the coordinators hold for one group.
+    void set_group(const std::string& group_id, const ConfigMap& own);
+
     // Every layer that sets the key or an older spelling of it, strongest first. Empty when its own spelling is set nowhere.
     std::vector<LayeredValue> layers_of(std::string_view key) const;
 
@@ -68,6 +78,8 @@ class BrokerConfig {
     BrokerSettings x_values;
     ConfigMap x_for_all;
     ConfigMap x_own;
+    group::GroupConfigs x_groups;
+    std::map<std::string, ConfigMap> x_group_overrides;
 };
 
 }  // namespace millrace::broker::settings

@@ -97,6 +97,7 @@ struct BrokerSettings {
     std::int32_t replication_factor = 0;
     std::uint32_t fetch_bytes_max = 0;
     std::size_t fetch_sessions_max = 0;
+    std::int32_t described_partitions_max = 0;
     group::CoordinatorConfig groups;
     std::int32_t offsets_topic_replication_factor = 0;
     std::int32_t offsets_topic_segment_bytes = 0;

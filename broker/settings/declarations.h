@@ -13,7 +13,9 @@ std::vector<Setting> log_settings();         // logs, and all that topics can ha
 std::vector<Setting> group_settings();       // topics, groups and transactions
 std::vector<Setting> security_settings();    // TLS, SASL, plug-ins
 std::vector<Setting> authorizer_settings();  // ACLs
-std::vector<Setting> kraft_settings();  // what only KRaft nodes and groups of the new kinds have
+std::vector<Setting> kraft_settings();       // what only KRaft nodes have
+// Consumer groups and share groups. group_values.cc reads them by name.
+std::vector<Setting> group_protocol_settings();
 
 // Part of the security settings: TLS, and the encryption of passwords in the coordinators.
 std::vector<Setting> tls_settings();

@@ -46,6 +46,12 @@ std::vector<Setting> topic_creation_settings() {
          .into = into<&BrokerSettings::fetch_sessions_max>,
          .doc = "The maximum number of fetch sessions. A client without a session lists all its"
                 " partitions in every fetch"},
+        {.name = "max.request.partition.size.limit",
+         .type = T::int32,
+         .fallback = "2000",
+         .min = 1,
+         .into = into<&BrokerSettings::described_partitions_max>,
+         .doc = "The maximum number of partitions in a response to DescribeTopicPartitions"},
         {.name = "create.topic.policy.class.name",
          .type = T::class_name,
          .doc = "A Java class that validates new topics",

@@ -43,8 +43,6 @@ std::vector<Setting> node_settings() {
              "How long a registration may take"},
             {"log.dir.failure.timeout.ms", T::int64, "30000",
              "How long the controller may not hear of a failed directory"},
-            {"max.request.partition.size.limit", T::int32, "2000",
-             "Partitions in an answer to DescribeTopicPartitions"},
             {"metadata.log.dir", T::text, {}, "Directory of the metadata log"},
             {"metadata.log.max.record.bytes.between.snapshots", T::int64, "20971520",
              "The maximum bytes between snapshots of the metadata log"},
@@ -66,48 +64,21 @@ std::vector<Setting> node_settings() {
 }
 
 std::vector<Setting> new_group_settings() {
-    return without_effect(
-        "groups of this kind exist in KRaft mode only",
-        {
-            {"group.consumer.assignors", T::list,
-             "org.apache.kafka.coordinator.group.assignor.UniformAssignor,org.apache.kafka.coordinator.group.assignor.RangeAssignor",
-             "Assignors on the broker"},
-            {"group.consumer.heartbeat.interval.ms", T::int32, "5000", "Time between heartbeats"},
-            {"group.consumer.max.heartbeat.interval.ms", T::int32, "15000",
-             "Longest time between heartbeats"},
-            {"group.consumer.max.session.timeout.ms", T::int32, "60000", "Longest session timeout"},
-            {"group.consumer.max.size", T::int32, "2147483647",
-             "The maximum number of members in a consumer group"},
-            {"group.consumer.min.heartbeat.interval.ms", T::int32, "5000",
-             "Shortest time between heartbeats"},
-            {"group.consumer.min.session.timeout.ms", T::int32, "45000",
-             "Shortest session timeout"},
-            {"group.consumer.session.timeout.ms", T::int32, "45000", "Session timeout"},
-            {"group.coordinator.append.linger.ms", T::int32, "10", "How long writes are gathered"},
-            {"group.coordinator.threads", T::int32, "1",
-             "The number of threads of the new group coordinator"},
-            {"group.share.delivery.count.limit", T::int32, "5",
-             "The maximum number of delivery attempts for a record"},
-            {"group.share.heartbeat.interval.ms", T::int32, "5000", "Time between heartbeats"},
-            {"group.share.max.groups", T::int16, "10", "The maximum number of share groups"},
-            {"group.share.max.heartbeat.interval.ms", T::int32, "15000",
-             "Longest time between heartbeats"},
-            {"group.share.max.record.lock.duration.ms", T::int32, "60000",
-             "The maximum duration of a record lock"},
-            {"group.share.max.session.timeout.ms", T::int32, "60000", "Longest session timeout"},
-            {"group.share.max.size", T::int16, "200",
-             "The maximum number of members in a share group"},
-            {"group.share.min.heartbeat.interval.ms", T::int32, "5000",
-             "Shortest time between heartbeats"},
-            {"group.share.min.record.lock.duration.ms", T::int32, "15000",
-             "The minimum duration of a record lock"},
-            {"group.share.min.session.timeout.ms", T::int32, "45000", "Shortest session timeout"},
-            {"group.share.partition.max.record.locks", T::int32, "200",
-             "The maximum number of record locks per partition"},
-            {"group.share.record.lock.duration.ms", T::int32, "30000",
-             "The duration of a record lock"},
-            {"group.share.session.timeout.ms", T::int32, "45000", "Session timeout"},
-        });
+    std::vector<Setting> all = without_effect(
+        "groups are coordinated on the event loop, and their writes share syncs",
+        {{"group.coordinator.append.linger.ms", T::int32, "10", "How long writes are gathered"},
+         {"group.coordinator.threads", T::int32, "1",
+          "The number of threads of the new group coordinator"}});
+    append(all, without_effect("the feature levels group.version and share.version decide",
+                               {{"group.coordinator.rebalance.protocols", T::list, "classic",
+                                 "The enabled rebalance protocols"}}));
+    append(all,
+           without_effect("Kafka 4 has no such limit", {{"group.share.max.groups", T::int16, "10",
+                                                         "The maximum number of share groups"}}));
+    append(all, without_effect("simple is the only assignor of share groups",
+                               {{"group.share.assignors", T::list, "simple",
+                                 "The assignor of share groups"}}));
+    return all;
 }
 
 std::vector<Setting> remote_log_settings() {
@@ -171,13 +142,6 @@ std::vector<Setting> remote_log_settings() {
 
 std::vector<Setting> kraft_settings() {
     std::vector<Setting> all{
-        {.name = "group.coordinator.rebalance.protocols",
-         .type = T::list,
-         .fallback = "classic",
-         .allowed = {"classic", "consumer", "share", "unknown"},
-         .doc = "The enabled rebalance protocols. Only classic is supported",
-         .effect = KeyEffect::refused,
-         .note = "the other protocols exist in KRaft mode only"},
         {.name = "remote.log.storage.system.enable",
          .type = T::boolean,
          .fallback = "false",

@@ -102,7 +102,7 @@ struct Table {
 
     Table() {
         for (auto* part : {cluster_settings, network_settings, log_settings, group_settings,
-                           security_settings, kraft_settings}) {
+                           group_protocol_settings, security_settings, kraft_settings}) {
             append(settings, part());
         }
         for (const Setting& setting : settings) {

@@ -37,18 +37,22 @@ std::string reason(const ConfigKey& key, std::string_view text) {
 
 }  // namespace
 
+Result<std::string> read_client_value(const ConfigKey& key, std::string_view value) {
+    const std::string_view text = java::trim(value);
+    auto read = read_value(key, text);
+    if (!read) {
+        return fail(Errc::invalid_argument, fmt::format("Invalid value {} for configuration {}: {}",
+                                                        text, key.name, reason(key, text)));
+    }
+    return read;
+}
+
 Result<std::string> read_topic_value(std::string_view name, std::string_view value) {
     const TopicSetting* found = find_topic_setting(name);
     if (found == nullptr) {
         return fail(Errc::invalid_argument, fmt::format("Unknown topic config name: {}", name));
     }
-    const std::string_view text = java::trim(value);
-    auto read = read_value(found->key, text);
-    if (!read) {
-        return fail(Errc::invalid_argument, fmt::format("Invalid value {} for configuration {}: {}",
-                                                        text, name, reason(found->key, text)));
-    }
-    return read;
+    return read_client_value(found->key, value);
 }
 
 Result<ConfigMap> read_topic_values(const ConfigMap& topic) {

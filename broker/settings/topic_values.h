@@ -14,7 +14,9 @@ namespace millrace::broker::settings {
 // The value in its usual spelling, in which it is stored, shown and used: "5" for " +5", "true" for "True".
 // Errors: invalid_argument with the message that Kafka's clients see for a key or a value that does not pass.
 Result<std::string> read_topic_value(std::string_view name, std::string_view value);
-// The same for all settings of a topic, then those are checked that must agree with each other.
+// Like read_topic_value, for a setting whose declaration the caller has.
+Result<std::string> read_client_value(const ConfigKey& key, std::string_view value);
+// Reads all settings of a topic, and checks those that must agree with each other.
 Result<ConfigMap> read_topic_values(const ConfigMap& topic);
 
 struct StoredTopicValues {

@@ -49,7 +49,7 @@ AclOperations operations_of(ResourceType type) {
             return bits_of(read, write, create, remove, alter, describe, describe_configs,
                            alter_configs);
         case ResourceType::group:
-            return bits_of(read, remove, describe);
+            return bits_of(read, remove, describe, describe_configs, alter_configs);
         case ResourceType::cluster:
             return bits_of(create, alter, describe, cluster_action, describe_configs, alter_configs,
                            idempotent_write);

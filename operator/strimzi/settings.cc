@@ -32,8 +32,7 @@ std::string_view broker_filter(std::string_view key, std::string_view value) {
     const bool is_exception = starts_with_any(
         key, {"zookeeper.connection.timeout.ms", "sasl.server.max.receive.size", "ssl.protocol",
               "ssl.cipher.suites", "ssl.enabled.protocols", "controller.socket.timeout.ms"});
-    if (starts_with_any(key, {"controller.quorum.", "broker.session.", "broker.heartbeat."}) ||
-        (key == "group.coordinator.rebalance.protocols" && value != "classic")) {
+    if (starts_with_any(key, {"controller.quorum.", "broker.session.", "broker.heartbeat."})) {
         return "it needs KRaft mode";
     }
     if (api::is_reserved_broker_key(key) || (is_ignored_by_strimzi(key) && !is_exception)) {

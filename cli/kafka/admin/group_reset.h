@@ -15,8 +15,6 @@ Result<CommittedOffsets> plan_reset(AdminSession& session, const Options& option
 
 // "yyyy-MM-ddTHH:mm:ss.SSS", with a zone such as Z, +02 or +02:00 behind it or in UTC: milliseconds since 1970.
 Result<std::int64_t> parse_datetime(std::string_view text);
-// "P1DT2H3M4.5S" as java.time.Duration reads it: milliseconds.
-Result<std::int64_t> parse_duration(std::string_view text);
 
 // Lines "topic,partition,offset", or with the group in front, as --export writes them.
 using GroupOffsets = std::map<std::string, CommittedOffsets>;

@@ -13,6 +13,7 @@
 #include "cli/kafka/connection/kafka_connection.h"
 #include "lib/base/java_values.h"
 #include "lib/base/properties.h"
+#include "lib/kafka/java_duration.h"
 #include "lib/kafka/java_pattern.h"
 #include "lib/kafka/topics.h"
 
@@ -162,7 +163,7 @@ class OffsetPlanner {
             return at_time(TRY(parse_datetime(*text)));
         }
         if (const auto text = x_options.text("by-duration")) {
-            const std::int64_t back = TRY(parse_duration(*text));
+            const std::int64_t back = TRY(kafka::parse_duration(*text));
             return at_time(x_session.runner().loop().wall_now().millis - back);
         }
         if (const auto path = x_options.text("from-file")) {

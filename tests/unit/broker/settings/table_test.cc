@@ -66,6 +66,12 @@ BrokerSettings filled(std::vector<Property> file) {
     return fill(Config::build(schema(), std::span(&source, 1)).value());
 }
 
+// Declared as Kafka 4 declares them.
+bool is_of_kafka_4(std::string_view name) {
+    return name.starts_with("group.consumer.") || name.starts_with("group.share.") ||
+           name.starts_with("share.coordinator.") || name.starts_with("add.partitions.to.txn.");
+}
+
 // Ours alone, or shown by Kafka only while they are set.
 bool is_beyond_golden(std::string_view name) {
     return name.starts_with("millrace.") || name.ends_with(".throttled.rate") ||
@@ -86,6 +92,10 @@ TEST_CASE("the settings of brokers are those of Kafka 3.9, with its types and de
         known.insert(golden.name);
         const ConfigKey* key = find_key(golden.name);
         REQUIRE(key != nullptr);
+        if (golden.name == "group.consumer.assignors" || golden.name == "group.share.max.size" ||
+            golden.name == "group.share.partition.max.record.locks") {
+            continue;  // Kafka 4 changed the default or the type
+        }
         CHECK(kafka_name_of(key->type) == golden.type);
         CHECK((change_of(golden.name) == Change::at_start ? "at start" : "at run time") ==
               golden.change);
@@ -97,7 +107,7 @@ TEST_CASE("the settings of brokers are those of Kafka 3.9, with its types and de
     REQUIRE(known.size() > 300);
     for (const ConfigKey& key : schema().keys) {
         INFO(key.name);
-        CHECK((known.contains(key.name) || is_beyond_golden(key.name)));
+        CHECK((known.contains(key.name) || is_beyond_golden(key.name) || is_of_kafka_4(key.name)));
         CHECK_FALSE(key.doc.empty());
         CHECK((key.effect == KeyEffect::honoured) == key.note.empty());
         // A default must pass its own declaration, or nobody could write it into a file.
@@ -144,6 +154,10 @@ TEST_CASE("what is declared as honoured goes into a field") {
             setting.name == "connections.max.reauth.ms" ||
             setting.name == "connection.failed.authentication.delay.ms") {
             continue;  // read for each listener and mechanism; interop/broker_sasl sets them
+        }
+        if (setting.name.starts_with("group.consumer.") ||
+            setting.name.starts_with("group.share.")) {
+            continue;  // group_values_test.cc sets each of them
         }
         CHECK((goes || topic_only || setting.effect != KeyEffect::honoured ||
                elsewhere.contains(setting.name)));

@@ -1,6 +1,7 @@
 #include "cli/kafka/admin/group_reset.h"
 
 #include <catch2/catch.hpp>
+#include "lib/kafka/java_duration.h"
 
 namespace millrace::cli::group_reset_test {
 namespace {
@@ -16,12 +17,12 @@ TEST_CASE("a time is one of UTC unless it says otherwise") {
 }
 
 TEST_CASE("a duration is that of java.time") {
-    REQUIRE(*parse_duration("P1D") == 86'400'000);
-    REQUIRE(*parse_duration("PT1H30M") == 5'400'000);
-    REQUIRE(*parse_duration("P1DT0.5S") == 86'400'500);
-    REQUIRE(*parse_duration("-PT1S") == -1000);
+    REQUIRE(*kafka::parse_duration("P1D") == 86'400'000);
+    REQUIRE(*kafka::parse_duration("PT1H30M") == 5'400'000);
+    REQUIRE(*kafka::parse_duration("P1DT0.5S") == 86'400'500);
+    REQUIRE(*kafka::parse_duration("-PT1S") == -1000);
     const auto text = GENERATE("", "P", "PT", "1D", "P1H", "PT1D", "PT1M1H", "P1DT", "PTxS");
-    REQUIRE_FALSE(parse_duration(text));
+    REQUIRE_FALSE(kafka::parse_duration(text));
 }
 
 TEST_CASE("offsets are written and read with or without their group") {
