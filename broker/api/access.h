@@ -38,6 +38,16 @@ class Access {
     bool may_on_topic(AclOperation operation, std::string_view topic) const {
         return may(operation, ResourceType::topic, topic);
     }
+    // For a topic that the request may have named by its id: none, or the error to answer. The name
+    // of an unknown id is empty.
+    kafka::ErrorCode check_topic(AclOperation operation, std::string_view topic,
+                                 bool is_by_id) const {
+        if (is_by_id && topic.empty()) {
+            return kafka::ErrorCode::unknown_topic_id;
+        }
+        return may_on_topic(operation, topic) ? kafka::ErrorCode::none
+                                              : kafka::ErrorCode::topic_authorization_failed;
+    }
     // For filtering a listing, and for a right that another one can stand in for: a denial is not logged.
     bool has(AclOperation operation, ResourceType type, std::string_view name) const {
         return !is_checked() || decide(operation, type, name, false);

@@ -36,6 +36,32 @@ constexpr bool is_between_brokers(std::int16_t key) {
     return std::ranges::find(kKeys, key) != kKeys.end();
 }
 
+template <class Topic>
+void fill_names(const controller::MetadataCache& metadata, std::vector<Topic>& topics) {
+    for (Topic& topic : topics) {
+        if (const std::string* name =
+                topic.name.empty() ? metadata.topic_name(topic.topic_id) : nullptr) {
+            topic.name = *name;
+        }
+    }
+}
+
+// Newer versions of these requests have topic ids in place of names, while ACLs, budgets and metrics
+// go by name. The name of a topic whose id is not known stays empty.
+template <class Request>
+void name_topics(const controller::MetadataCache& metadata, Request& request) {
+    if constexpr (OneOf<Request, kafka::ProduceRequest, kafka::OffsetCommitRequest,
+                        kafka::TxnOffsetCommitRequest>) {
+        fill_names(metadata, request.topics);
+    } else if constexpr (std::same_as<Request, kafka::OffsetFetchRequest>) {
+        for (auto& group : request.groups) {
+            if (group.topics) {
+                fill_names(metadata, *group.topics);
+            }
+        }
+    }
+}
+
 // Errors: malformed, too_large.
 template <class Request>
 Result<Request> decode_within_budget(const Services& services, const kafka::RequestHeader& header,
@@ -48,6 +74,7 @@ Result<Request> decode_within_budget(const Services& services, const kafka::Requ
         return fail(decoded_size_error(header.key, budget));
     }
     if (request) {
+        name_topics(services.metadata, *request);
         RequestCost cost;
         cost.add(*request);
         TRY(check_cost(header.key, cost, budget));
@@ -95,15 +122,15 @@ constexpr Served serve(std::int16_t max_version = kafka::kDefaultMaxVersion<Requ
 
 constexpr std::array kServed{
     serve<kafka::ProduceRequest, handle_produce>(),
-    serve<kafka::FetchRequest, handle_fetch>(),
-    serve<kafka::ListOffsetsRequest, handle_list_offsets>(),
-    serve<kafka::MetadataRequest, handle_metadata>(),
+    serve<kafka::FetchRequest, handle_fetch>(18),
+    serve<kafka::ListOffsetsRequest, handle_list_offsets>(11),
+    serve<kafka::MetadataRequest, handle_metadata>(13),
     serve<kafka::LeaderAndIsrRequest, handle_leader_and_isr>(),
     serve<kafka::StopReplicaRequest, handle_stop_replica>(),
     serve<kafka::UpdateMetadataRequest, handle_update_metadata>(),
     serve<kafka::ControlledShutdownRequest, handle_controlled_shutdown>(),
-    serve<kafka::OffsetCommitRequest, handle_offset_commit>(),
-    serve<kafka::OffsetFetchRequest, handle_offset_fetch>(),
+    serve<kafka::OffsetCommitRequest, handle_offset_commit>(10),
+    serve<kafka::OffsetFetchRequest, handle_offset_fetch>(10),
     serve<kafka::FindCoordinatorRequest, handle_find_coordinator>(),
     serve<kafka::JoinGroupRequest, handle_join_group>(),
     serve<kafka::HeartbeatRequest, handle_heartbeat>(),
@@ -112,7 +139,7 @@ constexpr std::array kServed{
     serve<kafka::DescribeGroupsRequest, handle_describe_groups>(),
     serve<kafka::ListGroupsRequest, handle_list_groups>(),
     serve<kafka::SaslHandshakeRequest, handle_sasl_handshake>(),
-    serve<kafka::ApiVersionsRequest, handle_api_versions>(),
+    serve<kafka::ApiVersionsRequest, handle_api_versions>(5),
     serve<kafka::CreateTopicsRequest, handle_create_topics>(),
     serve<kafka::DeleteTopicsRequest, handle_delete_topics>(),
     serve<kafka::DeleteRecordsRequest, handle_delete_records>(),
@@ -123,7 +150,7 @@ constexpr std::array kServed{
     serve<kafka::EndTxnRequest, handle_end_txn>(),
     serve<kafka::WriteTxnMarkersRequest, handle_write_txn_markers>(),
     serve<kafka::DescribeTransactionsRequest, handle_describe_transactions>(),
-    serve<kafka::ListTransactionsRequest, handle_list_transactions>(),
+    serve<kafka::ListTransactionsRequest, handle_list_transactions>(2),
     serve<kafka::TxnOffsetCommitRequest, handle_txn_offset_commit>(),
     serve<kafka::DescribeAclsRequest, handle_describe_acls>(),
     serve<kafka::CreateAclsRequest, handle_create_acls>(),
@@ -131,29 +158,30 @@ constexpr std::array kServed{
     serve<kafka::DescribeConfigsRequest, handle_describe_configs>(),
     serve<kafka::AlterConfigsRequest, handle_alter_configs>(),
     serve<kafka::AlterReplicaLogDirsRequest, handle_alter_replica_log_dirs>(),
-    serve<kafka::DescribeLogDirsRequest, handle_describe_log_dirs>(),
+    serve<kafka::DescribeLogDirsRequest, handle_describe_log_dirs>(5),
     serve<kafka::SaslAuthenticateRequest, handle_sasl_authenticate>(),
     serve<kafka::CreatePartitionsRequest, handle_create_partitions>(),
     serve<kafka::CreateDelegationTokenRequest, handle_create_delegation_token>(),
     serve<kafka::RenewDelegationTokenRequest, handle_renew_delegation_token>(),
     serve<kafka::ExpireDelegationTokenRequest, handle_expire_delegation_token>(),
     serve<kafka::DescribeDelegationTokenRequest, handle_describe_delegation_token>(),
-    serve<kafka::DeleteGroupsRequest, handle_delete_groups>(),
+    serve<kafka::DeleteGroupsRequest, handle_delete_groups>(3),
     serve<kafka::ElectLeadersRequest, handle_elect_leaders>(),
     serve<kafka::IncrementalAlterConfigsRequest, handle_incremental_alter_configs>(),
-    serve<kafka::AlterPartitionReassignmentsRequest, handle_alter_partition_reassignments>(),
+    serve<kafka::AlterPartitionReassignmentsRequest, handle_alter_partition_reassignments>(1),
     serve<kafka::ListPartitionReassignmentsRequest, handle_list_partition_reassignments>(),
     serve<kafka::OffsetDeleteRequest, handle_offset_delete>(),
     serve<kafka::DescribeClientQuotasRequest, handle_describe_client_quotas>(),
     serve<kafka::AlterClientQuotasRequest, handle_alter_client_quotas>(),
     serve<kafka::DescribeUserScramCredentialsRequest, handle_describe_user_scram_credentials>(),
     serve<kafka::AlterUserScramCredentialsRequest, handle_alter_user_scram_credentials>(),
-    serve<kafka::DescribeClusterRequest, handle_describe_cluster>(),
+    serve<kafka::DescribeClusterRequest, handle_describe_cluster>(2),
     serve<kafka::DescribeProducersRequest, handle_describe_producers>(),
     serve<kafka::AlterPartitionRequest, handle_alter_partition>(),
     serve<kafka::UpdateFeaturesRequest, handle_update_features>(),
     serve<kafka::AllocateProducerIdsRequest, handle_allocate_producer_ids>(),
     serve<kafka::ListConfigResourcesRequest, handle_list_config_resources>(),
+    serve<kafka::DescribeTopicPartitionsRequest, handle_describe_topic_partitions>(),
 };
 
 const Served* find_served(std::int16_t key) {

@@ -2,10 +2,29 @@
 #include "broker/api/handlers.h"
 
 namespace millrace::broker::api {
+namespace {
 
-void handle_api_versions(Services& services, kafka::ApiVersionsRequest,
+// A client may name the broker that it meant to reach, since addresses are reused (KIP-1242).
+kafka::ErrorCode check_addressee(const Services& services,
+                                 const kafka::ApiVersionsRequest& request) {
+    if (request.cluster_id.has_value() != (request.node_id != -1)) {
+        return kafka::ErrorCode::invalid_request;
+    }
+    const bool is_meant = !request.cluster_id || (*request.cluster_id == services.cluster_id &&
+                                                  request.node_id == services.broker_id);
+    return is_meant ? kafka::ErrorCode::none : kafka::ErrorCode::rebootstrap_required;
+}
+
+}  // namespace
+
+void handle_api_versions(Services& services, kafka::ApiVersionsRequest request,
                          Call<kafka::ApiVersionsRequest> call) {
     kafka::ApiVersionsResponse response;
+    response.error_code = wire_code(check_addressee(services, request));
+    if (response.error_code != 0) {
+        call.respond(response);
+        return;
+    }
     for (const kafka::ApiInfo& api : served_apis()) {
         response.api_keys.push_back({api.key, api.min_version, api.max_version});
     }

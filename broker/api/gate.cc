@@ -59,7 +59,7 @@ template <class Request>
 Refusal<Request> commit_refusal(const Request& request, std::int16_t code) {
     return answer(request, code, [&](auto& response) {
         for (const auto& topic : request.topics) {
-            response.topics.push_back({.name = topic.name});
+            response.topics.push_back({.name = topic.name, .topic_id = topic.topic_id});
             for (const auto& partition : topic.partitions) {
                 response.topics.back().partitions.push_back({partition.partition_index, code});
             }

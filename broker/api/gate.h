@@ -69,10 +69,10 @@ concept CheckedByHandler =
           kafka::CreatePartitionsRequest, kafka::DeleteTopicsRequest, kafka::DeleteRecordsRequest,
           kafka::OffsetForLeaderEpochRequest, kafka::DescribeConfigsRequest,
           kafka::AlterConfigsRequest, kafka::IncrementalAlterConfigsRequest,
-          kafka::DescribeClusterRequest, kafka::DescribeProducersRequest,
-          kafka::DescribeTransactionsRequest, kafka::ListTransactionsRequest,
-          kafka::AlterUserScramCredentialsRequest, kafka::CreateDelegationTokenRequest,
-          kafka::DescribeDelegationTokenRequest>;
+          kafka::DescribeClusterRequest, kafka::DescribeTopicPartitionsRequest,
+          kafka::DescribeProducersRequest, kafka::DescribeTransactionsRequest,
+          kafka::ListTransactionsRequest, kafka::AlterUserScramCredentialsRequest,
+          kafka::CreateDelegationTokenRequest, kafka::DescribeDelegationTokenRequest>;
 
 // No ACL is needed for them. Only the owner and the renewers of a token can renew it or let it expire.
 template <class Request>

@@ -13,6 +13,9 @@ namespace {
 using kafka::ErrorCode;
 using kafka::TopicPartition;
 
+constexpr std::int16_t kOffsetTopicIdsFrom = 10;  // OffsetCommit and OffsetFetch
+constexpr std::int16_t kTxnOffsetTopicIdsFrom = 6;
+
 // Calls visit(i) for every partition of a request in order, and opens a topic of the answer where the request does.
 template <class Response, class Topics>
 Response commit_answer(const Topics& topics, const std::vector<ErrorCode>& errors) {
@@ -21,6 +24,9 @@ Response commit_answer(const Topics& topics, const std::vector<ErrorCode>& error
     for (const auto& topic : topics) {
         auto& answers = response.topics.emplace_back();
         answers.name = topic.name;
+        if constexpr (requires { topic.topic_id; }) {
+            answers.topic_id = topic.topic_id;
+        }
         for (const auto& partition : topic.partitions) {
             auto& answer = answers.partitions.emplace_back();
             answer.partition_index = partition.partition_index;
@@ -37,11 +43,10 @@ struct Split {
     std::vector<ErrorCode> errors;   // for each partition of the request in its order
     std::vector<std::size_t> asked;  // places in errors of those that the group decides
 
-    void add(bool is_allowed, bool known) {
-        errors.push_back(!is_allowed ? ErrorCode::topic_authorization_failed
-                         : known     ? ErrorCode::none
-                                     : ErrorCode::unknown_topic_or_partition);
-        if (is_allowed && known) {
+    void add(ErrorCode denied, bool known) {
+        errors.push_back(
+            denied != ErrorCode::none || known ? denied : ErrorCode::unknown_topic_or_partition);
+        if (errors.back() == ErrorCode::none) {
             asked.push_back(errors.size() - 1);
         }
     }
@@ -58,13 +63,17 @@ struct Split {
 // Adds the offsets of partitions that the client may read, and that exist, to the commit.
 template <class Topics>
 Split collect_offsets(const Services& services, const Access& access, const Topics& topics,
-                      group::CommitRequest& commit) {
+                      bool is_by_id, group::CommitRequest& commit) {
     Split split;
     for (const auto& topic : topics) {
-        const bool is_allowed = access.may_on_topic(AclOperation::read, topic.name);
+        // A transactional commit has waited for its verification since the id was looked up.
+        const bool is_gone = is_by_id && services.metadata.topic_name(topic.topic_id) == nullptr;
+        const ErrorCode denied = is_gone
+                                     ? ErrorCode::unknown_topic_id
+                                     : access.check_topic(AclOperation::read, topic.name, is_by_id);
         for (const auto& partition : topic.partitions) {
-            split.add(is_allowed, services.metadata.partition(
-                                      topic.name, partition.partition_index) != nullptr);
+            split.add(denied, services.metadata.partition(topic.name, partition.partition_index) !=
+                                  nullptr);
             if (split.errors.back() != ErrorCode::none) {
                 continue;
             }
@@ -94,7 +103,8 @@ void commit_verified(Services& services, const kafka::TxnOffsetCommitRequest& re
     commit.generation = request.generation_id;
     commit.member_id = request.member_id;
     commit.group_instance_id = request.group_instance_id;
-    const Split split = collect_offsets(services, Access(services, call), request.topics, commit);
+    const Split split = collect_offsets(services, Access(services, call), request.topics,
+                                        call.version() >= kTxnOffsetTopicIdsFrom, commit);
     const auto respond = [call, topics = request.topics, split](std::vector<ErrorCode> outcomes) {
         if (call.version() < kRetriesLoadingFrom) {
             std::ranges::replace(outcomes, ErrorCode::coordinator_load_in_progress,
@@ -124,7 +134,7 @@ using AnsweredGroup = kafka::OffsetFetchResponse::Group;
 
 AnsweredGroup::GroupTopic without_offsets(const AskedGroup::GroupTopic& topic,
                                           std::int16_t error_code) {
-    AnsweredGroup::GroupTopic answers{.name = topic.name};
+    AnsweredGroup::GroupTopic answers{.name = topic.name, .topic_id = topic.topic_id};
     for (const std::int32_t partition : topic.partition_indexes) {
         answers.partitions.push_back({.partition_index = partition,
                                       .committed_offset = -1,
@@ -136,7 +146,7 @@ AnsweredGroup::GroupTopic without_offsets(const AskedGroup::GroupTopic& topic,
 }
 
 AnsweredGroup fetch_group(Services& services, const Access& access, const AskedGroup& asked,
-                          bool require_stable) {
+                          bool require_stable, bool is_by_id) {
     if (!access.may(AclOperation::describe, ResourceType::group, asked.group_id)) {
         return {.group_id = asked.group_id,
                 .error_code = wire_code(ErrorCode::group_authorization_failed)};
@@ -147,9 +157,10 @@ AnsweredGroup fetch_group(Services& services, const Access& access, const AskedG
     if (asked.topics) {
         fetch.partitions.emplace();
         for (const auto& topic : *asked.topics) {
-            if (!access.may_on_topic(AclOperation::describe, topic.name)) {
-                forbidden.push_back(
-                    without_offsets(topic, wire_code(ErrorCode::topic_authorization_failed)));
+            const ErrorCode denied =
+                access.check_topic(AclOperation::describe, topic.name, is_by_id);
+            if (denied != ErrorCode::none) {
+                forbidden.push_back(without_offsets(topic, wire_code(denied)));
                 continue;
             }
             for (const std::int32_t partition : topic.partition_indexes) {
@@ -163,7 +174,9 @@ AnsweredGroup fetch_group(Services& services, const Access& access, const AskedG
     answer.error_code = wire_code(found.error);
     for (const group::FetchedOffset& offset : found.offsets) {
         if (answer.topics.empty() || answer.topics.back().name != offset.at.topic) {
-            answer.topics.emplace_back().name = offset.at.topic;
+            const controller::CachedTopic* topic = services.metadata.topic(offset.at.topic);
+            answer.topics.push_back({.name = offset.at.topic,
+                                     .topic_id = topic == nullptr ? kafka::Uuid() : topic->id});
         }
         answer.topics.back().partitions.push_back({.partition_index = offset.at.partition.value(),
                                                    .committed_offset = offset.offset,
@@ -173,7 +186,8 @@ AnsweredGroup fetch_group(Services& services, const Access& access, const AskedG
     }
     if (!asked.topics) {
         std::erase_if(answer.topics, [&](const auto& topic) {
-            return !access.has(AclOperation::describe, ResourceType::topic, topic.name);
+            return (is_by_id && topic.topic_id.is_zero()) ||
+                   !access.has(AclOperation::describe, ResourceType::topic, topic.name);
         });
     } else if (found.error == ErrorCode::none) {
         std::ranges::move(forbidden, std::back_inserter(answer.topics));
@@ -185,7 +199,9 @@ AnsweredGroup fetch_group(Services& services, const Access& access, const AskedG
 void drop_repeated_offsets(AskedGroup& asked, NamedPartitions& named) {
     if (asked.topics) {
         for (auto& topic : *asked.topics) {
-            drop_named_before(topic.partition_indexes, named[topic.name]);
+            drop_named_before(topic.partition_indexes,
+                              named[topic.name.empty() ? std::string(as_text(topic.topic_id.bytes))
+                                                       : topic.name]);
         }
     }
 }
@@ -213,7 +229,8 @@ void handle_offset_commit(Services& services, kafka::OffsetCommitRequest request
     if (request.retention_time_ms >= 0) {
         commit.retention_ms = std::min(request.retention_time_ms, settings::kCenturyMs);
     }
-    const Split split = collect_offsets(services, Access(services, call), request.topics, commit);
+    const Split split = collect_offsets(services, Access(services, call), request.topics,
+                                        call.version() >= kOffsetTopicIdsFrom, commit);
     if (split.asked.empty() && !split.errors.empty()) {
         call.respond(commit_answer<kafka::OffsetCommitResponse>(request.topics, split.errors));
         return;
@@ -251,7 +268,8 @@ void handle_offset_fetch(Services& services, kafka::OffsetFetchRequest request,
                 continue;
             }
             drop_repeated_offsets(asked, named[asked.group_id]);
-            response.groups.push_back(fetch_group(services, access, asked, request.require_stable));
+            response.groups.push_back(fetch_group(services, access, asked, request.require_stable,
+                                                  call.version() >= kOffsetTopicIdsFrom));
         }
         call.respond(response);
         return;
@@ -267,7 +285,7 @@ void handle_offset_fetch(Services& services, kafka::OffsetFetchRequest request,
         }
     }
     drop_repeated_offsets(asked, named[asked.group_id]);
-    AnsweredGroup answer = fetch_group(services, access, asked, request.require_stable);
+    AnsweredGroup answer = fetch_group(services, access, asked, request.require_stable, false);
     if (call.version() < 2) {
         spread_error(asked, answer);
     }
@@ -290,9 +308,10 @@ void handle_offset_delete(Services& services, kafka::OffsetDeleteRequest request
     group::DeleteOffsetsRequest remove{.group_id = request.group_id, .partitions = {}};
     Split split;
     for (const auto& topic : request.topics) {
-        const bool is_allowed = Access(services, call).may_on_topic(AclOperation::read, topic.name);
+        const ErrorCode denied =
+            Access(services, call).check_topic(AclOperation::read, topic.name, false);
         for (const auto& partition : topic.partitions) {
-            split.add(is_allowed, services.metadata.topic(topic.name) != nullptr);
+            split.add(denied, services.metadata.topic(topic.name) != nullptr);
             if (split.errors.back() == ErrorCode::none) {
                 remove.partitions.push_back(
                     {topic.name, kafka::PartitionId(partition.partition_index)});

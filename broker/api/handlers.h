@@ -22,6 +22,7 @@ Handler<kafka::DeleteRecordsRequest> handle_delete_records;
 Handler<kafka::ApiVersionsRequest> handle_api_versions;
 Handler<kafka::MetadataRequest> handle_metadata;
 Handler<kafka::DescribeClusterRequest> handle_describe_cluster;
+Handler<kafka::DescribeTopicPartitionsRequest> handle_describe_topic_partitions;
 Handler<kafka::FindCoordinatorRequest> handle_find_coordinator;
 
 // group_membership.cc, group_offsets.cc, group_admin.cc

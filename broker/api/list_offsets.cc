@@ -13,9 +13,10 @@ using kafka::ListOffsetsRequest;
 // Timestamps that stand for a place.
 constexpr std::int64_t kLatest = -1;
 constexpr std::int64_t kEarliest = -2;
-constexpr std::int64_t kMaxTimestamp = -3;   // KIP-734
-constexpr std::int64_t kEarliestLocal = -4;  // KIP-405
-constexpr std::int64_t kLatestTiered = -5;   // KIP-1005
+constexpr std::int64_t kMaxTimestamp = -3;           // KIP-734
+constexpr std::int64_t kEarliestLocal = -4;          // KIP-405
+constexpr std::int64_t kLatestTiered = -5;           // KIP-1005
+constexpr std::int64_t kEarliestPendingUpload = -6;  // KIP-1023
 
 // The searches of one request that run or wait at a time. Other readers of the disk get their turns.
 constexpr std::size_t kSearchesMax = 8;
@@ -28,6 +29,8 @@ std::int16_t first_version_of(std::int64_t timestamp) {
             return 8;
         case kLatestTiered:
             return 9;
+        case kEarliestPendingUpload:
+            return 11;
         default:
             return 0;
     }
@@ -69,7 +72,7 @@ Found find_named_offset(const replica::Partition& partition, std::int64_t timest
         return beyond.error == ErrorCode::none ? Found{.at = {-1, bound, log.latest_epoch()}}
                                                : beyond;
     }
-    if (timestamp == kLatestTiered) {
+    if (timestamp == kLatestTiered || timestamp == kEarliestPendingUpload) {
         return {};
     }
     return {.at = {-1, log.log_start_offset(), log.epoch_at(log.log_start_offset())}};
@@ -170,7 +173,7 @@ void OffsetListing::start() {
                 answer.error_code = wire_code(ErrorCode::topic_authorization_failed);
             } else if (repeated.contains({topic.name, asked.partition_index})) {
                 answer.error_code = wire_code(ErrorCode::invalid_request);
-            } else if (asked.timestamp < kLatestTiered ||
+            } else if (asked.timestamp < kEarliestPendingUpload ||
                        x_call.version() < first_version_of(asked.timestamp)) {
                 answer.error_code = wire_code(ErrorCode::unsupported_version);
             } else if (x_call.version() > 0 && needs_search(asked.timestamp)) {

@@ -6,6 +6,7 @@
 #include "broker/api/distinct.h"
 #include "broker/api/handlers.h"
 #include "broker/log/file_names.h"
+#include "broker/settings/cordon.h"
 
 namespace millrace::broker::api {
 namespace {
@@ -141,13 +142,17 @@ void handle_alter_replica_log_dirs(Services& services, kafka::AlterReplicaLogDir
 void handle_describe_log_dirs(Services& services, DescribeLogDirsRequest request,
                               Call<DescribeLogDirsRequest> call) {
     replica::ReplicaSet& replicas = services.replicas;
-    log::refresh_space(replicas.directories(), [&replicas, asked = read_asked(request), call] {
-        DescribeLogDirsResponse response;
-        for (log::LogDirectory* directory : replicas.directories()) {
-            response.results.push_back(describe_log_dir(replicas, *directory, asked));
-        }
-        call.respond(response);
-    });
+    const bool is_cordoned =
+        settings::cordoned_brokers(services.config.in_force()).contains(services.broker_id);
+    log::refresh_space(
+        replicas.directories(), [&replicas, asked = read_asked(request), is_cordoned, call] {
+            DescribeLogDirsResponse response;
+            for (log::LogDirectory* directory : replicas.directories()) {
+                response.results.push_back(describe_log_dir(replicas, *directory, asked));
+                response.results.back().is_cordoned = is_cordoned;
+            }
+            call.respond(response);
+        });
 }
 
 void handle_describe_producers(Services& services, kafka::DescribeProducersRequest request,

@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <set>
 #include <utility>
 
@@ -8,6 +9,7 @@
 namespace millrace::broker::api {
 namespace {
 
+using kafka::DescribeTopicPartitionsRequest;
 using kafka::ErrorCode;
 using kafka::MetadataRequest;
 using kafka::MetadataResponse;
@@ -221,7 +223,117 @@ void answer_describe_cluster(Services& services, const kafka::DescribeClusterReq
     call.respond(response);
 }
 
+// One response to DescribeTopicPartitions. Topics are added in the order of their names.
+class PartitionPage {
+ public:
+    PartitionPage(const Services& services, const DescribeTopicPartitionsRequest& request,
+                  const Call<DescribeTopicPartitionsRequest>& call)
+        : x_services(services),
+          x_call(call),
+          x_start(request.cursor.value_or(kafka::PartitionCursor())),
+          x_room(static_cast<std::size_t>(
+              std::clamp(request.response_partition_limit, 1,
+                         services.config.values().described_partitions_max))) {}
+
+    const kafka::PartitionCursor& start() const { return x_start; }
+    bool is_full() const { return x_response.next_cursor.has_value(); }
+    // Adds as many partitions as fit, of a topic that the client may describe.
+    void add(const std::string& name);
+    void refuse(const std::string& name, ErrorCode error) {
+        x_response.topics.push_back({.error_code = wire_code(error), .name = name});
+    }
+    void send() { x_call.respond(x_response); }
+
+ private:
+    const Services& x_services;
+    const Call<DescribeTopicPartitionsRequest>& x_call;
+    kafka::PartitionCursor x_start;
+    std::size_t x_room;
+    kafka::DescribeTopicPartitionsResponse x_response;
+};
+
+void PartitionPage::add(const std::string& name) {
+    if (x_room == 0) {
+        x_response.next_cursor = kafka::PartitionCursor{name, 0};
+        return;
+    }
+    auto& answer = x_response.topics.emplace_back();
+    answer.name = name;
+    answer.is_internal = kafka::is_internal_topic(name);
+    answer.topic_authorized_operations =
+        Access(x_services, x_call).operations(ResourceType::topic, name);
+    const controller::CachedTopic* topic = x_services.metadata.topic(name);
+    if (topic == nullptr) {
+        answer.error_code =
+            wire_code(kafka::check_topic_name(name) ? ErrorCode::unknown_topic_or_partition
+                                                    : ErrorCode::invalid_topic_exception);
+        return;
+    }
+    answer.topic_id = topic->id;
+    // One partition more than fits is where the next page begins.
+    auto partitions = x_services.metadata.view(
+        *topic, {.listener = x_call.listener(),
+                 .first_partition = name == x_start.topic_name ? x_start.partition_index : 0,
+                 .partitions_max = x_room + 1});
+    if (partitions.size() > x_room) {
+        x_response.next_cursor = kafka::PartitionCursor{name, partitions.back().partition};
+        partitions.pop_back();
+    }
+    x_room -= partitions.size();
+    for (controller::PartitionView& partition : partitions) {
+        // The znodes have no place for eligible leader replicas, so there are none.
+        answer.partitions.push_back({.partition_index = partition.partition,
+                                     .leader_id = partition.leader,
+                                     .leader_epoch = partition.leader_epoch,
+                                     .replica_nodes = std::move(partition.replicas),
+                                     .isr_nodes = std::move(partition.isr),
+                                     .eligible_leader_replicas = std::vector<std::int32_t>(),
+                                     .last_known_elr = std::vector<std::int32_t>(),
+                                     .offline_replicas = std::move(partition.offline_replicas)});
+    }
+}
+
+void answer_describe_topic_partitions(Services& services,
+                                      const DescribeTopicPartitionsRequest& request,
+                                      const Call<DescribeTopicPartitionsRequest>& call) {
+    PartitionPage page(services, request, call);
+    const Access access(services, call);
+    std::set<std::string> named;
+    for (const auto& topic : request.topics) {
+        named.insert(topic.name);
+    }
+    const std::string& first = page.start().topic_name;
+    if (page.start().partition_index < 0 ||
+        (request.cursor && !named.empty() && !named.contains(first))) {
+        for (const std::string& name : named) {
+            page.refuse(name, ErrorCode::invalid_request);
+        }
+    } else if (named.empty()) {
+        const auto& topics = services.metadata.topics();
+        for (auto at = topics.lower_bound(first); at != topics.end() && !page.is_full(); ++at) {
+            if (access.has(AclOperation::describe, ResourceType::topic, at->first)) {
+                page.add(at->first);
+            }
+        }
+    } else {
+        // Forbidden topics are reported from the cursor on, even beyond the end of the page, as in Kafka.
+        for (auto at = named.lower_bound(first); at != named.end(); ++at) {
+            if (!access.may_on_topic(AclOperation::describe, *at)) {
+                page.refuse(*at, ErrorCode::topic_authorization_failed);
+            } else if (!page.is_full()) {
+                page.add(*at);
+            }
+        }
+    }
+    page.send();
+}
+
 }  // namespace
+
+void handle_describe_topic_partitions(Services& services, DescribeTopicPartitionsRequest request,
+                                      Call<DescribeTopicPartitionsRequest> call) {
+    when_cluster_is_known(services, std::move(request), call, answer_describe_topic_partitions);
+}
 
 void handle_metadata(Services& services, MetadataRequest request, Call<MetadataRequest> call) {
     when_cluster_is_known(services, std::move(request), call, answer_metadata);

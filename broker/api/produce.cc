@@ -14,6 +14,8 @@ namespace {
 using kafka::ErrorCode;
 using kafka::ProduceRequest;
 
+constexpr std::int16_t kProduceTopicIdsFrom = 13;
+
 // Why one partition's records are refused.
 struct ProduceError {
     ErrorCode code = ErrorCode::none;
@@ -74,11 +76,9 @@ ProduceError check_partition(Services& services, const ProduceRequest& request,
     if (kafka::is_internal_topic(batch.id.topic)) {
         return {ErrorCode::invalid_topic_exception, "clients may not write to internal topics"};
     }
-    const ServedPartition led = find_led(services, batch.id.topic, batch.id.partition, -1);
-    if (led.partition == nullptr) {
-        return {led.error, ""};
+    if (const ErrorCode error = find_destination(services, batch); batch.partition == nullptr) {
+        return {error, ""};
     }
-    batch.partition = led.partition;
     return take_records(request, version, records, batch);
 }
 
@@ -120,18 +120,21 @@ void handle_produce(Services& services, ProduceRequest request, Call<ProduceRequ
     auto outcome = std::make_shared<ProduceOutcome>(services, call, request);
     const Access access(services, call);
     const bool may_use_id = may_use_transactional_id(access, request);
-    const ErrorCode denied = may_use_id ? ErrorCode::topic_authorization_failed
-                                        : ErrorCode::transactional_id_authorization_failed;
     std::vector<ProducedBatch> batches;
     for (std::size_t t = 0; t < request.topics.size(); ++t) {
         const auto& topic = request.topics[t];
-        const bool may_write = may_use_id && access.may_on_topic(AclOperation::write, topic.name);
+        const ErrorCode denied = may_use_id
+                                     ? access.check_topic(AclOperation::write, topic.name,
+                                                          call.version() >= kProduceTopicIdsFrom)
+                                     : ErrorCode::transactional_id_authorization_failed;
         for (std::size_t p = 0; p < topic.partitions.size(); ++p) {
             const auto& partition = topic.partitions[p];
-            ProducedBatch batch{.index = {t, p}, .id = {topic.name, partition.index}};
-            ProduceError error = may_write ? check_partition(services, request, call.version(),
-                                                             partition.records.bytes, batch)
-                                           : ProduceError{denied, ""};
+            ProducedBatch batch{
+                .index = {t, p}, .id = {topic.name, partition.index}, .topic_id = topic.topic_id};
+            ProduceError error = denied == ErrorCode::none
+                                     ? check_partition(services, request, call.version(),
+                                                       partition.records.bytes, batch)
+                                     : ProduceError{denied, ""};
             if (error.code != ErrorCode::none) {
                 outcome->refuse(batch.index, error.code, std::move(error.message));
                 outcome->add_leader_hint(batch.index);

@@ -4,11 +4,21 @@
 
 #include <algorithm>
 
+#include "broker/api/handlers.h"
 #include "broker/api/transaction_service.h"
 
 namespace millrace::broker::api {
 
 using kafka::ErrorCode;
+
+ErrorCode find_destination(Services& services, ProducedBatch& batch) {
+    const ServedPartition led = find_led(services, batch.id.topic, batch.id.partition, -1);
+    const bool is_other_topic =
+        led.partition != nullptr && !batch.topic_id.is_zero() &&
+        led.partition->log().topic_id().value_or(batch.topic_id) != batch.topic_id;
+    batch.partition = is_other_topic ? nullptr : led.partition;
+    return is_other_topic ? ErrorCode::unknown_topic_id : led.error;
+}
 
 ProduceOutcome::ProduceOutcome(Services& services, Call<kafka::ProduceRequest> call,
                                const kafka::ProduceRequest& request)
@@ -21,6 +31,7 @@ ProduceOutcome::ProduceOutcome(Services& services, Call<kafka::ProduceRequest> c
     for (const auto& topic : request.topics) {
         auto& results = x_response.topics.emplace_back();
         results.name = topic.name;
+        results.topic_id = topic.topic_id;
         results.partitions.resize(topic.partitions.size());
         for (std::size_t i = 0; i < topic.partitions.size(); ++i) {
             results.partitions[i].index = topic.partitions[i].index;

@@ -21,6 +21,7 @@ using ResponseIndex = std::pair<std::size_t, std::size_t>;
 struct ProducedBatch {
     ResponseIndex index;
     log::TopicPartition id;
+    kafka::Uuid topic_id;  // zero unless the request has topic ids
     // Valid only in the turn in which it was looked up. Null once the batch is refused.
     replica::Partition* partition = nullptr;
     BytesView records;  // exactly one batch, or a set of messages of magic 0 or 1
@@ -28,6 +29,10 @@ struct ProducedBatch {
     std::optional<TransactionalWrite> transactional;
     std::optional<log::ValidBatch> valid;  // set once the records are validated
 };
+
+// Sets the partition of the batch if this broker leads it, and to null otherwise. A topic that was
+// created again under the same name refuses the id of its predecessor.
+kafka::ErrorCode find_destination(Services& services, ProducedBatch& batch);
 
 // Collects the result of every partition. Responds when the last one is known, or when the
 // followers take too long.

@@ -143,12 +143,11 @@ bool ProduceQueue::find_partition(Request& request, ProducedBatch& batch) {
     if (batch.partition == nullptr) {
         return false;
     }
-    const ServedPartition led = find_led(x_services, batch.id.topic, batch.id.partition, -1);
-    batch.partition = led.partition;
-    if (led.partition == nullptr) {
-        request.outcome->refuse(batch.index, led.error, "");
+    if (const kafka::ErrorCode error = find_destination(x_services, batch);
+        batch.partition == nullptr) {
+        request.outcome->refuse(batch.index, error, "");
     }
-    return led.partition != nullptr;
+    return batch.partition != nullptr;
 }
 
 bool ProduceQueue::find_room(Request& request) {

@@ -72,10 +72,13 @@ void handle_alter_partition_reassignments(Services& services,
                                     partition.replicas);
         }
     }
-    services.cluster.alter_reassignments(wanted,
-                                         [call](const std::vector<PartitionOutcome>& outcomes) {
-                                             call.respond(reassignment_response(outcomes));
-                                         });
+    const bool may_resize = request.allow_replication_factor_change;
+    services.cluster.alter_reassignments(
+        wanted, may_resize, [call, may_resize](const std::vector<PartitionOutcome>& outcomes) {
+            auto response = reassignment_response(outcomes);
+            response.allow_replication_factor_change = may_resize;
+            call.respond(response);
+        });
 }
 
 void handle_list_partition_reassignments(Services& services,

@@ -97,7 +97,8 @@ class Cluster {
                                const std::set<kafka::TopicPartition>& partitions,
                                std::int32_t timeout_ms, PartitionOutcomes then) = 0;
     // Other replicas for partitions, when this broker is the controller. The outcome comes when the way there is written, not its end.
-    virtual void alter_reassignments(const controller::WantedReplicas& wanted,
+    // Without may_resize, a target with another replication factor is refused.
+    virtual void alter_reassignments(const controller::WantedReplicas& wanted, bool may_resize,
                                      PartitionOutcomes then) = 0;
     // Partitions on their way, as the controller of this broker knows them.
     virtual std::map<kafka::TopicPartition, controller::PartitionAssignment> reassignments()

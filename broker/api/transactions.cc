@@ -6,6 +6,7 @@
 #include "broker/api/group_service.h"
 #include "broker/api/handlers.h"
 #include "broker/api/transaction_service.h"
+#include "lib/kafka/re2_pattern.h"
 #include "lib/kafka/topic_name.h"
 
 namespace millrace::broker::api {
@@ -270,6 +271,12 @@ void handle_list_transactions(Services& services, kafka::ListTransactionsRequest
         call.respond({.error_code = wire_code(ErrorCode::coordinator_load_in_progress)});
         return;
     }
+    const std::string expression = request.transactional_id_pattern.value_or("");
+    const auto pattern = kafka::Re2Pattern::compile(expression);
+    if (!pattern) {
+        call.respond({.error_code = wire_code(ErrorCode::invalid_regular_expression)});
+        return;
+    }
     kafka::ListTransactionsResponse response;
     std::set<txn::State> states;
     for (const std::string& name : request.state_filters) {
@@ -288,7 +295,8 @@ void handle_list_transactions(Services& services, kafka::ListTransactionsRequest
             (producers.empty() || producers.contains(transaction.producer.id)) &&
             (request.duration_filter < 0 ||
              transaction.started_ms < now - request.duration_filter) &&
-            access.has(AclOperation::describe, ResourceType::transactional_id, id)) {
+            access.has(AclOperation::describe, ResourceType::transactional_id, id) &&
+            (expression.empty() || pattern->matches(id))) {
             response.transaction_states.push_back(
                 {id, transaction.producer.id, std::string(name_of(transaction.state))});
         }

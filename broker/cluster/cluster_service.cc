@@ -83,9 +83,9 @@ void ClusterService::elect_leaders(controller::ElectionKind kind,
         });
 }
 
-void ClusterService::alter_reassignments(const controller::WantedReplicas& wanted,
+void ClusterService::alter_reassignments(const controller::WantedReplicas& wanted, bool may_resize,
                                          api::PartitionOutcomes then) {
-    x_controller.alter_reassignments(wanted,
+    x_controller.alter_reassignments(wanted, may_resize,
                                      [then = std::move(then)](controller::PartitionsAnswer answer) {
                                          then(std::move(answer.outcomes));
                                      });

@@ -66,7 +66,7 @@ class ClusterService : public api::Cluster {
     void elect_leaders(controller::ElectionKind kind,
                        const std::set<kafka::TopicPartition>& partitions, std::int32_t timeout_ms,
                        api::PartitionOutcomes then) override;
-    void alter_reassignments(const controller::WantedReplicas& wanted,
+    void alter_reassignments(const controller::WantedReplicas& wanted, bool may_resize,
                              api::PartitionOutcomes then) override;
     std::map<kafka::TopicPartition, controller::PartitionAssignment> reassignments() const override;
     void controlled_shutdown(const kafka::ControlledShutdownRequest& request,

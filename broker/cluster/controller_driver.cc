@@ -73,8 +73,9 @@ void ControllerDriver::elect_leaders(controller::ElectionKind kind,
 }
 
 void ControllerDriver::alter_reassignments(const controller::WantedReplicas& wanted,
+                                           bool may_resize,
                                            std::function<void(controller::PartitionsAnswer)> then) {
-    perform(x_core.alter_reassignments(expect(std::move(then)), wanted));
+    perform(x_core.alter_reassignments(expect(std::move(then)), wanted, may_resize));
 }
 
 void ControllerDriver::topic_created(const std::string& topic) {

@@ -63,7 +63,7 @@ class ControllerDriver {
     void elect_leaders(controller::ElectionKind kind,
                        const std::set<kafka::TopicPartition>& partitions,
                        std::function<void(controller::PartitionsAnswer)> then);
-    void alter_reassignments(const controller::WantedReplicas& wanted,
+    void alter_reassignments(const controller::WantedReplicas& wanted, bool may_resize,
                              std::function<void(controller::PartitionsAnswer)> then);
 
  private:

@@ -404,8 +404,9 @@ ControlEffects Controller::balance_leaders() {
     return finish();
 }
 
-ControlEffects Controller::alter_reassignments(ControlToken token, const WantedReplicas& wanted) {
-    x_reassignments.alter_reassignments(token, wanted);
+ControlEffects Controller::alter_reassignments(ControlToken token, const WantedReplicas& wanted,
+                                               bool may_resize) {
+    x_reassignments.alter_reassignments(token, wanted, may_resize);
     return finish();
 }
 

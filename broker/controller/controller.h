@@ -90,7 +90,8 @@ class Controller {
     // Requests of administrators, answered in the same way.
     ControlEffects elect_leaders(ControlToken token, ElectionKind kind,
                                  const std::set<kafka::TopicPartition>& partitions);
-    ControlEffects alter_reassignments(ControlToken token, const WantedReplicas& wanted);
+    ControlEffects alter_reassignments(ControlToken token, const WantedReplicas& wanted,
+                                       bool may_resize = true);
 
     // Brokers that lead too few of the partitions whose preferred leader they are get them back.
     ControlEffects balance_leaders();

@@ -1,5 +1,7 @@
 #include "broker/controller/reassignment_requests.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -16,10 +18,12 @@ constexpr std::size_t kListedShares = 16;
 
 }  // namespace
 
-void ReassignmentRequests::alter_reassignments(ControlToken token, const WantedReplicas& wanted) {
+void ReassignmentRequests::alter_reassignments(ControlToken token, const WantedReplicas& wanted,
+                                               bool may_resize) {
     Reassignment request{.token = token};
     for (const auto& [at, target] : wanted) {
-        request.open.emplace_hint(request.open.end(), at, Reassignment::Asked{target});
+        request.open.emplace_hint(request.open.end(), at,
+                                  Reassignment::Asked{.target = target, .may_resize = may_resize});
     }
     x_context.begin(x_reassignments, std::move(request));
 }
@@ -56,6 +60,12 @@ std::optional<PartitionOutcome> ReassignmentRequests::reassign(const kafka::Topi
         if (auto reason =
                 check_target(present, *asked.target, is_listed ? named : x_context.live)) {
             return PartitionOutcome{at, ErrorCode::invalid_replica_assignment, *std::move(reason)};
+        }
+        if (const std::size_t size = target_of(present).size();
+            is_known && !asked.may_resize && size != asked.target->size()) {
+            return PartitionOutcome{at, ErrorCode::invalid_replication_factor,
+                                    fmt::format("The replication factor is changed from {} to {}",
+                                                size, asked.target->size())};
         }
     }
     if (!asked.target && !is_reassigned(present)) {

@@ -19,6 +19,7 @@ struct Reassignment {
     struct Asked {
         std::optional<std::vector<std::int32_t>> target;  // nullopt cancels the move
         bool is_written = false;
+        bool may_resize = true;  // whether the replication factor may change
     };
     ControlToken token;
     std::map<kafka::TopicPartition, Asked> open;
@@ -41,7 +42,7 @@ class ReassignmentRequests {
                          const TopicDeletions& deletions)
         : x_context(context), x_partitions(partitions), x_deletions(deletions) {}
 
-    void alter_reassignments(ControlToken token, const WantedReplicas& wanted);
+    void alter_reassignments(ControlToken token, const WantedReplicas& wanted, bool may_resize);
     void listed_reassignments_read(std::optional<ListedReassignments> listed);
     void progress(const std::string& name);
     void answer_finished();

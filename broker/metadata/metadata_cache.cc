@@ -175,8 +175,10 @@ std::vector<PartitionView> MetadataCache::view(const CachedTopic& topic,
         return kept;
     };
     std::vector<PartitionView> views;
-    views.reserve(topic.partitions.size());
-    for (const auto& [number, partition] : topic.partitions) {
+    views.reserve(std::min(topic.partitions.size(), options.partitions_max));
+    for (auto at = topic.partitions.lower_bound(options.first_partition);
+         at != topic.partitions.end() && views.size() < options.partitions_max; ++at) {
+        const auto& [number, partition] = *at;
         PartitionView& entry = views.emplace_back();
         entry.partition = number;
         entry.leader_epoch = partition.leader_epoch;

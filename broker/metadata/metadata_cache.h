@@ -97,6 +97,8 @@ class MetadataCache {
         std::string listener;
         bool unavailable_endpoints_are_errors = false;  // Metadata v0
         bool missing_listener_is_error = false;         // Metadata v6 and later
+        std::int32_t first_partition = INT32_MIN;
+        std::size_t partitions_max = SIZE_MAX;
     };
     std::vector<PartitionView> view(const CachedTopic& topic, const ViewOptions& options) const;
 

@@ -75,7 +75,7 @@ class AgreeableCluster final : public api::Cluster {
         }
         x_loop.post([outcomes = std::move(outcomes), then = std::move(then)] { then(outcomes); });
     }
-    void alter_reassignments(const controller::WantedReplicas& wanted,
+    void alter_reassignments(const controller::WantedReplicas& wanted, bool /*may_resize*/,
                              api::PartitionOutcomes then) override {
         std::set<kafka::TopicPartition> partitions;
         for (const auto& [partition, target] : wanted) {
