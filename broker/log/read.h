@@ -30,6 +30,15 @@ struct ReadResult {
     std::shared_ptr<StretchCheck> check;  // to be run before the bytes are passed on; may be null
 };
 
+// One of the batches of a read.
+struct ListedBatch {
+    std::int64_t base_offset = 0;
+    std::int64_t end_offset = 0;
+    std::uint32_t position = 0;  // from the start of the read
+    std::uint32_t size = 0;
+    bool is_aborted = false;  // it holds records of an aborted transaction
+};
+
 struct TimestampAndOffset {
     std::int64_t timestamp = -1;
     std::int64_t offset = -1;

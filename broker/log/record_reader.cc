@@ -1,6 +1,7 @@
 #include "broker/log/record_reader.h"
 
 #include <algorithm>
+#include <set>
 
 #include "broker/log/log_state.h"
 #include "broker/log/no_wait.h"
@@ -16,6 +17,8 @@ constexpr std::size_t kEmptyHeadersWindow = 4096;
 constexpr std::uint32_t kVerifiedOnLoopMax = 16 << 10;  // bytes of one read
 constexpr std::size_t kParkedReadsMax = 8;              // for each log
 constexpr Duration kParkedFor = 5s;
+constexpr std::size_t kListedBatchesMax = 8192;
+constexpr std::size_t kListingWindow = 4096;
 
 // A batch without records is only a header, so nearly all other stretches are told by their size.
 bool may_have_no_records(std::uint64_t bytes) {
@@ -63,6 +66,43 @@ std::int64_t last_segment_needed(LogState& log, std::int64_t offset) {
     return at->first;
 }
 
+// Lists the batches of a stretch, and shortens the records to those that it has listed.
+Status list_batches(const ReadResult& read, std::int64_t offset, Records& records) {
+    std::ranges::sort(records.aborted, {}, &AbortedTransaction::first_offset);
+    auto next_aborted = records.aborted.begin();
+    std::set<std::int64_t> aborting;  // producers whose open transaction will be aborted
+    BatchCursor walk(read.file, read.position, read.position + read.size, kListingWindow);
+    std::vector<ListedBatch>& batches = records.batches;
+    while (!walk.at_end() && batches.size() < kListedBatchesMax) {
+        const auto found = walk.next();
+        if (!found && batches.empty()) {
+            return fail(found.error());
+        }
+        if (!found) {
+            break;  // the next read begins here, and meets the error if it lasts
+        }
+        const BatchHeader& header = **found;
+        for (; next_aborted != records.aborted.end() &&
+               next_aborted->first_offset <= header.last_offset();
+             ++next_aborted) {
+            aborting.insert(next_aborted->producer_id);
+        }
+        if (header.control()) {
+            aborting.erase(header.producer_id);
+        }
+        // A compressed message set of the old formats names only its last offset.
+        const bool has_base = header.magic >= 2 || !header.compressed();
+        batches.push_back({has_base ? header.base_offset : offset, header.next_offset(),
+                           static_cast<std::uint32_t>(walk.batch_position() - read.position),
+                           header.size,
+                           header.transactional() && aborting.contains(header.producer_id)});
+        offset = header.next_offset();
+    }
+    records.size = batches.back().position + batches.back().size;
+    records.end_offset = offset;
+    return {};
+}
+
 // Blocks, except in a NoWaitScope, where it also refuses to verify much.
 Result<Records> collect_records(LogState& log, const RecordRequest& request) {
     ReadResult read = TRY(find_stretch(log, request));
@@ -88,9 +128,12 @@ Result<Records> collect_records(LogState& log, const RecordRequest& request) {
         }
         records.aborted = TRY(std::move(aborted));
     }
+    if (request.lists_batches) {
+        TRY(list_batches(read, request.range.offset, records));
+    }
     LogFile& file = *log.segments.at(read.segment_base_offset)->log_file();
     LogFile::Parts parts =
-        file.parts(read.position, read.size, request.prefers_memory && !log.view);
+        file.parts(read.position, records.size, request.prefers_memory && !log.view);
     records.file_bytes = static_cast<std::uint32_t>(parts.file_bytes);
     records.memory = std::move(parts.memory);
     if (records.file_bytes > 0) {
@@ -134,8 +177,12 @@ void BackgroundRead::expire_later(LogState& log) {
 
 RecordReader::RecordReader(PartitionLog& log) : x_log(*log.x_state) {}
 
-// Even RWF_NOWAIT starts a read-ahead, which can wait for metadata, so old records are not tried.
 Result<Records> RecordReader::read_fresh(const RecordRequest& request) {
+    return lend(find_fresh(request), x_log.context.loop.now());
+}
+
+// Even RWF_NOWAIT starts a read-ahead, which can wait for metadata, so old records are not tried.
+Result<Records> RecordReader::find_fresh(const RecordRequest& request) {
     const ReadRequest& range = request.range;
     const Instant now = x_log.context.loop.now();
     if (range.offset < std::min(range.upper_bound, x_log.log_end) &&
@@ -143,7 +190,7 @@ Result<Records> RecordReader::read_fresh(const RecordRequest& request) {
         return would_block();
     }
     const NoWaitScope scope;
-    return lend(collect_records(x_log, request), now);
+    return collect_records(x_log, request);
 }
 
 Result<Records> RecordReader::measure(const RecordRequest& request) {
@@ -214,6 +261,7 @@ bool RecordReader::suits(const BackgroundRead& read, const RecordRequest& reques
     if (read.x_log.lock().get() != &x_log || read.x_generation != x_log.flushing.generation ||
         had.offset != wanted.offset || had.upper_bound > wanted.upper_bound ||
         read.x_request.with_aborted != request.with_aborted ||
+        read.x_request.lists_batches != request.lists_batches ||
         read.x_request.skips_empty_batches != request.skips_empty_batches) {
         return false;
     }

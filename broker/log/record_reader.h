@@ -24,6 +24,8 @@ struct RecordRequest {
     bool prefers_memory = false;
     // A short, fresh stretch is verified on the loop, which costs less than waking a thread.
     bool may_verify_on_loop = false;
+    // Fills Records::batches. A stretch of very many batches is cut short.
+    bool lists_batches = false;
 };
 
 // Whole batches that are ready to be sent: first a range of a file, then bytes from memory.
@@ -35,6 +37,7 @@ struct Records {
     std::uint32_t file_bytes = 0;
     std::vector<SharedBytes> memory = {};
     std::vector<AbortedTransaction> aborted = {};
+    std::vector<ListedBatch> batches = {};  // is_aborted is set only with with_aborted
 };
 
 // A read on a thread. If its owner drops it before the thread begins, it is cancelled.
@@ -51,6 +54,7 @@ class BackgroundRead : public std::enable_shared_from_this<BackgroundRead> {
     void park();
 
  private:
+    friend class BatchWindow;
     friend class RecordReader;
 
     void expire_later(LogState& log);
@@ -87,6 +91,9 @@ class RecordReader {
     Result<Records> take(const BackgroundRead& read, const RecordRequest& request) const;
 
  private:
+    friend class BatchWindow;
+
+    Result<Records> find_fresh(const RecordRequest& request);
     Result<Records> lend(Result<Records> records, Instant cached_at) const;
 
     LogState& x_log;
