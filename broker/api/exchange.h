@@ -30,6 +30,12 @@ struct FilePiece {
     std::vector<SharedBytes> memory = {};
 };
 
+// Lets a handler learn that a connection has ended, also when no request is under way.
+struct ConnectionEnd {
+    // Runs once, when the client stops sending or the connection closes.
+    std::function<void()> then;
+};
+
 // Implemented by the connection. Exactly one of send, send_nothing and refuse is called, once, on the loop; the connection may be gone by then.
 class Exchange {
  public:
@@ -61,6 +67,8 @@ class Exchange {
     // and the queue of the connection's Produce requests. Either may be empty.
     runtime::FrameOrigin origin;
     std::shared_ptr<ProduceQueue> produce_queue;
+    // Of a ShareFetch request, and only until its handler returns. It may be null.
+    ConnectionEnd* connection_end = nullptr;
 
     quota::Client client() const {
         return {principal.name, header.client_id ? std::string_view(*header.client_id) : ""};
@@ -83,6 +91,7 @@ class Call {
     std::size_t request_bytes() const { return x_exchange->request_bytes; }
     const runtime::FrameOrigin& origin() const { return x_exchange->origin; }
     const std::shared_ptr<ProduceQueue>& produce_queue() const { return x_exchange->produce_queue; }
+    ConnectionEnd* connection_end() const { return x_exchange->connection_end; }
 
     Duration throttle_time() const { return x_exchange->throttle; }
     // Before the answer. Of several quotas the longest throttle time counts.

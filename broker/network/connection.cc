@@ -236,6 +236,8 @@ void Connection::handle_frame(BytesView frame, runtime::FrameOrigin origin) {
     if (slot->header.key == kafka::ApiKey::produce) {
         slot->origin = std::move(origin);
         slot->produce_queue = produce_queue();
+    } else if (slot->header.key == kafka::ApiKey::share_fetch) {
+        slot->connection_end = &x_end_hook;
     }
     api::dispatch(x_services, slot, request->body);
     // A request that waits for its acknowledgement must not keep its bytes in memory.
@@ -361,6 +363,7 @@ void Connection::close() {
 
 void Connection::on_end_of_input() {
     x_half_closed = true;
+    run_end_hook();
     limit_lingering();
     send_ready();
 }
@@ -415,6 +418,13 @@ void Connection::end() {
 void Connection::tell_gone() {
     for (const std::shared_ptr<Slot>& slot : x_slots) {
         slot->tell_gone();
+    }
+    run_end_hook();
+}
+
+void Connection::run_end_hook() {
+    if (const auto then = std::exchange(x_end_hook.then, nullptr)) {
+        then();
     }
 }
 

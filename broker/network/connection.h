@@ -85,6 +85,7 @@ class Connection : public runtime::HalfCloseHandler {
     void limit_lingering();
     bool takes_requests() const;
     void tell_gone();
+    void run_end_hook();
     void hold_requests(bool hold);
     void update_reading();
 
@@ -101,6 +102,7 @@ class Connection : public runtime::HalfCloseHandler {
     std::deque<std::shared_ptr<Slot>> x_slots;           // in the order of the requests
     std::shared_ptr<api::ProduceQueue> x_produce_queue;  // null before the first Produce request
     bool x_awaits_produce_queue = false;  // the next request waits until that queue is empty
+    api::ConnectionEnd x_end_hook;
     Instant x_last_active;
     std::optional<Instant> x_queued_since;
     bool x_paused = false;

@@ -93,7 +93,16 @@ ClientQuotas::Usage& ClientQuotas::usage_of(const Match& match, const Entity& sh
 }
 
 Duration ClientQuotas::record_produce(const Client& client, std::uint64_t bytes, Instant now) {
-    const auto found = match(Kind::produce, client);
+    return record_bytes(Kind::produce, client, bytes, now);
+}
+
+Duration ClientQuotas::record_fetch(const Client& client, std::uint64_t bytes, Instant now) {
+    return record_bytes(Kind::fetch, client, bytes, now);
+}
+
+Duration ClientQuotas::record_bytes(Kind kind, const Client& client, std::uint64_t bytes,
+                                    Instant now) {
+    const auto found = match(kind, client);
     if (!found) {
         return {};
     }

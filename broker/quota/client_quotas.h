@@ -46,6 +46,8 @@ class ClientQuotas {
     Duration record_produce(const Client& client, std::uint64_t bytes, Instant now);
     Duration record_request_time(const Client& client, Duration time, Instant now);
 
+    // For a fetch that cannot be turned down. Returns the throttle time.
+    Duration record_fetch(const Client& client, std::uint64_t bytes, Instant now);
     // The most that one fetch can return within the quota, and at most `wanted`.
     std::uint64_t fetch_bytes_max(const Client& client, std::uint64_t wanted) const;
     // The first fetch of a window is always admitted, so that a batch larger than the window's quota can be read.
@@ -67,6 +69,7 @@ class ClientQuotas {
         TokenBucket bucket;  // of mutations
     };
 
+    Duration record_bytes(Kind kind, const Client& client, std::uint64_t bytes, Instant now);
     std::optional<Match> find(Kind kind, const Entity& entity) const;
     std::optional<Match> match(Kind kind, const Client& client) const;
     Usage& usage_of(const Match& match, const Client& client, Instant now);
