@@ -1,0 +1,2 @@
+millrace_module(
+  LINK lib_base lib_runtime lib_kafka broker_log broker_replica broker_group broker_share_state)

@@ -1,0 +1,456 @@
+#include "broker/queue/queue.h"
+
+#include <algorithm>
+#include <limits>
+
+#include "lib/base/limited_log.h"
+
+namespace millrace::broker::queue {
+namespace {
+
+using kafka::ErrorCode;
+using share_state::Operation;
+using share_state::Outcome;
+
+constexpr Duration kLoadRetry = 200ms;
+constexpr Duration kWindowIdleMax = 5s;
+
+constexpr Refusal kNotLeader{ErrorCode::not_leader_or_follower,
+                             "This broker does not lead the partition any more."};
+
+// Translates an error of the share coordinator for the client, as Kafka does.
+Refusal refusal_of_coordinator(ErrorCode error) {
+    switch (error) {
+        case ErrorCode::none:
+            return {};
+        case ErrorCode::coordinator_not_available:
+            return {error, "The share coordinator is not available."};
+        case ErrorCode::unknown_topic_or_partition:
+            return {error, "The share coordinator does not know the partition."};
+        case ErrorCode::fenced_leader_epoch:
+            return kNotLeader;
+        case ErrorCode::fenced_state_epoch:
+            return {ErrorCode::not_leader_or_follower, "The group's offsets have been changed."};
+        default:
+            return {ErrorCode::unknown_server_error,
+                    "The share coordinator has no state of this group for the partition. A "
+                    "consumer must be assigned a partition before it fetches from it."};
+    }
+}
+
+Refusal refusal_of_read(const Error& error) {
+    if (error.code == Errc::malformed) {
+        return {ErrorCode::corrupt_message, "The log is damaged; see the broker's log."};
+    }
+    return {ErrorCode::kafka_storage_error, "The log cannot be read now."};
+}
+
+}  // namespace
+
+Subscription::Subscription(std::shared_ptr<Queue> queue, const std::shared_ptr<Waiter>& waiter)
+    : x_queue(std::move(queue)),
+      x_place(x_queue->x_subscribers.insert(x_queue->x_subscribers.end(), &waiter)) {
+    x_queue->verify_state_epoch();
+    x_queue->schedule();
+}
+
+Subscription::~Subscription() {
+    x_queue->x_subscribers.erase(x_place);
+    x_queue->schedule();
+}
+
+void Subscription::note_served() {
+    auto& subscribers = x_queue->x_subscribers;
+    subscribers.splice(subscribers.end(), subscribers, x_place);
+}
+
+Queue::Queue(QueueContext& context, std::shared_ptr<const std::string> group, const PartitionId& id,
+             replica::Partition& partition)
+    : x_context(context),
+      x_group(std::move(group)),
+      x_id(id),
+      x_name(partition.id()),
+      x_leader_epoch(partition.leadership().leader_epoch),
+      x_created_at(context.loop.now()),
+      x_load_at(x_created_at),
+      x_window([this] {
+          x_wakes_all = true;
+          x_window_used_at = x_context.loop.now();
+          schedule();
+      }),
+      x_watcher(partition, replica::News::high_watermark, [this] { schedule(); }) {}
+
+Queue::~Queue() {
+    x_context.loop.cancel(x_timer);
+}
+
+void Queue::schedule() {
+    if (!std::exchange(x_is_scheduled, true)) {
+        x_context.schedule(shared_from_this());
+    }
+}
+
+// The next leader epoch of the same broker keeps the locks, because nobody has led in between.
+replica::Partition* Queue::partition() {
+    if (x_closed_by) {
+        return nullptr;
+    }
+    replica::Partition* held = x_context.replicas.find(x_name.topic, x_name.partition);
+    const std::int64_t steps =
+        held == nullptr ? -1 : std::int64_t{held->leadership().leader_epoch} - x_leader_epoch;
+    if (steps < 0 || steps > 1 || !held->leads() || held->log().failed() ||
+        held->log().topic_id().value_or(x_id.topic_id) != x_id.topic_id) {
+        close(kNotLeader);
+        return nullptr;
+    }
+    x_leader_epoch = held->leadership().leader_epoch;
+    return held;
+}
+
+void Queue::close(Refusal why) {
+    x_closed_by = why;
+    x_state.reset();
+    x_window.clear();
+    x_load_at.reset();
+    for (PendingAcknowledgement& pending : x_pending) {
+        pending.outcome = pending.outcome.value_or(why);
+    }
+    x_wakes_all = true;
+    schedule();
+}
+
+void Queue::configure(const group::GroupConfig& config) {
+    x_state->set_rules({.lock_duration = config.share_record_lock_duration,
+                        .deliveries_max = config.share_delivery_count_limit,
+                        .in_flight_max = config.share_record_locks_max,
+                        .allows_renew = config.share_renew_enabled});
+    x_is_read_committed = config.share_read_committed;
+}
+
+std::int64_t Queue::bound_of(const replica::Partition& partition) const {
+    return x_is_read_committed ? partition.last_stable_offset() : partition.high_watermark();
+}
+
+// `then` is not called once the queue has closed.
+void Queue::submit(Operation operation, share_state::State state,
+                   std::function<void(const Outcome&)> then) {
+    state.state_epoch = x_state_epoch;
+    state.leader_epoch = x_leader_epoch;
+    ++x_submitted;
+    x_context.submit({operation, {*x_group, x_id.topic_id, x_id.index}, std::move(state)},
+                     x_life.guard([this, then = std::move(then)](const Outcome& outcome) {
+                         --x_submitted;
+                         schedule();
+                         if (!x_closed_by) {
+                             then(outcome);
+                         }
+                     }));
+}
+
+void Queue::load() {
+    x_load_at.reset();
+    submit(Operation::read, {}, [this](const Outcome& outcome) {
+        if (outcome.error != ErrorCode::none) {
+            fail_load(outcome.error);
+            return;
+        }
+        x_state_epoch = outcome.state.state_epoch;
+        if (outcome.state.start_offset >= 0) {
+            open(outcome.state);
+        } else {
+            choose_start();
+        }
+    });
+}
+
+// Fetches wait for a coordinator that is away, because Java's consumer fails on such an error.
+void Queue::fail_load(ErrorCode error) {
+    log_limited(LogLevel::info, "queue", x_context.loop.now(),
+                "cannot load the state of share group {:.200} for {}: {}", *x_group,
+                x_name.to_string(), name_of(error));
+    if (error == ErrorCode::coordinator_not_available) {
+        x_load_at = x_context.loop.now() + kLoadRetry;
+    } else {
+        close(refusal_of_coordinator(error));
+    }
+}
+
+void Queue::choose_start() {
+    replica::Partition* led = partition();
+    if (led == nullptr) {
+        return;
+    }
+    const group::GroupConfig& config = x_context.configs.of(*x_group);
+    if (x_chosen_start) {
+        store_start(*x_chosen_start);
+    } else if (config.share_start == group::ShareStart::earliest) {
+        store_start(led->log().log_start_offset());
+    } else if (!led->knows_end()) {
+        x_load_at = x_context.loop.now() + kLoadRetry;
+    } else if (config.share_start == group::ShareStart::latest) {
+        store_start(led->high_watermark());
+    } else {
+        const std::int64_t now = x_context.loop.wall_now().millis;
+        search_start(*led, now - std::min(now, config.share_start_ms_ago));
+    }
+}
+
+void Queue::search_start(replica::Partition& partition, std::int64_t timestamp) {
+    const auto start = std::make_shared<std::int64_t>(partition.high_watermark());
+    partition.log().look_up(
+        {},
+        [start, timestamp](log::PartitionLog& view) -> Status {
+            if (const auto found = TRY(view.offset_for_timestamp(timestamp, *start))) {
+                *start = found->offset;
+            }
+            return {};
+        },
+        x_life.guard([this, start](const Status& status) {
+            if (x_closed_by) {
+                return;
+            }
+            if (status) {
+                store_start(*start);
+            } else {
+                close(refusal_of_read(status.error()));
+            }
+        }));
+}
+
+// The start is stored before any record goes out. Otherwise the next leader would choose it again,
+// and `latest` would then skip the records that were produced in between.
+void Queue::store_start(std::int64_t offset) {
+    x_chosen_start = offset;
+    const share_state::State state{
+        .start_offset = offset, .delivery_complete_count = 0, .batches = {}};
+    submit(Operation::write, state, [this, state](const Outcome& outcome) {
+        if (outcome.error == ErrorCode::none) {
+            open(state);
+        } else {
+            fail_load(outcome.error);
+        }
+    });
+}
+
+void Queue::open(const share_state::State& stored) {
+    x_state.emplace(stored.start_offset, stored.batches);
+    configure(x_context.configs.of(*x_group));
+    x_was_loaded = true;
+    x_wakes_all = true;
+}
+
+// The session of a member that has left its group can keep a queue alive while an administrator
+// changes or deletes the group's offsets. So each new subscription compares the epochs.
+void Queue::verify_state_epoch() {
+    if (!x_state || std::exchange(x_is_verifying, true)) {
+        return;
+    }
+    submit(Operation::read, {}, [this](const Outcome& outcome) {
+        x_is_verifying = false;
+        if (outcome.error == ErrorCode::coordinator_not_available) {
+            return;
+        }
+        if (outcome.error != ErrorCode::none) {
+            close(refusal_of_coordinator(outcome.error));
+        } else if (outcome.state.state_epoch != x_state_epoch || outcome.state.start_offset < 0) {
+            close(refusal_of_coordinator(ErrorCode::fenced_state_epoch));
+        }
+    });
+}
+
+Queue::Offer Queue::prepare(replica::Partition& partition, const group::GroupConfig& config,
+                            std::int64_t records_max, Instant since) {
+    if (!x_state) {
+        return {.busy_since = x_created_at};
+    }
+    configure(config);
+    if (const std::int64_t start = partition.log().log_start_offset();
+        start > x_state->start_offset()) {
+        x_state->advance_start(start);
+        schedule();
+    }
+    const std::int64_t bound = bound_of(partition);
+    Offer offer{.has_room = x_state->acquirable_below(std::numeric_limits<std::int64_t>::max()) > 0,
+                .records = std::min(records_max, x_state->acquirable_below(bound))};
+    if (offer.records <= 0) {
+        return offer;
+    }
+    const std::int64_t next = x_state->next_offset();
+    x_window_used_at = x_context.loop.now();
+    // A window that has just been read is left to the fetches that have waited for it.
+    const auto is_covered = x_window.cover(
+        partition.log(),
+        {next, bound, x_is_read_committed, offer.records, x_wakes_all ? Instant{} : since},
+        x_window_used_at);
+    arm_timer();
+    if (!is_covered) {
+        return {.refusal = refusal_of_read(is_covered.error())};
+    }
+    if (!*is_covered) {
+        offer.busy_since = x_window.reading_since();
+        offer.bytes =
+            log::RecordReader(partition.log()).estimate({next, bound, log::BatchWindow::kBytesMin});
+        return offer;
+    }
+    const auto batches = x_window.batches(next, log::BatchWindow::kBytesMax, 1);
+    if (batches.empty()) {
+        return {.has_room = true};
+    }
+    offer.records = std::min(offer.records, batches.back().end_offset - next);
+    offer.bytes = batches.back().position + batches.back().size - batches.front().position;
+    return offer;
+}
+
+std::uint64_t Queue::measure(replica::Partition& partition, std::uint32_t bytes_max) const {
+    const std::int64_t bound = bound_of(partition);
+    if (!x_state || x_state->acquirable_below(bound) <= 0) {
+        return 0;
+    }
+    const auto found = log::RecordReader(partition.log())
+                           .measure({.range = {x_state->next_offset(), bound, bytes_max, true}});
+    return !found || (found->size > 0 && found->end_offset < bound) ? bytes_max : found->size;
+}
+
+Queue::Delivery Queue::acquire(replica::Partition& partition, const Demand& demand,
+                               std::uint64_t bytes_max, std::size_t batches_min) {
+    const auto batches = x_window.batches(x_state->next_offset(), bytes_max, batches_min);
+    Delivery delivery{x_state->acquire(demand, batches, x_context.loop.now()), {}};
+    if (!delivery.acquired.empty()) {
+        delivery.records = x_window.cut(partition.log(), delivery.acquired.front().first_offset,
+                                        delivery.acquired.back().last_offset);
+    }
+    if (x_state->next_offset() >= bound_of(partition)) {
+        x_window.clear();
+    }
+    arm_timer();
+    return delivery;
+}
+
+std::optional<Refusal> Queue::acknowledge(const std::string& member,
+                                          std::span<const Acknowledgement> acknowledgements,
+                                          std::function<void(Refusal)> then) {
+    if (partition() == nullptr || !x_state) {
+        return Refusal{ErrorCode::invalid_record_state,
+                       "No record is acquired, because the share partition is loaded anew."};
+    }
+    configure(x_context.configs.of(*x_group));
+    const auto [refusal, write] =
+        x_state->acknowledge(member, acknowledgements, x_context.loop.now());
+    if (refusal) {
+        return refusal;
+    }
+    for (const auto& [first, last, types] : acknowledgements) {
+        const auto size = static_cast<std::uint64_t>(last) - static_cast<std::uint64_t>(first) + 1;
+        for (const std::int8_t type : types) {
+            x_context.acknowledged.at(static_cast<std::uint8_t>(type)) += size / types.size();
+        }
+    }
+    schedule();
+    if (write == 0) {
+        return Refusal{};
+    }
+    x_pending.push_back({write, std::move(then)});
+    return std::nullopt;
+}
+
+void Queue::release_all(const std::string& member) {
+    if (x_state && !x_state->is_idle() && x_state->release_all(member, x_context.loop.now()) > 0) {
+        schedule();
+    }
+}
+
+void Queue::write() {
+    auto next = x_state->begin_write();
+    if (!next) {
+        return;
+    }
+    submit(Operation::write, std::move(next->state),
+           [this, number = next->number](const Outcome& outcome) {
+               const Refusal refusal = refusal_of_coordinator(outcome.error);
+               x_state->end_write(!refusal);
+               for (PendingAcknowledgement& pending : x_pending) {
+                   if (pending.write == number) {
+                       pending.outcome = refusal;
+                   }
+               }
+               if (refusal && refusal.error != ErrorCode::coordinator_not_available) {
+                   close(refusal);
+               }
+           });
+}
+
+bool Queue::step() {
+    x_is_scheduled = false;
+    if (partition() != nullptr) {
+        if (x_state) {
+            write();
+        } else if (x_load_at && *x_load_at <= x_context.loop.now() && !x_subscribers.empty()) {
+            load();
+        }
+        arm_timer();
+    }
+    wake_waiters();
+    const auto open = std::ranges::find_if(x_pending, [](auto& one) { return !one.outcome; });
+    const std::vector done(std::move_iterator(x_pending.begin()), std::move_iterator(open));
+    x_pending.erase(x_pending.begin(), open);
+    for (const PendingAcknowledgement& pending : done) {
+        pending.then(*pending.outcome);
+    }
+    const bool is_busy = x_submitted > 0 || (x_state && !x_state->is_idle());
+    return !x_closed_by && (is_busy || !x_subscribers.empty());
+}
+
+// A waiter may end any session and start any request.
+void Queue::wake_waiters() {
+    const auto has_records = [this] {
+        const replica::Partition* led = partition();
+        return led != nullptr && x_state && !x_window.reading_since() &&
+               x_state->acquirable_below(bound_of(*led)) > 0;
+    };
+    const bool wakes_all = x_wakes_all;
+    if (!wakes_all && !has_records()) {
+        return;
+    }
+    std::vector<std::shared_ptr<Waiter>> waiters;
+    for (const std::shared_ptr<Waiter>* waiter : x_subscribers) {
+        if (*waiter != nullptr) {
+            waiters.push_back(*waiter);
+        }
+    }
+    for (const std::shared_ptr<Waiter>& waiter : waiters) {
+        if (wakes_all || has_records()) {
+            waiter->wake();
+        }
+    }
+    x_wakes_all = static_cast<bool>(x_closed_by);
+}
+
+// The timer is set again only for an earlier time, so a busy queue sets it once for many locks.
+void Queue::arm_timer() {
+    std::optional<Instant> due = x_state ? x_state->next_expiry() : x_load_at;
+    if (!x_window.is_clear() && !x_window.reading_since()) {
+        const Instant idle = x_window_used_at + kWindowIdleMax;
+        due = std::min(idle, due.value_or(idle));
+    }
+    if (!due || (x_timer != runtime::TimerId::none && x_timer_at <= *due)) {
+        return;
+    }
+    x_context.loop.cancel(x_timer);
+    x_timer_at = *due;
+    x_timer = x_context.loop.run_at(*due, [this] { on_timer(); });
+}
+
+void Queue::on_timer() {
+    x_timer = runtime::TimerId::none;
+    const Instant now = x_context.loop.now();
+    if (x_state) {
+        configure(x_context.configs.of(*x_group));
+        x_context.expired_locks += static_cast<std::uint64_t>(x_state->expire_locks(now));
+    }
+    if (!x_window.reading_since() && now - x_window_used_at >= kWindowIdleMax) {
+        x_window.clear();
+    }
+    schedule();
+}
+
+}  // namespace millrace::broker::queue

@@ -1,0 +1,60 @@
+// The queues and the share sessions of one broker.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "broker/queue/share_sessions.h"
+
+namespace millrace::broker::queue {
+
+class Queues {
+ public:
+    // The references outlive it.
+    Queues(runtime::Loop& loop, replica::ReplicaSet& replicas, const group::GroupConfigs& configs,
+           SubmitState submit);
+
+    ShareSessions& sessions() { return x_sessions; }
+    const ShareSessions& sessions() const { return x_sessions; }
+    // Ends the session and releases the records that its member has acquired.
+    void close(ShareSession& session);
+    // Returns a function that closes the sessions of a connection. It may outlive this object.
+    std::function<void()> closer_of(const void* connection);
+    // Ends all sessions, because share groups were switched off.
+    void close_all();
+
+    // Null if there is none.
+    Queue* find(const std::string& group, const PartitionId& id) const;
+    // Returns an open queue. This broker leads the partition.
+    std::shared_ptr<Queue> obtain(const ShareSession& session, const PartitionId& id,
+                                  replica::Partition& partition);
+
+    // Runs the task at the end of the turn, unless this object is destroyed before.
+    void run_later(std::function<void()> task);
+
+    void for_each(const std::function<void(const Queue&)>& visit) const;
+    const QueueContext& context() const { return x_context; }
+    // Sessions that have ended with their connection.
+    std::uint64_t evictions() const { return x_evictions; }
+
+ private:
+    using OfGroup = std::map<PartitionId, std::shared_ptr<Queue>>;
+
+    void schedule(std::shared_ptr<Queue> queue);
+    void request_step();
+    void step_due();
+
+    // The sessions come last, because the end of a subscription schedules its queue.
+    runtime::Life x_life;
+    QueueContext x_context;
+    std::map<std::string, OfGroup> x_groups;
+    std::vector<std::shared_ptr<Queue>> x_due;
+    std::vector<std::function<void()>> x_tasks;
+    std::uint64_t x_evictions = 0;
+    ShareSessions x_sessions;
+};
+
+}  // namespace millrace::broker::queue
