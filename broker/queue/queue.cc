@@ -1,7 +1,6 @@
 #include "broker/queue/queue.h"
 
 #include <algorithm>
-#include <limits>
 
 #include "lib/base/limited_log.h"
 
@@ -270,7 +269,7 @@ Queue::Offer Queue::prepare(replica::Partition& partition, const group::GroupCon
         schedule();
     }
     const std::int64_t bound = bound_of(partition);
-    Offer offer{.has_room = x_state->acquirable_below(std::numeric_limits<std::int64_t>::max()) > 0,
+    Offer offer{.has_room = x_state->can_acquire(),
                 .records = std::min(records_max, x_state->acquirable_below(bound))};
     if (offer.records <= 0) {
         return offer;

@@ -86,7 +86,6 @@ class Queue : public std::enable_shared_from_this<Queue> {
 
     const std::string& group() const { return *x_group; }
     const PartitionId& id() const { return x_id; }
-    const log::TopicPartition& name() const { return x_name; }
     // Null until the state is loaded, and after the queue has closed.
     const SharePartition* state() const { return x_state ? &*x_state : nullptr; }
 

@@ -61,7 +61,8 @@ class SharePartition {
     // Offsets from the start offset to the last one that was handed out, without those that hold
     // nothing to deliver.
     std::int64_t in_flight() const { return x_end - x_start - x_absent; }
-    std::size_t range_count() const { return x_ranges.size(); }
+    // False while the limit of records in flight is reached and none of them is available.
+    bool can_acquire() const { return x_available > 0 || room() > 0; }
     // About how many records below the offset the limit of records in flight allows to acquire.
     std::int64_t acquirable_below(std::int64_t offset) const;
     // When expire_locks has to be called next.
