@@ -47,6 +47,13 @@ void add_status_route(Node& node, runtime::AdminHttp& http) {
                        {"underReplicated", health.under_replicated},
                        {"knowsAdminTls", true},
                        {"cordoned", settings::cordoned_brokers(node.config())}};
+        if (const api::Services* services = node.services()) {
+            for (const kafka::FeatureInfo& info : kafka::kFeatures) {
+                status["features"][std::string(info.name)] = {
+                    {"level", services->features.levels().of(info.feature)},
+                    {"lowering", services->features.is_being_lowered(info.feature)}};
+            }
+        }
         if (std::optional<tls::LoadedStores> stores = node.tls().loaded_stores()) {
             tls::add_loaded_stores(node.client_security().tls_context(), *stores);
             status["stores"] = *stores;

@@ -178,7 +178,7 @@ constexpr std::array kServed{
     serve<kafka::DescribeClusterRequest, handle_describe_cluster>(2),
     serve<kafka::DescribeProducersRequest, handle_describe_producers>(),
     serve<kafka::AlterPartitionRequest, handle_alter_partition>(),
-    serve<kafka::UpdateFeaturesRequest, handle_update_features>(),
+    serve<kafka::UpdateFeaturesRequest, handle_update_features>(2),
     serve<kafka::AllocateProducerIdsRequest, handle_allocate_producer_ids>(),
     serve<kafka::ListConfigResourcesRequest, handle_list_config_resources>(),
     serve<kafka::DescribeTopicPartitionsRequest, handle_describe_topic_partitions>(),

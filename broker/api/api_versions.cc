@@ -28,6 +28,16 @@ void handle_api_versions(Services& services, kafka::ApiVersionsRequest request,
     for (const kafka::ApiInfo& api : served_apis()) {
         response.api_keys.push_back({api.key, api.min_version, api.max_version});
     }
+    // Older clients fail on a feature whose lowest level is 0 (KAFKA-17492).
+    constexpr std::int16_t kFirstWithLevelZero = 4;
+    for (const kafka::FeatureInfo& info : kafka::kFeatures) {
+        if (call.version() >= kFirstWithLevelZero) {
+            response.supported_features.push_back({std::string(info.name), 0, info.max_level});
+        }
+        if (const std::int16_t level = services.features.levels().of(info.feature); level > 0) {
+            response.finalized_features.push_back({std::string(info.name), level, level});
+        }
+    }
     response.finalized_features_epoch = services.features.epoch();
     call.respond(response);
 }

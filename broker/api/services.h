@@ -103,6 +103,10 @@ class Cluster {
     // Partitions on their way, as the controller of this broker knows them.
     virtual std::map<kafka::TopicPartition, controller::PartitionAssignment> reassignments()
         const = 0;
+    // Raises or lowers feature levels, when this broker is the controller. `then` gets the outcome
+    // of the whole request with its message, and may run at once.
+    virtual void update_features(const kafka::UpdateFeaturesRequest& request,
+                                 std::function<void(kafka::ErrorCode, std::string)> then) = 0;
 
     // Requests of the controller and of brokers to the controller; answered when applied.
     virtual void controlled_shutdown(

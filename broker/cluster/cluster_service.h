@@ -69,6 +69,12 @@ class ClusterService : public api::Cluster {
     void alter_reassignments(const controller::WantedReplicas& wanted, bool may_resize,
                              api::PartitionOutcomes then) override;
     std::map<kafka::TopicPartition, controller::PartitionAssignment> reassignments() const override;
+    void update_features(const kafka::UpdateFeaturesRequest& request,
+                         std::function<void(kafka::ErrorCode, std::string)> then) override {
+        x_controller.update_features(request, [then](controller::FeaturesAnswer answer) {
+            then(answer.error, std::move(answer.message));
+        });
+    }
     void controlled_shutdown(const kafka::ControlledShutdownRequest& request,
                              std::function<void(kafka::ControlledShutdownResponse)> then) override;
     void alter_partition(const kafka::AlterPartitionRequest& request,

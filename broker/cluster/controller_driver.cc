@@ -27,6 +27,7 @@ ControllerDriver::ControllerDriver(runtime::Runtime runtime, ControllerDriverOpt
 
 ControllerDriver::~ControllerDriver() {
     x_runtime.loop.cancel(x_balance);
+    x_runtime.loop.cancel(x_reports);
 }
 
 void ControllerDriver::start(zk::Client& client, CoordinatorReads& reads) {
@@ -76,6 +77,11 @@ void ControllerDriver::alter_reassignments(const controller::WantedReplicas& wan
                                            bool may_resize,
                                            std::function<void(controller::PartitionsAnswer)> then) {
     perform(x_core.alter_reassignments(expect(std::move(then)), wanted, may_resize));
+}
+
+void ControllerDriver::update_features(const kafka::UpdateFeaturesRequest& request,
+                                       std::function<void(controller::FeaturesAnswer)> then) {
+    perform(x_core.update_features(expect(std::move(then)), request, x_runtime.loop.now()));
 }
 
 void ControllerDriver::topic_created(const std::string& topic) {
@@ -160,6 +166,17 @@ void ControllerDriver::perform(const controller::GaveUpReplicas& effect) {
         "controller",
         "{}: unclean election of broker {}, which may lack committed records; records that only brokers {} have are lost",
         effect.partition.to_string(), effect.leader, fmt::join(effect.replicas, ", "));
+}
+
+void ControllerDriver::perform(const controller::KeptOut& effect) {
+    log_warning("controller",
+                "broker {} runs {}, which does not support {}; it gets no partitions; run this "
+                "release of Millrace on it, or lower the levels with kafka-features.sh",
+                effect.broker_id, effect.software, effect.levels.to_string());
+}
+
+void ControllerDriver::perform(const controller::LoweringWaits& effect) {
+    log_info("controller", "lowering waits for {}", effect.what);
 }
 
 void ControllerDriver::perform(const controller::Connect& effect) {

@@ -49,6 +49,8 @@ class ControllerDriver {
     void topic_created(const std::string& topic);
     void deletion_requested(const std::string& topic);
 
+    void levels_changed() { perform(x_core.changed(controller::Watched::levels)); }
+
     const controller::Controller& core() const { return x_core; }
     // By broker; none unless this one controls.
     const std::map<std::int32_t, std::unique_ptr<ControlChannel>>& channels() const {
@@ -65,6 +67,8 @@ class ControllerDriver {
                        std::function<void(controller::PartitionsAnswer)> then);
     void alter_reassignments(const controller::WantedReplicas& wanted, bool may_resize,
                              std::function<void(controller::PartitionsAnswer)> then);
+    void update_features(const kafka::UpdateFeaturesRequest& request,
+                         std::function<void(controller::FeaturesAnswer)> then);
 
  private:
     // Where the answer to a request of the core goes.
@@ -80,6 +84,8 @@ class ControllerDriver {
     void perform(const controller::ReadReassignments&);
     void perform(const controller::ReadProducerIds&);
     void perform(const controller::ReadLogDirEvents&);
+    void perform(const controller::ReadLevels&);
+    void perform(const controller::ReadFeatureReports& effect);
     void perform(controller::Write& effect);
     void perform(const controller::DeleteTree& effect);
     void perform(const controller::ClearNotifications& effect);
@@ -93,6 +99,9 @@ class ControllerDriver {
     static void perform(const controller::PassedOver& effect);
     static void perform(const controller::AwaitsReplicas& effect);
     static void perform(const controller::GaveUpReplicas& effect);
+    static void perform(const controller::KeptOut& effect);
+    static void perform(const controller::LoweringWaits& effect);
+    void read_feature_reports();
     void balance_leaders_after(Duration delay);
 
     std::function<void()> on_change(controller::Watched what, const std::string& topic = {});
@@ -127,6 +136,7 @@ class ControllerDriver {
     std::map<std::uint64_t, std::function<void(const controller::Answer&)>> x_waiting;
     std::int32_t x_told_controller = -1;
     runtime::TimerId x_balance = runtime::TimerId::none;
+    runtime::TimerId x_reports = runtime::TimerId::none;
     ListingPace x_topics_pace;
     ListingPace x_deletions_pace;
     runtime::Life x_life;

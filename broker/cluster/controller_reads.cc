@@ -67,6 +67,7 @@ void ControllerDriver::read_epoch(ControllerView view) {
             }
             view.epoch = *epoch;
             view.epoch_version = answer.value.stat.version;
+            view.is_epoch_marked = controller::is_controller_epoch_marked(answer.value.data);
             perform(x_core.controller_read(view, x_runtime.loop.wall_now()));
         });
 }
@@ -340,6 +341,48 @@ void ControllerDriver::perform(const controller::ReadProducerIds&) {
             perform(x_core.producer_ids_read(has_block ? std::optional(*block) : std::nullopt,
                                              answer.value.stat.version));
         });
+}
+
+void ControllerDriver::perform(const controller::ReadLevels&) {
+    if (x_reads == nullptr) {
+        return;
+    }
+    x_reads->get_data(std::string(paths::kLevels), {}, [this](const auto& answer) {
+        perform(x_core.levels_read(answer.ok() ? controller::decode_levels(answer.value.data)
+                                               : controller::LevelsRecord()));
+    });
+}
+
+void ControllerDriver::perform(const controller::ReadFeatureReports& effect) {
+    x_runtime.loop.cancel(x_reports);
+    x_reports = x_runtime.loop.run_after(effect.after, [this] { read_feature_reports(); });
+}
+
+void ControllerDriver::read_feature_reports() {
+    if (x_reads == nullptr) {
+        return;
+    }
+    struct Read {
+        std::map<std::int32_t, controller::FeatureReport> reports;
+        std::size_t open = 1;
+    };
+    const auto read = std::make_shared<Read>();
+    const auto finish = [this, read] {
+        if (--read->open == 0) {
+            perform(x_core.feature_reports_read(std::move(read->reports), x_runtime.loop.now()));
+        }
+    };
+    for (const auto& entry : x_core.state().brokers) {
+        ++read->open;
+        const std::int32_t id = entry.first;
+        x_reads->get_data(paths::feature_report(id), {}, [read, id, finish](const auto& answer) {
+            if (auto report = controller::decode_feature_report(answer.value.data)) {
+                read->reports.emplace(id, *std::move(report));
+            }
+            finish();
+        });
+    }
+    finish();
 }
 
 void ControllerDriver::perform(controller::Write& effect) {

@@ -21,6 +21,14 @@ struct LiveBroker {
 
     // A Java broker takes its first LeaderAndIsr and UpdateMetadata for the complete state.
     bool needs_whole_requests() const { return !registration.millrace; }
+    bool supports(const kafka::FeatureLevels& levels) const {
+        return registration.millrace ? registration.millrace->supported.covers(levels)
+                                     : !levels.is_any_raised();
+    }
+    // For messages.
+    std::string software() const {
+        return registration.millrace ? "an earlier release of Millrace" : "Apache Kafka";
+    }
     bool operator==(const LiveBroker&) const = default;
 };
 
@@ -84,7 +92,10 @@ class ClusterState {
     const std::string* topic_name(const kafka::Uuid& id) const;
     // Partitions with a replica on the broker.
     const std::set<kafka::TopicPartition>& partitions_on(std::int32_t broker_id) const;
-    // Whether the state of one of them is on its way to ZooKeeper.
+    const std::map<std::int32_t, std::set<kafka::TopicPartition>>& partitions_by_broker() const {
+        return x_hosted;
+    }
+    // Whether the state of one of the broker's partitions is on its way to ZooKeeper.
     bool is_writing_for(std::int32_t broker_id) const { return x_writes.contains(broker_id); }
 
     // The leader was started after it had been elected, and no controller saw it: it may have lost records that its followers have.

@@ -21,6 +21,9 @@ struct ControlContext {
     Phase phase = Phase::idle;
     std::int32_t epoch = 0;          // ours, or the one we run for
     std::int32_t epoch_version = 0;  // of the znode /controller_epoch
+    bool is_epoch_marked = false;    // see encode_controller_epoch
+    // A registered broker that does not support these levels counts as down.
+    kafka::FeatureLevels required_levels;
     ClusterState state;
     std::set<std::int32_t> live;           // ids of state.brokers, for elections
     std::set<std::string> topic_reads;     // topics that are being read

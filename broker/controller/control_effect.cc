@@ -82,6 +82,12 @@ struct Lines {
     std::string operator()(const ReadReassignments&) const { return "read reassignments"; }
     std::string operator()(const ReadLogDirEvents&) const { return "read log dir events"; }
     std::string operator()(const ReadProducerIds&) const { return "read producer ids"; }
+    std::string operator()(const ReadLevels&) const { return "read levels"; }
+    std::string operator()(const ReadFeatureReports&) const { return "read feature reports"; }
+    std::string operator()(const KeptOut& kept) const {
+        return fmt::format("kept out {}", kept.broker_id);
+    }
+    std::string operator()(const LoweringWaits& waits) const { return "lowering " + waits.what; }
     std::string operator()(const Write& write) const {
         std::string line = fmt::format("write {}:", write.ticket.value());
         for (const zk::MultiOp& op : write.ops) {
@@ -129,6 +135,10 @@ struct Lines {
                     fmt::format(" {}:{}", outcome.partition.to_string(), name_of(outcome.error));
             }
             return line;
+        }
+        if (const auto* features = std::get_if<FeaturesAnswer>(&answer.answer)) {
+            return fmt::format("answer {} features error={} {}", answer.token.value(),
+                               name_of(features->error), features->message);
         }
         const auto& shutdown = std::get<ShutdownAnswer>(answer.answer);
         return fmt::format("answer {} shutdown error={} remaining={}", answer.token.value(),

@@ -7,8 +7,10 @@
 #include <vector>
 
 #include "broker/controller/control_requests.h"
+#include "broker/controller/feature_requests.h"
 #include "broker/controller/partition_requests.h"
 #include "lib/base/strong_id.h"
+#include "lib/base/time.h"
 #include "lib/kafka/error_code.h"
 #include "lib/kafka/ids.h"
 #include "lib/zk/client.h"
@@ -27,7 +29,8 @@ enum class Watched {
     deletions,
     log_dir_events,
     preferred_elections,
-    reassignments
+    reassignments,
+    levels
 };
 
 // Reads. Each leaves a watch and is answered by the member function named.
@@ -43,7 +46,12 @@ struct ReadPreferredElections {};  // /admin/preferred_replica_election: preferr
 struct ReadProducerIds {};         // /latest_producer_id_block, no watch: producer_ids_read
 struct ReadReassignments {};       // /admin/reassign_partitions: listed_reassignments_read
 struct ReadLogDirEvents {};        // children of /log_dir_event_notification: log_dir_events_read
-// The broker in each of these nodes, by name; -1 when it cannot be read.
+struct ReadLevels {};  // /millrace_features, which the broker watches anyway: levels_read
+struct
+    ReadFeatureReports {  // children of /millrace_features/survey, no watch: feature_reports_read
+    Duration after{};
+};
+// The broker in each of the nodes of log directory events, by name; -1 when it cannot be read.
 using LogDirEvents = std::map<std::string, std::int32_t>;
 // A multi; written() gets its outcome. The first operation checks the controller epoch except in the election itself.
 struct Write {
@@ -84,7 +92,8 @@ struct ProducerIdsAnswer {
 };
 struct Answer {
     ControlToken token;
-    std::variant<ShutdownAnswer, ProducerIdsAnswer, kafka::AlterPartitionResponse, PartitionsAnswer>
+    std::variant<ShutdownAnswer, ProducerIdsAnswer, kafka::AlterPartitionResponse, PartitionsAnswer,
+                 FeaturesAnswer>
         answer;
 };
 // There is work to do: call step() once, after the other inputs of this turn or in the next turn.
@@ -111,12 +120,23 @@ struct GaveUpReplicas {
     std::vector<std::int32_t> replicas;
     std::int32_t leader = -1;
 };
+// A registered broker does not support the feature levels, and gets no partitions.
+struct KeptOut {
+    std::int32_t broker_id = -1;
+    std::string software;
+    kafka::FeatureLevels levels;
+};
+// Lowering of feature levels is not complete.
+struct LoweringWaits {
+    std::string what;
+};
 
 using ControlEffect =
     std::variant<ReadController, ReadBrokers, ReadTopics, ReadTopic, ReadDeletions,
                  ReadPreferredElections, ReadReassignments, ReadProducerIds, ReadLogDirEvents,
                  Write, DeleteTree, ClearNotifications, Connect, Disconnect, Send, Answer, Step,
-                 Elected, Resigned, PassedOver, AwaitsReplicas, GaveUpReplicas>;
+                 Elected, Resigned, PassedOver, AwaitsReplicas, GaveUpReplicas, ReadLevels,
+                 ReadFeatureReports, KeptOut, LoweringWaits>;
 using ControlEffects = std::vector<ControlEffect>;
 
 // One line for logs and test transcripts.

@@ -18,6 +18,7 @@ namespace millrace::broker::controller {
 
 // What each write is for, until its outcome is known.
 struct PendingElection {};
+struct PendingStepDown {};
 struct PendingStates {
     std::string topic;
     std::vector<std::int32_t> partitions;
@@ -40,10 +41,13 @@ struct PendingListed {  // /admin/reassign_partitions
     ReplicaTargets rest;
 };
 struct PendingElectionsNode {};  // /admin/preferred_replica_election, to be deleted
-struct PendingAny {};            // its outcome changes nothing
-using Pending =
-    std::variant<PendingElection, PendingStates, PendingTopicId, PendingRemoval, PendingProducerIds,
-                 PendingMoves, PendingListed, PendingElectionsNode, PendingAny>;
+struct PendingLevels {
+    LevelsRecord record;
+};
+struct PendingAny {};  // its outcome changes nothing
+using Pending = std::variant<PendingElection, PendingStates, PendingTopicId, PendingRemoval,
+                             PendingProducerIds, PendingMoves, PendingListed, PendingElectionsNode,
+                             PendingLevels, PendingStepDown, PendingAny>;
 
 // The writes without an outcome, and how many operations they hold.
 class PendingWrites {

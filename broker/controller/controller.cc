@@ -27,7 +27,7 @@ ControlEffects Controller::step() {
         x_context.unsent_reads.pop_front();
     }
     if (x_context.phase == Phase::loading && x_brokers.is_loaded() && x_topics_read &&
-        x_deletions.is_loaded() && x_context.topic_reads.empty()) {
+        x_deletions.is_loaded() && x_features.is_loaded() && x_context.topic_reads.empty()) {
         activate();
     }
     std::size_t budget = x_context.options.partitions_per_step;
@@ -46,6 +46,9 @@ ControlEffects Controller::step() {
         x_reassignments.update_listed_node();
         x_context.flush_requests();
         x_shutdowns.answer_finished();
+    }
+    if (is_active()) {
+        x_features.progress();
     }
     // Work that waits for ZooKeeper continues with its answer. A step that has used up its budget
     // may have left brokers to add.
@@ -127,6 +130,11 @@ ControlEffects Controller::changed(Watched what, const std::string& topic) {
                 x_context.effects.emplace_back(ReadPreferredElections{});
             }
             break;
+        case Watched::levels:
+            if (controlling) {
+                x_context.effects.emplace_back(ReadLevels{});
+            }
+            break;
     }
     return finish();
 }
@@ -138,6 +146,8 @@ ControlEffects Controller::controller_read(const ControllerView& view, WallTime 
         // The answer to our election was lost, and it had happened.
         if (x_context.phase == Phase::electing && view.epoch == x_context.epoch) {
             become(view.epoch, view.epoch_version);
+        } else if (x_context.phase == Phase::idle) {
+            step_down(view);
         }
     } else if (controlling) {
         resign();
@@ -156,6 +166,7 @@ void Controller::elect(const ControllerView& view, WallTime now) {
     x_context.phase = Phase::electing;
     x_context.epoch = view.epoch + 1;
     x_context.epoch_version = view.epoch_version + 1;  // what it will be
+    x_context.is_epoch_marked = view.is_epoch_marked;
     ControllerRecord record;
     record.broker_id = x_context.options.broker_id;
     record.timestamp = now.millis;
@@ -163,7 +174,8 @@ void Controller::elect(const ControllerView& view, WallTime now) {
     x_context.write({zk::CreateOp{std::string(paths::kController), encode(record),
                                   x_context.options.acl, zk::CreateMode::ephemeral},
                      zk::SetDataOp{std::string(paths::kControllerEpoch),
-                                   encode_controller_epoch(x_context.epoch), view.epoch_version}},
+                                   encode_controller_epoch(x_context.epoch, view.is_epoch_marked),
+                                   view.epoch_version}},
                     PendingElection{});
 }
 
@@ -195,6 +207,7 @@ void Controller::become(std::int32_t epoch, std::int32_t epoch_version) {
         PendingAny{});
     x_context.effects.emplace_back(ClearNotifications{x_context.epoch_check()});
     x_context.effects.emplace_back(ReadLogDirEvents{});
+    x_context.effects.emplace_back(ReadLevels{});
     x_context.effects.emplace_back(ReadBrokers{});
     x_context.effects.emplace_back(ReadTopics{});
     x_context.effects.emplace_back(ReadDeletions{});
@@ -224,6 +237,7 @@ void Controller::resign() {
     x_isr_requests.resign();
     x_elections.resign();
     x_reassignments.resign();
+    x_features.resign();
     x_context.state = {};
     x_context.live.clear();
     x_brokers.resign();
@@ -246,6 +260,13 @@ void Controller::moved() {
     resign();
     x_controller_id = -1;
     x_context.effects.emplace_back(ReadController{});
+}
+
+// This broker has resigned and still owns /controller, so nobody would run for it.
+void Controller::step_down(const ControllerView& view) {
+    x_context.write({zk::CheckOp{std::string(paths::kControllerEpoch), view.epoch_version},
+                     zk::DeleteOp{std::string(paths::kController)}},
+                    PendingStepDown{});
 }
 
 ControlEffects Controller::written(WriteTicket ticket, zk::ErrorCode error,
@@ -285,6 +306,14 @@ void Controller::write_finished(const Pending& write, zk::ErrorCode error) {
         x_reassignments.finished(*listed, error);
     } else if (const auto* node = std::get_if<PendingElectionsNode>(&write)) {
         x_elections.finished(*node, error);
+    } else if (const auto* levels = std::get_if<PendingLevels>(&write)) {
+        x_features.finished(*levels, error);
+        if (error != zk::ErrorCode::ok) {
+            moved();
+        }
+    } else if (std::holds_alternative<PendingStepDown>(write) &&
+               (error == zk::ErrorCode::ok || error == zk::ErrorCode::connection_loss)) {
+        x_context.effects.emplace_back(ReadController{});
     }
 }
 
@@ -415,6 +444,24 @@ ControlEffects Controller::listed_reassignments_read(std::optional<ListedReassig
     return finish();
 }
 
+ControlEffects Controller::levels_read(const Result<LevelsRecord>& record) {
+    x_features.levels_read(record);
+    return finish();
+}
+
+ControlEffects Controller::feature_reports_read(std::map<std::int32_t, FeatureReport> reports,
+                                                Instant now) {
+    x_features.reports_read(std::move(reports), now);
+    return finish();
+}
+
+ControlEffects Controller::update_features(ControlToken token,
+                                           const kafka::UpdateFeaturesRequest& request,
+                                           Instant now) {
+    x_features.update(token, request, now);
+    return finish();
+}
+
 ControlEffects Controller::leader_and_isr_answered(std::int32_t broker_id,
                                                    const kafka::LeaderAndIsrResponse& response) {
     return x_brokers.leader_and_isr_answered(broker_id, response) ? finish() : ControlEffects{};
@@ -469,7 +516,7 @@ std::optional<std::string> Controller::invariants() const {
     }
     if (!controlling &&
         (!x_id_requests.empty() || !x_shutdowns.empty() || !x_isr_requests.empty() ||
-         !x_elections.empty() || !x_reassignments.empty())) {
+         !x_elections.empty() || !x_reassignments.empty() || !x_features.empty())) {
         return "requests wait for a controller that is none";
     }
     return std::nullopt;

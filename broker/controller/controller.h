@@ -20,6 +20,7 @@
 
 #include "broker/controller/briefings.h"
 #include "broker/controller/election_requests.h"
+#include "broker/controller/feature_updates.h"
 #include "broker/controller/isr_requests.h"
 #include "broker/controller/live_brokers.h"
 #include "broker/controller/producer_id_requests.h"
@@ -35,6 +36,7 @@ struct ControllerView {
     bool ours = false;                       // its owner is our session
     std::int32_t epoch = 0;
     std::int32_t epoch_version = 0;  // of the node /controller_epoch
+    bool is_epoch_marked = false;
 };
 
 class Controller {
@@ -67,6 +69,9 @@ class Controller {
     ControlEffects listed_reassignments_read(std::optional<ListedReassignments> listed);
     ControlEffects producer_ids_read(const std::optional<ProducerIdBlock>& block,
                                      std::int32_t node_version);
+    // An empty record stands for a missing znode.
+    ControlEffects levels_read(const Result<LevelsRecord>& record);
+    ControlEffects feature_reports_read(std::map<std::int32_t, FeatureReport> reports, Instant now);
     ControlEffects written(WriteTicket ticket, zk::ErrorCode error,
                            const zk::MultiResults& results);
     ControlEffects log_dir_events_read(const LogDirEvents& events);
@@ -92,6 +97,8 @@ class Controller {
                                  const std::set<kafka::TopicPartition>& partitions);
     ControlEffects alter_reassignments(ControlToken token, const WantedReplicas& wanted,
                                        bool may_resize = true);
+    ControlEffects update_features(ControlToken token, const kafka::UpdateFeaturesRequest& request,
+                                   Instant now);
 
     // Brokers that lead too few of the partitions whose preferred leader they are get them back.
     ControlEffects balance_leaders();
@@ -123,6 +130,7 @@ class Controller {
     void activate();
     void resign();
     void moved();
+    void step_down(const ControllerView& view);
     void write_finished(const Pending& write, zk::ErrorCode error);
 
     std::int32_t x_controller_id = -1;
@@ -140,6 +148,7 @@ class Controller {
     ReassignmentRequests x_reassignments{x_context, x_partitions, x_deletions};
     Briefings x_briefings{x_context, x_partitions, x_deletions};  // decisions wait for these
     LiveBrokers x_brokers{x_context, x_partitions, x_deletions, x_briefings, x_shutdowns};
+    FeatureUpdates x_features{x_context, x_brokers, x_deletions};
 };
 
 }  // namespace millrace::broker::controller

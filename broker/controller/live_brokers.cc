@@ -34,13 +34,25 @@ void LiveBrokers::connect(std::int32_t broker_id) {
         Connect{broker_id, broker.epoch, endpoint_of(broker, x_context.options.listener)});
 }
 
+bool LiveBrokers::admits(std::int32_t broker_id, const LiveBroker& broker) {
+    if (broker.supports(x_context.required_levels)) {
+        return true;
+    }
+    if (std::exchange(x_kept_out[broker_id], broker.epoch) != broker.epoch) {
+        x_context.effects.emplace_back(
+            KeptOut{broker_id, broker.software(), x_context.required_levels});
+    }
+    return false;
+}
+
 // A broker that has registered again under a new epoch counts as dead first.
 void LiveBrokers::remove_dead_brokers() {
     std::vector<std::int32_t> dead;
     bool renamed = false;
     for (auto& [id, broker] : x_context.state.brokers) {
         const auto now = x_read_brokers->find(id);
-        if (now == x_read_brokers->end() || now->second.epoch != broker.epoch) {
+        if (now == x_read_brokers->end() || now->second.epoch != broker.epoch ||
+            !admits(id, now->second)) {
             dead.push_back(id);
         } else if (now->second != broker) {
             const LiveBroker before = std::exchange(broker, now->second);
@@ -86,7 +98,8 @@ void LiveBrokers::add_fresh_brokers() {
     }
     std::set<std::int32_t> fresh;
     for (const auto& [id, broker] : *x_read_brokers) {
-        if (!x_context.state.brokers.contains(id) && !x_context.state.is_writing_for(id)) {
+        if (!x_context.state.brokers.contains(id) && !x_context.state.is_writing_for(id) &&
+            admits(id, broker)) {
             fresh.insert(id);
         }
     }
@@ -154,6 +167,8 @@ bool LiveBrokers::leader_and_isr_answered(std::int32_t broker_id,
 
 void LiveBrokers::activate() {
     x_context.state.brokers = *x_read_brokers;
+    std::erase_if(x_context.state.brokers,
+                  [this](const auto& entry) { return !admits(entry.first, entry.second); });
     x_context.live = x_context.state.live_ids();
     for (const std::int32_t id : x_context.live) {
         connect(id);

@@ -21,6 +21,8 @@ class LiveBrokers {
 
     void brokers_read(std::map<std::int32_t, LiveBroker> brokers);
     bool is_loaded() const { return x_read_brokers.has_value(); }
+    // Includes the brokers that count as down because they lack a feature. Valid once loaded.
+    const std::map<std::int32_t, LiveBroker>& registered() const { return *x_read_brokers; }
     // Connects to all brokers that were read while the controller was loading.
     void activate();
     void remove_dead_brokers();
@@ -35,6 +37,8 @@ class LiveBrokers {
 
  private:
     void connect(std::int32_t broker_id);
+    // Whether the broker supports the feature levels. One that does not is logged once.
+    bool admits(std::int32_t broker_id, const LiveBroker& broker);
 
     ControlContext& x_context;
     PartitionStates& x_partitions;
@@ -42,6 +46,7 @@ class LiveBrokers {
     Briefings& x_briefings;
     ShutdownRequests& x_shutdowns;
     std::optional<std::map<std::int32_t, LiveBroker>> x_read_brokers;  // as last read
+    std::map<std::int32_t, std::int64_t> x_kept_out;  // the epoch that was logged, by broker
 };
 
 }  // namespace millrace::broker::controller

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "broker/metadata/zk_paths.h"
+#include "lib/kafka/topic_name.h"
 
 namespace millrace::broker::controller {
 
@@ -11,16 +12,13 @@ void TopicDeletions::deletions_read(const std::set<std::string>& topics) {
         return;
     }
     x_is_loaded = true;
-    if (!x_context.options.delete_topics) {
-        for (const std::string& name : topics) {
+    for (const std::string& name : topics) {
+        // Lowering share.version deletes the state of share groups, whatever the setting is.
+        if (!x_context.options.delete_topics && name != kafka::kShareTopic) {
             x_context.write(
                 {x_context.epoch_check(), zk::DeleteOp{paths::delete_topic(name), zk::kAnyVersion}},
                 PendingAny{});
-        }
-        return;
-    }
-    for (const std::string& name : topics) {
-        if (x_deletions.try_emplace(name).second) {
+        } else if (x_deletions.try_emplace(name).second) {
             x_context.dirty.insert(name);
         }
     }

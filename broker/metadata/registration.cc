@@ -6,6 +6,7 @@
 #include <cstdlib>
 #include <utility>
 
+#include "broker/metadata/feature_records.h"
 #include "broker/metadata/zk_paths.h"
 #include "lib/base/check.h"
 
@@ -75,15 +76,12 @@ Result<RegistrationStep> Registration::answered(const ZkReply& reply, Instant no
             if (!ok && !exists) {
                 return zk_failure(reply, "creating /cluster");
             }
-            x_fresh_cluster_id = kafka::Uuid::make(x_random);
-            x_phase = Phase::create_cluster_id;
-            return RegistrationStep(
-                ZkMulti{{node(std::string(paths::kClusterId), encode_cluster_id(x_fresh_cluster_id),
-                              zk::CreateMode::persistent)}});
+            return create_cluster_id();
         case Phase::create_cluster_id:
             if (!ok && !exists) {
                 return zk_failure(reply, "creating the cluster id");
             }
+            x_options.raises_new_cluster = false;
             // Two brokers may have been first; what stands there counts for both.
             x_phase = Phase::read_cluster_id;
             return RegistrationStep(ZkGet{std::string(paths::kClusterId)});
@@ -110,6 +108,22 @@ Result<RegistrationStep> Registration::answered(const ZkReply& reply, Instant no
             break;
     }
     UNREACHABLE();
+}
+
+// A cluster that has had a controller is not new, even if its id is gone. The multi then fails, and
+// the id alone is created.
+RegistrationStep Registration::create_cluster_id() {
+    x_fresh_cluster_id = kafka::Uuid::make(x_random);
+    x_phase = Phase::create_cluster_id;
+    std::vector<zk::MultiOp> ops;
+    if (x_options.raises_new_cluster && !x_options.stored_cluster_id) {
+        ops = create_levels_ops({.epoch = 1, .levels = kafka::FeatureLevels::highest()});
+        ops.emplace_back(node(std::string(paths::kControllerEpoch),
+                              encode_controller_epoch(0, true), zk::CreateMode::persistent));
+    }
+    ops.emplace_back(node(std::string(paths::kClusterId), encode_cluster_id(x_fresh_cluster_id),
+                          zk::CreateMode::persistent));
+    return ZkMulti{std::move(ops)};
 }
 
 Result<RegistrationStep> Registration::after_cluster_id(const std::string& cluster_id) {

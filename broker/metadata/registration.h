@@ -20,6 +20,7 @@ struct RegistrationOptions {
     std::int32_t broker_id = -1;                 // broker.id; -1: generate one
     bool generate_broker_id = true;              // broker.id.generation.enable
     std::int32_t reserved_broker_id_max = 1000;  // reserved.broker.max.id
+    bool raises_new_cluster = false;             // millrace.new.cluster.features
     BrokerRegistration record;
     std::optional<std::int32_t> stored_broker_id;  // meta.properties
     std::optional<std::string> stored_cluster_id;  // meta.properties
@@ -87,6 +88,7 @@ class Registration {
         done
     };
     RegistrationStep next_persistent();
+    RegistrationStep create_cluster_id();
     Result<RegistrationStep> after_cluster_id(const std::string& cluster_id);
     RegistrationStep list_others();
     RegistrationStep next_other();

@@ -46,6 +46,10 @@ const std::vector<std::string>& persistent() {
     return nodes;
 }
 
+std::string feature_report(std::int32_t broker_id) {
+    return fmt::format("{}/{}", kSurvey, broker_id);
+}
+
 std::string broker(std::int32_t broker_id) {
     return fmt::format("{}/{}", kBrokerIds, broker_id);
 }

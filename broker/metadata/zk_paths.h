@@ -26,6 +26,9 @@ constexpr std::string_view kConfigChangePrefix = "/config/changes/config_change_
 constexpr std::string_view kProducerIdBlock = "/latest_producer_id_block";
 constexpr std::string_view kFeature = "/feature";
 constexpr std::string_view kMigration = "/migration";
+// Only Millrace has these two, and only once a feature level was raised.
+constexpr std::string_view kLevels = "/millrace_features";
+constexpr std::string_view kSurvey = "/millrace_features/survey";
 
 // The persistent nodes that every broker makes sure of at start, parents before children.
 const std::vector<std::string>& persistent();
@@ -36,6 +39,7 @@ std::string partitions(std::string_view topic);
 std::string partition(std::string_view topic, std::int32_t partition);
 std::string partition_state(std::string_view topic, std::int32_t partition);
 std::string delete_topic(std::string_view topic);
+std::string feature_report(std::int32_t broker_id);
 
 // What has settings, as the notices of changes name it: "topics/T", "brokers/1", "brokers/<default>", "users/U" (sanitized), ….
 constexpr std::string_view kAllBrokersEntity = "brokers/<default>";

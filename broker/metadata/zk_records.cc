@@ -96,6 +96,15 @@ std::optional<std::int32_t> digits(std::string_view value) {
                                                                       : std::nullopt;
 }
 
+MillraceMark millrace_mark(const ParsedJson& json) {
+    MillraceMark mark{text(json, "version").value_or("")};
+    for (const kafka::FeatureInfo& info : kafka::kFeatures) {
+        const std::int32_t level = int32(json, std::string(info.name).c_str()).value_or(0);
+        mark.supported.set(info.feature, static_cast<std::int16_t>(level));
+    }
+    return mark;
+}
+
 // "NAME://host:port", an IPv6 host in brackets.
 std::optional<Endpoint> endpoint_of(std::string_view value) {
     const std::size_t scheme = value.find("://");
@@ -199,6 +208,11 @@ Bytes encode(const BrokerRegistration& record) {
     json["timestamp"] = std::to_string(record.timestamp);
     if (record.millrace) {
         json["millrace"]["version"] = record.millrace->version;
+        for (const kafka::FeatureInfo& info : kafka::kFeatures) {
+            if (const std::int16_t level = record.millrace->supported.of(info.feature); level > 0) {
+                json["millrace"][std::string(info.name)] = level;
+            }
+        }
     }
     return dump(json);
 }
@@ -214,7 +228,7 @@ Result<BrokerRegistration> decode_broker(BytesView bytes) {
     record.timestamp = number(json, "timestamp").value_or(0);
     record.rack = text(json, "rack");
     if (const auto mark = json.find("millrace"); mark != json.end() && mark->is_object()) {
-        record.millrace = MillraceMark{text(*mark, "version").value_or("")};
+        record.millrace = millrace_mark(*mark);
     }
     const auto endpoints = json.find("endpoints");
     if (endpoints == json.end() || !endpoints->is_array()) {
@@ -259,12 +273,17 @@ Result<ControllerRecord> decode_controller(BytesView bytes) {
                             int32(json, "kraftControllerEpoch").value_or(-1)};
 }
 
-Bytes encode_controller_epoch(std::int32_t epoch) {
-    return to_bytes(std::to_string(epoch));
+Bytes encode_controller_epoch(std::int32_t epoch, bool is_marked) {
+    return to_bytes(std::to_string(epoch) + (is_marked ? " " : ""));
+}
+
+bool is_controller_epoch_marked(BytesView bytes) {
+    return as_text(bytes).ends_with(' ');
 }
 
 Result<std::int32_t> decode_controller_epoch(BytesView bytes) {
-    const std::optional<std::int32_t> epoch = digits(as_text(bytes));
+    const std::optional<std::int32_t> epoch =
+        digits(as_text(bytes.first(bytes.size() - (is_controller_epoch_marked(bytes) ? 1 : 0))));
     if (!epoch) {
         return fail(Errc::malformed, "the controller epoch is not a number");
     }

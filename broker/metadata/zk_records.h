@@ -13,6 +13,7 @@
 #include "broker/settings/config_map.h"
 #include "lib/base/bytes.h"
 #include "lib/base/result.h"
+#include "lib/kafka/features.h"
 #include "lib/kafka/ids.h"
 #include "lib/kafka/uuid.h"
 
@@ -41,7 +42,8 @@ struct Endpoint {
 
 // The field "millrace" of a registration. Kafka does not write it, and ignores it when reading.
 struct MillraceMark {
-    std::string version;  // the release that the broker runs
+    std::string version;                  // the release that the broker runs
+    kafka::FeatureLevels supported = {};  // the highest level of each feature
 
     bool operator==(const MillraceMark&) const = default;
 };
@@ -71,7 +73,10 @@ Bytes encode(const ControllerRecord& record);
 Result<ControllerRecord> decode_controller(BytesView json);
 
 // /controller_epoch: decimal digits.
-Bytes encode_controller_epoch(std::int32_t epoch);
+// While feature levels are raised, a space follows the number. Kafka 3.9 and the releases without
+// feature levels cannot parse that, so none of their brokers can become the controller.
+Bytes encode_controller_epoch(std::int32_t epoch, bool is_marked = false);
+bool is_controller_epoch_marked(BytesView text);
 Result<std::int32_t> decode_controller_epoch(BytesView text);
 
 struct PartitionAssignment {

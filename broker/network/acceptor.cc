@@ -149,6 +149,12 @@ void Acceptor::warn_if_open(const ListenerAddress& listener) const {
     }
 }
 
+void Acceptor::renew_producers() {
+    for (auto& [id, held] : x_connections) {
+        held.connection->renew_if_producer();
+    }
+}
+
 void Acceptor::stop() {
     x_ports.clear();
     for (auto& [id, held] : x_connections) {

@@ -33,6 +33,8 @@ class Acceptor {
     std::map<std::string, ListenerLogins>& logins() { return x_logins; }
     // The settings have other values now.
     void settings_changed() { x_address_limits.update(); }
+    // See Connection::renew_if_producer.
+    void renew_producers();
     // Takes no more connections and closes those without a request under way.
     void stop();
 

@@ -37,6 +37,11 @@ std::string_view other_protocol(BytesView bytes) {
     return {};
 }
 
+bool is_of_reader_or_controller(kafka::ApiKey key) {
+    using enum kafka::ApiKey;
+    return key == fetch || key == share_fetch || key == update_metadata;
+}
+
 }  // namespace
 
 // The place of one answer. Outlives the connection when a handler still holds it.
@@ -233,6 +238,7 @@ void Connection::handle_frame(BytesView frame, runtime::FrameOrigin origin) {
     slot->request_bytes = frame.size();
     slot->queued = x_last_active - x_queued_since.value_or(x_last_active);
     x_slots.push_back(slot);
+    x_is_kept_open = x_is_kept_open || is_of_reader_or_controller(slot->header.key);
     if (slot->header.key == kafka::ApiKey::produce) {
         slot->origin = std::move(origin);
         slot->produce_queue = produce_queue();
@@ -309,7 +315,7 @@ void Connection::send_ready() {
             send(std::move(slot->frame()), slot->pieces());
         }
     }
-    if (x_half_closed && x_slots.empty()) {
+    if ((x_half_closed || x_is_draining) && x_slots.empty()) {
         close();
     }
     update_reading();
@@ -358,6 +364,13 @@ void Connection::close() {
         x_stream->close();
         tell_gone();
         limit_lingering();
+    }
+}
+
+void Connection::renew_if_producer() {
+    if (!x_is_kept_open && !x_ended) {
+        x_is_draining = true;
+        send_ready();
     }
 }
 
@@ -440,7 +453,7 @@ bool Connection::takes_requests() const {
         (x_awaits_produce_queue || x_produce_queue->is_full())) {
         return false;
     }
-    return !x_ended && x_holds == 0 && x_unmute == runtime::TimerId::none &&
+    return !x_ended && !x_is_draining && x_holds == 0 && x_unmute == runtime::TimerId::none &&
            x_slots.size() < x_options.requests_max && !x_stream->write_queue_full();
 }
 

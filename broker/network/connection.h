@@ -62,6 +62,9 @@ class Connection : public runtime::HalfCloseHandler {
     bool is_closing() const { return x_ended; }
     // Drops the requests under way, sends what is queued, and closes.
     void close();
+    // Answers the requests under way and closes, so that the client connects again and reads the
+    // feature levels. The connections of consumers, followers and the controller stay open.
+    void renew_if_producer();
     // No request is read for so long, or until an earlier mute ends.
     void mute(Duration time);
 
@@ -110,8 +113,10 @@ class Connection : public runtime::HalfCloseHandler {
     Instant x_muted_until;
     runtime::TimerId x_unmute = runtime::TimerId::none;  // none: not muted
     runtime::TimerId x_linger = runtime::TimerId::none;
-    bool x_half_closed = false;  // the client sends no more
-    bool x_ended = false;        // nothing more is read or queued
+    bool x_is_kept_open = false;  // by renew_if_producer
+    bool x_is_draining = false;   // no more requests are read
+    bool x_half_closed = false;   // the client sends no more
+    bool x_ended = false;         // nothing more is read or queued
     std::shared_ptr<bool> x_alive;
 };
 

@@ -36,6 +36,7 @@ class ListenerSet {
     // Applies the stores and logins of the current settings, and logs failures.
     void reconfigure_security();
     void update_limits() { x_acceptor->settings_changed(); }
+    void renew_producers() { x_acceptor->renew_producers(); }
 
     // Accepts no more connections, and closes the idle ones.
     void stop();

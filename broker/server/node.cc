@@ -5,7 +5,6 @@
 
 #include "broker/api/config_entries.h"
 #include "broker/cluster/acl_store.h"
-#include "broker/cluster/feature_epoch.h"
 #include "broker/cluster/stored_passwords.h"
 #include "broker/metadata/zk_paths.h"
 #include "broker/server/exit_code.h"
@@ -133,7 +132,8 @@ controller::BrokerRegistration Node::registration_record() const {
     return {.endpoints = registered_endpoints(x_listeners.listeners()),
             .timestamp = x_runtime.loop.wall_now().millis,
             .rack = settings().rack,
-            .millrace = controller::MillraceMark{std::string(runtime::version())}};
+            .millrace = controller::MillraceMark{std::string(runtime::version()),
+                                                 kafka::FeatureLevels::highest()}};
 }
 
 void Node::registered() {
@@ -152,6 +152,7 @@ void Node::registered() {
              x_session.identity().broker_epoch);
     if (x_services == nullptr) {
         make_services();
+        make_feature_watch();
     }
     x_session.reads()->get_data(std::string(controller::paths::kClusterId), {},
                                 [this](const zk::Answer<zk::NodeData>& answer) {
@@ -159,10 +160,13 @@ void Node::registered() {
                                         x_scram_users.set_cluster_id_node(answer.value);
                                     }
                                 });
-    watch_feature_epoch(*x_session.reads(),
-                        [this](std::int64_t epoch) { x_features.set({}, {}, epoch); });
     x_cluster->set_client(&x_session.client());
     learn_transaction_topic();
+    x_feature_watch->attach(x_session.client(), *x_session.reads(),
+                            [this] { load_stored_state(); });
+}
+
+void Node::load_stored_state() {
     x_configs.attach(x_session.client(), broker_id(), [this] {
         load_acls(
             [this] { load_tokens([this] { learn_group_topic([this] { settings_loaded(); }); }); });
@@ -178,6 +182,7 @@ void Node::session_ended() {
         x_acls->detach();
     }
     if (x_cluster != nullptr) {
+        x_feature_watch->detach();
         x_cluster->set_client(nullptr);
         x_controller->session_expired();
     }
@@ -276,6 +281,14 @@ void Node::make_services() {
     x_services->check_settings = [this](const Config& next) {
         return x_listeners.check_settings(next);
     };
+}
+
+void Node::make_feature_watch() {
+    x_feature_watch = std::make_unique<FeatureWatch>(
+        broker_id(), x_features, *x_replicas,
+        FeatureWatch::Hooks{.on_change = [this] { x_controller->levels_changed(); },
+                            .on_producers_outdated = [this] { x_listeners.renew_producers(); },
+                            .on_fatal = [this] { end(kExitStart); }});
 }
 
 void Node::load_acls(std::function<void()> then) {
@@ -512,6 +525,9 @@ void Node::finish_stop() {
     x_state = BrokerState::shutting_down;
     x_session.abandon();
     x_directories.stop_cleaner();
+    if (x_feature_watch != nullptr) {
+        x_feature_watch->detach();
+    }
     x_listeners.stop();
     if (x_replication != nullptr) {
         x_replication->stop();

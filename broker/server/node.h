@@ -13,6 +13,7 @@
 #include "broker/cluster/controlled_shutdown.h"
 #include "broker/cluster/controller_driver.h"
 #include "broker/cluster/dynamic_configs.h"
+#include "broker/cluster/feature_watch.h"
 #include "broker/cluster/scram_users.h"
 #include "broker/replica/replication.h"
 #include "broker/server/deleted_topics.h"
@@ -92,6 +93,7 @@ class Node {
     void register_broker();
     controller::BrokerRegistration registration_record() const;
     void registered();
+    void load_stored_state();
     void session_ended();
     void directory_failed();
     void update_listeners();
@@ -99,6 +101,7 @@ class Node {
     void load_tokens(std::function<void()> then);
     void make_services();
     void make_replicas();
+    void make_feature_watch();
     // then runs when the ACLs are known, if the broker has an authorizer.
     void load_acls(std::function<void()> then);
     // Reads how many partitions __consumer_offsets has.
@@ -133,6 +136,7 @@ class Node {
     ScramUsers x_scram_users;
     std::unique_ptr<ControllerDriver> x_controller;
     std::unique_ptr<ClusterService> x_cluster;
+    std::unique_ptr<FeatureWatch> x_feature_watch;
     std::unique_ptr<api::GroupService> x_groups;
     std::unique_ptr<api::TransactionService> x_transactions;
     std::unique_ptr<TokenStore> x_tokens;  // null without a secret key

@@ -184,6 +184,7 @@ void ZkSession::register_broker(std::optional<std::int32_t> stored_broker_id,
     options.broker_id = x_identity.broker_id >= 0 ? x_identity.broker_id : settings().broker_id;
     options.generate_broker_id = settings().generate_broker_id;
     options.reserved_broker_id_max = settings().reserved_broker_id_max;
+    options.raises_new_cluster = settings().new_cluster_features;
     options.record = x_hooks.record();
     options.stored_broker_id = stored_broker_id;
     options.stored_cluster_id = std::move(stored_cluster_id);

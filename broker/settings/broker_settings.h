@@ -93,6 +93,7 @@ struct BrokerSettings {
     TopicSettings topics;  // of topics that do not say otherwise
     bool create_topics = false;
     bool delete_topics = false;
+    bool new_cluster_features = false;
     std::int32_t partitions = 0;
     std::int32_t replication_factor = 0;
     std::uint32_t fetch_bytes_max = 0;

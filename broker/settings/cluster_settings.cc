@@ -27,6 +27,13 @@ std::vector<Setting> identity_settings() {
          .fallback = "true",
          .into = into<&BrokerSettings::generate_broker_id>,
          .doc = "Whether a broker with broker.id=-1 gets a generated id from the coordinators"},
+        {.name = "millrace.new.cluster.features",
+         .type = T::boolean,
+         .fallback = "false",
+         .into = into<&BrokerSettings::new_cluster_features>,
+         .doc = "Whether a cluster that this broker creates starts with the highest levels of "
+                "group.version, share.version and transaction.version. An existing cluster is "
+                "not changed"},
         {.name = "reserved.broker.max.id",
          .type = T::int32,
          .fallback = "1000",

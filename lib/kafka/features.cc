@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <algorithm>
 #include <utility>
 
 namespace millrace::kafka {
@@ -20,6 +21,14 @@ FeatureLevels FeatureLevels::highest() {
     FeatureLevels levels;
     for (const FeatureInfo& info : kFeatures) {
         levels.set(info.feature, info.max_level);
+    }
+    return levels;
+}
+
+FeatureLevels FeatureLevels::merged_with(const FeatureLevels& other) const {
+    FeatureLevels levels;
+    for (const FeatureInfo& info : kFeatures) {
+        levels.set(info.feature, std::max(of(info.feature), other.of(info.feature)));
     }
     return levels;
 }

@@ -49,6 +49,10 @@ class FeatureLevels {
     // Whether the level is the one at which clients may use the feature's new protocol.
     bool has(Feature feature) const { return of(feature) >= info_of(feature).max_level; }
     bool is_any_raised() const { return *this != FeatureLevels(); }
+    // The higher of the two levels for each feature.
+    FeatureLevels merged_with(const FeatureLevels& other) const;
+    // Whether no level is lower than that in `other`.
+    bool covers(const FeatureLevels& other) const { return merged_with(other) == *this; }
     // Such as "group.version=1, transaction.version=2", or "none".
     std::string to_string() const;
 

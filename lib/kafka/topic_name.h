@@ -13,6 +13,7 @@ inline constexpr std::size_t kTopicNameSizeMax =
 
 inline constexpr std::string_view kGroupTopic = "__consumer_offsets";
 inline constexpr std::string_view kTransactionTopic = "__transaction_state";
+inline constexpr std::string_view kShareTopic = "__share_group_state";
 
 // 1 to 249 characters of a-z A-Z 0-9 . _ - and neither "." nor "..". Errors: invalid_argument with
 // the reason.

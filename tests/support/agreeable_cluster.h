@@ -47,6 +47,10 @@ class AgreeableCluster final : public api::Cluster {
         }
         answer(std::move(outcomes), std::move(then));
     }
+    void update_features(const kafka::UpdateFeaturesRequest&,
+                         std::function<void(ErrorCode, std::string)> then) override {
+        x_loop.post([then] { then(ErrorCode::invalid_update_version, "Refused."); });
+    }
     const controller::ConfigMap& config_of(const std::string&) const override { return x_config; }
     void refresh_config(std::string, std::function<void()> then) override {
         x_loop.post(std::move(then));

@@ -9,16 +9,19 @@ struct Brokers {
     kafka::ErrorCode stop_replica_error = kafka::ErrorCode::none;
     // The leader epoch of each record, by broker. A broker without an entry does not tell, as Kafka's.
     std::map<std::int32_t, std::vector<std::int32_t>> logs;
-    std::set<std::int32_t> wiped;         // they have no log
-    std::set<std::int32_t> suspect;       // their logs may lack records
-    std::set<std::int32_t> silent;        // their answers about logs become overdue
-    std::set<std::int32_t> java_brokers;  // they register without the field "millrace"
+    std::set<std::int32_t> wiped;          // they have no log
+    std::set<std::int32_t> suspect;        // their logs may lack records
+    std::set<std::int32_t> silent;         // their answers about logs become overdue
+    std::set<std::int32_t> java_brokers;   // they register without the field "millrace"
+    std::set<std::int32_t> older_brokers;  // Millrace without feature levels
 
     BrokerRegistration registration(std::int32_t id) const {
         BrokerRegistration record;
         record.endpoints = {{"INTERNAL", "host", 9092 + id, SecurityProtocol::plaintext}};
         if (!java_brokers.contains(id)) {
-            record.millrace = MillraceMark{"1.0.0"};
+            record.millrace =
+                MillraceMark{"1.0.0", older_brokers.contains(id) ? kafka::FeatureLevels()
+                                                                 : kafka::FeatureLevels::highest()};
         }
         return record;
     }

@@ -190,6 +190,7 @@ inline void Host::perform(const ControlEffect& effect) {
         const Node& epoch = zk.nodes.at("/controller_epoch");
         view.epoch = *decode_controller_epoch(epoch.data);
         view.epoch_version = epoch.version;
+        view.is_epoch_marked = is_controller_epoch_marked(epoch.data);
         take(controller.controller_read(view, {1}));
     } else if (std::holds_alternative<ReadBrokers>(effect)) {
         std::map<std::int32_t, LiveBroker> brokers;
@@ -221,6 +222,10 @@ inline void Host::perform(const ControlEffect& effect) {
         const auto block = decode_producer_id_block(node.data);
         take(controller.producer_ids_read(block ? std::optional(*block) : std::nullopt,
                                           node.version));
+    } else if (std::holds_alternative<ReadLevels>(effect)) {
+        const auto at = zk.nodes.find(std::string(paths::kLevels));
+        take(controller.levels_read(at == zk.nodes.end() ? LevelsRecord()
+                                                         : decode_levels(at->second.data)));
     } else if (const auto* write = std::get_if<Write>(&effect)) {
         perform(*write);
     } else if (const auto* tree = std::get_if<DeleteTree>(&effect)) {
