@@ -10,10 +10,9 @@ import time
 from broker_cluster import JVM_OPTIONS, PROMPT_DELETION, TIED, Cluster, start_coordinator, sync_file_system, temporary_folder
 from harness.free_port import free_port
 from harness.kafka_servers import Broker, JavaBroker, kafka_logging
+from harness.kraft import KAFKA_4_VERSION, KraftBroker
 from harness.zk_servers import java_jars
-from processes import PROGRAM_SECONDS, Meter, output_of, take_peak_rss_mib
-
-CLUSTER_ID = "bWlsbHJhY2UtYmVuY2htaw"
+from processes import PROGRAM_SECONDS, Meter, take_peak_rss_mib
 
 
 @dataclasses.dataclass(frozen=True)
@@ -26,7 +25,7 @@ class System:
 OURS = System("Millrace")
 UNSYNCED = System("without syncs", settings=("millrace.flush.before.ack=false",))
 KAFKA_3 = System("Kafka 3.9.2", "3.9.2")
-KAFKA_4 = System("Kafka 4.4.0", "4.4.0")
+KAFKA_4 = System(f"Kafka {KAFKA_4_VERSION}", KAFKA_4_VERSION)
 KAFKAS = (KAFKA_3, KAFKA_4)
 
 
@@ -62,22 +61,6 @@ def jars_of(product, version=None):
     if (class_path := java_jars(product, version)) is None:
         raise SystemExit("The Java servers need a JDK and Maven. Install them, or leave the Java servers out with --ours.")
     return class_path.removesuffix("/*")
-
-
-class KraftBroker(JavaBroker):
-    """A broker that is also a controller. Its metadata log stays on the machine's own disk, as the data of a coordinator does."""
-
-    def join(self, controller_ports):
-        self.controller_ports = controller_ports
-        self.config.write_text("\n".join(self.lines()) + "\n")
-        output_of([*self.command[:-1], "kafka.tools.StorageTool", "format", "--cluster-id", CLUSTER_ID, "--config", self.config])
-
-    def lines(self):
-        voters = ",".join(f"{number}@127.0.0.1:{port}" for number, port in enumerate(self.controller_ports))
-        return [*(line for line in super().lines() if not line.startswith(("broker.id=", "listeners=", "zookeeper."))),
-                "process.roles=broker,controller", f"node.id={self.id}", f"controller.quorum.voters={voters}",
-                f"listeners=PLAINTEXT://{self.address},CONTROLLER://127.0.0.1:{self.controller_ports[self.id]}",
-                "controller.listener.names=CONTROLLER", f"metadata.log.dir={self.folder}/metadata"]
 
 
 class Testbed(Cluster):

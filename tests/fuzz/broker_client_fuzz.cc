@@ -59,6 +59,7 @@ struct Client {
 class World {
  public:
     World() {
+        x_broker.features.set(kafka::FeatureLevels::highest(), {}, 1);
         add_topics();
         // Clients with other names than the usual one meet quotas.
         const auto rates = [](const char* rate) {

@@ -10,15 +10,20 @@ import re
 import struct
 
 from harness.kafka_asker import batch
-from harness.kafka_messages import APIS, Caller, errors_of, values_of
+from harness.kafka_messages import APIS, Caller, default_version, errors_of, values_of
 from harness.paths import ROOT
 from harness.waiting import eventually
 
 PAGE = ROOT / "docs/security/acls.md"
+# All features are on, and members outlast the walk without heartbeats.
+SETTINGS = ["millrace.new.cluster.features=true", "share.coordinator.state.topic.num.partitions=1",
+            "share.coordinator.state.topic.replication.factor=1", "share.coordinator.state.topic.min.isr=1",
+            *(f"group.{kind}{bound}.session.timeout.ms=900000" for kind in ("consumer", "share") for bound in ("", ".max"))]
 TYPES = {"Topic": 2, "Group": 3, "Cluster": 4, "TransactionalId": 5}
 OPERATIONS = {"All": 2, "Read": 3, "Write": 4, "Create": 5, "Delete": 6, "Alter": 7, "Describe": 8, "ClusterAction": 9, "DescribeConfigs": 10,
               "AlterConfigs": 11, "IdempotentWrite": 12}
-SUPPORTED = {"Topic": "Read Write Create Delete Alter Describe DescribeConfigs AlterConfigs".split(), "Group": "Read Delete Describe".split(),
+SUPPORTED = {"Topic": "Read Write Create Delete Alter Describe DescribeConfigs AlterConfigs".split(),
+             "Group": "Read Delete Describe DescribeConfigs AlterConfigs".split(),
              "Cluster": "Create Alter Describe ClusterAction DescribeConfigs AlterConfigs IdempotentWrite".split(),
              "TransactionalId": "Write Describe".split()}
 INCLUDED_IN = {"Describe": ["Read", "Write", "Delete", "Alter"], "DescribeConfigs": ["AlterConfigs"]}
@@ -57,6 +62,7 @@ class Probe:
     first: int = 0  # version
     last: int = 32767
     shows: callable = None  # whether a response has what may be left out
+    before: tuple = None  # the API and the fields of a request that the client sends first
 
 
 def topic_probes(name, topic_id):
@@ -101,7 +107,7 @@ def topic_probes(name, topic_id):
     }
 
 
-def group_probes(name):
+def group_probes(name, topic_id):
     def offset_fetch(topics):
         return dict(group_id="g", topics=topics, groups=[dict(group_id="g", topics=topics)])
 
@@ -109,7 +115,7 @@ def group_probes(name):
         return dict(key_type=kind, key=key, coordinator_keys=[key])
 
     member = dict(group_id="g", member_id="m", members=[dict(member_id="m")], protocol_type="p", protocol_name="n")
-    offsets = dict(group_id="g", topics=[dict(name=name, partitions=[dict(partition_index=1)])])
+    offsets = dict(group_id="g", topics=[dict(name=name, topic_id=topic_id, partitions=[dict(partition_index=1)])])
     producer = dict(transactional_id="x-none", producer_id=999)
     partitions = [dict(name=name, partitions=[0])]
     return {
@@ -118,8 +124,8 @@ def group_probes(name):
         "JoinGroup": Probe(member | dict(session_timeout_ms=1)),
         **{api: Probe(member) for api in ("SyncGroup", "Heartbeat", "LeaveGroup")},
         "OffsetCommit": Probe(offsets),
-        "OffsetFetch": Probe(offset_fetch([dict(name=name, partition_indexes=[0])])),
-        "OffsetFetch, of all topics": Probe(offset_fetch(None), 2, shows=lambda response: "t" in values_of(response, "name")),
+        "OffsetFetch": Probe(offset_fetch([dict(name=name, topic_id=topic_id, partition_indexes=[0])])),
+        "OffsetFetch, of all topics": Probe(offset_fetch(None), 2, shows=lambda response: values_of(response, "partition_index")),
         "OffsetDelete": Probe(offsets),
         "DescribeGroups": Probe(dict(groups=["g"])),
         "ListGroups": Probe({}, shows=lambda response: "g" in values_of(response, "group_id")),
@@ -160,8 +166,39 @@ def cluster_probes(name):
     }
 
 
+def kafka_4_probes(name, topic_id):
+    """The requests that Kafka 3.9 does not serve."""
+    def share_offsets(topics):
+        return dict(groups=[dict(group_id="g-share", topics=topics)])
+
+    heartbeat = dict(group_id="g-none", member_id="m", member_epoch=1, subscribed_topic_names=[name])
+    session = dict(group_id="g-share", member_id="m", topics=[dict(topic_id=topic_id, partitions=[{}])])
+    state = dict(group_id="g-none", topics=[dict(topic_id=bytes(range(16)), partitions=[{}])])
+    settings = dict(resources=[dict(resource_type=32, resource_name="g", configuration_keys=None)], validate_only=True)
+    return {
+        "DescribeTopicPartitions": Probe(dict(topics=[dict(name=name)])),
+        "DescribeTopicPartitions, of all topics": Probe({}, shows=lambda response: "t" in values_of(response, "name")),
+        "ListConfigResources": Probe({}),
+        **{f"{api}, of a group": Probe(settings) for api in ("DescribeConfigs", "AlterConfigs", "IncrementalAlterConfigs")},
+        "FindCoordinator, of a share partition": Probe(dict(key_type=2, coordinator_keys=[f"g:{'A' * 21}Q:0"]), 6),
+        "ConsumerGroupHeartbeat": Probe(heartbeat),
+        "ConsumerGroupDescribe": Probe(dict(group_ids=["g-consumer"])),
+        "ShareGroupHeartbeat": Probe(heartbeat),
+        "ShareGroupDescribe": Probe(dict(group_ids=["g-share"])),
+        "ShareFetch": Probe(session | dict(max_records=1)),
+        "ShareAcknowledge": Probe(session | dict(share_session_epoch=1, topics=[dict(topic_id=topic_id, partitions=[dict(
+            acknowledgement_batches=[dict(acknowledge_types=[2])])])]), before=("ShareFetch", session | dict(topics=[]))),
+        "DescribeShareGroupOffsets": Probe(share_offsets([dict(topic_name=name, partitions=[0])])),
+        "DescribeShareGroupOffsets, of all topics": Probe(share_offsets(None), shows=lambda response: values_of(response, "topic_name")),
+        "AlterShareGroupOffsets": Probe(dict(group_id="g-idle", topics=[dict(topic_name=name, partitions=[{}])])),
+        "DeleteShareGroupOffsets": Probe(dict(group_id="g-idle", topics=[dict(topic_name=name)])),
+        **{api: Probe(state) for api in ("InitializeShareGroupState", "ReadShareGroupState", "WriteShareGroupState",
+                                         "DeleteShareGroupState", "ReadShareGroupStateSummary")},
+    }
+
+
 def probes(name, topic_id):
-    return topic_probes(name, topic_id) | group_probes(name) | cluster_probes(name)
+    return topic_probes(name, topic_id) | group_probes(name, topic_id) | cluster_probes(name) | kafka_4_probes(name, topic_id)
 
 
 def until_served(caller, api, version=None, **request):
@@ -184,6 +221,20 @@ def prepare(admin):
     return until_served(admin, "Metadata", topics=[dict(name="t")])["topics"][0]["topic_id"]
 
 
+def prepare_kafka_4(admin):
+    """Makes a consumer group and a share group with a member that has partitions of t, and an empty share group."""
+    def is_assigned(api, member):
+        response = until_served(admin, api, **member)
+        member.update(member_epoch=response["member_epoch"], topic_partitions=None)
+        return values_of(response, "partitions")
+
+    for api, group in ("ConsumerGroupHeartbeat", "g-consumer"), ("ShareGroupHeartbeat", "g-share"):
+        member = dict(group_id=group, member_id="m", rebalance_timeout_ms=900_000, subscribed_topic_names=["t"], topic_partitions=[])
+        if not eventually(lambda api=api, member=member: is_assigned(api, member), 60):
+            raise RuntimeError(f"the member of {group} got no partitions")
+    until_served(admin, "AlterShareGroupOffsets", group_id="g-idle", topics=[dict(topic_name="t", partitions=[{}])])
+
+
 def rights_to_try(rows):
     """For each row: every single right and none, beside what the other rows need."""
     for row in rows:
@@ -197,29 +248,32 @@ def outcome(response, probe):
     return " and ".join(refusals) or ("left out" if probe.shows and not probe.shows(response) else "passes")
 
 
-def check_request(checks, clients, request, rows, probe):
+def check_request(checks, clients, request, rows, probe, served):
     """Each cell in the latest version; in the others, the rights that the rows name, all of them or all but one."""
     api = request.partition(",")[0]
-    versions = [version for version in APIS[api].versions if probe.first <= version <= probe.last]
+    versions = [version for version in APIS[api].versions if probe.first <= version <= probe.last and version in served[APIS[api].key]]
     needed = frozenset(needs[0] for needs, _ in rows)
     cases = {(versions[-1], rights) for rights in rights_to_try(rows)}
     cases |= {(version, rights) for version in versions for rights in (needed, *(needed - {right} for right in needed))}
     wrong = []
     for version, rights in cases:
+        if probe.before:
+            clients[rights].call(probe.before[0], **probe.before[1])
         found = outcome(clients[rights].call(api, version, **probe.fields), probe)
         if found != expected(rows, rights):
             wrong.append(f"version {version} with {sorted(rights)}: {found}, not {expected(rows, rights)}")
     checks.check(f"{request}: {len(cases)} cells", not wrong, "; ".join(sorted(wrong)[:4]))
 
 
-def check_authorized_operations(checks, clients):
+def check_authorized_operations(checks, clients, is_ours):
+    supported = SUPPORTED if is_ours else SUPPORTED | {"Group": ["Read", "Delete", "Describe"]}  # groups of Kafka 3.9 have no settings
     asked = {"Topic": ("Metadata", "topic_authorized_operations", dict(topics=[dict(name="t")], include_topic_authorized_operations=True)),
              "Group": ("DescribeGroups", "authorized_operations", dict(groups=["g"], include_authorized_operations=True)),
              "Cluster": ("DescribeCluster", "cluster_authorized_operations", dict(include_cluster_authorized_operations=True))}
     for kind, (api, field, request) in asked.items():
         cells = [frozenset({cell}) for cell in CELLS if holds({cell}, "Describe", kind)]
         checks.equal(f"authorized operations of {api}", [values_of(clients[rights].call(api, **request), field) for rights in cells],
-                     [[sum(1 << OPERATIONS[each] for each in SUPPORTED[kind] if holds(rights, each, kind))] for rights in cells])
+                     [[sum(1 << OPERATIONS[each] for each in supported[kind] if holds(rights, each, kind))] for rights in cells])
 
 
 def check_nothing_is_revealed(checks, clients, requests, topic_id):
@@ -227,9 +281,9 @@ def check_nothing_is_revealed(checks, clients, requests, topic_id):
     stranger = clients[frozenset({("All", "Group"), ("All", "TransactionalId")})]
     present, absent = probes("t", topic_id), probes("t-absent", topic_id)
     differing = []
-    for request in requests:
+    for request in (each for each in requests if not present[each].before):
         api = request.partition(",")[0]
-        version = min(APIS[api].versions[-1], present[request].last, 12)  # Fetch by name
+        version = min(default_version(api), present[request].last, 12)  # topics by name
         shown = [repr(stranger.call(api, version, **probe[request].fields)).replace("t-absent", "t") for probe in (present, absent)]
         if len({re.sub(r"Request\(processor.*?envelope", "", each) for each in shown}) > 1:  # Java describes the request
             differing.append(shown)
@@ -243,15 +297,16 @@ def check_nothing_is_revealed(checks, clients, requests, topic_id):
 
 
 def walk(checks, port, is_ours=True):
-    """127.0.0.1 has all rights."""
+    """127.0.0.1 has all rights. A broker of ours has the SETTINGS."""
     table = read_table()
     all_rights = {rights for rows in table.values() for rights in rights_to_try(rows)} | {frozenset({("All", "Group"), ("All", "TransactionalId")})}
     hosts = {rights: f"127.1.{number // 200}.{number % 200 + 1}" for number, rights in enumerate(all_rights)}
     with contextlib.ExitStack() as stack:
         admin = stack.enter_context(Caller(port))
         topic_id = prepare(admin)
-        served = values_of(admin.call("ApiVersions", 2), "api_key")
+        served = {api["api_key"]: range(api["min_version"], api["max_version"] + 1) for api in admin.call("ApiVersions", 2)["api_keys"]}
         if is_ours:
+            prepare_kafka_4(admin)
             named = re.findall(r"\w+", " ".join(re.findall(r"(?m)^\| ([^|]+)", PAGE.read_text())))
             checks.equal("served APIs that the page lacks", [name for name, api in APIS.items() if api.key in served and name not in named], [])
         until_served(admin, "CreateAcls", creations=[acl(*right, host) for rights, host in hosts.items() for right in rights])
@@ -261,7 +316,8 @@ def walk(checks, port, is_ours=True):
         requests = [request for request in table if APIS[request.partition(",")[0]].key in served]
         if not is_ours:  # the page names this difference: Kafka requires Read, as for a consumer
             table["Fetch, with replica id -2"] = table["Fetch"]
+            requests = [request for request in requests if request not in kafka_4_probes("t", topic_id)]
         for request in requests:
-            check_request(checks, clients, request, table[request], all_probes[request])
-        check_authorized_operations(checks, clients)
+            check_request(checks, clients, request, table[request], all_probes[request], served)
+        check_authorized_operations(checks, clients, is_ours)
         check_nothing_is_revealed(checks, clients, requests, topic_id)

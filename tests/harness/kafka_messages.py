@@ -24,7 +24,12 @@ class Field:
     versions: range = range(32768)
     default: str = None
     is_tagged: bool = False
+    is_nullable: bool = False
     fields: list = dataclasses.field(default_factory=list)
+
+    @property
+    def is_struct(self):
+        return self.type[0].isupper()
 
 
 @dataclasses.dataclass
@@ -45,6 +50,7 @@ def read_field(words, structs):
         elif word.startswith("default("):
             field.default = word[8:-1]
         field.is_tagged |= word.startswith("tag(")
+        field.is_nullable |= word.startswith("nullable")
     return field
 
 
@@ -68,6 +74,15 @@ def read_schemas():
 
 
 APIS = read_schemas()
+# The versions of Kafka 3.9, by API key, for the APIs that Kafka 4 raised.
+KEYS = dict(re.findall(r"(?m)^    (\w+) = (\d+),$", (SCHEMAS / "api_key.h").read_text()))
+OF_KAFKA_3 = {int(KEYS[name]): int(version)
+              for name, version in re.findall(r"\{ApiKey::(\w+), (\d+)\}", (SCHEMAS / "api_key.h").read_text())}
+
+
+def default_version(name):
+    """What our own clients send: the latest version, but that of Kafka 3.9 where Kafka 4 raised it."""
+    return OF_KAFKA_3.get(APIS[name].key, APIS[name].versions[-1])
 
 
 class Codec:
@@ -97,8 +112,13 @@ class Codec:
             value = value.encode() if isinstance(value, str) else value
             length = self.write_length(-1 if value is None else len(value), "h" if kind == "string" else "i")
             return length + (value or b"" if kind in EMPTY else b"".join(self.write(kind[2:], fields, each) for each in value or []))
-        parts = [self.write(field.type, field.fields, value.get(field.name, self.default(field))) for field in self.carried(fields)]
+        parts = [self.write_field(field, value.get(field.name, self.default(field))) for field in self.carried(fields)]
         return b"".join(parts) + self.write_tags(fields, value)
+
+    def write_field(self, field, value):
+        if field.is_struct and field.is_nullable:
+            return b"\xff" if value is None else b"\1" + self.write(field.type, field.fields, value)
+        return self.write(field.type, field.fields, value)
 
     def write_tags(self, fields, value):
         """value["tags"] is the number and the encoded value of one tagged field, by its name."""
@@ -112,7 +132,7 @@ class Codec:
     def default(field):
         if field.default is not None:
             return {"null": None, "true": True}[field.default] if field.default in ("null", "true") else int(field.default)
-        return 0 if field.type in NUMBERS else EMPTY.get(field.type, [])
+        return 0 if field.type in NUMBERS else EMPTY.get(field.type, {} if field.is_struct else [])
 
     def read_length(self, data, form):
         return self.read_varint(data) - 1 if self.is_flexible else struct.unpack(">" + form, data.read(struct.calcsize(form)))[0]
@@ -120,6 +140,11 @@ class Codec:
     def read_varint(self, data):
         byte = data.read(1)[0]
         return byte if byte < 128 else byte & 127 | self.read_varint(data) << 7
+
+    def read_field(self, field, data):
+        if field.is_struct and field.is_nullable and data.read(1) == b"\xff":
+            return None
+        return self.read(field.type, field.fields, data)
 
     def read(self, kind, fields, data):
         if kind in NUMBERS:
@@ -133,7 +158,7 @@ class Codec:
             if kind in EMPTY:
                 return data.read(length).decode() if kind == "string" else data.read(length)
             return [self.read(kind[2:], fields, data) for _ in range(length)]
-        value = {field.name: self.read(field.type, field.fields, data) for field in self.carried(fields)}
+        value = {field.name: self.read_field(field, data) for field in self.carried(fields)}
         for _ in range(self.read_varint(data) if self.is_flexible else 0):
             self.read_varint(data)
             data.read(self.read_varint(data))
@@ -142,9 +167,9 @@ class Codec:
 
 class Caller(Wire):
     def call(self, name, version=None, /, **request):
-        """The response; without a version, in the latest."""
+        """The response; without a version, in default_version."""
         api = APIS[name]
-        version = api.versions[-1] if version is None else version
+        version = default_version(name) if version is None else version
         codec = Codec(api, version)
         answer = self.ask(api.key, version, b"\0" * codec.is_flexible + codec.write("", api.request, request))
         if answer is None:

@@ -199,7 +199,7 @@ def check_refused_tools(checks, cluster, broker):
 
 
 def check_ours(checks, cluster):
-    first = cluster.broker(0).start()
+    first = cluster.broker(0, *acl_matrix.SETTINGS).start()
     acl_matrix.walk(checks, first.port)
     checks.check("denials are logged", re.search(r"kafka.authorizer.logger.*User:ANONYMOUS is Denied Operation = Write from host = 127\.1\."
                                                  r"\S+ on resource = Topic:LITERAL:t for request = Produce", first.log_text(1 << 20)))

@@ -23,7 +23,8 @@ ANSWER_SECONDS = 5
 MEMORY_MAX = 200  # MiB
 API_VERSIONS = 18
 # Answered when something happens: data, a leader, the other members. Their waiting ends with the connection.
-MAY_WAIT = {0: "Produce", 1: "Fetch", 11: "JoinGroup", 14: "SyncGroup", 19: "CreateTopics", 20: "DeleteTopics", 37: "CreatePartitions"}
+MAY_WAIT = {0: "Produce", 1: "Fetch", 11: "JoinGroup", 14: "SyncGroup", 19: "CreateTopics", 20: "DeleteTopics", 37: "CreatePartitions",
+            78: "ShareFetch"}
 # What only a controller sends. It may stop partitions or fence the controller, so it comes last.
 OF_THE_CONTROLLER = {4: "LeaderAndIsr", 5: "StopReplica", 6: "UpdateMetadata", 7: "ControlledShutdown"}
 

@@ -454,7 +454,7 @@ class Administration(unittest.TestCase):
         directories = json.loads(ask("kafka-log-dirs.sh", "--describe").stdout.splitlines()[2])
         self.assertEqual(directories["brokers"][0]["logDirs"][0]["logDir"], f"{SERVERS.folder}/kafka")
         versions = ask("kafka-broker-api-versions.sh").stdout
-        self.assertTrue(versions.startswith(f"{SERVERS.kafka} (id: 1 rack: null) -> (\n\tProduce(0): 0 to 11 [usable: 11],\n"))
+        self.assertTrue(versions.startswith(f"{SERVERS.kafka} (id: 1 rack: null) -> (\n\tProduce(0): 0 to 13 [usable: 13],\n"))
 
 
     def test_files_of_a_partition(self):

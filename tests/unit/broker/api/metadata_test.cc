@@ -1,4 +1,4 @@
-// Metadata of a broker that has not heard from a controller yet.
+// Metadata of a broker that has not heard from a controller yet, pages of partitions, and topic ids.
 #include <catch2/catch.hpp>
 
 #include "tests/support/lone_broker.h"
@@ -48,6 +48,58 @@ TEST_CASE("Metadata on a listener that no broker advertises does not wait") {
     LoneBroker broker;
     tell_of_cluster(broker, "OTHER");
     REQUIRE(broker.ask(kafka::MetadataRequest{}, 9));
+}
+
+TEST_CASE("DescribeTopicPartitions returns every partition once, in pages of a bounded size") {
+    LoneBroker broker({{"max.request.partition.size.limit", "4", 1}});
+    broker.lead("b", 5);
+    broker.lead("a", 3);
+    broker.lead("c", 1);
+    tell_of_cluster(broker, "PLAINTEXT");
+    const auto [limit, wanted] =
+        GENERATE(table<std::int32_t, std::string>({{2000, "a0a1a2b0 b1b2b3b4 c0 "},
+                                                   {3, "a0a1a2 b0b1b2 b3b4c0 "},
+                                                   {-1, "a0 a1 a2 b0 b1 b2 b3 b4 c0 "}}));
+    kafka::DescribeTopicPartitionsRequest request{.response_partition_limit = limit};
+    if (GENERATE(false, true)) {
+        request.topics = {{"c"}, {"a"}, {"b"}, {"a"}};
+    }
+    std::string pages;
+    do {
+        const auto page = broker.ask(request, 0).value();
+        for (const auto& topic : page.topics) {
+            for (const auto& partition : topic.partitions) {
+                pages += topic.name.value() + std::to_string(partition.partition_index);
+            }
+        }
+        pages += ' ';
+        request.cursor = page.next_cursor;
+    } while (request.cursor && pages.size() < 100);
+    REQUIRE(pages == wanted);
+}
+
+TEST_CASE("Produce refuses the id of a topic whose name a newer topic has taken") {
+    LoneBroker broker;
+    const auto old_id = kafka::Uuid::parse("lMt-darETGKkGf4HgNLXcg").value();
+    const auto new_id = kafka::Uuid::parse("mMt-darETGKkGf4HgNLXcg").value();
+    // The replica is already that of the new topic, while the metadata still shows the old one.
+    REQUIRE(broker.replicas->obtain({"t", 0}, new_id, true));
+    broker.lead("t");
+    const auto produce = [&](const kafka::Uuid& known, const kafka::Uuid& sent) {
+        kafka::UpdateMetadataRequest update;
+        update.topic_states.push_back(
+            {.topic_name = "t", .topic_id = known, .partition_states = {{}}});
+        broker.metadata.apply(update);
+        kafka::ProduceRequest request{.acks = 1};
+        request.topics.push_back({.topic_id = sent, .partitions = {{}}});
+        const auto topic = broker.ask(request, 13).value().topics.at(0);
+        REQUIRE(topic.topic_id == sent);
+        return kafka::error_from_wire(topic.partitions.at(0).error_code);
+    };
+    REQUIRE(produce(old_id, old_id) == kafka::ErrorCode::unknown_topic_id);
+    REQUIRE(produce(new_id, old_id) == kafka::ErrorCode::unknown_topic_id);
+    REQUIRE(produce(new_id, {}) == kafka::ErrorCode::unknown_topic_id);
+    REQUIRE(produce(new_id, new_id) == kafka::ErrorCode::invalid_record);  // it has no batch
 }
 
 }  // namespace metadata_test

@@ -40,14 +40,14 @@ struct World : Cluster {
         Host& host = *active();
         return host.sent(start) ? host.log[host.position(start)].substr(start.size()) : "";
     }
-    std::uint64_t begin(const WantedReplicas& wanted) {
+    std::uint64_t begin(const WantedReplicas& wanted, bool may_resize = true) {
         const ControlToken token(++tokens);
         Host& host = *active();
-        host.take(host.controller.alter_reassignments(token, wanted));
+        host.take(host.controller.alter_reassignments(token, wanted, may_resize));
         return token.value();
     }
-    std::string ask(const WantedReplicas& wanted) {
-        const std::uint64_t token = begin(wanted);
+    std::string ask(const WantedReplicas& wanted, bool may_resize = true) {
+        const std::uint64_t token = begin(wanted, may_resize);
         run();
         return answer(token);
     }
@@ -110,6 +110,16 @@ TEST_CASE("what cannot be done is refused in the words of the protocol") {
     REQUIRE(world.ask({{at(7), Ids{4}}}) == "t-7:UNKNOWN_TOPIC_OR_PARTITION");
     REQUIRE(world.ask({{at(0), std::nullopt}}) == "t-0:NO_REASSIGNMENT_IN_PROGRESS");
     REQUIRE(world.assignment() == PartitionAssignment{{2, 3}, {}, {}});
+}
+
+TEST_CASE("a request can forbid another replication factor, also while a move is under way") {
+    World world;
+    REQUIRE(world.ask({{at(0), Ids{4}}, {at(1), Ids{4, 5}}}, false) ==
+            "t-0:INVALID_REPLICATION_FACTOR t-1:NONE");
+    REQUIRE(world.assignment() == PartitionAssignment{{2, 3}, {}, {}});
+    REQUIRE(world.ask({{at(1), Ids{2, 3, 4, 5}}}, false) == "t-1:INVALID_REPLICATION_FACTOR");
+    REQUIRE(world.ask({{at(1), Ids{2, 5}}}, false) == "t-1:NONE");
+    REQUIRE(world.ask({{at(1), std::nullopt}}, false) == "t-1:NONE");
 }
 
 TEST_CASE("a move that is cancelled leaves the old replicas and takes the new ones away") {

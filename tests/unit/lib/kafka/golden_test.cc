@@ -85,18 +85,19 @@ TEST_CASE("kcat's greeting is read and written") {
     REQUIRE(request.message.client_software_name == "librdkafka");
 }
 
-TEST_CASE("the Java broker lists exactly the APIs and versions of the table") {
+TEST_CASE("the table has the APIs of Java 3.9, and clients send its versions by default") {
     const auto version = GENERATE(std::int16_t{3}, std::int16_t{4});
     const auto response = golden_response<ApiVersionsResponse>(
         "java_api_versions_v" + std::to_string(version) + "_response", version);
-    const auto ours = all_apis();
-    REQUIRE(ours.size() == 62);
-    REQUIRE(response.message.api_keys.size() == ours.size());
-    for (std::size_t i = 0; i < ours.size(); ++i) {
-        const auto& theirs = response.message.api_keys[i];
-        REQUIRE(theirs.api_key == ours[i].key);
-        REQUIRE(theirs.min_version == ours[i].min_version);
-        REQUIRE(theirs.max_version == ours[i].max_version);
+    REQUIRE(response.message.api_keys.size() == 62);
+    for (const auto& theirs : response.message.api_keys) {
+        const ApiInfo* ours = find_api(theirs.api_key);
+        REQUIRE(ours != nullptr);
+        REQUIRE(theirs.min_version == ours->min_version);
+        // Java 3.9 lists the APIs of consumer groups, but does not serve them.
+        REQUIRE((ours->name.starts_with("ConsumerGroup") ||
+                 theirs.max_version ==
+                     default_max_version(static_cast<ApiKey>(ours->key), ours->max_version)));
     }
     REQUIRE(response.message.finalized_features_epoch == 0);
 }

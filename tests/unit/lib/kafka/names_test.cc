@@ -69,9 +69,9 @@ TEST_CASE("error codes have the protocol's numbers and spelling") {
 
 TEST_CASE("a code that is not in the list is an unknown server error") {
     REQUIRE(error_from_wire(-1) == ErrorCode::unknown_server_error);
-    REQUIRE(error_from_wire(128) == ErrorCode::unknown_server_error);
+    REQUIRE(error_from_wire(135) == ErrorCode::unknown_server_error);
     REQUIRE(error_from_wire(-32768) == ErrorCode::unknown_server_error);
-    REQUIRE(error_from_wire(127) == ErrorCode::voter_not_found);
+    REQUIRE(error_from_wire(134) == ErrorCode::group_deletion_failed);
     REQUIRE(error_from_wire(0) == ErrorCode::none);
 }
 
@@ -86,7 +86,7 @@ TEST_CASE("errors of the moment are retriable, errors of the request are not") {
 
 TEST_CASE("every api key of the enum has a row in the table of the same number") {
     REQUIRE(name_of(ApiKey::offset_for_leader_epoch) == "OffsetForLeaderEpoch");
-    REQUIRE(info_of(ApiKey::fetch).max_version == 17);
+    REQUIRE(info_of(ApiKey::fetch).max_version == 18);
     REQUIRE(info_of(ApiKey::sasl_handshake).first_flexible == 32767);
     REQUIRE(find_api(52) == nullptr);
     REQUIRE(find_api(-1) == nullptr);
