@@ -14,22 +14,27 @@ function(millrace_module)
   add_library(${target} STATIC ${ARG_ALONE})
   millrace_sources(${target} ${sources})
   target_link_libraries(${target} PUBLIC millrace_flags fmt::fmt ${ARG_LINK} PRIVATE ${ARG_PRIVATE_LINK} ${MILLRACE_OPTIMISATION})
+  if("nlohmann_json::nlohmann_json" IN_LIST ARG_PRIVATE_LINK)
+    set(MILLRACE_PRECOMPILED precompiled_json)
+  endif()
   millrace_precompiled(${target})
 endfunction()
 
-# millrace_binary(NAME LINK …): build/<preset>/bin/NAME from main.cc of this folder.
+# millrace_binary(NAME LINK … [FIRST …]): build/<preset>/bin/NAME from main.cc of this folder. The linker keeps the first copy of each
+# template instance that it sees. FIRST lists the modules on the hot paths, so that their fully optimized copies are the ones kept.
 function(millrace_binary name)
-  cmake_parse_arguments(ARG "" "" "LINK;PRIVATE_LINK" ${ARGN})
+  cmake_parse_arguments(ARG "" "" "LINK;PRIVATE_LINK;FIRST" ${ARGN})
   add_executable(${name} ${CMAKE_CURRENT_SOURCE_DIR}/main.cc)
   target_link_libraries(${name} PRIVATE millrace_flags fmt::fmt ${ARG_LINK} ${ARG_PRIVATE_LINK} millrace_small)
   if(MILLRACE_FLAVOUR STREQUAL "release")
-    # Strings share their ends. In programs that are built for size, equal functions are folded even if their addresses are taken,
-    # which none of them compares.
+    # Strings share their ends. Equal functions are folded even if their addresses are taken, which no program compares.
     target_link_options(${name} PRIVATE LINKER:-O2)
-    if(MILLRACE_OPTIMISATION STREQUAL "millrace_small")
-      target_link_libraries(${name} PRIVATE -Wl,--icf=all)
+    target_link_libraries(${name} PRIVATE -Wl,--icf=all PkgConfig::jemalloc)
+    if(ARG_FIRST)
+      list(TRANSFORM ARG_FIRST REPLACE ".+" "$<TARGET_FILE:\\0>" OUTPUT_VARIABLE archives)
+      list(JOIN archives "," archives)
+      target_link_options(${name} PRIVATE "-Wl,--whole-archive,${archives},--no-whole-archive")
     endif()
-    target_link_libraries(${name} PRIVATE PkgConfig::jemalloc)
   endif()
   # An archive of `make dist` carries the libraries in lib/ beside bin/. The old kind of tag also holds for what those load.
   set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin BUILD_RPATH "$ORIGIN/../lib")

@@ -19,6 +19,13 @@ for applet in $(on_target "$sysroot/bin/busybox" --list); do
 done
 
 scripts/tree.sh "$bin" "$root/opt/kafka"
+# Three of the programs are one file here, which holds their common code once. They are hard links, because the stop scripts find a
+# server by the file name in /proc/PID/exe.
+combined=$bin/../combined/millrace_combined
+if [ -e "$combined" ]; then
+  cp "$combined" "$root/opt/kafka/bin/millrace"
+  for name in millrace-broker millrace-operator; do ln -f "$root/opt/kafka/bin/millrace" "$root/opt/kafka/bin/$name"; done
+fi
 mv "$root/opt/kafka/conf"/* "$root/conf/"
 rmdir "$root/opt/kafka/conf"
 ln -s /conf "$root/opt/kafka/conf"
