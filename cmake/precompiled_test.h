@@ -1,7 +1,7 @@
 #pragma once
-#include "cmake/precompiled_json.h"
-
 #include <catch2/catch.hpp>
 
 // CHECK is the project's own (lib/base/check.h); tests say REQUIRE.
 #undef CHECK
+
+#include "cmake/precompiled_json.h"

@@ -4,7 +4,10 @@
 #
 # CMake's own unity files contain absolute paths, so the compiler cache could not share their objects between clones.
 option(MILLRACE_UNITY "Compile the files of a module together" ON)
-set(MILLRACE_UNITY_FILES 32)  # the most files in one compiler run
+set(MILLRACE_UNITY_FILES 64)  # the most files in one compiler run
+if(NOT MILLRACE_UNITY)
+  target_compile_definitions(millrace_flags INTERFACE MILLRACE_FILE_BY_FILE)
+endif()
 
 # millrace_sources(TARGET files…) adds the files to the target, in as few compiler runs as the limit allows.
 function(millrace_sources target)

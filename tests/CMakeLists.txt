@@ -1,3 +1,4 @@
+set(MILLRACE_UNITY_FILES 32)  # files of tests are larger
 find_package(Catch2 2.13 REQUIRED)
 millrace_precompiled_owner(precompiled_test cmake/precompiled_test.h LINK Catch2::Catch2 millrace_unoptimised)
 
