@@ -4,6 +4,7 @@
 
 #include <array>
 
+#include "coordinator/clients/keeper.h"
 #include "coordinator/tree/write_op.h"
 #include "lib/base/log.h"
 #include "lib/base/unicode.h"
@@ -143,9 +144,15 @@ AuditLines audit_write(const AuditedClient& client, OpCode op, BytesView body,
     wire::Reader in(body);
     tree::WriteOp single;
     std::vector<tree::WriteOp> parts;
-    if (op == OpCode::multi && done && tree::parse_multi(in, parts)) {
-        for (std::size_t i = 0; i < parts.size() && i < outcome.multi.size(); ++i) {
-            add_operation(line, parts[i], outcome.multi[i].path, true, lines);
+    if (op == OpCode::multi && done && tree::parse_multi(in, parts, tree::Dialect::keeper)) {
+        std::span<const tree::OpResult> rest = outcome.multi;
+        for (const tree::WriteOp& part : parts) {
+            for (const tree::OpResult& result : take_results(part, rest)) {
+                // One of Keeper's operations that had nothing to do has become a check.
+                if (result.type != TxnType::check) {
+                    add_operation(line, part, result.path, true, lines);
+                }
+            }
         }
     } else if (op != OpCode::multi && tree::parse_write(type, in, single)) {
         add_operation(line, single, done ? outcome.result.path : single.path, done, lines);

@@ -6,6 +6,7 @@
 
 #include "coordinator/clients/audit.h"
 #include "coordinator/clients/client_service.h"
+#include "coordinator/clients/keeper.h"
 #include "coordinator/clients/operation_letters.h"
 #include "coordinator/clients/reads.h"
 #include "coordinator/clients/write_answers.h"
@@ -36,12 +37,6 @@ constexpr std::size_t kReadsWaitingMax = 32;
 
 std::int32_t int32_at(BytesView bytes) {
     return wire::Reader(bytes).int32();
-}
-
-bool is_write(OpCode op) {
-    return op == OpCode::set_data || op == OpCode::create || op == OpCode::create2 ||
-           op == OpCode::remove || op == OpCode::set_acl || op == OpCode::multi ||
-           op == OpCode::create_container || op == OpCode::create_ttl || op == OpCode::reconfig;
 }
 
 bool is_set_watches(OpCode op) {
@@ -269,7 +264,7 @@ void ClientConnection::on_request(BytesView frame) {
         refuse(std::move(slot), ErrorCode::not_read_only);
         return;
     }
-    if (is_write(op)) {
+    if (is_write(op) || (x_service.offers_keeper() && may_need_keeper(op))) {
         on_write(std::move(slot), body);
         return;
     }
@@ -292,17 +287,22 @@ void ClientConnection::on_request(BytesView frame) {
 }
 
 void ClientConnection::on_write(Slot slot, BytesView body) {
-    const ErrorCode error = x_service.processor().write({.session = x_session,
-                                                         .cxid = slot.xid,
-                                                         .op = static_cast<OpCode>(slot.op),
-                                                         .body = body,
-                                                         .who = x_identities});
-    if (error != ErrorCode::ok) {
-        refuse(std::move(slot), error);
-        return;
-    }
-    if (x_service.options().audit) {
+    auto op = static_cast<OpCode>(slot.op);
+    if (x_service.offers_keeper() && may_need_keeper(op)) {
+        std::optional<Bytes> multi = to_keeper_multi(op, body);
+        if (!multi) {
+            return refuse(std::move(slot), ErrorCode::marshalling_error);
+        }
+        body = slot.body = std::move(*multi);
+        op = tree::kKeeperMulti;
+        slot.is_keeper_multi = true;
+    } else if (x_service.options().audit) {
         slot.body.assign(body.begin(), body.end());
+    }
+    const ErrorCode error = x_service.processor().write(
+        {.session = x_session, .cxid = slot.xid, .op = op, .body = body, .who = x_identities});
+    if (error != ErrorCode::ok) {
+        return refuse(std::move(slot), error);
     }
     slot.kind = Kind::write;
     push(std::move(slot));
@@ -380,7 +380,7 @@ void ClientConnection::run(const Slot& slot, BytesView body) {
         end();
     } else if (slot.error != 0) {
         reply_error(slot, x_service.nodes().last_zxid(), slot.error);
-    } else if (is_read(op) || is_set_watches(op)) {
+    } else if (is_read(op, x_service.offers_keeper()) || is_set_watches(op)) {
         answer_slot_read(slot, body);
     } else {
         reply_error(slot, -1, code(ErrorCode::unimplemented));
@@ -404,7 +404,8 @@ void ClientConnection::answer_slot_read(const Slot& slot, BytesView body) {
                         .rules = x_service.access_rules(),
                         .watcher = x_id,
                         .session = x_session,
-                        .who = x_identities};
+                        .who = x_identities,
+                        .dialect = x_service.offers_keeper() ? &x_dialect : nullptr};
     const std::size_t frame_at = begin_reply(slot.xid, zxid);
     const ErrorCode error = answer_read(op, body, reader, x_out);
     if (error != ErrorCode::ok) {
@@ -453,9 +454,10 @@ void ClientConnection::applied(const tree::TxnHeader& header, const tree::Outcom
     const Slot slot = take_front();
     if (x_service.options().audit) {
         log_audit(audit_write({.session = x_session, .address = x_peer.host, .who = x_identities},
-                              static_cast<OpCode>(slot.op), slot.body, outcome));
+                              slot.is_keeper_multi ? OpCode::multi : static_cast<OpCode>(slot.op),
+                              slot.body, outcome));
     }
-    reply_write(slot, header.type, outcome);
+    reply_write(slot, outcome);
     advance();
 }
 
@@ -466,15 +468,13 @@ void ClientConnection::session_ended() {
     end();
 }
 
-void ClientConnection::reply_write(const Slot& slot, TxnType type, const tree::Outcome& outcome) {
+void ClientConnection::reply_write(const Slot& slot, const tree::Outcome& outcome) {
     const std::size_t frame_at = begin_reply(slot.xid, outcome.zxid);
-    if (type == TxnType::multi) {
-        write_multi_answer(outcome, x_out);
-    } else if (outcome.result.error != 0) {
-        x_out.patch_int32(frame_at + 16, outcome.result.error);
-    } else {
-        write_answer(outcome.result, x_out);
-    }
+    const auto op = static_cast<OpCode>(slot.op);
+    const std::int32_t error = slot.is_keeper_multi
+                                   ? write_keeper_answer(op, slot.body, outcome, x_out)
+                                   : write_outcome(outcome, x_out);
+    x_out.patch_int32(frame_at + 16, error);
     x_service.statistics().update.add(x_service.loop().now() - slot.started);
     finish_reply(slot, frame_at);
 }

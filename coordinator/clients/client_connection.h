@@ -11,6 +11,7 @@
 #include "coordinator/database/statistics.h"
 #include "coordinator/tree/access.h"
 #include "coordinator/tree/watches.h"
+#include "coordinator/tree/write_op.h"
 #include "lib/runtime/network.h"
 #include "lib/sasl/mechanism.h"
 #include "lib/zk/connect.h"
@@ -59,6 +60,8 @@ class ClientConnection final : public runtime::StreamHandler {
     // Whether it has TLS, and whether the client has shown a certificate.
     bool is_secure() const;
     bool has_certificate() const;
+    // Whether the client has read Keeper's feature flags, and so relies on them.
+    bool expects_keeper() const { return x_dialect == tree::Dialect::keeper; }
     bool connected() const { return x_state == State::open; }
     bool ended() const { return x_ended; }
     Instant ended_at() const { return x_ended_at; }
@@ -86,9 +89,10 @@ class ClientConnection final : public runtime::StreamHandler {
         Kind kind = Kind::read;
         std::int32_t xid = 0;
         std::int32_t op = 0;
-        std::int32_t error = 0;  // decided already; of reads
-        bool is_ready = false;   // of sync and connect: what it waited for has come
-        Bytes body;              // of reads; of writes for the audit log
+        std::int32_t error = 0;        // decided already; of reads
+        bool is_ready = false;         // of sync and connect: what it waited for has come
+        bool is_keeper_multi = false;  // of a write: it was ordered as tree::kKeeperMulti
+        Bytes body;  // of reads and of such writes; of other writes for the audit log
         Instant started;
     };
 
@@ -110,7 +114,7 @@ class ClientConnection final : public runtime::StreamHandler {
     void answer_slot_read(const Slot& slot, BytesView body);
     void restore_watches(const Slot& slot, BytesView body);
     void reply_error(const Slot& slot, std::int64_t zxid, std::int32_t error);
-    void reply_write(const Slot& slot, tree::TxnType type, const tree::Outcome& outcome);
+    void reply_write(const Slot& slot, const tree::Outcome& outcome);
     std::size_t begin_reply(std::int32_t xid, std::int64_t zxid);
     void finish_reply(const Slot& slot, std::size_t frame_at);
     void touch_output();
@@ -143,6 +147,7 @@ class ClientConnection final : public runtime::StreamHandler {
     std::int32_t x_timeout_ms = 0;
     bool x_sends_read_only = false;  // the client's request carried the readOnly byte
     tree::Identities x_identities;
+    tree::Dialect x_dialect = tree::Dialect::zookeeper;
     bool x_is_admitted = false;      // it has one of the required identities, or none is required
     bool x_has_failed_sasl = false;  // and goes on without: further tokens are answered with none
     std::size_t x_frames_before_login = 0;

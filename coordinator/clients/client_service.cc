@@ -6,6 +6,7 @@
 #include "lib/base/check.h"
 #include "lib/base/ip_address.h"
 #include "lib/base/limited_log.h"
+#include "lib/base/log.h"
 #include "lib/zk/acl.h"
 
 namespace millrace::coordinator::server {
@@ -42,7 +43,8 @@ ClientService::ClientService(runtime::Loop& loop, const ServerOptions& options,
       x_statistics(statistics),
       x_database(database),
       x_answer_word(std::move(answer_word)),
-      x_session_ids(tree::first_session_id(options.server_id, loop.wall_now())) {
+      x_session_ids(tree::first_session_id(options.server_id, loop.wall_now())),
+      x_offers_keeper(options.keeper_extensions && !options.ensemble) {
     plan_farewells();
     plan_sessionless();
 }
@@ -50,6 +52,28 @@ ClientService::ClientService(runtime::Loop& loop, const ServerOptions& options,
 void ClientService::serve(RequestProcessor& processor, std::int64_t begun_at) {
     x_processor = &processor;
     x_begun_at = begun_at;
+}
+
+void ClientService::set_keeper_obstacle(std::string obstacle) {
+    if (obstacle.empty() ? x_offers_keeper : obstacle == x_keeper_obstacle) {
+        return;
+    }
+    x_offers_keeper = obstacle.empty();
+    x_keeper_obstacle = std::move(obstacle);
+    if (x_offers_keeper) {
+        log_info("server", "ClickHouse Keeper's additions are offered");
+        return;
+    }
+    log_warning(
+        "server",
+        "keeperExtensions=true is refused, because {}. Every member must be a Millrace server with this setting",
+        x_keeper_obstacle);
+    // ClickHouse reads the feature flags again when it reconnects.
+    for (const auto& [id, connection] : x_connections) {
+        if (connection->expects_keeper()) {
+            connection->end();
+        }
+    }
 }
 
 void ClientService::pause() {

@@ -59,6 +59,8 @@ class ClientService {
     void session_ended(std::int64_t session);
     // What RequestProcessor::resume_session asked for.
     void session_checked(tree::WatcherId connection, bool lives);
+    // Switches Keeper's additions on or off. `obstacle` says why they cannot be offered, and is empty if they can.
+    void set_keeper_obstacle(std::string obstacle);
 
     // --- for operators
     std::size_t local_sessions() const {
@@ -85,6 +87,7 @@ class ClientService {
     bool answer_word(std::string_view word, tree::WatcherId connection);
     // The timeout a client gets for the one it asked for, milliseconds.
     std::int32_t negotiate_timeout(std::int32_t asked_ms) const;
+    bool offers_keeper() const { return x_offers_keeper; }
     bool read_only() const { return x_processor != nullptr && x_processor->read_only(); }
     // An id for the session that the connection is going to open.
     std::int64_t new_session(ClientConnection& connection);
@@ -136,6 +139,8 @@ class ClientService {
     std::uint64_t x_next_connection = 1;
     std::int64_t x_outstanding = 0;
     std::function<void()> x_ended;  // set while the last answers leave
+    bool x_offers_keeper;
+    std::string x_keeper_obstacle;  // the one that was logged last
     bool x_output_planned = false;
     bool x_paused = false;
     runtime::Life x_life;

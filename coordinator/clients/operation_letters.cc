@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "coordinator/tree/keeper_protocol.h"
 #include "lib/zk/op_code.h"
 
 namespace millrace::coordinator::server {
@@ -14,7 +15,7 @@ struct Letters {
     OpCode op;
     std::string_view letters;
 };
-constexpr std::array<Letters, 29> kLetters{{
+constexpr std::array<Letters, 33> kLetters{{
     {OpCode::create, "CREA"},
     {OpCode::create2, "CRE2"},
     {OpCode::create_ttl, "CRET"},
@@ -44,6 +45,10 @@ constexpr std::array<Letters, 29> kLetters{{
     {OpCode::who_am_i, "WHOM"},
     {OpCode::create_session, "SESS"},
     {OpCode::close_session, "CLOS"},
+    {tree::kFilteredList, "GETC"},
+    {tree::kCheckNotExists, "EXIS"},
+    {tree::kCreateIfNotExists, "CREA"},
+    {tree::kRemoveRecursive, "DELE"},
 }};
 
 }  // namespace

@@ -3,6 +3,9 @@
 #include <array>
 #include <vector>
 
+#include "coordinator/clients/keeper.h"
+#include "coordinator/clients/write_answers.h"
+#include "coordinator/tree/prepare.h"
 #include "coordinator/tree/txn.h"
 #include "lib/base/check.h"
 #include "lib/zk/acl.h"
@@ -27,18 +30,35 @@ bool may(const Reader& reader, const Node& node, std::int32_t perm) {
 }
 
 const Node* find(const Reader& reader, std::string_view path) {
-    return reader.nodes.find(path.empty() ? "/" : path);
+    const Node* node = reader.nodes.find(path.empty() ? "/" : path);
+    return node == nullptr && reader.dialect != nullptr ? keeper_system_node(path) : node;
 }
 
 void write_stat(const Reader& reader, const Node& node, wire::Writer& out) {
     node.wire_stat(reader.nodes.extended_types()).encode(out);
 }
 
-void write_children(const Node& node, wire::Writer& out) {
-    out.int32(static_cast<std::int32_t>(node.child_count()));
+// The values are those of Keeper's filtered list.
+enum class ChildFilter { all, persistent, ephemeral };
+
+void write_children(const Reader& reader, const Node& node, ChildFilter filter, wire::Writer& out) {
+    const std::size_t count_at = out.size();
+    std::int32_t count = 0;
+    out.int32(0);
+    const auto is_ephemeral = [&reader](const Node& child) {
+        return tree::owner_kind(child.stat().ephemeral_owner, reader.nodes.extended_types()) ==
+               tree::OwnerKind::session;
+    };
     if (node.children() != nullptr) {
-        node.children()->for_each([&out](const Node& child) { write_text(out, child.name()); });
+        node.children()->for_each([&](const Node& child) {
+            if (filter == ChildFilter::all ||
+                is_ephemeral(child) == (filter == ChildFilter::ephemeral)) {
+                write_text(out, child.name());
+                ++count;
+            }
+        });
     }
+    out.patch_int32(count_at, count);
 }
 
 struct PathAndWatch {
@@ -94,13 +114,17 @@ ErrorCode answer_get_data(BytesView body, const Reader& reader, wire::Writer& ou
     if (request.watch) {
         reader.watches.add(reader.watcher, request.path, tree::WatchKind::data);
     }
+    if (reader.dialect != nullptr &&
+        (request.path == tree::kKeeperFlagsPath || request.path == tree::kKeeperVersionPath)) {
+        *reader.dialect = tree::Dialect::keeper;
+    }
     write_buffer(out, node->data());
     write_stat(reader, *node, out);
     return ErrorCode::ok;
 }
 
 ErrorCode answer_get_children(BytesView body, const Reader& reader, bool with_stat,
-                              wire::Writer& out) {
+                              wire::Writer& out, ChildFilter filter = ChildFilter::all) {
     const PathAndWatch request = read_path_and_watch(body);
     if (!request.ok) {
         return ErrorCode::marshalling_error;
@@ -115,7 +139,7 @@ ErrorCode answer_get_children(BytesView body, const Reader& reader, bool with_st
     if (request.watch) {
         reader.watches.add(reader.watcher, request.path, tree::WatchKind::child);
     }
-    write_children(*node, out);
+    write_children(reader, *node, filter, out);
     if (with_stat) {
         write_stat(reader, *node, out);
     }
@@ -128,6 +152,31 @@ ErrorCode answer_get_names(BytesView body, const Reader& reader, wire::Writer& o
 
 ErrorCode answer_get_names_and_stat(BytesView body, const Reader& reader, wire::Writer& out) {
     return answer_get_children(body, reader, true, out);
+}
+
+ErrorCode answer_filtered_list(BytesView body, const Reader& reader, wire::Writer& out) {
+    wire::Reader in(body);
+    (void)read_text(in);
+    in.skip(1);
+    const auto filter = static_cast<ChildFilter>(in.int8());
+    if (!in.ok()) {
+        return ErrorCode::marshalling_error;
+    }
+    if (filter < ChildFilter::all || filter > ChildFilter::ephemeral) {
+        return ErrorCode::bad_arguments;
+    }
+    return answer_get_children(body, reader, true, out, filter);
+}
+
+ErrorCode answer_check_not_exists(BytesView body, const Reader& reader, wire::Writer&) {
+    wire::Reader in(body);
+    const std::string_view path = read_text(in);
+    const std::int32_t version = in.int32();
+    if (!in.ok()) {
+        return ErrorCode::marshalling_error;
+    }
+    return tree::check_not_exists(tree::Pending(reader.nodes), reader.rules, reader.who, path,
+                                  version);
 }
 
 // Hashes of passwords are for administrators of the node only.
@@ -286,12 +335,6 @@ ErrorCode answer_who_am_i(BytesView, const Reader& reader, wire::Writer& out) {
     return ErrorCode::ok;
 }
 
-void write_multi_header(wire::Writer& out, std::int32_t type, bool done, std::int32_t error) {
-    out.int32(type);
-    out.boolean(done);
-    out.int32(error);
-}
-
 // Bytes of one multi read's answer; Java's client takes a quarter of it. Parts beyond get an error of their own.
 constexpr std::size_t kMultiReadBytesMax = 16 << 20;
 
@@ -301,6 +344,7 @@ ErrorCode answer_multi_read(BytesView body, const Reader& reader, wire::Writer& 
         BytesView body;
     };
     std::vector<Part> parts;
+    const bool is_keeper = reader.dialect != nullptr && *reader.dialect == tree::Dialect::keeper;
     wire::Reader in(body);
     while (true) {
         const auto op = static_cast<OpCode>(in.int32());
@@ -315,7 +359,12 @@ ErrorCode answer_multi_read(BytesView body, const Reader& reader, wire::Writer& 
         const std::size_t begin = in.position();
         (void)read_text(in);
         (void)in.boolean();
-        if (!in.ok() || (op != OpCode::get_data && op != OpCode::get_children)) {
+        in.skip(op == tree::kFilteredList ? 1 : 0);
+        const bool is_allowed =
+            op == OpCode::get_data || op == OpCode::get_children ||
+            (is_keeper &&
+             (op == OpCode::exists || op == OpCode::get_children2 || op == tree::kFilteredList));
+        if (!in.ok() || !is_allowed) {
             return ErrorCode::marshalling_error;
         }
         parts.push_back({op, body.subspan(begin, in.position() - begin)});
@@ -323,13 +372,15 @@ ErrorCode answer_multi_read(BytesView body, const Reader& reader, wire::Writer& 
     const std::size_t answer_at = out.size();
     for (const Part& part : parts) {
         const std::size_t header_at = out.size();
-        write_multi_header(out, static_cast<std::int32_t>(part.op), false, 0);
+        const OpCode shown = part.op == tree::kFilteredList ? OpCode::get_children2 : part.op;
+        write_multi_header(out, static_cast<std::int32_t>(shown), false, 0);
         const ErrorCode error = header_at - answer_at < kMultiReadBytesMax
                                     ? answer_read(part.op, part.body, reader, out)
                                     : ErrorCode::system_error;
-        if (error != ErrorCode::ok) {
+        out.patch_int32(header_at + 5, static_cast<std::int32_t>(error));
+        // Keeper reports an error in the header alone, and its clients cannot read ZooKeeper's form.
+        if (error != ErrorCode::ok && !is_keeper) {
             out.patch_int32(header_at, static_cast<std::int32_t>(OpCode::error));
-            out.patch_int32(header_at + 5, static_cast<std::int32_t>(error));
             out.int32(static_cast<std::int32_t>(error));
         }
     }
@@ -368,21 +419,25 @@ constexpr std::array<Handler, kOpCodes> make_handlers() {
 }
 constexpr std::array<Handler, kOpCodes> kHandlers = make_handlers();
 
-Handler handler_of(OpCode op) {
-    const auto number = static_cast<std::int32_t>(op);
-    return number < 0 || static_cast<std::size_t>(number) >= kOpCodes
-               ? nullptr
-               : kHandlers[static_cast<std::size_t>(number)];
+Handler handler_of(OpCode op, bool offers_keeper) {
+    const auto number = static_cast<std::uint32_t>(op);
+    if (number < kOpCodes) {
+        return kHandlers[number];
+    }
+    if (offers_keeper && op == tree::kFilteredList) {
+        return answer_filtered_list;
+    }
+    return offers_keeper && op == tree::kCheckNotExists ? answer_check_not_exists : nullptr;
 }
 
 }  // namespace
 
-bool is_read(OpCode op) {
-    return handler_of(op) != nullptr;
+bool is_read(OpCode op, bool offers_keeper) {
+    return handler_of(op, offers_keeper) != nullptr;
 }
 
 ErrorCode answer_read(OpCode op, BytesView body, const Reader& reader, wire::Writer& out) {
-    const Handler handler = handler_of(op);
+    const Handler handler = handler_of(op, reader.dialect != nullptr);
     CHECK(handler != nullptr);
     return handler(body, reader, out);
 }

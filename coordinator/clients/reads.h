@@ -7,6 +7,7 @@
 #include "coordinator/tree/access.h"
 #include "coordinator/tree/node_tree.h"
 #include "coordinator/tree/watches.h"
+#include "coordinator/tree/write_op.h"
 #include "lib/wire/writer.h"
 #include "lib/zk/error_code.h"
 #include "lib/zk/op_code.h"
@@ -20,6 +21,8 @@ struct Reader {
     tree::WatcherId watcher;
     std::int64_t session;
     const tree::Identities& who;
+    // The connection's dialect, which becomes Keeper's when it reads the feature flags. Null while Keeper's additions are not offered.
+    tree::Dialect* dialect = nullptr;
 };
 
 // Appends the body of the answer. After an error nothing was appended: exists on a node that is not there still sets its
@@ -27,7 +30,7 @@ struct Reader {
 zk::ErrorCode answer_read(zk::OpCode op, BytesView body, const Reader& reader, wire::Writer& out);
 
 // Whether answer_read takes it.
-bool is_read(zk::OpCode op);
+bool is_read(zk::OpCode op, bool offers_keeper);
 
 // What a client asks by set_watches or set_watches2; nothing when it cannot be read.
 std::optional<tree::FormerWatches> read_former_watches(zk::OpCode op, BytesView body);

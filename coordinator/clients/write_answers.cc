@@ -40,19 +40,43 @@ void write_answer(const tree::OpResult& result, wire::Writer& out) {
     }
 }
 
+void write_multi_header(wire::Writer& out, std::int32_t type, bool done, std::int32_t error) {
+    out.int32(type);
+    out.boolean(done);
+    out.int32(error);
+}
+
+void write_multi_part(const tree::OpResult& part, wire::Writer& out) {
+    const bool typed = part.type == TxnType::create_container || part.type == TxnType::create_ttl;
+    const TxnType shown = typed ? TxnType::create2 : part.type;
+    write_multi_header(out, static_cast<std::int32_t>(shown), false,
+                       part.type == TxnType::error ? part.error : 0);
+    write_answer(part, out);
+}
+
 void write_multi_answer(const tree::Outcome& outcome, wire::Writer& out) {
     for (const tree::OpResult& part : outcome.multi) {
-        const bool typed =
-            part.type == TxnType::create_container || part.type == TxnType::create_ttl;
-        const TxnType shown = typed ? TxnType::create2 : part.type;
-        out.int32(static_cast<std::int32_t>(shown));
-        out.boolean(false);
-        out.int32(part.type == TxnType::error ? part.error : 0);
-        write_answer(part, out);
+        write_multi_part(part, out);
     }
-    out.int32(-1);
-    out.boolean(true);
-    out.int32(-1);
+    write_multi_header(out, -1, true, -1);
+}
+
+std::int32_t write_outcome(const tree::Outcome& outcome, wire::Writer& out) {
+    if (outcome.result.type == TxnType::multi) {
+        write_multi_answer(outcome, out);
+        return 0;
+    }
+    if (outcome.result.error == 0) {
+        write_answer(outcome.result, out);
+    }
+    return outcome.result.error;
+}
+
+bool is_write(zk::OpCode op) {
+    using zk::OpCode;
+    return op == OpCode::set_data || op == OpCode::create || op == OpCode::create2 ||
+           op == OpCode::remove || op == OpCode::set_acl || op == OpCode::multi ||
+           op == OpCode::create_container || op == OpCode::create_ttl || op == OpCode::reconfig;
 }
 
 bool has_moved(const tree::Outcome& outcome) {

@@ -107,6 +107,7 @@ struct ServerOptions {
     bool upgrade_local_sessions = false;
     bool reconfig_enabled = false;  // the members of an ensemble may change while it runs
     bool enforce_quota = false;
+    bool keeper_extensions = false;  // ClickHouse Keeper's additions, if all members agree
     std::string super_digest;
     std::string operator_digest;  // of a second super user
     std::string digest_algorithm = "SHA1";

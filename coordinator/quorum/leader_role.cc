@@ -89,6 +89,18 @@ void LeaderRole::closed(zab::LearnerId learner) {
     if (zab::LeaderStep step = x_leader.lost(learner); step.over) {
         end(std::move(*step.over), step.successor);
     }
+    review_keeper();
+}
+
+void LeaderRole::review_keeper() {
+    if (!x_context.options.keeper_extensions || x_is_over) {
+        return;
+    }
+    const auto lacking = x_keeper.review(true, learners(), x_context.database.views());
+    if (x_server) {
+        x_context.clients.set_keeper_obstacle(keeper_obstacle(true, lacking));
+    }
+    plan_flush();
 }
 
 void LeaderRole::received(zab::LearnerId learner, const zab::Packet& packet) {
@@ -98,6 +110,9 @@ void LeaderRole::received(zab::LearnerId learner, const zab::Packet& packet) {
     zab::LeaderStep step = x_leader.receive(learner, packet, x_context.runtime.loop.now());
     const bool is_forwarded = step.forwarded;
     perform(std::move(step));
+    if (packet.type == PacketType::follower_info || packet.type == PacketType::observer_info) {
+        review_keeper();
+    }
     if (is_forwarded && x_server && x_leader.serving() && !x_hands_over) {
         if (const Status done = forwarded(learner, packet); !done) {
             x_port.drop(learner, done.error().message);
@@ -245,6 +260,7 @@ void LeaderRole::serve() {
                                   std::int64_t zxid) { return reconfigure(request, zxid); }});
     x_context.synced(x_leader.epoch());
     x_server->start();
+    review_keeper();
     if (x_context.ensemble.leader_serves) {
         x_context.clients.serve(*x_server, zab::first_of(x_leader.epoch()));
     }
@@ -299,6 +315,7 @@ void LeaderRole::new_views() {
         log_info("quorum", "the new configuration has another leader");
         stop();
     }
+    review_keeper();
     // What the old view's quorum held up may be committed by the new one's.
     x_context.runtime.loop.post(x_life.guard([this] { perform(x_leader.synced(0)); }));
 }

@@ -14,6 +14,7 @@
 #include "coordinator/quorum/leader_server.h"
 #include "coordinator/quorum/learner_port.h"
 #include "coordinator/quorum/role.h"
+#include "coordinator/zab/keeper_agreement.h"
 #include "coordinator/zab/leader.h"
 #include "coordinator/zab/proposal_pacer.h"
 
@@ -54,6 +55,7 @@ class LeaderRole final : public Role, private LearnerPort::Owner {
     void perform(zab::LeaderStep step);
     void restore(std::int64_t zxid);
     void serve();
+    void review_keeper();
     void confirm(std::function<void()> then);
     void answer_questions();
     void commit();
@@ -72,6 +74,7 @@ class LeaderRole final : public Role, private LearnerPort::Owner {
     std::unique_ptr<tree::NodeTree> x_backup;  // until a quorum has accepted the epoch
     zab::Leader x_leader;
     LearnerPort x_port;
+    zab::KeeperAgreement x_keeper;
     std::unique_ptr<LeaderServer> x_server;  // while it serves
     Instant x_serves_since;
     runtime::TimerId x_tick = runtime::TimerId::none;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "coordinator/tree/keeper_protocol.h"
 #include "coordinator/tree/write_op.h"
 #include "lib/base/check.h"
 #include "lib/base/log.h"
@@ -18,12 +19,20 @@ constexpr Duration kBreachLogInterval = 100ms;
 // Sessions ended in one turn of the loop; the next ones follow in the next turn.
 constexpr std::size_t kExpiredAtOnce = 500;
 
+// The largest list of nodes in a transaction that a server or a tool with the default jute.maxbuffer can read (ZOOKEEPER-4306).
+std::size_t node_list_bytes_max(const ServerOptions& options) {
+    constexpr std::size_t kDefaultMaxBuffer = 0xfffff;
+    return std::min(options.frame_bytes_max, kDefaultMaxBuffer);
+}
+
 tree::PrepareRules rules_of(const ServerOptions& options) {
     constexpr std::size_t kEnvelopeBytes = 64;  // the header, a digest and a batch mark
     return {.access = options.access,
             .extended_types = options.extended_types,
             .enforce_quota = options.enforce_quota,
-            .record_bytes_max = options.txn_bytes_max - kEnvelopeBytes};
+            .record_bytes_max = options.txn_bytes_max - kEnvelopeBytes,
+            .reserves_keeper_path = options.keeper_extensions,
+            .removal_bytes_max = node_list_bytes_max(options)};
 }
 
 }  // namespace
@@ -92,7 +101,9 @@ ErrorCode LeaderServer::write(const ClientRequest& request) {
 bool LeaderServer::write(const ClientRequest& request, tree::SessionOwner from) {
     wire::Reader in(request.body);
     tree::WriteOp op;
-    const bool single = request.op != OpCode::multi && request.op != OpCode::reconfig;
+    const bool is_keeper = request.op == tree::kKeeperMulti && x_options.keeper_extensions;
+    const bool is_multi = request.op == OpCode::multi || is_keeper;
+    const bool single = !is_multi && request.op != OpCode::reconfig;
     if (single && !tree::parse_write(static_cast<tree::TxnType>(request.op), in, op)) {
         return false;
     }
@@ -114,8 +125,9 @@ bool LeaderServer::write(const ClientRequest& request, tree::SessionOwner from) 
     }
     if (single) {
         prepared = x_prepare.write(asking, op);
-    } else if (request.op == OpCode::multi) {
-        prepared = x_prepare.multi(asking, request.body);
+    } else if (is_multi) {
+        prepared = x_prepare.multi(asking, request.body,
+                                   is_keeper ? tree::Dialect::keeper : tree::Dialect::zookeeper);
     } else {
         prepared = reconfigure(asking, members->value());
     }
@@ -176,10 +188,8 @@ void LeaderServer::resume_session(std::int64_t session, std::int32_t timeout_ms,
 bool LeaderServer::close_session(std::int64_t session, std::int32_t cxid) {
     x_sessions.set_closing(session);
     tree::Prepared closing = x_prepare.close_session(next(session, cxid, nullptr));
-    // The list of ephemeral nodes is optional. It is left out if a server or a tool with the
-    // default jute.maxbuffer could not read it (ZOOKEEPER-4306).
-    constexpr std::size_t kDefaultMaxBuffer = 0xfffff;
-    if (closing.record.size() > std::min(x_options.frame_bytes_max, kDefaultMaxBuffer)) {
+    // The list of ephemeral nodes is optional.
+    if (closing.record.size() > node_list_bytes_max(x_options)) {
         closing.record = Bytes();
     }
     propose(std::move(closing));

@@ -67,7 +67,8 @@ LearnerRole::LearnerRole(const RoleContext& context, zab::ServerId leader, zab::
                  .leader = leader,
                  .type = type,
                  .config_version = context.database.views().committed->version(),
-                 .reconfig = context.options.reconfig_enabled},
+                 .reconfig = context.options.reconfig_enabled,
+                 .keeper = context.options.keeper_extensions},
                 context.database.epochs(),
                 // The vote of this server was for what is durable.
                 {.logged = context.database.history().last(),
@@ -242,6 +243,11 @@ void LearnerRole::perform(zab::LearnerStep step) {
     }
     if (step.serve) {
         serve();
+    }
+    if (step.keeper && x_observers) {
+        x_observers->set_keeper_allowed(*step.keeper);
+    } else if (step.keeper) {
+        x_context.clients.set_keeper_obstacle(keeper_obstacle(*step.keeper, std::nullopt));
     }
     if (step.sync_passed && x_server) {
         x_server->sync_passed();

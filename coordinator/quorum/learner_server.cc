@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "coordinator/tree/keeper_protocol.h"
 #include "coordinator/tree/write_op.h"
 
 namespace millrace::coordinator::server {
@@ -11,7 +12,7 @@ using zk::OpCode;
 namespace {
 
 bool is_readable(const ClientRequest& request) {
-    if (request.op == OpCode::multi) {
+    if (request.op == OpCode::multi || request.op == tree::kKeeperMulti) {
         return true;  // the leader answers it, and takes a zxid for it
     }
     wire::Reader in(request.body);
@@ -25,9 +26,11 @@ bool is_readable(const ClientRequest& request) {
 bool makes_ephemeral(const ClientRequest& request) {
     wire::Reader in(request.body);
     std::vector<tree::WriteOp> ops(1);
+    const bool is_keeper = request.op == tree::kKeeperMulti;
     const bool readable =
-        request.op == OpCode::multi
-            ? tree::parse_multi(in, ops)
+        request.op == OpCode::multi || is_keeper
+            ? tree::parse_multi(in, ops,
+                                is_keeper ? tree::Dialect::keeper : tree::Dialect::zookeeper)
             : tree::parse_write(static_cast<tree::TxnType>(request.op), in, ops.front());
     return readable && std::ranges::any_of(ops, tree::makes_ephemeral);
 }

@@ -43,10 +43,32 @@ void ObserverPort::received(zab::LearnerId observer, const zab::Packet& packet) 
     const zab::ObserverMasterStep step =
         x_master.receive(observer, packet, view(), x_context.runtime.loop.now());
     perform(step);
+    if (packet.type == PacketType::observer_info) {
+        review_keeper();
+    }
     if (step.forwarded) {
         if (const Status done = forwarded(observer, packet); !done) {
             x_port.drop(observer, done.error().message);
         }
+    }
+}
+
+void ObserverPort::closed(zab::LearnerId observer) {
+    x_master.lost(observer);
+    review_keeper();
+}
+
+void ObserverPort::set_keeper_allowed(bool allowed) {
+    x_keeper_allowed = allowed;
+    review_keeper();
+}
+
+void ObserverPort::review_keeper() {
+    if (x_context.options.keeper_extensions) {
+        const auto lacking =
+            x_keeper.review(x_keeper_allowed, learners(), x_context.database.views());
+        x_context.clients.set_keeper_obstacle(keeper_obstacle(x_keeper_allowed, lacking));
+        x_port.plan_flush();
     }
 }
 

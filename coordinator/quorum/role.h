@@ -43,6 +43,15 @@ inline std::int64_t age_of(const tree::Txn& txn, const runtime::Loop& loop) {
     return std::max<std::int64_t>(loop.wall_now().millis - txn.header.time, 0);
 }
 
+// The argument for ClientService::set_keeper_obstacle(), from the result of a zab::KeeperAgreement.
+inline std::string keeper_obstacle(bool allowed, std::optional<zab::ServerId> lacking) {
+    if (lacking) {
+        return "server " + std::to_string(*lacking) + " does not have it";
+    }
+    return allowed ? ""
+                   : "the leader or one of its learners does not have it (see the leader's log)";
+}
+
 // What a leader shows of itself; all 0 for others.
 struct LeaderFigures {
     zab::Leader::Figures learners;

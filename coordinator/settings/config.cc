@@ -387,6 +387,7 @@ void read_access(const Config& config, server::ServerOptions& options) {
     options.upgrade_local_sessions = config.boolean("localSessionsUpgradingEnabled");
     options.access.skip_acl = config.text("skipACL") == "yes";
     options.enforce_quota = config.boolean("enforceQuota");
+    options.keeper_extensions = config.boolean("keeperExtensions");
     options.super_digest = config.text("DigestAuthenticationProvider.superDigest");
     options.operator_digest = config.text("operator.superDigest");
     options.digest_algorithm = config.text("DigestAuthenticationProvider.digestAlg");

@@ -209,6 +209,9 @@ void add_access(std::vector<ConfigKey>& keys) {
                         {"SHA1", "SHA-1", "SHA-224", "SHA-256", "SHA-384", "SHA-512"}));
     keys.push_back(property(
         flag("enforceQuota", "false", "Whether requests that exceed a hard quota are rejected.")));
+    keys.push_back(flag(
+        "keeperExtensions", "false",
+        "Offers the operations that ClickHouse Keeper adds, while every member is a Millrace server with this setting."));
     keys.push_back(property(
         flag("audit.enable", "false", "Writes an audit line to the log for each change.")));
     keys.push_back(refused("IPAuthenticationProvider.usexforwardedfor", "false",

@@ -1,5 +1,8 @@
 #include "coordinator/tree/pending.h"
 
+#include <algorithm>
+#include <functional>
+
 #include "lib/base/check.h"
 
 namespace millrace::coordinator::tree {
@@ -132,6 +135,47 @@ std::set<std::string> Pending::ephemerals(std::int64_t session) const {
             }
         }
     }
+    return paths;
+}
+
+std::optional<std::vector<std::string_view>> Pending::subtree(std::string_view top,
+                                                              std::size_t nodes_max,
+                                                              std::size_t& steps) const {
+    std::vector<std::string_view> paths{top};
+    std::size_t expected = 1;  // the top, and the children of the nodes visited
+    for (std::size_t i = 0; i < paths.size(); ++i) {
+        expected += static_cast<std::size_t>(find(paths[i])->child_count);
+        const Node* applied = x_tree.find(paths[i]);
+        const std::size_t children = applied == nullptr ? 0 : applied->child_count();
+        if (expected > nodes_max || children > steps) {
+            return std::nullopt;
+        }
+        steps -= children;
+        if (children > 0) {
+            applied->children()->for_each([&](const Node& child) {
+                if (find(child.path())) {
+                    paths.push_back(child.path());
+                }
+            });
+        }
+    }
+    // The other nodes are not in the tree yet.
+    if (paths.size() < expected) {
+        if (x_nodes.size() > steps) {
+            return std::nullopt;
+        }
+        steps -= x_nodes.size();
+        for (const auto& [path, entry] : x_nodes) {
+            if (entry.node.exists && path.starts_with(top) && path[top.size()] == '/' &&
+                x_tree.find(path) == nullptr) {
+                paths.push_back(path);
+            }
+        }
+    }
+    if (paths.size() > nodes_max) {
+        return std::nullopt;
+    }
+    std::ranges::sort(paths, std::greater());
     return paths;
 }
 

@@ -50,6 +50,12 @@ class Pending {
     void applied(std::int64_t zxid);
     // The session's ephemeral nodes, pending creations and removals counted in; ordered.
     std::set<std::string> ephemerals(std::int64_t session) const;
+    // The paths of an existing node and of all that will be below it, children before their parents. They are valid until the next
+    // undo() or applied(). Each node that is looked at costs one of `steps`. Returns nothing if there are more than nodes_max, or if the
+    // steps run out.
+    std::optional<std::vector<std::string_view>> subtree(std::string_view top,
+                                                         std::size_t nodes_max,
+                                                         std::size_t& steps) const;
 
     std::size_t size() const { return x_nodes.size(); }
     void invariants() const;

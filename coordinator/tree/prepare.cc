@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "coordinator/tree/keeper_protocol.h"
 #include "lib/base/check.h"
 #include "lib/zk/acl.h"
 #include "lib/zk/path.h"
@@ -62,6 +63,23 @@ bool stored_acl(BytesView asked, const Asking& asking, const AccessRules& rules,
 
 }  // namespace
 
+ErrorCode check_not_exists(const Pending& nodes, const AccessRules& rules, const Identities& who,
+                           std::string_view path, std::int32_t version) {
+    if (!zk::validate_path(path)) {
+        return ErrorCode::bad_arguments;
+    }
+    const auto is_hidden = [&](const std::optional<FutureNode>& node) {
+        return node && !permits(rules, nodes.acl_of(*node), zk::Permission::kRead, who);
+    };
+    const auto node = nodes.find(path);
+    // The parent shows whether a node exists, and only the node itself shows its version.
+    if ((path != "/" && is_hidden(nodes.find(parent_of(path)))) ||
+        (version != -1 && is_hidden(node))) {
+        return ErrorCode::no_auth;
+    }
+    return node && version_fits(version, node->version) ? ErrorCode::node_exists : ErrorCode::ok;
+}
+
 Prepare::Prepare(const NodeTree& tree, PrepareRules rules)
     : x_tree(tree), x_rules(std::move(rules)), x_pending(tree) {}
 
@@ -90,34 +108,30 @@ Prepared Prepare::write(const Asking& asking, const WriteOp& op) {
             .breach = std::exchange(x_breach, std::nullopt)};
 }
 
-Prepared Prepare::multi(const Asking& asking, BytesView body) {
+Prepared Prepare::multi(const Asking& asking, BytesView body, Dialect dialect) {
     wire::Reader in(body);
-    if (!parse_multi(in, x_multi)) {
+    if (!parse_multi(in, x_multi, dialect)) {
         return refuse(asking, ErrorCode::marshalling_error);
     }
     CHECK(asking.zxid > x_last_zxid);
     x_last_zxid = asking.zxid;
     const auto count = static_cast<std::int32_t>(x_multi.size());
-    wire::Writer out;
-    out.int32(count);
+    MultiRecord record;
+    record.out.int32(0);
     x_pending.begin_undoable();
     std::int32_t done = 0;
     ErrorCode error = ErrorCode::ok;
     for (; done < count; ++done) {
-        const WriteOp& op = x_multi[static_cast<std::size_t>(done)];
-        out.int32(static_cast<std::int32_t>(op.type));
-        const std::size_t length_at = out.size();
-        out.int32(0);
-        error = decide(asking, op, out);
+        error = add_part(asking, x_multi[static_cast<std::size_t>(done)], record);
         if (error != ErrorCode::ok) {
             break;
         }
-        out.patch_int32(length_at, static_cast<std::int32_t>(out.size() - length_at - 4));
     }
     if (error == ErrorCode::ok) {
         x_pending.keep();
+        record.out.patch_int32(0, record.parts);
         return {.header = header_for(asking, TxnType::multi),
-                .record = out.take(),
+                .record = record.out.take(),
                 .breach = std::exchange(x_breach, std::nullopt)};
     }
     x_pending.undo();
@@ -203,12 +217,84 @@ Prepared Prepare::remove_container(const Asking& asking, std::string_view path) 
     return {.header = header_for(asking, TxnType::remove_container), .record = out.take()};
 }
 
-ErrorCode Prepare::decide(const Asking& asking, const WriteOp& op, wire::Writer& out) {
+void Prepare::MultiRecord::add(TxnType type, std::string_view path) {
+    const bool is_check = type == TxnType::check;
+    out.int32(static_cast<std::int32_t>(type));
+    out.int32(static_cast<std::int32_t>(path.size()) + (is_check ? 8 : 4));
+    write_text(out, path);
+    if (is_check) {
+        out.int32(-1);
+    }
+    ++parts;
+}
+
+ErrorCode Prepare::add_part(const Asking& asking, const WriteOp& op, MultiRecord& record) {
+    if (op.form == KeeperForm::remove_recursive) {
+        return add_removals(asking, op, record);
+    }
+    wire::Writer& out = record.out;
+    const std::size_t type_at = out.size();
+    out.int32(static_cast<std::int32_t>(op.type));
+    out.int32(0);
+    ErrorCode error = decide(asking, op, out);
+    if (error == ErrorCode::node_exists && op.form == KeeperForm::create_if_not_exists) {
+        out.patch_int32(type_at, static_cast<std::int32_t>(TxnType::check));
+        write_text(out, op.path);
+        out.int32(-1);
+        error = ErrorCode::ok;
+    }
+    out.patch_int32(type_at + 4, static_cast<std::int32_t>(out.size() - type_at - 8));
+    ++record.parts;
+    return error;
+}
+
+ErrorCode Prepare::add_removals(const Asking& asking, const WriteOp& op, MultiRecord& record) {
+    if (const ErrorCode error = admit(asking, op, record.out); error != ErrorCode::ok) {
+        return error;
+    }
+    if (!zk::validate_path(op.path) || is_special(op.path)) {
+        return ErrorCode::bad_arguments;
+    }
+    const auto parent = x_pending.find(parent_of(op.path));
+    if (parent && !may(*parent, zk::Permission::kDelete, asking)) {
+        return ErrorCode::no_auth;
+    }
+    if (!x_pending.find(op.path)) {
+        record.add(TxnType::check, op.path);
+        return ErrorCode::ok;
+    }
+    const auto paths = x_pending.subtree(
+        op.path, std::min<std::size_t>(op.nodes_max, record.removals_left), record.steps_left);
+    if (!paths) {
+        return ErrorCode::not_empty;
+    }
+    record.removals_left -= paths->size();
+    for (const std::string_view path : *paths) {
+        if (!may(*x_pending.find(path), zk::Permission::kDelete, asking)) {
+            return ErrorCode::no_auth;
+        }
+        record.add(TxnType::remove, path);
+        if (record.out.size() > std::min(x_rules.removal_bytes_max, x_rules.record_bytes_max)) {
+            return ErrorCode::not_empty;
+        }
+        lay_removed(path, asking.zxid);
+    }
+    return ErrorCode::ok;
+}
+
+ErrorCode Prepare::admit(const Asking& asking, const WriteOp& op, const wire::Writer& out) const {
     if (asking.session_closing || (asking.session_is_local && makes_ephemeral(op))) {
         return ErrorCode::session_expired;
     }
-    if (!fits(out, op, 0)) {
-        return ErrorCode::bad_arguments;
+    const bool is_reserved = x_rules.reserves_keeper_path && op.type != TxnType::check &&
+                             op.path.substr(0, op.path.find('/', 1)) == kKeeperPath &&
+                             !x_pending.find(kKeeperPath);
+    return is_reserved || !fits(out, op, 0) ? ErrorCode::bad_arguments : ErrorCode::ok;
+}
+
+ErrorCode Prepare::decide(const Asking& asking, const WriteOp& op, wire::Writer& out) {
+    if (const ErrorCode error = admit(asking, op, out); error != ErrorCode::ok) {
+        return error;
     }
     switch (op.type) {
         case TxnType::create:
@@ -255,7 +341,7 @@ ErrorCode Prepare::check_mode(const WriteOp& op, zk::CreateMode mode) const {
 
 ErrorCode Prepare::decide_create(const Asking& asking, const WriteOp& op, wire::Writer& out) {
     const auto mode = zk::create_mode_from(op.flags);
-    if (!mode) {
+    if (!mode || (op.form == KeeperForm::create_if_not_exists && zk::is_sequential(*mode))) {
         return ErrorCode::bad_arguments;
     }
     const ErrorCode mode_error = check_mode(op, *mode);
@@ -412,6 +498,11 @@ ErrorCode Prepare::decide_set_acl(const Asking& asking, const WriteOp& op, wire:
 }
 
 ErrorCode Prepare::decide_check(const Asking& asking, const WriteOp& op, wire::Writer& out) {
+    if (op.form == KeeperForm::check_not_exists) {
+        write_text(out, op.path);
+        out.int32(-1);
+        return check_not_exists(x_pending, x_rules.access, *asking.who, op.path, op.version);
+    }
     if (!zk::validate_path(op.path)) {
         return ErrorCode::bad_arguments;
     }

@@ -24,7 +24,13 @@ struct PrepareRules {
     // otherwise with bad_arguments. The scheme "auth" stands for all ids of the client, so a
     // record can be much larger than its request.
     std::size_t record_bytes_max = SIZE_MAX;
+    bool reserves_keeper_path = false;  // /keeper is read-only, unless it exists in the tree
+    // A recursive removal that would make the record larger is refused with not_empty.
+    std::size_t removal_bytes_max = SIZE_MAX;
 };
+
+// The most nodes that the recursive removals of one request remove. More are refused with not_empty.
+inline constexpr std::size_t kRemovedNodesMax = 10'000;
 
 // A limit of a quota that a request goes over. Soft limits do not refuse.
 struct QuotaBreach {
@@ -56,6 +62,10 @@ struct Prepared {
     std::optional<QuotaBreach> breach = {};
 };
 
+// Keeper's check-not-exists: fails with node_exists if the node exists and has this version, or with any version for -1.
+zk::ErrorCode check_not_exists(const Pending& nodes, const AccessRules& rules,
+                               const Identities& who, std::string_view path, std::int32_t version);
+
 class Prepare {
  public:
     Prepare(const NodeTree& tree, PrepareRules rules);
@@ -63,7 +73,8 @@ class Prepare {
     // The caller has read the request; one it cannot read is answered without a transaction, as in Java. zxids must rise.
     Prepared write(const Asking& asking, const WriteOp& op);
     // body: the request without its header. An unreadable one becomes marshalling_error, and takes a zxid.
-    Prepared multi(const Asking& asking, BytesView body);
+    // Keeper's operations become ZooKeeper's: one check where nothing changes, and otherwise one creation, or a removal for each node.
+    Prepared multi(const Asking& asking, BytesView body, Dialect dialect = Dialect::zookeeper);
     // config: what /zookeeper/config is to show. Refused to those who may not write that node.
     Prepared reconfigure(const Asking& asking, std::string_view config);
     Prepared refuse(const Asking& asking, zk::ErrorCode error);
@@ -79,6 +90,21 @@ class Prepare {
     void invariants() const { x_pending.invariants(); }
 
  private:
+    // The record of a multi while it is written, and what its recursive removals may still use.
+    struct MultiRecord {
+        wire::Writer out;
+        std::int32_t parts = 0;
+        std::size_t removals_left = kRemovedNodesMax;
+        std::size_t steps_left = 100 * kRemovedNodesMax;
+
+        // Appends a part that consists of a path: a removal, or a check that changes nothing.
+        void add(TxnType type, std::string_view path);
+    };
+
+    zk::ErrorCode add_part(const Asking& asking, const WriteOp& op, MultiRecord& record);
+    zk::ErrorCode add_removals(const Asking& asking, const WriteOp& op, MultiRecord& record);
+    // The checks that all operations have in common.
+    zk::ErrorCode admit(const Asking& asking, const WriteOp& op, const wire::Writer& out) const;
     zk::ErrorCode decide(const Asking& asking, const WriteOp& op, wire::Writer& out);
     zk::ErrorCode decide_create(const Asking& asking, const WriteOp& op, wire::Writer& out);
     zk::ErrorCode decide_remove(const Asking& asking, const WriteOp& op, wire::Writer& out);

@@ -1,6 +1,9 @@
 #include "coordinator/tree/write_op.h"
 
+#include <utility>
+
 #include "coordinator/tree/acl_cache.h"
+#include "coordinator/tree/keeper_protocol.h"
 #include "lib/zk/create_mode.h"
 
 namespace millrace::coordinator::tree {
@@ -61,6 +64,24 @@ bool take_kind_from_flags(WriteOp& op) {
     return true;
 }
 
+// Each of Keeper's operations has the layout of one of ZooKeeper's. Replaces the type with that one.
+KeeperForm take_keeper_form(TxnType& type) {
+    const auto op = static_cast<zk::OpCode>(type);
+    if (op == kCreateIfNotExists) {
+        type = TxnType::create;
+        return KeeperForm::create_if_not_exists;
+    }
+    if (op == kCheckNotExists) {
+        type = TxnType::check;
+        return KeeperForm::check_not_exists;
+    }
+    if (op == kRemoveRecursive) {
+        type = TxnType::remove;
+        return KeeperForm::remove_recursive;
+    }
+    return KeeperForm::none;
+}
+
 }  // namespace
 
 bool parse_write(TxnType type, wire::Reader& in, WriteOp& op) {
@@ -106,10 +127,10 @@ bool makes_ephemeral(const WriteOp& op) {
            zk::is_ephemeral(*mode);
 }
 
-bool parse_multi(wire::Reader& in, std::vector<WriteOp>& ops) {
+bool parse_multi(wire::Reader& in, std::vector<WriteOp>& ops, Dialect dialect) {
     ops.clear();
     while (true) {
-        const auto type = static_cast<TxnType>(in.int32());
+        auto type = static_cast<TxnType>(in.int32());
         const bool done = in.boolean();
         (void)in.int32();
         if (!in.ok()) {
@@ -118,11 +139,18 @@ bool parse_multi(wire::Reader& in, std::vector<WriteOp>& ops) {
         if (done) {
             return true;
         }
+        const KeeperForm form =
+            dialect == Dialect::keeper ? take_keeper_form(type) : KeeperForm::none;
         if (!allowed_in_multi(type) || ops.size() == kMultiOpsMax ||
             !parse_write(type, in, ops.emplace_back())) {
             return false;
         }
-        if (is_create(type) && !take_kind_from_flags(ops.back())) {
+        WriteOp& op = ops.back();
+        op.form = form;
+        if (form == KeeperForm::remove_recursive) {
+            op.nodes_max = static_cast<std::uint32_t>(std::exchange(op.version, -1));
+        }
+        if (is_create(type) && !take_kind_from_flags(op)) {
             return false;
         }
     }

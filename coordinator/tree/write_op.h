@@ -11,6 +11,11 @@
 
 namespace millrace::coordinator::tree {
 
+enum class Dialect { zookeeper, keeper };
+
+// ClickHouse Keeper's variants of create, check and remove.
+enum class KeeperForm { none, create_if_not_exists, check_not_exists, remove_recursive };
+
 // One write, all text and data borrowed. type is create … create_ttl, remove, set_data, set_acl or check.
 struct WriteOp {
     TxnType type = TxnType::error;
@@ -20,6 +25,8 @@ struct WriteOp {
     std::int32_t flags = 0;     // of creations
     std::int32_t version = -1;  // expected; -1 takes any
     std::int64_t ttl = -1;      // milliseconds
+    KeeperForm form = KeeperForm::none;
+    std::uint32_t nodes_max = 0;  // of a recursive removal
 };
 
 // Operations one multi may carry; a frame of 1 MiB could hold about 50,000.
@@ -31,6 +38,6 @@ bool makes_ephemeral(const WriteOp& op);
 // False when the body ends early or the type is not one of the above.
 bool parse_write(TxnType type, wire::Reader& in, WriteOp& op);
 // False also for operations that a multi may not hold.
-bool parse_multi(wire::Reader& in, std::vector<WriteOp>& ops);
+bool parse_multi(wire::Reader& in, std::vector<WriteOp>& ops, Dialect dialect = Dialect::zookeeper);
 
 }  // namespace millrace::coordinator::tree

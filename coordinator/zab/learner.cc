@@ -43,6 +43,9 @@ Learner::Learner(const LearnerOptions& options, const Epochs& epochs, const LogE
         begin_packet(x_out, votes ? PacketType::follower_info : PacketType::observer_info,
                      first_of(epochs.accepted));
     zk::LearnerInfo{options.me, kQuorumProtocol, options.config_version}.encode(x_out);
+    if (options.keeper) {
+        x_out.text(kKeeperMark);
+    }
     end_packet(x_out, packet);
 }
 
@@ -56,6 +59,9 @@ LearnerStep Learner::receive(const Packet& packet) {
     LearnerStep step;
     if (const Status taken = take(packet, step); !taken) {
         return end(taken.error().message);
+    }
+    if (x_options.keeper && (step.serve || step.ping)) {
+        step.keeper = as_text(packet.data) == kKeeperMark;
     }
     return step;
 }

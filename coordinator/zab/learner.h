@@ -26,6 +26,7 @@ struct LearnerOptions {
     std::int64_t config_version = 0;  // of the QuorumView in force
     // reconfigEnabled: this server takes the place that the leader's configuration gives it.
     bool reconfig = false;
+    bool keeper = false;  // keeperExtensions
 };
 
 // Where the log of this server ends.
@@ -53,6 +54,8 @@ struct LearnerStep {
     std::optional<QuorumView> view;
     // The leader has a quorum: clients are served from now on.
     bool serve = false;
+    // Whether the leader offers Keeper's additions. Set only with LearnerOptions::keeper.
+    std::optional<bool> keeper;
     // The oldest sync that was forwarded is answered.
     bool sync_passed = false;
     // The answer to ask_session(). Its client may be gone.

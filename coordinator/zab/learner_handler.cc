@@ -41,7 +41,18 @@ Status LearnerHandler::introduce(const Packet& packet, std::int64_t config_versi
     }
     x_server = info.serverid;
     x_is_follower = packet.type == PacketType::follower_info;
+    x_has_keeper = as_text(packet.data).ends_with(kKeeperMark);
     return {};
+}
+
+void LearnerHandler::offer_keeper(bool offered) {
+    if (!x_has_keeper || offered == !x_keeper_offer.empty()) {
+        return;
+    }
+    x_keeper_offer = offered ? as_bytes(kKeeperMark) : BytesView();
+    if (x_state == State::serves) {
+        ping(x_proposed, 0);
+    }
 }
 
 void LearnerHandler::enter(State state, Instant now) {
@@ -118,7 +129,7 @@ void LearnerHandler::name_epoch(std::int64_t epoch, Instant now) {
 }
 
 void LearnerHandler::admit(Instant now) {
-    send({.type = PacketType::up_to_date, .zxid = -1});
+    send({.type = PacketType::up_to_date, .zxid = -1, .data = x_keeper_offer});
     enter(State::serves, now);
 }
 
@@ -194,7 +205,7 @@ void LearnerHandler::commit(std::int64_t zxid, BytesView commit) {
 }
 
 void LearnerHandler::ping(std::int64_t zxid, std::int64_t question) {
-    send({.type = PacketType::ping, .zxid = zxid});
+    send({.type = PacketType::ping, .zxid = zxid, .data = x_keeper_offer});
     x_questions.push_back(question);
 }
 

@@ -50,6 +50,10 @@ class LearnerHandler {
 
     ServerId server() const { return x_server; }
     bool is_follower() const { return x_is_follower; }
+    // Whether it has introduced itself with kKeeperMark.
+    bool has_keeper() const { return x_has_keeper; }
+    // Tells such a learner whether Keeper's additions are offered, as soon as it serves.
+    void offer_keeper(bool offered);
     State state() const { return x_state; }
     void enter(State state, Instant now);
 
@@ -108,6 +112,8 @@ class LearnerHandler {
     Instant x_since;  // of the state; of the last packet once it serves
     ServerId x_server = 0;
     bool x_is_follower = false;
+    bool x_has_keeper = false;
+    BytesView x_keeper_offer;  // the data of UPTODATE and PING
     std::int64_t x_last_logged = 0;
 
     bool x_has_asked_log = false;

@@ -80,6 +80,10 @@ Result<std::optional<Packet>> take_leader_packet(BytesView& bytes, std::size_t d
 // told of the protocol 1. Errors: malformed.
 Result<zk::LearnerInfo> decode_learner_info(BytesView data);
 
+// A learner with keeperExtensions=true appends this to the data of FOLLOWERINFO or OBSERVERINFO, where other servers ignore it. It is
+// also the data of UPTODATE and PING to such a learner while the additions are offered.
+inline constexpr std::string_view kKeeperMark = "keeper/1";
+
 // Data of LEADERINFO, the leader's protocol, and of ACKEPOCH, the learner's current epoch (-1: this epoch was acknowledged before).
 // Errors: malformed.
 Result<std::int32_t> decode_int32(BytesView data);
