@@ -1,9 +1,10 @@
 // Bytes of the clients of a whole server, in a world that moves only when the input says so. Steps, each behind a byte: open and
 // greet, bytes as they are, a frame, time passes, a client hangs up, a request that can be read, all pages and words of the
-// operators. At the end the machine fails, and what a server then finds on the disk is the tree that the clients saw.
+// operators, a request with Keeper's additions. At the end the machine fails, and what a server then finds on the disk is the tree that the clients saw.
 #include "coordinator/admin/admin.h"
 #include "coordinator/admin/four_letter.h"
 #include "coordinator/server/node.h"
+#include "coordinator/tree/keeper_protocol.h"
 #include "lib/base/check.h"
 #include "lib/base/log.h"
 #include "lib/zk/connect.h"
@@ -50,6 +51,7 @@ class World {
         x_options.session_timeout_max_ms = 40'000;
         x_options.frame_bytes_max = 4096;
         x_options.extended_types = true;
+        x_options.keeper_extensions = true;
         x_options.four_letter.all = true;
         start();
     }
@@ -82,7 +84,7 @@ class World {
     }
 
     void step(fuzz::Input& input) {
-        const std::size_t what = input.choice(7);
+        const std::size_t what = input.choice(8);
         if (what == 3) {
             x_loop.advance(std::chrono::milliseconds(input.byte() * 100));
             return;
@@ -103,6 +105,8 @@ class World {
             send_frame(*client, input.piece());
         } else if (what == 5) {
             request(*client, input);
+        } else if (what == 7) {
+            keeper_request(*client, input);
         } else if (client->handler != nullptr) {
             client->handler->on_closed({});
         }
@@ -157,6 +161,37 @@ class World {
         if (op == OpCode::create_ttl) {
             out.int64(input.byte());
         }
+        send_frame(client, out.view());
+    }
+
+    // One operation, or a multi or a multi-read of up to four. Reading the feature flags changes the form of later multi-reads.
+    static void keeper_request(Wire& client, fuzz::Input& input) {
+        constexpr std::array kKeeperOps{
+            tree::kCreateIfNotExists, tree::kRemoveRecursive, tree::kCheckNotExists, OpCode::create,
+            OpCode::remove,           tree::kFilteredList,    OpCode::get_data};
+        const std::size_t form = input.choice(3);
+        wire::Writer out;
+        out.int32(1);
+        if (form != 0) {
+            out.int32(static_cast<std::int32_t>(form == 1 ? OpCode::multi : OpCode::multi_read));
+        }
+        for (std::size_t left = form == 0 ? 1 : input.choice(4) + 1; left > 0; --left) {
+            const OpCode op = kKeeperOps[input.choice(kKeeperOps.size())];
+            out.int32(static_cast<std::int32_t>(op));
+            out.bytes(from_hex(form == 0 ? "" : "00ffffffff"));
+            tree::write_text(
+                out, op == OpCode::get_data ? std::string(tree::kKeeperFlagsPath) : path(input));
+            if (op == OpCode::create || op == tree::kCreateIfNotExists) {
+                tree::write_text(out, "");
+                write_access(input, out);
+            }
+            if (op == OpCode::get_data || op == tree::kFilteredList) {
+                out.bytes(input.take(op == OpCode::get_data ? 1 : 2));
+            } else {
+                out.int32(static_cast<std::int8_t>(input.byte()));
+            }
+        }
+        out.bytes(from_hex(form == 0 ? "" : "ffffffff01ffffffff"));
         send_frame(client, out.view());
     }
 
