@@ -121,7 +121,7 @@ constexpr Served serve(std::int16_t max_version = kafka::kDefaultMaxVersion<Requ
 }
 
 constexpr std::array kServed{
-    serve<kafka::ProduceRequest, handle_produce>(),
+    serve<kafka::ProduceRequest, handle_produce>(12),
     serve<kafka::FetchRequest, handle_fetch>(18),
     serve<kafka::ListOffsetsRequest, handle_list_offsets>(11),
     serve<kafka::MetadataRequest, handle_metadata>(13),
@@ -147,11 +147,11 @@ constexpr std::array kServed{
     serve<kafka::OffsetForLeaderEpochRequest, handle_offset_for_leader_epoch>(),
     serve<kafka::AddPartitionsToTxnRequest, handle_add_partitions_to_txn>(),
     serve<kafka::AddOffsetsToTxnRequest, handle_add_offsets_to_txn>(),
-    serve<kafka::EndTxnRequest, handle_end_txn>(),
-    serve<kafka::WriteTxnMarkersRequest, handle_write_txn_markers>(),
+    serve<kafka::EndTxnRequest, handle_end_txn>(5),
+    serve<kafka::WriteTxnMarkersRequest, handle_write_txn_markers>(2),
     serve<kafka::DescribeTransactionsRequest, handle_describe_transactions>(),
     serve<kafka::ListTransactionsRequest, handle_list_transactions>(2),
-    serve<kafka::TxnOffsetCommitRequest, handle_txn_offset_commit>(),
+    serve<kafka::TxnOffsetCommitRequest, handle_txn_offset_commit>(5),
     serve<kafka::DescribeAclsRequest, handle_describe_acls>(),
     serve<kafka::CreateAclsRequest, handle_create_acls>(),
     serve<kafka::DeleteAclsRequest, handle_delete_acls>(),

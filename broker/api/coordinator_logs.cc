@@ -31,13 +31,13 @@ Result<Bytes> read_load_slice(log::PartitionLog& view, std::int64_t offset, std:
 }  // namespace
 
 void CoordinatorLogs::append(const log::TopicPartition& to, BytesView batch, Duration timeout,
-                             Appended then) {
+                             Appended then, bool bumps_epoch) {
     replica::Partition* partition = x_replicas.find(to.topic, to.partition);
     if (partition != nullptr && partition->leads() &&
         ((partition->log().is_paused() && partition->log().is_backlogged()) ||
          x_paused.contains(to))) {
         postpone(*partition, {Bytes(batch.begin(), batch.end()), timeout,
-                              partition->leadership().leader_epoch, std::move(then)});
+                              partition->leadership().leader_epoch, std::move(then), bumps_epoch});
         return;
     }
     struct Outcome {
@@ -60,7 +60,8 @@ void CoordinatorLogs::append(const log::TopicPartition& to, BytesView batch, Dur
     const log::AppendResult result =
         partition->append({.records = batch,
                            .leader_epoch = partition->leadership().leader_epoch,
-                           .origin = log::AppendOrigin::coordinator},
+                           .origin = log::AppendOrigin::coordinator,
+                           .bumps_epoch = bumps_epoch},
                           replica::Acks::all, report_once);
     outcome->offset = result.first_offset;
     if (!result.ok()) {
@@ -92,7 +93,8 @@ void CoordinatorLogs::resume(const log::TopicPartition& id, bool is_too_late) {
     const std::int32_t epoch = partition == nullptr ? -1 : partition->leadership().leader_epoch;
     for (Postponed& waiting : paused.mapped().appends) {
         if (!is_too_late && waiting.leader_epoch == epoch) {
-            append(id, waiting.batch, waiting.timeout, std::move(waiting.then));
+            append(id, waiting.batch, waiting.timeout, std::move(waiting.then),
+                   waiting.bumps_epoch);
             continue;
         }
         const ErrorCode error =

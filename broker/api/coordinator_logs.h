@@ -25,7 +25,9 @@ class CoordinatorLogs {
 
     using Appended = std::function<void(kafka::ErrorCode, std::int64_t base_offset)>;
     // then runs once, after this call has returned. Errors: not_leader_or_follower, request_timed_out, those of Partition::append.
-    void append(const log::TopicPartition& to, BytesView batch, Duration timeout, Appended then);
+    // bumps_epoch: as in log::LeaderAppend.
+    void append(const log::TopicPartition& to, BytesView batch, Duration timeout, Appended then,
+                bool bumps_epoch = false);
 
     struct Replay {
         // Asked before each slice; false ends the replay without on_end.
@@ -46,6 +48,7 @@ class CoordinatorLogs {
         Duration timeout;
         std::int32_t leader_epoch = 0;
         Appended then;
+        bool bumps_epoch = false;
     };
     struct Paused {
         std::vector<Postponed> appends;  // what arrives within one time-out

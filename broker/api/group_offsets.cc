@@ -245,8 +245,10 @@ void handle_offset_commit(Services& services, kafka::OffsetCommitRequest request
 
 void handle_txn_offset_commit(Services& services, kafka::TxnOffsetCommitRequest request,
                               Call<kafka::TxnOffsetCommitRequest> call) {
-    const TransactionalWrite write{services.groups.partition_of(request.group_id),
-                                   {request.producer_id, request.producer_epoch}};
+    constexpr std::int16_t kAddsPartitionFrom = 5;
+    const TransactionalWrite write{.partition = services.groups.partition_of(request.group_id),
+                                   .producer = {request.producer_id, request.producer_epoch},
+                                   .adds_partition = call.version() >= kAddsPartitionFrom};
     const std::string id = request.transactional_id;
     call.hold_requests(true);  // a later commit must not overtake this one
     services.transactions.verifier().verify(id, {write},

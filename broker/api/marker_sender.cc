@@ -14,6 +14,8 @@ constexpr Duration kMarkerRetryPause = 50ms;
 constexpr Duration kWarnAfter = 30s;
 constexpr Duration kMetadataDelay = 5s;  // by which the metadata may lag behind those of others
 constexpr std::size_t kTransactionsPerRequest = 1000;
+// The connection uses the highest that the receiver lists. Version 2 adds the transaction version.
+constexpr kafka::VersionRange kMarkerVersions{0, 2};
 
 }  // namespace
 
@@ -113,16 +115,18 @@ void MarkerSender::transmit(std::int32_t broker_id, const Batch& batch) {
         request.markers.push_back({.producer_id = marker.producer.id,
                                    .producer_epoch = marker.producer.epoch,
                                    .transaction_result = marker.commit,
-                                   .coordinator_epoch = marker.coordinator_epoch});
+                                   .coordinator_epoch = marker.coordinator_epoch,
+                                   .transaction_version = marker.version});
         txn::group_by_topic(partitions, request.markers.back().topics);
     }
     x_busy.insert(broker_id);
-    client->send(std::move(request), [this, broker_id,
-                                      batch](Result<kafka::WriteTxnMarkersResponse> response) {
-        x_busy.erase(broker_id);
-        answered(batch, std::move(response).value_or(kafka::WriteTxnMarkersResponse{}));
-        dispatch_at(x_loop.now());
-    });
+    client->send(std::move(request), kMarkerVersions,
+                 [this, broker_id, batch](Result<kafka::WriteTxnMarkersResponse> response) {
+                     x_busy.erase(broker_id);
+                     answered(batch,
+                              std::move(response).value_or(kafka::WriteTxnMarkersResponse{}));
+                     dispatch_at(x_loop.now());
+                 });
 }
 
 // Partitions that the response does not name count as not reached.

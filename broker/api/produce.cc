@@ -28,6 +28,7 @@ ProduceError take_records(const ProduceRequest& request, std::int16_t version, B
                           ProducedBatch& produced) {
     constexpr std::int16_t kBatchesOnly = 3;
     constexpr std::int16_t kZstdFrom = 7;
+    constexpr std::int16_t kAddsPartitionFrom = 12;
     const auto prefix = kafka::peek_batch(records);
     if (!prefix || prefix->size > records.size()) {
         if (version >= kBatchesOnly) {
@@ -62,7 +63,8 @@ ProduceError take_records(const ProduceRequest& request, std::int16_t version, B
         }
         produced.transactional = {{produced.id.topic, kafka::PartitionId(produced.id.partition)},
                                   {batch->producer_id().value(), batch->producer_epoch().value()},
-                                  batch->base_sequence()};
+                                  batch->base_sequence(),
+                                  version >= kAddsPartitionFrom};
     }
     produced.records = batch->bytes();
     return {};

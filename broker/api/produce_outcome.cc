@@ -77,6 +77,8 @@ bool ProduceOutcome::admit(ResponseIndex index, const TransactionalWrite& write)
         // As in Kafka: the error that every producer retries without fetching metadata.
         refuse(index, ErrorCode::not_enough_replicas,
                "the transaction coordinator cannot verify the batch now");
+    } else if (error == ErrorCode::concurrent_transactions) {
+        refuse(index, error, "the producer's previous transaction is not complete yet");
     } else if (error != ErrorCode::none) {
         refuse(index, error,
                "the batch does not continue an ongoing transaction that includes this partition");

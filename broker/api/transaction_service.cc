@@ -37,21 +37,35 @@ void warn_if_under_min_isr(const replica::Partition* partition, Instant now) {
 TransactionService::TransactionService(const Peers& peers, const settings::BrokerConfig& config,
                                        replica::ReplicaSet& replicas,
                                        const controller::MetadataCache& metadata,
-                                       GroupService& groups)
+                                       GroupService& groups, Features& features)
     : x_loop(peers.runtime.loop),
       x_config(config),
       x_replicas(replicas),
       x_groups(groups),
       x_core(config.values().transaction_timeout_max, config.values().transactional_id_expiration),
       x_logs(x_loop, replicas),
-      x_verifier(peers, config, replicas, metadata, x_core),
+      x_verifier(peers, config, replicas, metadata, x_core,
+                 [this](const txn::Sender& sender, txn::Partitions partitions, Reply reply) {
+                     add_partitions(sender, std::move(partitions), txn::kVersion2,
+                                    std::move(reply));
+                 }),
       x_markers(peers, metadata,
                 {.is_wanted = [this](txn::Ticket ticket) { return x_core.awaits(ticket); },
                  .write_here = std::bind_front(&TransactionService::write_marker, this),
                  .on_written =
                      [this](txn::Ticket ticket) {
                          perform(x_core.markers_written(ticket, x_loop.wall_now()));
-                     }}) {}
+                     }}) {
+    const auto take_level = [this, &features] {
+        x_core.set_level(features.levels().of(kafka::Feature::transaction));
+    };
+    take_level();
+    features.add({.feature = kafka::Feature::transaction,
+                  .on_level = take_level,
+                  .report = [this](kafka::Dependents& dependents) {
+                      x_core.report_version_2(x_loop.wall_now(), dependents);
+                  }});
+}
 
 runtime::TimerId TransactionService::after(Duration pause, std::function<void()> task) {
     return x_loop.run_after(pause, [alive = std::weak_ptr(x_alive), task = std::move(task)] {
@@ -117,6 +131,15 @@ void TransactionService::in_turn(const std::string& transactional_id, std::funct
     } else {
         then();
     }
+}
+
+void TransactionService::add_partitions(const txn::Sender& sender, txn::Partitions partitions,
+                                        std::int8_t version, Reply reply) {
+    const txn::Token token = expect(std::move(reply));
+    in_turn(sender.transactional_id, [this, token, sender, version,
+                                      partitions = std::move(partitions)] {
+        perform(x_core.add_partitions(token, sender, partitions, x_loop.wall_now(), version));
+    });
 }
 
 void TransactionService::prolong_wait(const std::string& transactional_id) {
@@ -231,7 +254,7 @@ void TransactionService::write_marker(const kafka::TopicPartition& to, const txn
         after({}, [then = std::move(then)] { then(ErrorCode::not_leader_or_follower); });
         return;
     }
-    x_verifier.on_marker(to, marker.producer.id);
+    x_verifier.on_marker(to, marker);
     const Bytes batch = kafka::end_transaction_batch(
         {.producer_id = kafka::ProducerId(marker.producer.id),
          .producer_epoch = kafka::ProducerEpoch(marker.producer.epoch),
@@ -245,7 +268,8 @@ void TransactionService::write_marker(const kafka::TopicPartition& to, const txn
                 x_groups.core().end_transaction(number, marker.producer.id, marker.commit);
             }
             then(error);
-        });
+        },
+        marker.version >= txn::kVersion2);
 }
 
 }  // namespace millrace::broker::api

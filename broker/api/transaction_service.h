@@ -3,6 +3,7 @@
 #pragma once
 
 #include "broker/api/coordinator_logs.h"
+#include "broker/api/features.h"
 #include "broker/api/marker_sender.h"
 #include "broker/api/transaction_verifier.h"
 
@@ -15,7 +16,7 @@ class TransactionService {
     // All but peers outlive the service.
     TransactionService(const Peers& peers, const settings::BrokerConfig& config,
                        replica::ReplicaSet& replicas, const controller::MetadataCache& metadata,
-                       GroupService& groups);
+                       GroupService& groups, Features& features);
 
     txn::Coordinator& core() { return x_core; }
     TransactionVerifier& verifier() { return x_verifier; }
@@ -28,6 +29,9 @@ class TransactionService {
     // too many wait. It spares a producer CONCURRENT_TRANSACTIONS and its back-off after every commit, and when it adds partitions
     // side by side: Kafka takes the requests of a connection one at a time.
     void in_turn(const std::string& transactional_id, std::function<void()> then);
+    // Adds partitions to the sender's transaction in its turn.
+    void add_partitions(const txn::Sender& sender, txn::Partitions partitions, std::int8_t version,
+                        Reply reply);
     // Lets the requests that wait in in_turn, if any, wait for ten more seconds. For a producer that sends its abort behind such a
     // request, as librdkafka does: it will not repeat the request, and an abort that finds no transaction is fatal to it.
     void prolong_wait(const std::string& transactional_id);

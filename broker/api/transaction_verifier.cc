@@ -29,6 +29,14 @@ Verdicts verdicts_of(const kafka::AddPartitionsToTxnResponse& response) {
     return verdicts;
 }
 
+txn::Partitions partitions_of(const std::map<kafka::TopicPartition, std::uint64_t>& guards) {
+    txn::Partitions partitions;
+    for (const auto& [partition, guard] : guards) {
+        partitions.insert(partition);
+    }
+    return partitions;
+}
+
 bool is_final(ErrorCode verdict) {
     return verdict == ErrorCode::invalid_producer_id_mapping ||
            verdict == ErrorCode::producer_fenced || verdict == ErrorCode::invalid_request;
@@ -53,14 +61,16 @@ ErrorCode writer_error(ErrorCode verdict, bool knows_abortable) {
 TransactionVerifier::TransactionVerifier(const Peers& peers, const settings::BrokerConfig& config,
                                          replica::ReplicaSet& replicas,
                                          const controller::MetadataCache& metadata,
-                                         const txn::Coordinator& coordinator)
+                                         const txn::Coordinator& coordinator, AddHere add_here)
     : x_loop(peers.runtime.loop),
       x_own_id(peers.own_id),
       x_config(config),
       x_replicas(replicas),
       x_metadata(metadata),
       x_coordinator(coordinator),
-      x_clients(peers, "txn-verifier") {}
+      x_add_here(std::move(add_here)),
+      x_clients(peers, "txn-verifier"),
+      x_adding_clients(peers, "txn-partition-adder") {}
 
 const replica::Partition* TransactionVerifier::find_led(
     const kafka::TopicPartition& partition) const {
@@ -70,12 +80,18 @@ const replica::Partition* TransactionVerifier::find_led(
 
 bool TransactionVerifier::is_needed(const TransactionalWrite& write) const {
     const replica::Partition* partition = find_led(write.partition);
-    if (partition == nullptr || !x_config.values().verify_transactions) {
+    if (partition == nullptr || !(write.adds_partition || x_config.values().verify_transactions)) {
         return false;
     }
     const auto known = partition->log().active_producer(write.producer.id);
     return !known || known->producer_epoch != write.producer.epoch ||
            known->current_transaction_first_offset < 0;
+}
+
+// Whether the write would add a partition that knows a later epoch. The partition is led here.
+bool TransactionVerifier::is_fenced_here(const TransactionalWrite& write) const {
+    const auto known = find_led(write.partition)->log().active_producer(write.producer.id);
+    return write.adds_partition && known && known->producer_epoch > write.producer.epoch;
 }
 
 // nullptr: there is no room.
@@ -107,7 +123,7 @@ void TransactionVerifier::verify(const std::string& transactional_id,
                                  std::function<void()> then) {
     Guards guards;
     for (const TransactionalWrite& write : writes) {
-        Entry* entry = is_needed(write) ? entry_for(write) : nullptr;
+        Entry* entry = is_needed(write) && !is_fenced_here(write) ? entry_for(write) : nullptr;
         if (entry != nullptr && write.producer == writes.front().producer) {
             guards[write.partition] = entry->guard;
         } else if (entry != nullptr) {  // a transactional id has one producer
@@ -129,39 +145,56 @@ void TransactionVerifier::verify(const std::string& transactional_id,
     if (guards.empty()) {
         finish();
     } else {
-        ask({transactional_id, writes.front().producer}, guards, std::move(finish));
+        ask({transactional_id, writes.front().producer}, guards, writes.front().adds_partition,
+            std::move(finish));
     }
 }
 
-void TransactionVerifier::ask(const txn::Sender& sender, const Guards& guards,
-                              std::function<void()> then) {
-    const auto* state = x_metadata.partition(kafka::kTransactionTopic,
-                                             x_coordinator.partition_of(sender.transactional_id));
-    kafka::Client* client =
-        state == nullptr || state->leader == x_own_id ? nullptr : x_clients.find(state->leader);
-    if (client == nullptr) {
-        // The coordinator is here, or unknown: then the one here answers not_coordinator.
+void TransactionVerifier::ask_here(const txn::Sender& sender, const Guards& guards, bool adds,
+                                   std::function<void()> then) {
+    if (!adds) {
         for (const auto& [partition, guard] : guards) {
             record({partition, sender.producer}, guard, x_coordinator.verify(sender, partition));
         }
         then();
         return;
     }
-    txn::Partitions partitions;
-    for (const auto& [partition, guard] : guards) {
-        partitions.insert(partition);
+    x_add_here(sender, partitions_of(guards),
+               [this, producer = sender.producer, guards,
+                then = std::move(then)](const txn::Respond& added) {
+                   for (const auto& [partition, guard] : guards) {
+                       record({partition, producer}, guard, added.error);
+                   }
+                   then();
+               });
+}
+
+void TransactionVerifier::ask(const txn::Sender& sender, const Guards& guards, bool adds,
+                              std::function<void()> then) {
+    const auto* state = x_metadata.partition(kafka::kTransactionTopic,
+                                             x_coordinator.partition_of(sender.transactional_id));
+    BrokerClients& clients = adds ? x_adding_clients : x_clients;
+    kafka::Client* client =
+        state == nullptr || state->leader == x_own_id ? nullptr : clients.find(state->leader);
+    if (client == nullptr) {
+        // The coordinator is here, or unknown: then the one here answers not_coordinator.
+        ask_here(sender, guards, adds, std::move(then));
+        return;
     }
     kafka::AddPartitionsToTxnRequest request;
     request.transactions.push_back({.transactional_id = sender.transactional_id,
                                     .producer_id = sender.producer.id,
                                     .producer_epoch = sender.producer.epoch,
-                                    .verify_only = true});
-    txn::group_by_topic(partitions, request.transactions.back().topics);
-    auto answered = [this, producer = sender.producer, guards, then = std::move(then)](
+                                    .verify_only = !adds});
+    txn::group_by_topic(partitions_of(guards), request.transactions.back().topics);
+    auto answered = [this, producer = sender.producer, guards, adds, then = std::move(then)](
                         const Result<kafka::AddPartitionsToTxnResponse>& response) {
         // A coordinator before Kafka 3.6 cannot be asked; as in Kafka, the write goes ahead.
+        // Without an addition no marker would follow it.
         const bool is_old = !response && response.error().code == Errc::unsupported;
-        const ErrorCode otherwise = is_old ? ErrorCode::none : ErrorCode::coordinator_not_available;
+        const ErrorCode otherwise = !is_old ? ErrorCode::coordinator_not_available
+                                    : adds  ? ErrorCode::transaction_abortable
+                                            : ErrorCode::none;
         const Verdicts verdicts = response ? verdicts_of(*response) : Verdicts{};
         for (const auto& [partition, guard] : guards) {
             const auto found = verdicts.find(partition);
@@ -184,6 +217,9 @@ ErrorCode TransactionVerifier::admit(const TransactionalWrite& write, bool knows
     if (!is_needed(write)) {
         return ErrorCode::none;
     }
+    if (is_fenced_here(write)) {
+        return ErrorCode::invalid_producer_epoch;
+    }
     const replica::Partition& partition = *find_led(write.partition);
     const auto found = x_entries.find({write.partition, write.producer});
     if (found == x_entries.end() ||
@@ -191,19 +227,27 @@ ErrorCode TransactionVerifier::admit(const TransactionalWrite& write, bool knows
         return ErrorCode::coordinator_not_available;
     }
     const Entry& entry = found->second;
+    if (write.adds_partition && entry.verdict == ErrorCode::concurrent_transactions) {
+        return entry.verdict;
+    }
     if (entry.verdict != ErrorCode::none) {
         return writer_error(entry.verdict, knows_abortable);
     }
     // A log takes any sequence from a producer it does not know: this batch must not overtake one that was told to retry.
-    const bool overtakes = write.sequence > entry.lowest_sequence &&
+    // With version 2 every transaction begins with sequence 0.
+    const bool overtakes = write.sequence > (write.adds_partition ? 0 : entry.lowest_sequence) &&
                            !partition.log().active_producer(write.producer.id);
     return overtakes ? ErrorCode::out_of_order_sequence_number : ErrorCode::none;
 }
 
 void TransactionVerifier::on_marker(const kafka::TopicPartition& partition,
-                                    std::int64_t producer_id) {
-    x_entries.erase(x_entries.lower_bound({partition, {producer_id, INT16_MIN}}),
-                    x_entries.upper_bound({partition, {producer_id, INT16_MAX}}));
+                                    const txn::Marker& marker) {
+    // The epoch of a marker of version 2 is that of the next transaction, which may wait already.
+    const std::int64_t id = marker.producer.id;
+    x_entries.erase(x_entries.lower_bound({partition, {id, INT16_MIN}}),
+                    marker.version >= txn::kVersion2
+                        ? x_entries.lower_bound({partition, marker.producer})
+                        : x_entries.upper_bound({partition, {id, INT16_MAX}}));
 }
 
 }  // namespace millrace::broker::api

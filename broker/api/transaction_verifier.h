@@ -1,6 +1,7 @@
 // Verification of transactional writes (KIP-890, part 1). Before a batch opens a transaction in a partition, the leader asks the
 // coordinator whether the partition belongs to it. A batch that came after its marker would otherwise open a transaction that nobody
 // ends, and hold back the last stable offset for ever.
+// With version 2 of the protocol the leader has the coordinator add the partition instead.
 #pragma once
 
 #include "broker/api/broker_clients.h"
@@ -16,26 +17,32 @@ struct TransactionalWrite {
     kafka::TopicPartition partition;
     txn::Producer producer;
     std::int32_t sequence = kafka::kNoSequence;  // its first; committed offsets have none
+    bool adds_partition = false;                 // the request is of version 2 of the protocol
 };
 
 class TransactionVerifier {
  public:
-    // All but peers outlive the verifier.
+    // Adds partitions to a transaction of the coordinator on this broker.
+    using AddHere = std::function<void(const txn::Sender&, txn::Partitions,
+                                       std::function<void(const txn::Respond&)>)>;
+    // The referenced objects, except for peers, outlive the verifier.
     TransactionVerifier(const Peers& peers, const settings::BrokerConfig& config,
                         replica::ReplicaSet& replicas, const controller::MetadataCache& metadata,
-                        const txn::Coordinator& coordinator);
+                        const txn::Coordinator& coordinator, AddHere add_here);
 
-    // False when the transaction is open in the partition, when verification is off, and when the partition is not led here.
+    // False when the transaction is open in the partition, when the partition is not led here, and when
+    // verification is off and the write does not add the partition.
     bool is_needed(const TransactionalWrite& write) const;
-    // Asks about the writes that need it. then runs once, inside this call unless another broker is asked.
+    // Asks about the writes that need it. then runs once, inside this call or later.
     void verify(const std::string& transactional_id, const std::vector<TransactionalWrite>& writes,
                 std::function<void()> then);
     // Whether the batch may be appended now. Errors: invalid_producer_epoch, invalid_producer_id_mapping,
     // out_of_order_sequence_number; transaction_abortable, or invalid_txn_state for a client that does not know it;
-    // coordinator_not_available when there is no verdict and the client should retry.
+    // coordinator_not_available when there is no verdict and the client should retry, or
+    // concurrent_transactions if the write adds the partition and the last transaction is not complete.
     kafka::ErrorCode admit(const TransactionalWrite& write, bool knows_abortable) const;
-    // A marker is being appended: verdicts about this producer are void, also those still on their way.
-    void on_marker(const kafka::TopicPartition& partition, std::int64_t producer_id);
+    // A marker is being appended: verdicts about the epochs that it may end are void, also those still on their way.
+    void on_marker(const kafka::TopicPartition& partition, const txn::Marker& marker);
 
  private:
     // Kafka's VerificationStateEntry.
@@ -51,7 +58,11 @@ class TransactionVerifier {
 
     const replica::Partition* find_led(const kafka::TopicPartition& partition) const;
     Entry* entry_for(const TransactionalWrite& write);
-    void ask(const txn::Sender& sender, const Guards& guards, std::function<void()> then);
+    bool is_fenced_here(const TransactionalWrite& write) const;
+    void ask(const txn::Sender& sender, const Guards& guards, bool adds,
+             std::function<void()> then);
+    void ask_here(const txn::Sender& sender, const Guards& guards, bool adds,
+                  std::function<void()> then);
     void record(const Key& key, std::uint64_t guard, kafka::ErrorCode verdict);
 
     runtime::Loop& x_loop;
@@ -60,7 +71,10 @@ class TransactionVerifier {
     replica::ReplicaSet& x_replicas;
     const controller::MetadataCache& x_metadata;
     const txn::Coordinator& x_coordinator;
+    AddHere x_add_here;
     BrokerClients x_clients;
+    // An addition waits for a sync, and would delay the verifications behind it on one connection.
+    BrokerClients x_adding_clients;
     std::map<Key, Entry> x_entries;
     std::uint64_t x_last_guard = 0;
     Instant x_swept_at;

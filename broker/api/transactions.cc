@@ -50,17 +50,6 @@ struct Gathered {
     }
 };
 
-void add_partitions(Services& services, const txn::Sender& sender, txn::Partitions partitions,
-                    TransactionService::Reply reply) {
-    const txn::Token token = services.transactions.expect(std::move(reply));
-    services.transactions.in_turn(
-        sender.transactional_id, [&services, token, sender, partitions = std::move(partitions)] {
-            TransactionService& service = services.transactions;
-            service.perform(
-                service.core().add_partitions(token, sender, partitions, services.loop.wall_now()));
-        });
-}
-
 using TopicResults = std::vector<kafka::AddPartitionsToTxnTopicResult>;
 
 TopicResults results_of(
@@ -139,8 +128,38 @@ void add_or_verify(Services& services, const AddPartitionsToTxnRequest::Transact
                 return for_version(outcome.error, version);
             }));
         };
-        add_partitions(services, sender, std::move(*partitions), std::move(reply));
+        services.transactions.add_partitions(
+            sender, std::move(*partitions),
+            version >= kBatchedFrom ? txn::kVersion2 : std::int8_t{0}, std::move(reply));
     }
+}
+
+// The request takes its turn behind the markers of the last transaction, so that neither a retry
+// nor an abort costs the producer its back-off.
+void end_and_bump(Services& services, const txn::EndRequest& request,
+                  const Call<kafka::EndTxnRequest>& call) {
+    const auto reply = [call](const txn::Respond& outcome) {
+        call.respond({.error_code = wire_code(outcome.error),
+                      .producer_id = outcome.producer.id,
+                      .producer_epoch = outcome.producer.epoch});
+    };
+    const auto with_id = [&services, request, call, reply](ErrorCode error, std::int64_t id) {
+        if (error == ErrorCode::none) {
+            end_and_bump(services, {request.sender, request.commit, id}, call);
+        } else {
+            reply({.error = error});
+        }
+    };
+    services.transactions.in_turn(
+        request.sender.transactional_id, [&services, request, reply, with_id] {
+            TransactionService& service = services.transactions;
+            if (!request.fresh_producer_id && service.core().needs_producer_id(request)) {
+                services.cluster.new_producer_id(with_id);
+            } else {
+                service.perform(service.core().end_and_bump(service.expect(reply), request,
+                                                            services.loop.wall_now()));
+            }
+        });
 }
 
 using MarkerResponse = Gathered<kafka::WriteTxnMarkersRequest>;
@@ -198,12 +217,17 @@ void handle_add_partitions_to_txn(Services& services, AddPartitionsToTxnRequest 
 
 void handle_add_offsets_to_txn(Services& services, kafka::AddOffsetsToTxnRequest request,
                                Call<kafka::AddOffsetsToTxnRequest> call) {
-    add_partitions(services, sender_of(request), {services.groups.partition_of(request.group_id)},
-                   reply_to(call));
+    services.transactions.add_partitions(
+        sender_of(request), {services.groups.partition_of(request.group_id)}, 0, reply_to(call));
 }
 
 void handle_end_txn(Services& services, kafka::EndTxnRequest request,
                     Call<kafka::EndTxnRequest> call) {
+    constexpr std::int16_t kBumpsEpochFrom = 5;
+    if (call.version() >= kBumpsEpochFrom) {
+        end_and_bump(services, {sender_of(request), request.committed}, call);
+        return;
+    }
     services.transactions.prolong_wait(request.transactional_id);
     TransactionService& service = services.transactions;
     service.perform(service.core().end(service.expect(reply_to(call)), sender_of(request),
@@ -217,7 +241,8 @@ void handle_write_txn_markers(Services& services, kafka::WriteTxnMarkersRequest 
     for (const auto& asked : request.markers) {
         const txn::Marker marker{{asked.producer_id, asked.producer_epoch},
                                  asked.coordinator_epoch,
-                                 asked.transaction_result};
+                                 asked.transaction_result,
+                                 asked.transaction_version};
         auto& answers = gathered->response.markers.emplace_back();
         answers.producer_id = asked.producer_id;
         answers.topics.reserve(asked.topics.size());

@@ -76,17 +76,20 @@ void Offsets::failed_transactional(std::int64_t producer_id, const Staged& offse
     }
 }
 
-void Offsets::end_transaction(std::int64_t producer_id, bool commit) {
+bool Offsets::end_transaction(std::int64_t producer_id, bool commit) {
     auto node = x_transactional.extract(producer_id);
-    if (node.empty() || !commit) {
-        return;
+    if (node.empty()) {
+        return false;
     }
-    for (const auto& [at, pending] : node.mapped()) {
-        // Without a place in the log the commit was never acknowledged, and its batch stands after the marker if anywhere.
-        if (pending.log_offset) {
+    for (auto& [at, pending] : node.mapped()) {
+        // A commit without a place in the log is behind a repeated marker, in the next transaction.
+        if (!pending.log_offset) {
+            x_transactional[producer_id].emplace(at, std::move(pending));
+        } else if (commit) {
             put(at, pending.value, *pending.log_offset);
         }
     }
+    return x_transactional.contains(producer_id);
 }
 
 void Offsets::restore(const TopicPartition& at, CommittedOffset offset) {

@@ -38,8 +38,8 @@ class Offsets {
     void appended_transactional(std::int64_t producer_id, const Staged& offsets,
                                 std::int64_t log_offset);
     void failed_transactional(std::int64_t producer_id, const Staged& offsets);
-    // The marker of a transaction is in the log.
-    void end_transaction(std::int64_t producer_id, bool commit);
+    // A marker of the producer is in the log. Returns whether offsets behind it are still pending.
+    bool end_transaction(std::int64_t producer_id, bool commit);
 
     // From the log while loading.
     void restore(const TopicPartition& at, CommittedOffset offset);

@@ -287,7 +287,8 @@ AppendResult append_records(LogState& state, const LeaderAppend& append) {
         if (!is_client) {
             checked.base_sequence = kafka::kNoSequence;  // a coordinator writes 0 every time
         }
-        const ProducerVerdict verdict = state.producers.check(checked, batch.marker);
+        const ProducerVerdict verdict =
+            state.producers.check(checked, batch.marker, append.bumps_epoch);
         if (verdict.error == ErrorCode::out_of_order_sequence_number &&
             is_recalling(state, checked)) {
             return refuse_append(state, ErrorCode::request_timed_out,

@@ -25,6 +25,8 @@ struct LeaderAppend {
     const ValidBatch* validated = nullptr;
     // The buffer that holds the batch, which spares a large one the copy. May be empty.
     SharedBytes owner = {};
+    // The batch is a marker of transaction version 2, whose epoch is above that of its records.
+    bool bumps_epoch = false;
 };
 
 struct AppendResult {

@@ -66,7 +66,8 @@ std::int32_t ProducerBatch::first_sequence() const {
 }
 
 ProducerVerdict ProducerState::check(const BatchHeader& batch,
-                                     const std::optional<TransactionMarker>& marker) const {
+                                     const std::optional<TransactionMarker>& marker,
+                                     bool bumps_epoch) const {
     if (!batch.has_producer()) {
         return {};
     }
@@ -80,6 +81,14 @@ ProducerVerdict ProducerState::check(const BatchHeader& batch,
         return refuse_producer(ErrorCode::invalid_producer_epoch,
                                fmt::format("producer {}: epoch {} is below the last one, {}",
                                            batch.producer_id, batch.producer_epoch, entry.epoch));
+    }
+    // Without an open transaction a repeated marker is harmless. No epoch follows the highest one.
+    if (bumps_epoch && batch.producer_epoch == entry.epoch && entry.transaction_first_offset &&
+        entry.epoch < INT16_MAX) {
+        return refuse_producer(ErrorCode::invalid_producer_epoch,
+                               fmt::format("producer {}: the marker is late, because a transaction "
+                                           "has begun in its epoch {}",
+                                           batch.producer_id, entry.epoch));
     }
     if (batch.control()) {
         return marker ? check_marker(entry, *marker) : ProducerVerdict{};

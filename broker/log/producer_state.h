@@ -62,8 +62,9 @@ struct ProducerVerdict {
 class ProducerState {
  public:
     // Whether a batch may follow what is known; `marker` is that of a control batch. Nothing changes.
-    ProducerVerdict check(const BatchHeader& batch,
-                          const std::optional<TransactionMarker>& marker) const;
+    // A marker that bumps the epoch cannot end a transaction of its own epoch (KIP-1228).
+    ProducerVerdict check(const BatchHeader& batch, const std::optional<TransactionMarker>& marker,
+                          bool bumps_epoch = false) const;
     // Notes a batch that is in the log, whatever check would say of it. Answers the transaction it ended, if any.
     std::optional<EndedTransaction> apply(const BatchHeader& batch,
                                           const std::optional<TransactionMarker>& marker);

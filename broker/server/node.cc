@@ -256,7 +256,7 @@ void Node::make_services() {
     x_transactions = std::make_unique<api::TransactionService>(
         api::Peers{x_runtime, broker_id(), [this](std::int32_t id) { return address_of(id); },
                    peer_client()},
-        x_config, *x_replicas, x_metadata, *x_groups);
+        x_config, *x_replicas, x_metadata, *x_groups, x_features);
     if (!settings().authorizer.empty()) {
         x_acls = std::make_unique<AclStore>(x_runtime.loop, settings());
     }

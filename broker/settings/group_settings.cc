@@ -202,6 +202,14 @@ std::vector<Setting> unused_group_settings() {
         without_effect("the log is loaded in slices of 1 MiB, between other work",
                        {{"transaction.state.log.load.buffer.size", T::int32, "5242880",
                          "The buffer size for loading __transaction_state"}});
+    append(
+        all,
+        without_effect(
+            "the transaction coordinator holds the request until the previous transaction is complete",
+            {{"add.partitions.to.txn.retry.backoff.ms", T::int32, "20",
+              "The pause before a leader tries again to add a partition to a transaction"},
+             {"add.partitions.to.txn.retry.backoff.max.ms", T::int32, "100",
+              "How long a leader tries to add a partition to a transaction"}}));
     append(all, without_effect("commits are appended like all records and wait for the disk",
                                {{"offsets.commit.required.acks", T::int16, "-1",
                                  "The acknowledgements required for an offset commit"},

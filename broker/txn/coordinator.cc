@@ -1,10 +1,13 @@
 #include "broker/txn/coordinator.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <limits>
 
 #include "lib/base/check.h"
 #include "lib/kafka/hashing.h"
+#include "lib/kafka/topic_name.h"
 
 namespace millrace::broker::txn {
 
@@ -14,6 +17,9 @@ namespace {
 
 // No producer gets this epoch: it is kept for fencing the last one.
 constexpr std::int16_t kEpochMax = std::numeric_limits<std::int16_t>::max();
+constexpr std::int16_t kLastEpoch = kEpochMax - 1;
+// A producer that has ended a transaction of version 2 within this time counts as running.
+constexpr std::int64_t kRunningMillis = 10'000;
 constexpr std::size_t kIdBytesMax = 32'767;  // what the key of a record holds
 
 // Whether the bump that the request asks for has been made already.
@@ -25,15 +31,15 @@ int epoch_after(const InitRequest& request, const Transaction& transaction) {
     return transaction.producer.epoch + (is_repeated(request, transaction) ? 0 : 1);
 }
 
-// An abort under the next epoch: its markers fence the producer in all its partitions.
-Transaction fenced(Transaction transaction, std::optional<Producer> asked_by, WallTime now) {
-    if (transaction.producer.epoch < kEpochMax) {
-        ++transaction.producer.epoch;
+// Whether the latest change completed a transaction of this producer and bumped its epoch. The
+// epoch alone does not show it: InitProducerId bumps it too, for another producer.
+bool has_ended_epoch(const Transaction& transaction, const Producer& producer) {
+    if (!transaction.is_complete() || transaction.version != kVersion2) {
+        return false;
     }
-    transaction.bumped_from = asked_by;
-    transaction.state = State::prepare_abort;
-    transaction.updated_ms = now.millis;
-    return transaction;
+    return transaction.producer.id == producer.id
+               ? transaction.producer.epoch == producer.epoch + 1
+               : transaction.previous_producer_id == producer.id && producer.epoch == kLastEpoch;
 }
 
 // What a client is told of a failed append.
@@ -142,10 +148,13 @@ std::expected<const Transaction*, ErrorCode> Coordinator::transaction_of(
     if (!found && found.error() != ErrorCode::transactional_id_not_found) {
         return found;
     }
+    if (found && sender.producer.id >= 0 && sender.producer.id == (*found)->next_producer_id) {
+        return std::unexpected(ErrorCode::concurrent_transactions);
+    }
     if (!found || (*found)->producer.id != sender.producer.id) {
         return std::unexpected(ErrorCode::invalid_producer_id_mapping);
     }
-    if ((*found)->producer.epoch != sender.producer.epoch) {
+    if ((*found)->producer.epoch != sender.producer.epoch || sender.producer.epoch == kEpochMax) {
         return std::unexpected(ErrorCode::producer_fenced);
     }
     return found;
@@ -179,6 +188,23 @@ bool Coordinator::needs_producer_id(const InitRequest& request) const {
            (!found || (!(*found)->is_open() && epoch_after(request, **found) >= kEpochMax));
 }
 
+// An abort under the next epoch: its markers fence the producer in all its partitions. If that is
+// kEpochMax, the producer id is replaced when a producer next asks for an epoch.
+Transaction Coordinator::fenced(Transaction transaction, WallTime now) const {
+    if (x_level >= kVersion2) {
+        transaction.version = kVersion2;
+    }
+    // With version 2 a producer may continue after the time-out of its transaction.
+    transaction.bumped_from =
+        transaction.version == kVersion2 ? std::optional(transaction.producer) : std::nullopt;
+    if (transaction.producer.epoch < kEpochMax) {
+        ++transaction.producer.epoch;
+    }
+    transaction.state = State::prepare_abort;
+    transaction.updated_ms = now.millis;
+    return transaction;
+}
+
 Effects Coordinator::init_producer(Token token, const InitRequest& request, WallTime now) {
     if (const ErrorCode error = check_init(request); error != ErrorCode::none) {
         return {Respond{token, error}};
@@ -189,14 +215,15 @@ Effects Coordinator::init_producer(Token token, const InitRequest& request, Wall
         if (is_repeated(request, **found)) {  // a late duplicate: the producer uses its new epoch
             return {Respond{token, ErrorCode::none, (*found)->producer}};
         }
-        return store(id, fenced(**found, request.current, now),
-                     {token, ErrorCode::concurrent_transactions});
+        Transaction aborted = fenced(**found, now);
+        aborted.bumped_from = request.current;
+        return store(id, std::move(aborted), {token, ErrorCode::concurrent_transactions});
     }
     Transaction next{
         .bumped_from = request.current, .timeout_ms = request.timeout_ms, .updated_ms = now.millis};
     if (needs_producer_id(request)) {
         CHECK(request.fresh_producer_id.has_value());
-        next.producer = {*request.fresh_producer_id, 0};
+        next.producer = {*request.fresh_producer_id, x_first_epoch};
     } else {
         next.producer = {(*found)->producer.id,
                          static_cast<std::int16_t>(epoch_after(request, **found))};
@@ -205,7 +232,7 @@ Effects Coordinator::init_producer(Token token, const InitRequest& request, Wall
 }
 
 Effects Coordinator::add_partitions(Token token, const Sender& sender, const Partitions& partitions,
-                                    WallTime now) {
+                                    WallTime now, std::int8_t version) {
     const auto found = transaction_of(sender);
     if (!found || is_changing(sender.transactional_id)) {
         return {Respond{token, found ? ErrorCode::concurrent_transactions : found.error()}};
@@ -218,6 +245,7 @@ Effects Coordinator::add_partitions(Token token, const Sender& sender, const Par
         return {Respond{token}};
     }
     next.partitions.insert(partitions.begin(), partitions.end());
+    next.version = version;
     next.updated_ms = now.millis;
     return store(sender.transactional_id, std::move(next), {token});
 }
@@ -234,8 +262,88 @@ Effects Coordinator::end(Token token, const Sender& sender, bool commit, WallTim
         return {Respond{token, is_retry ? ErrorCode::none : ErrorCode::invalid_txn_state}};
     }
     next.state = commit ? State::prepare_commit : State::prepare_abort;
+    next.version = 0;
     next.updated_ms = now.millis;
     return store(sender.transactional_id, std::move(next), {token});
+}
+
+// The transaction, if the request may end it or repeats the request that has ended it.
+std::expected<const Transaction*, ErrorCode> Coordinator::check_end(
+    const EndRequest& request) const {
+    const Sender& sender = request.sender;
+    if (is_changing(sender.transactional_id)) {
+        return std::unexpected(ErrorCode::concurrent_transactions);
+    }
+    const auto stored = served(sender.transactional_id);
+    if (stored && has_ended_epoch(**stored, sender.producer)) {
+        const bool is_committed = (*stored)->state == State::complete_commit;
+        return is_committed == request.commit ? stored
+                                              : std::unexpected(ErrorCode::invalid_txn_state);
+    }
+    const auto found = transaction_of(sender);
+    if (found && request.commit && (*found)->state != State::ongoing) {
+        return std::unexpected(ErrorCode::invalid_txn_state);
+    }
+    return found;
+}
+
+bool Coordinator::needs_producer_id(const EndRequest& request) const {
+    const Producer& producer = request.sender.producer;
+    if (producer.epoch != kLastEpoch) {
+        return false;
+    }
+    const auto found = check_end(request);
+    return found && (*found)->producer.id == producer.id;
+}
+
+Effects Coordinator::end_and_bump(Token token, const EndRequest& request, WallTime now) {
+    const auto found = check_end(request);
+    if (!found) {
+        return {Respond{token, found.error()}};
+    }
+    Transaction next = **found;
+    std::optional<Producer> successor;
+    if (needs_producer_id(request)) {
+        CHECK(request.fresh_producer_id.has_value());
+        successor = {*request.fresh_producer_id, x_first_epoch};
+    }
+    if (!has_ended_epoch(next, request.sender.producer)) {
+        if (next.state != State::ongoing) {
+            next.started_ms = now.millis;
+        }
+        next.state = request.commit ? State::prepare_commit : State::prepare_abort;
+        next.version = kVersion2;
+        next.bumped_from = next.producer;
+        next.next_producer_id = successor.value_or(Producer{}).id;
+        ++next.producer.epoch;
+    } else if (successor) {
+        next.producer = *successor;  // the coordinator has aborted the last epoch
+    } else {
+        return {Respond{token, ErrorCode::none, next.producer}};
+    }
+    next.updated_ms = now.millis;
+    const Respond success{token, ErrorCode::none, successor.value_or(next.producer)};
+    return store(request.sender.transactional_id, std::move(next), success);
+}
+
+// A producer returns to the old protocol at the end of a transaction, and may be between two.
+void Coordinator::report_version_2(WallTime now, kafka::Dependents& dependents) const {
+    for (const auto& [partition, shard] : x_shards) {
+        if (shard.is_loading) {
+            dependents.unknown.add(
+                fmt::format("{}-{} is being loaded", kafka::kTransactionTopic, partition));
+            continue;
+        }
+        for (const auto& [id, transaction] : shard.transactions) {
+            const bool is_recent = transaction.updated_ms > now.millis - kRunningMillis &&
+                                   transaction.updated_ms < now.millis + kRunningMillis;
+            if (transaction.version == kVersion2 && (transaction.is_open() || is_recent)) {
+                dependents.leftovers.add(
+                    fmt::format("transactional id {} {} transaction of version 2", id,
+                                transaction.is_open() ? "has an open" : "has just ended a"));
+            }
+        }
+    }
 }
 
 ErrorCode Coordinator::verify(const Sender& sender, const kafka::TopicPartition& partition) const {
@@ -252,7 +360,13 @@ ErrorCode Coordinator::verify(const Sender& sender, const kafka::TopicPartition&
 
 Ticket Coordinator::begin(Change change) {
     x_last_ticket = x_last_ticket.next();
-    x_shards.at(change.partition).changing.insert(change.transactional_id);
+    Shard& shard = x_shards.at(change.partition);
+    shard.changing.insert(change.transactional_id);
+    if (change.next) {
+        const auto before = shard.transactions.find(change.transactional_id);
+        change.next->previous_producer_id =
+            (before == shard.transactions.end() ? *change.next : before->second).producer.id;
+    }
     x_changes.emplace(x_last_ticket, std::move(change));
     return x_last_ticket;
 }
@@ -260,7 +374,7 @@ Ticket Coordinator::begin(Change change) {
 Append Coordinator::record_of(Ticket ticket) const {
     const Change& change = x_changes.at(ticket);
     return {ticket, change.partition, change.transactional_id,
-            change.next ? std::optional(encode_value(*change.next)) : std::nullopt};
+            change.next ? std::optional(encode_value(*change.next, x_level)) : std::nullopt};
 }
 
 Effects Coordinator::store(const std::string& transactional_id, Transaction next,
@@ -273,8 +387,11 @@ Effects Coordinator::store(const std::string& transactional_id, Transaction next
 WriteMarkers Coordinator::complete(std::int32_t partition, const std::string& transactional_id) {
     const Shard& shard = x_shards.at(partition);
     Transaction next = shard.transactions.at(transactional_id);
-    const Marker marker{next.producer, shard.coordinator_epoch,
-                        next.state == State::prepare_commit};
+    const Marker marker{next.producer, shard.coordinator_epoch, next.state == State::prepare_commit,
+                        next.version};
+    if (next.next_producer_id >= 0) {
+        next.producer = {std::exchange(next.next_producer_id, -1), x_first_epoch};
+    }
     Partitions partitions = std::exchange(next.partitions, {});
     next.state = marker.commit ? State::complete_commit : State::complete_abort;
     return {begin({partition, transactional_id, std::move(next)}), marker, std::move(partitions)};
@@ -328,8 +445,7 @@ Effects Coordinator::abort_timed_out(WallTime now) {
             const bool is_due = transaction.state == State::ongoing &&
                                 transaction.started_ms < now.millis - transaction.timeout_ms;
             if (is_due && !shard.is_loading && !shard.changing.contains(id)) {
-                effects.emplace_back(
-                    record_of(begin({partition, id, fenced(transaction, std::nullopt, now)})));
+                effects.emplace_back(record_of(begin({partition, id, fenced(transaction, now)})));
             }
         }
     }
@@ -377,7 +493,8 @@ std::optional<std::string> Coordinator::invariants() const {
         }
         const Producer& producer = before->second.producer;
         const bool keeps_id = change.next && change.next->producer.id == producer.id;
-        if (keeps_id ? change.next->producer.epoch < producer.epoch : before->second.is_open()) {
+        const bool may_lose_id = !before->second.is_open() || before->second.next_producer_id >= 0;
+        if (keeps_id ? change.next->producer.epoch < producer.epoch : !may_lose_id) {
             return change.transactional_id + " lowers its epoch or abandons an open transaction";
         }
     }

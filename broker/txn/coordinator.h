@@ -10,6 +10,7 @@
 #include "broker/txn/transaction.h"
 #include "lib/base/time.h"
 #include "lib/kafka/error_code.h"
+#include "lib/kafka/features.h"
 
 namespace millrace::broker::txn {
 
@@ -21,7 +22,7 @@ using Ticket = StrongId<struct TicketTag, std::uint64_t>;
 struct Respond {
     Token token;
     kafka::ErrorCode error = kafka::ErrorCode::none;
-    Producer producer = {};  // of a successful InitProducerId
+    Producer producer = {};  // after a successful InitProducerId or EndTxn of version 2
 };
 
 // The ticket of the record that completes a transaction. Nothing waits for it: if it is lost, the next coordinator writes the markers
@@ -40,6 +41,8 @@ struct Marker {
     Producer producer;
     std::int32_t coordinator_epoch = 0;
     bool commit = false;
+    // With kVersion2 the marker's epoch is above that of the records that it ends.
+    std::int8_t version = 0;
 };
 
 // A marker for each partition, retried for as long as the core awaits the ticket. Success goes to markers_written().
@@ -65,6 +68,13 @@ struct Sender {
     Producer producer;
 };
 
+// EndTxn of version 2 of the protocol.
+struct EndRequest {
+    Sender sender;
+    bool commit = false;
+    std::optional<std::int64_t> fresh_producer_id = {};  // required when needs_producer_id()
+};
+
 // Errors of all requests: invalid_request (an empty id), not_coordinator, coordinator_load_in_progress, and coordinator_not_available
 // when the record could not be replicated. With a Sender also invalid_producer_id_mapping and producer_fenced.
 // concurrent_transactions: another change of this id is under way, and the client retries.
@@ -75,6 +85,12 @@ class Coordinator {
     // transaction.max.timeout.ms and transactional.id.expiration.ms.
     Coordinator(Duration timeout_max, Duration id_expiration)
         : x_timeout_max(timeout_max), x_id_expiration(id_expiration) {}
+
+    // The level of transaction.version. It selects the format of the records, and the version of
+    // the aborts that the coordinator begins. Requests of both versions are served at any level.
+    void set_level(std::int16_t level) { x_level = level; }
+    // The epoch of a new producer id. The simulator raises it to reach the overflow often.
+    void set_first_epoch(std::int16_t epoch) { x_first_epoch = epoch; }
 
     // The number of partitions of __transaction_state. No id is served before it is known.
     void set_partition_count(std::int32_t count) { x_partition_count = count; }
@@ -98,11 +114,16 @@ class Coordinator {
     bool needs_producer_id(const InitRequest& request) const;
     // InitProducerId. An ongoing transaction is aborted first. Errors: invalid_transaction_timeout, producer_fenced.
     Effects init_producer(Token token, const InitRequest& request, WallTime now);
-    // AddPartitionsToTxn and AddOffsetsToTxn.
+    // AddPartitionsToTxn and AddOffsetsToTxn. The version is kVersion2 when a leader adds them.
     Effects add_partitions(Token token, const Sender& sender, const Partitions& partitions,
-                           WallTime now);
+                           WallTime now, std::int8_t version = 0);
     // EndTxn, answered when the outcome is replicated. Errors: invalid_txn_state.
     Effects end(Token token, const Sender& sender, bool commit, WallTime now);
+    // True if the request ends the last epoch of its producer id.
+    bool needs_producer_id(const EndRequest& request) const;
+    // EndTxn of version 2. The response has the producer id and epoch of the next transaction. An
+    // abort needs no ongoing transaction. Errors: invalid_txn_state.
+    Effects end_and_bump(Token token, const EndRequest& request, WallTime now);
     // Whether the partition is in the sender's ongoing transaction (KIP-890). Errors: transaction_abortable.
     kafka::ErrorCode verify(const Sender& sender, const kafka::TopicPartition& partition) const;
 
@@ -112,6 +133,8 @@ class Coordinator {
     // Whether a record or the markers of this id are under way, so that a request would get concurrent_transactions.
     bool is_changing(const std::string& transactional_id) const;
     void for_each(const std::function<void(const std::string&, const Transaction&)>& visit) const;
+    // Adds the ids whose producers still use version 2, which Kafka 3.9 could not take over.
+    void report_version_2(WallTime now, kafka::Dependents& dependents) const;
 
     // False once the partition was unloaded: the effect must not be performed any more, and its outcome is ignored.
     bool awaits(Ticket ticket) const { return x_changes.contains(ticket); }
@@ -148,6 +171,8 @@ class Coordinator {
         const std::string& transactional_id) const;
     std::expected<const Transaction*, kafka::ErrorCode> transaction_of(const Sender& sender) const;
     kafka::ErrorCode check_init(const InitRequest& request) const;
+    std::expected<const Transaction*, kafka::ErrorCode> check_end(const EndRequest& request) const;
+    Transaction fenced(Transaction transaction, WallTime now) const;
     Ticket begin(Change change);
     Append record_of(Ticket ticket) const;
     Effects store(const std::string& transactional_id, Transaction next, Respond on_success);
@@ -155,6 +180,8 @@ class Coordinator {
 
     Duration x_timeout_max;
     Duration x_id_expiration;
+    std::int16_t x_level = 0;
+    std::int16_t x_first_epoch = 0;
     std::int32_t x_partition_count = 0;
     std::map<std::int32_t, Shard> x_shards;
     std::map<Ticket, Change> x_changes;  // at most one for each id

@@ -31,7 +31,7 @@ Bytes encode_key(const std::string& transactional_id) {
     return kafka::encode_versioned(kafka::TransactionLogKey{transactional_id}, 0);
 }
 
-Bytes encode_value(const Transaction& transaction) {
+Bytes encode_value(const Transaction& transaction, std::int16_t level) {
     kafka::TransactionLogValue value{
         .producer_id = transaction.producer.id,
         .producer_epoch = transaction.producer.epoch,
@@ -39,11 +39,15 @@ Bytes encode_value(const Transaction& transaction) {
         .transaction_status = static_cast<std::int8_t>(transaction.state),
         .transaction_partitions = std::nullopt,
         .transaction_last_update_timestamp_ms = transaction.updated_ms,
-        .transaction_start_timestamp_ms = transaction.started_ms};
+        .transaction_start_timestamp_ms = transaction.started_ms,
+        .previous_producer_id = transaction.previous_producer_id,
+        .next_producer_id = transaction.next_producer_id,
+        .client_transaction_version = transaction.version};
     if (transaction.state != State::empty) {
         group_by_topic(transaction.partitions, value.transaction_partitions.emplace());
     }
-    return kafka::encode_versioned(value, 0);
+    const bool needs_tags = transaction.version == kVersion2 && transaction.state != State::ongoing;
+    return kafka::encode_versioned(value, level > 0 || needs_tags ? 1 : 0);
 }
 
 Result<std::string> decode_key(BytesView bytes) {
@@ -57,12 +61,20 @@ Result<Transaction> decode_value(BytesView bytes) {
                             .timeout_ms = value.transaction_timeout_ms,
                             .state = static_cast<State>(value.transaction_status),
                             .updated_ms = value.transaction_last_update_timestamp_ms,
-                            .started_ms = value.transaction_start_timestamp_ms};
+                            .started_ms = value.transaction_start_timestamp_ms,
+                            .previous_producer_id = value.previous_producer_id};
     if (transaction.state < State::empty || transaction.state > State::complete_abort ||
         value.producer_id < 0 || value.producer_epoch < 0) {
         return fail(Errc::malformed,
                     fmt::format("no transaction has state {}, producer id {} and epoch {}",
                                 value.transaction_status, value.producer_id, value.producer_epoch));
+    }
+    if (value.client_transaction_version >= kVersion2) {
+        transaction.version = kVersion2;
+        if (transaction.is_prepared() && value.next_producer_id >= 0 &&
+            value.next_producer_id != value.producer_id) {
+            transaction.next_producer_id = value.next_producer_id;
+        }
     }
     if (transaction.is_open() && value.transaction_partitions) {
         for (const auto& topic : *value.transaction_partitions) {

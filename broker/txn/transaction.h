@@ -30,6 +30,9 @@ enum class State : std::int8_t {
 std::string_view name_of(State state);
 std::optional<State> state_named(std::string_view name);
 
+// From this version of the protocol on, the end of a transaction bumps the epoch (KIP-890).
+inline constexpr std::int8_t kVersion2 = 2;
+
 struct Producer {
     std::int64_t id = -1;
     std::int16_t epoch = -1;
@@ -61,10 +64,19 @@ struct Transaction {
     Partitions partitions;         // empty unless ongoing or prepared
     std::int64_t updated_ms = -1;  // since 1970
     std::int64_t started_ms = -1;  // since 1970; -1 in state empty
+    // The producer id before the latest change.
+    std::int64_t previous_producer_id = -1;
+    // The id that the producer gets when this prepared transaction is complete, or -1.
+    std::int64_t next_producer_id = -1;
+    // The version of the protocol that made the latest change: 0 or kVersion2.
+    std::int8_t version = 0;
 
     // The outcome is decided and the markers are being written.
     bool is_prepared() const {
         return state == State::prepare_commit || state == State::prepare_abort;
+    }
+    bool is_complete() const {
+        return state == State::complete_commit || state == State::complete_abort;
     }
     bool is_open() const { return state == State::ongoing || is_prepared(); }
     bool operator==(const Transaction&) const = default;
@@ -72,8 +84,10 @@ struct Transaction {
 
 // The id has at most 32,767 bytes.
 Bytes encode_key(const std::string& transactional_id);
-// Version 0, the only one that Kafka writes in ZooKeeper mode.
-Bytes encode_value(const Transaction& transaction);
+// `level` is that of transaction.version. The record has version 1 from level 1 on. The end of a
+// transaction of version 2 has it at any level, because the next coordinator needs its tags.
+// Kafka 3.9 reads both versions and skips the tags.
+Bytes encode_value(const Transaction& transaction, std::int16_t level = 0);
 // Errors: malformed, unsupported (a later version).
 Result<std::string> decode_key(BytesView bytes);
 Result<Transaction> decode_value(BytesView bytes);

@@ -88,7 +88,7 @@ void check_transaction_log(fuzz::Input& input) {
         const BytesView key = input.piece();
         const BytesView value = input.piece();
         const auto read = txn::decode_value(value);
-        CHECK(!read || fuzz::holds(txn::decode_value(txn::encode_value(*read)), *read));
+        CHECK(!read || fuzz::holds(txn::decode_value(txn::encode_value(*read, 1)), *read));
         (void)coordinator.replay(0, key, value.empty() ? std::nullopt : std::optional(value));
     }
     const WallTime now{1'700'000'000'000};

@@ -129,7 +129,7 @@ struct LoneBroker {
         groups.emplace(loop, *replicas, config.values().groups);
         transactions.emplace(
             api::Peers{runtime, kLoneBrokerId, [](std::int32_t) { return std::nullopt; }}, config,
-            *replicas, metadata, *groups);
+            *replicas, metadata, *groups, features);
         transactions->core().set_partition_count(1);
         offload.emplace(disk);
         services.emplace(

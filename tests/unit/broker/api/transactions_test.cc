@@ -31,9 +31,10 @@ struct Transacting : broker::testing::LoneBroker {
         REQUIRE(made.error_code == 0);
         producer = {made.producer_id, made.producer_epoch};
     }
-    void elect(const std::vector<std::int32_t>& of_states = {1}) {
+    void elect(const std::vector<std::int32_t>& of_states = {1},
+               const std::vector<std::int32_t>& of_offsets = {1}) {
         lead("orders");
-        lead(kOffsets);
+        lead(kOffsets, 1, of_offsets);
         lead(kStates, 1, of_states);
         groups->lead(*replicas->find(kOffsets, 0));
         transactions->lead(*replicas->find(kStates, 0));
@@ -69,6 +70,17 @@ struct Transacting : broker::testing::LoneBroker {
         disk.run_until_idle();
     }
     ErrorCode produce(std::int32_t sequence, std::int16_t version = 9) {
+        return outcome_of_produce(*begin_produce(sequence, version));
+    }
+    static ErrorCode outcome_of_produce(const broker::testing::KeptExchange& exchange) {
+        return error_from_wire(answer_of<kafka::ProduceRequest>(exchange)
+                                   .value()
+                                   .topics.at(0)
+                                   .partitions.at(0)
+                                   .error_code);
+    }
+    std::shared_ptr<broker::testing::KeptExchange> begin_produce(std::int32_t sequence,
+                                                                 std::int16_t version) {
         kafka::RecordBatchBuilder builder({.producer_id = kafka::ProducerId(producer.id),
                                            .producer_epoch = kafka::ProducerEpoch(producer.epoch),
                                            .base_sequence = sequence,
@@ -77,13 +89,25 @@ struct Transacting : broker::testing::LoneBroker {
         const Bytes batch = builder.build();
         kafka::ProduceRequest request{"a", -1, 1000, {{.name = "orders"}}};
         request.topics[0].partitions.emplace_back().records.bytes = batch;
-        return error_from_wire(
-            ask(request, version).value().topics.at(0).partitions.at(0).error_code);
+        return begin(request, version);
     }
     void end(bool commit) {
         REQUIRE(ask(kafka::EndTxnRequest{"a", producer.id, producer.epoch, commit}, 3)
                     .value()
                     .error_code == 0);
+    }
+    void end_and_bump(bool commit) {
+        const auto ended =
+            ask(kafka::EndTxnRequest{"a", producer.id, producer.epoch, commit}, 5).value();
+        REQUIRE(ended.error_code == 0);
+        producer = {ended.producer_id, ended.producer_epoch};
+    }
+    // A copy of the marker that has begun the producer's present epoch.
+    std::shared_ptr<broker::testing::KeptExchange> repeat_marker(const std::string& topic) {
+        kafka::WriteTxnMarkersRequest request;
+        request.markers.push_back(
+            {producer.id, producer.epoch, true, {{topic, {0}}}, 0, txn::kVersion2});
+        return begin(request, 2);
     }
     void add_offsets() {
         REQUIRE(ask(kafka::AddOffsetsToTxnRequest{"a", producer.id, producer.epoch, "g"}, 3)
@@ -335,6 +359,61 @@ TEST_CASE_METHOD(Transacting, "transactions are listed by state, producer and du
     REQUIRE(count({.duration_filter = 2000}) == 0);
 }
 
+TEST_CASE("Produce 12 adds its partition, and late requests miss the next transaction") {
+    Transacting broker(GENERATE("true", "false"));
+    const auto outcome_of_marker = [&] {
+        const auto answer =
+            Transacting::answer_of<kafka::WriteTxnMarkersRequest>(*broker.repeat_marker("orders"));
+        return error_from_wire(
+            answer.value().markers.at(0).topics.at(0).partitions.at(0).error_code);
+    };
+    REQUIRE(broker.produce(1, 12) == ErrorCode::out_of_order_sequence_number);
+    REQUIRE(broker.produce(0, 12) == ErrorCode::none);
+    REQUIRE(broker.state() == "Ongoing");
+    broker.end_and_bump(true);
+    REQUIRE(outcome_of_marker() == ErrorCode::none);
+    REQUIRE(broker.last_stable_offset() == 3);
+    REQUIRE(broker.produce(0, 12) == ErrorCode::none);
+    REQUIRE(outcome_of_marker() == ErrorCode::invalid_producer_epoch);
+    --broker.producer.epoch;
+    REQUIRE(broker.produce(1, 12) == ErrorCode::invalid_producer_epoch);
+    REQUIRE(broker.last_stable_offset() == 3);
+}
+
+TEST_CASE_METHOD(Transacting, "Produce 12 waits for the marker of the previous transaction") {
+    produce(0, 12);
+    name_leader("orders", -1);
+    end_and_bump(true);
+    const auto next = begin_produce(0, 12);
+    const bool is_in_time = GENERATE(true, false);
+    if (is_in_time) {
+        name_leader("orders", 1);
+    }
+    pass(is_in_time ? 100ms : 1000ms);
+    REQUIRE(outcome_of_produce(*next) ==
+            (is_in_time ? ErrorCode::none : ErrorCode::concurrent_transactions));
+}
+
+TEST_CASE_METHOD(Transacting, "offsets behind a repeated marker belong to the next transaction") {
+    end_and_bump(false);
+    crash();
+    elect({1}, {1, 2});
+    const auto replicate_offsets = [this] {
+        replica::Partition& offsets = *replicas->find(kOffsets, 0);
+        offsets.fetched(2, offsets.log().log_end_offset());
+        disk.run_until_idle();
+    };
+    repeat_marker(kOffsets);
+    kafka::TxnOffsetCommitRequest request{"a", "g", producer.id, producer.epoch};
+    request.topics = {{.name = "orders", .partitions = {{.committed_offset = 5}}}};
+    begin(request, 5);
+    replicate_offsets();
+    REQUIRE(stable_offset().error == ErrorCode::unstable_offset_commit);
+    end_and_bump(true);
+    replicate_offsets();
+    REQUIRE(stable_offset().offset == 5);
+}
+
 TEST_CASE_METHOD(WithPeers, "a marker voids the verdict that it overtakes") {
     name_leader(kStates, 2);
     others.on<kafka::AddPartitionsToTxnRequest>([](const auto& request, const auto&) {
@@ -342,12 +421,12 @@ TEST_CASE_METHOD(WithPeers, "a marker voids the verdict that it overtakes") {
         return kafka::AddPartitionsToTxnResponse{
             .results_by_transaction = {{"a", {{"orders", {{0, 0}}}}}}};
     });
-    api::TransactionVerifier verifier(peers, config, *replicas, metadata, transactions->core());
+    api::TransactionVerifier verifier(peers, config, *replicas, metadata, transactions->core(), {});
     const api::TransactionalWrite write{kOrders, producer, 0};
     std::vector<ErrorCode> outcomes;
     const auto admit = [&] { outcomes.push_back(verifier.admit(write, true)); };
     verifier.verify("a", {write}, admit);
-    verifier.on_marker(kOrders, producer.id);
+    verifier.on_marker(kOrders, {.producer = producer});
     verifier.verify("a", {write}, admit);
     pass(1s);
     REQUIRE(outcomes == std::vector{ErrorCode::coordinator_not_available, ErrorCode::none});

@@ -61,6 +61,18 @@ struct Driver {
     ErrorCode end(Producer producer, bool commit) {
         return run(core.end({}, {"a", producer}, commit, now));
     }
+    ErrorCode bump(Producer producer, bool commit) {
+        EndRequest request{{"a", producer}, commit};
+        if (core.needs_producer_id(request)) {
+            request.fresh_producer_id = next_id++;
+        }
+        return run(core.end_and_bump({}, request, now));
+    }
+    kafka::Dependents dependents() const {
+        kafka::Dependents found;
+        core.report_version_2(now, found);
+        return found;
+    }
     void write_markers(ErrorCode of_append = ErrorCode::none) {
         run(core.markers_written(markers.value().ticket, now), of_append);
     }
@@ -227,6 +239,128 @@ TEST_CASE_METHOD(Ongoing, "transactions time out and idle ids expire") {
     load(1);
     init(Producer{7, 0});
     REQUIRE(answer.producer == Producer{8, 0});
+}
+
+TEST_CASE("records have tags from level 1 on, and at the end of a transaction of version 2") {
+    Transaction value{.producer = {7, 2},
+                      .timeout_ms = 1000,
+                      .state = State::ongoing,
+                      .updated_ms = 5,
+                      .started_ms = 4,
+                      .previous_producer_id = 7,
+                      .version = kVersion2};
+    REQUIRE(encode_value(value, 0).at(1) == std::byte{0});
+    REQUIRE(decode_value(encode_value(value, 1)).value() == value);
+    value.state = State::prepare_commit;
+    value.next_producer_id = 9;
+    REQUIRE(encode_value(value, 0) ==
+            from_hex("0001 0000000000000007 0002 000003e8 02 01 0000000000000005 0000000000000004"
+                     "03 00 08 0000000000000007 01 08 0000000000000009 02 02 0002"));
+    REQUIRE(decode_value(encode_value(value, 0)).value() == value);
+}
+
+TEST_CASE_METHOD(Ongoing, "EndTxn of version 2 bumps the epoch once, and may be repeated") {
+    const bool commit = GENERATE(true, false);
+    REQUIRE(bump({7, 1}, commit) == ErrorCode::producer_fenced);
+    REQUIRE(bump({8, 0}, commit) == ErrorCode::invalid_producer_id_mapping);
+    REQUIRE(bump({7, 0}, commit) == ErrorCode::none);
+    REQUIRE(answer.producer == Producer{7, 1});
+    REQUIRE(bump({7, 0}, commit) == ErrorCode::concurrent_transactions);
+    load(1);
+    REQUIRE(markers->marker.producer == Producer{7, 1});
+    REQUIRE(markers->marker.version == kVersion2);
+    write_markers();
+    load(2);
+    REQUIRE(bump({7, 0}, commit) == ErrorCode::none);
+    REQUIRE(answer.producer == Producer{7, 1});
+    REQUIRE(bump({7, 0}, !commit) == ErrorCode::invalid_txn_state);
+    REQUIRE(bump({7, 1}, true) == ErrorCode::invalid_txn_state);
+    REQUIRE(add({7, 0}) == ErrorCode::producer_fenced);
+    REQUIRE(add({7, 1}) == ErrorCode::none);
+    REQUIRE(bump({7, 0}, commit) == ErrorCode::producer_fenced);
+    REQUIRE(state() == State::ongoing);
+}
+
+TEST_CASE_METHOD(Driver, "an abort of version 2 needs no transaction") {
+    init();
+    REQUIRE(bump({7, 0}, true) == ErrorCode::invalid_txn_state);
+    for (const std::int16_t epoch : {std::int16_t{0}, std::int16_t{1}}) {
+        REQUIRE(bump({7, epoch}, false) == ErrorCode::none);
+        REQUIRE(answer.producer.epoch == epoch + 1);
+        REQUIRE(markers->partitions.empty());
+        write_markers();
+    }
+    init(Producer{7, 1});
+    REQUIRE(answer.producer == Producer{7, 2});
+}
+
+TEST_CASE_METHOD(Driver, "the commit of a successor is not taken for that of a fenced producer") {
+    init();
+    init();
+    add({7, 1});
+    end({7, 1}, true);
+    write_markers();
+    REQUIRE(bump({7, 0}, true) == ErrorCode::producer_fenced);
+}
+
+TEST_CASE_METHOD(Driver, "the end of the last epoch gives a new producer id") {
+    const Producer last{3, 32766};
+    log.emplace_back(encode_value({.producer = last, .timeout_ms = 1000}));
+    load(1);
+    add(last);
+    bool commit = false;
+    SECTION("by EndTxn") {
+        commit = GENERATE(true, false);
+        REQUIRE(bump(last, commit) == ErrorCode::none);
+        REQUIRE(answer.producer == Producer{7, 0});
+        load(2);
+        REQUIRE(add({7, 0}) == ErrorCode::concurrent_transactions);
+    }
+    SECTION("by the coordinator") {
+        core.set_level(2);
+        run(GENERATE(true, false) ? core.abort_timed_out({now.millis + 1001})
+                                  : core.init_producer({}, {"a", 1000}, now));
+    }
+    REQUIRE(markers->marker.producer == Producer{3, 32767});
+    write_markers();
+    REQUIRE(add({3, 32767}) != ErrorCode::none);
+    for (const std::int32_t coordinator_epoch : {3, 4}) {
+        load(coordinator_epoch);
+        REQUIRE(bump(last, !commit) == ErrorCode::invalid_txn_state);
+        REQUIRE(bump(last, commit) == ErrorCode::none);
+        REQUIRE(answer.producer == Producer{7, 0});
+    }
+    REQUIRE(add({7, 0}) == ErrorCode::none);
+    REQUIRE(bump(last, commit) == ErrorCode::invalid_producer_id_mapping);
+}
+
+TEST_CASE_METHOD(Ongoing, "from level 2 on a producer may continue after a time-out") {
+    const auto level = static_cast<std::int16_t>(GENERATE(0, 1, 2));
+    core.set_level(level);
+    run(core.abort_timed_out({now.millis + 1001}));
+    REQUIRE(log.back()->at(1) == std::byte{level > 0});
+    REQUIRE(markers->marker.version == (level == 2 ? kVersion2 : 0));
+    write_markers();
+    REQUIRE(init(Producer{7, 0}) == (level == 2 ? ErrorCode::none : ErrorCode::producer_fenced));
+}
+
+TEST_CASE_METHOD(Ongoing, "lowering the level waits for the producers of version 2") {
+    REQUIRE(dependents().leftovers.count == 0);
+    run(core.add_partitions({}, {"a", {7, 0}}, {kSecond}, now, kVersion2));
+    now.millis += 60'000;
+    REQUIRE(dependents().leftovers.count == 1);
+    bump({7, 0}, true);
+    write_markers();
+    REQUIRE(dependents().leftovers.count == 1);
+    SECTION("until they stop") {
+        now.millis += 10'000;
+    }
+    SECTION("or use the old protocol") {
+        add({7, 1});
+    }
+    REQUIRE(dependents().leftovers.count == 0);
+    run(core.begin_load(0, 1));
+    REQUIRE(dependents().unknown.count == 1);
 }
 
 }  // namespace coordinator_test
