@@ -255,7 +255,7 @@ void FeatureUpdates::check(Task& task, const Reports& reports) {
         } else if (sum.state.count > 0 && !change.may_lose_state) {
             refusal += fmt::format(
                 " Lowering {} would delete stored state: {}. Delete those groups first, or accept "
-                "the loss with --unsafe.",
+                "the loss with kafka-features.sh --unsafe.",
                 name, sum.state.to_string());
         } else if (sum.unknown.count > 0) {
             task.obstacle = sum.unknown.to_string();

@@ -135,7 +135,8 @@ std::string broker_settings(const Plan& plan) {
         "offsets.topic.replication.factor=1\n"
         "transaction.state.log.replication.factor=1\n"
         "transaction.state.log.min.isr=1\n"
-        "group.initial.rebalance.delay.ms=0\n",
+        "group.initial.rebalance.delay.ms=0\n"
+        "millrace.new.cluster.features=true\n",
         plan.broker.to_string(), seen_from_here(plan.broker).to_string(),
         seen_from_here(plan.coordinator).to_string(), plan.broker_data());
 }

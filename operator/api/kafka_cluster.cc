@@ -58,6 +58,24 @@ void describe_sources(FieldVisitor& v, KafkaClusterSpec& spec) {
             .length_max = 256});
 }
 
+void describe_features(FieldVisitor& v, FeaturesStatus& status) {
+    const auto level = [&](const char* name, kafka::Feature feature, const char* doc) {
+        std::int64_t value = status.levels.of(feature);
+        v.integer(name, value, {.doc = doc});
+        status.levels.set(feature, static_cast<std::int16_t>(value));
+    };
+    v.begin_object("features", {.doc = "The finalized feature levels of the cluster."});
+    level("groupVersion", kafka::Feature::group,
+          "The level of group.version. Level 1 offers the consumer group protocol.");
+    level("shareVersion", kafka::Feature::share,
+          "The level of share.version. Level 1 offers share groups.");
+    level("transactionVersion", kafka::Feature::transaction,
+          "The level of transaction.version. Level 2 offers version 2 of transactions.");
+    v.boolean("lowering", status.is_lowering,
+              "Whether a level was lowered and the brokers have not finished cleaning up.", false);
+    v.end_object();
+}
+
 }  // namespace
 
 void describe(FieldVisitor& v, KafkaClusterSpec& spec) {
@@ -66,6 +84,13 @@ void describe(FieldVisitor& v, KafkaClusterSpec& spec) {
     describe_broker_config(v, spec.config, spec.structured_key,
                            "Settings for all brokers, named as in server.properties. Settings that "
                            "the operator manages, such as listeners and log.dirs, are rejected.");
+    v.text("features", spec.features,
+           {.doc = "Whether the protocols of Kafka 4 are switched on: consumer groups, share "
+                   "groups and version 2 of transactions. All raises their feature levels. None "
+                   "lowers them once no client uses them, which must precede a return to Apache "
+                   "Kafka 3.9. If unset, a new cluster starts with all of them and an existing "
+                   "cluster keeps its levels.",
+            .allowed = {"All", "None"}});
     describe(v, spec.listeners);
     describe_service_templates(v, spec.services, "bootstrap");
     describe(v, spec.security);
@@ -143,6 +168,7 @@ void describe(FieldVisitor& v, KafkaClusterStatus& status) {
     v.integer("underReplicated", status.under_replicated,
               {.doc = "The number of partitions that have fewer in-sync replicas than assigned "
                       "replicas."});
+    describe_features(v, status.features);
     describe(v, status.listeners);
     v.text_list("routeKinds", status.route_kinds,
                 {.doc = "The kinds of routes that the operator has created for the listeners: "

@@ -1,6 +1,7 @@
 // KafkaCluster (kcl): what the brokers of all pools have in common. The brokers themselves come from BrokerPools.
 #pragma once
 
+#include "lib/kafka/features.h"
 #include "operator/api/listener.h"
 #include "operator/api/metadata.h"
 #include "operator/api/shared_fields.h"
@@ -29,6 +30,17 @@ struct CoordinatorAccess {
     bool proves_identity() const { return !certificate.secret.empty() || !login_secret.empty(); }
 };
 
+// The values of spec.features.
+inline constexpr std::string_view kFeaturesAll = "All";
+inline constexpr std::string_view kFeaturesNone = "None";
+
+struct FeaturesStatus {
+    kafka::FeatureLevels levels;
+    bool is_lowering = false;  // a level is lowered, and the brokers have not cleaned up yet
+
+    bool operator==(const FeaturesStatus&) const = default;
+};
+
 struct KafkaClusterSpec {
     std::string ensemble;  // name of a CoordinatorEnsemble; or
     std::string connect;   // a connect string of any ZooKeeper
@@ -37,6 +49,7 @@ struct KafkaClusterSpec {
     std::string image;
     std::map<std::string, std::string> config;  // keys of server.properties
     std::string structured_key;  // a key of config whose value is a list or an object
+    std::string features;        // kFeaturesAll or kFeaturesNone; empty: the levels are left alone
     std::vector<ListenerSpec> listeners;
     ServiceTemplates services;
     ClusterSecurity security;
@@ -62,6 +75,7 @@ struct KafkaClusterStatus {
     std::string brokers_summary;  // "3/3"
     std::int64_t offline_partitions = 0;
     std::int64_t under_replicated = 0;
+    FeaturesStatus features;
     std::vector<ListenerStatus> listeners;
     std::vector<std::string> route_kinds;      // of which the cluster may have objects
     std::vector<std::int64_t> used_ids;        // every broker.id ever given

@@ -3,6 +3,7 @@
 #include <fmt/ranges.h>
 
 #include "lib/base/log.h"
+#include "lib/kafka/configs.h"
 #include "lib/rebalance/admin.h"
 
 namespace millrace::kube_operator::server {
@@ -57,7 +58,7 @@ class Round : public std::enable_shared_from_this<Round> {
 
     void run(const reconcile::BrokerRequests& requests, std::size_t moves_max) {
         x_open = 1 + requests.settings.size() + requests.drains.size() + (requests.cordon ? 1 : 0) +
-                 (requests.elects_leaders ? 1 : 0);
+                 (requests.elects_leaders ? 1 : 0) + (requests.features ? 1 : 0);
         for (const auto& [id, change] : requests.settings) {
             alter(id, change);
         }
@@ -70,6 +71,9 @@ class Round : public std::enable_shared_from_this<Round> {
         }
         if (requests.elects_leaders) {
             elect();
+        }
+        if (requests.features) {
+            update_features(*requests.features);
         }
         end_one({});
     }
@@ -131,6 +135,32 @@ class Round : public std::enable_shared_from_this<Round> {
                              });
         };
         rebalance::observe(x_link->client(), std::move(take));
+    }
+
+    // A downgrade is always a safe one. The time is short, because the pass waits for the answer.
+    void update_features(const kafka::FeatureLevels& levels) {
+        constexpr std::int8_t kUpgrade = 1;
+        constexpr std::int8_t kSafeDowngrade = 2;
+        kafka::UpdateFeaturesRequest request{.timeout_ms = 3'000};
+        for (const kafka::FeatureInfo& info : kafka::kFeatures) {
+            request.feature_updates.push_back(
+                {.feature = std::string(info.name),
+                 .max_version_level = levels.of(info.feature),
+                 .upgrade_type = levels.is_any_raised() ? kUpgrade : kSafeDowngrade});
+        }
+        auto take = [self =
+                         shared_from_this()](const Result<kafka::UpdateFeaturesResponse>& answer) {
+            if (answer) {
+                self->x_answers.features =
+                    answer->error_code == 0
+                        ? ""
+                        : answer->error_message.value_or(
+                              std::string(name_of(kafka::error_from_wire(answer->error_code))));
+            }
+            self->end_one(answer ? Status() : fail(answer.error()));
+        };
+        x_link->client().call<kafka::UpdateFeaturesRequest>(
+            kafka::TheController{}, std::move(request), std::move(take), {.versions = {2, 2}});
     }
 
     std::shared_ptr<TopicLink> x_link;

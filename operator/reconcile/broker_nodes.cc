@@ -8,6 +8,7 @@
 #include "lib/base/java_values.h"
 #include "operator/reconcile/claim_sizes.h"
 #include "operator/reconcile/derived_names.h"
+#include "operator/reconcile/feature_levels.h"
 #include "operator/reconcile/inner_tls.h"
 #include "operator/reconcile/listeners.h"
 #include "operator/reconcile/lost_nodes.h"
@@ -58,6 +59,7 @@ Node wanted_node(const ClusterInput& input, const api::BrokerPool& pool, std::in
     node.storage = pool.spec.storage;
     node.claim_generation = claim_generation(node, input.pods, input.nodes, input.known);
     give_existing_claims(pool.spec.take_over, input.known, node);
+    node.starts_with_features = node.existing_claims.empty() && starts_with_features(cluster);
     node.resources = pool.spec.resources;
     node.pod = pool.spec.pod;
     node.cluster_restart = restart_request(cluster.metadata);

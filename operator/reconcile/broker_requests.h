@@ -15,8 +15,11 @@ struct BrokerRequests {
     std::optional<NodeIds> cordon;  // the brokers that are to get no new partitions
     std::map<std::int64_t, std::set<std::string>> drains;  // log directories to empty, by broker
     bool elects_leaders = false;                           // the preferred ones
+    std::optional<kafka::FeatureLevels> features;          // the highest levels, or all at 0
 
-    bool empty() const { return settings.empty() && !cordon && drains.empty() && !elects_leaders; }
+    bool empty() const {
+        return settings.empty() && !cordon && drains.empty() && !elects_leaders && !features;
+    }
 };
 
 // A log directory that is being emptied.
@@ -33,6 +36,7 @@ struct BrokerAnswers {
     std::map<std::int64_t, std::map<std::string, DirectoryDrain>> drains;  // by broker and path
     // Partitions whose preferred leader runs and cannot lead yet.
     std::optional<std::int64_t> leaders_left;
+    std::optional<std::string> features;  // why the levels are not as asked; empty: they are
 };
 
 }  // namespace millrace::kube_operator::reconcile

@@ -12,9 +12,10 @@ bool is_passing(const std::string& reason) {
     return reason == "Creating" || reason == "Starting" || reason == "Altering" ||
            reason == "MembersChange" || reason == "WaitingForEnsemble" ||
            reason == "WaitingForListener" || reason == "NoController" || reason == "Draining" ||
-           reason == "ReplicasBehind" || reason == "ChangingReplicas" ||
-           reason == "ContainerCreating" || reason == "PodInitializing" ||
-           reason == kWaitingForNodes || reason == kWaitingForClients;
+           reason == "FeaturesWaiting" || reason == "ReplicasBehind" ||
+           reason == "ChangingReplicas" || reason == "ContainerCreating" ||
+           reason == "PodInitializing" || reason == kWaitingForNodes ||
+           reason == kWaitingForClients;
 }
 
 std::optional<Announce> change_of(const api::Condition* before, const api::Condition& after) {

@@ -6,6 +6,7 @@
 #include "operator/reconcile/broker_nodes.h"
 #include "operator/reconcile/budget.h"
 #include "operator/reconcile/conditions.h"
+#include "operator/reconcile/feature_levels.h"
 #include "operator/reconcile/inner_tls.h"
 #include "operator/reconcile/listeners.h"
 #include "operator/reconcile/live_settings.h"
@@ -94,6 +95,9 @@ std::string broker_roll_blocker(const ClusterInput& input, const ClusterPlan& pl
     }
     if (input.known.take_over.problem) {
         return std::string(kTakeOverBlocker);
+    }
+    if (awaits_lowering(input, plan)) {
+        return "the feature levels to be lowered";
     }
     if (!input.roll_blocked_by.empty()) {
         return input.roll_blocked_by;
@@ -497,6 +501,7 @@ ClusterPlan plan_cluster(const ClusterInput& input) {
             const std::vector<PoolNodes> pools = wanted_brokers(input, coordinators.connect);
             plan_listeners(input, pools, plan);
             fill_view(input, plan.status);
+            plan_features(input, plan);
             plan.status.rack_key = rack_key_in_effect(input);
             build_brokers(input, pools, plan);
             plan_scaling(input, pools, plan);

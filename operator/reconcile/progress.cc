@@ -45,8 +45,8 @@ constexpr auto kPermanent = std::to_array<std::string_view>({
 });
 
 // The conditions that are present while a part of the spec is not applied yet.
-constexpr auto kUnapplied =
-    std::to_array<std::string_view>({"Refused", "Draining", "DrainingVolumes", "ResizePending"});
+constexpr auto kUnapplied = std::to_array<std::string_view>(
+    {"Refused", "Draining", "DrainingVolumes", "ResizePending", "ChangingFeatures"});
 
 // A condition Reconciling or Stalled, or nothing if no work is left.
 using OpenWork = std::optional<api::Condition>;

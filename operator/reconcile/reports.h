@@ -7,6 +7,8 @@
 #include <string>
 #include <vector>
 
+#include "operator/api/kafka_cluster.h"
+
 namespace millrace::kube_operator::reconcile {
 
 using NodeIds = std::vector<std::int64_t>;
@@ -22,6 +24,7 @@ struct BrokerReport {
     std::int64_t under_replicated = 0;
     std::optional<NodeIds> cordoned{};  // in rising order; none: its image knows no cordon
     bool knows_admin_tls = false;
+    std::optional<api::FeaturesStatus> features{};  // none: its image has no feature levels
 };
 
 // What a member of an ensemble says of itself, and of the ensemble, while it serves.

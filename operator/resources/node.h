@@ -122,6 +122,9 @@ struct Node {
     // Their values for the present pod, with kMachineVariable; empty while they are unknown.
     std::map<std::string, std::string> machine_values;
     std::vector<std::string> arguments;  // of the binary
+    // One more argument of a broker. It matters only when a cluster is created, so it is not in the
+    // settings hash.
+    bool starts_with_features = false;
     std::vector<Port> ports;
     bool mounts_certificates = false;  // its Secret, at kCertificatesPath
     TlsStep tls = TlsStep::off;

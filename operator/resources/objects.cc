@@ -58,6 +58,15 @@ json field_variable(std::string_view name, std::string_view path) {
     return {{"name", name}, {"valueFrom", {{"fieldRef", {{"fieldPath", path}}}}}};
 }
 
+json container_arguments(const Node& node) {
+    json arguments = node.arguments;
+    if (node.starts_with_features) {
+        arguments.push_back("--override");
+        arguments.push_back("millrace.new.cluster.features=true");
+    }
+    return arguments;
+}
+
 json environment(const Node& node) {
     json variables = json::array({field_variable("POD_NAME", "metadata.name")});
     if (std::ranges::any_of(node.arguments,
@@ -82,7 +91,7 @@ json container(const Node& node) {
         {"name", name_of(node.role)},
         {"image", node.image},
         {"command", {is_broker ? "millrace-broker" : "millrace-coordinator"}},
-        {"args", node.arguments},
+        {"args", container_arguments(node)},
         {"env", environment(node)},
         {"ports", std::move(ports)},
         {"volumeMounts",

@@ -47,6 +47,15 @@ BrokerReport report_of(const nlohmann::json& answer) {
         }
     }
     report.knows_admin_tls = kube::flag_at(answer, {"knowsAdminTls"});
+    if (const nlohmann::json& features = kube::value_at(answer, {"features"});
+        features.is_object()) {
+        api::FeaturesStatus& status = report.features.emplace();
+        for (const kafka::FeatureInfo& info : kafka::kFeatures) {
+            status.levels.set(info.feature, static_cast<std::int16_t>(
+                                                kube::number_at(features, {info.name, "level"})));
+            status.is_lowering |= kube::flag_at(features, {info.name, "lowering"});
+        }
+    }
     return report;
 }
 

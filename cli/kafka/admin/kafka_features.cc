@@ -8,6 +8,7 @@
 #include "cli/kafka/admin/admin_tool.h"
 #include "lib/base/java_values.h"
 #include "lib/kafka/configs.h"
+#include "lib/kafka/features.h"
 #include "lib/kafka/handshake.h"
 #include "lib/runtime/version.h"
 
@@ -18,8 +19,12 @@ constexpr std::array kFeaturesOptions{
     Option{"bootstrap-server", "host:port,...", "The brokers to connect to."},
     Option{"command-config", "file", "Client properties."},
     Option{"metadata", "version", "With upgrade and downgrade: a metadata.version, as 3.3-IV3."},
+    Option{"release-version", "version",
+           "With upgrade and downgrade: set all features as in this release of Kafka. From 4.2 on "
+           "that is all of them, and up to 3.9 none."},
+    Option{"node-id", "id", "With describe: the broker to ask."},
     Option{"feature", "name=level", "The feature to change; with disable, only its name.", true},
-    Option{"unsafe", "", "With downgrade and disable: also if metadata may be lost."},
+    Option{"unsafe", "", "With downgrade and disable: also if stored share groups are lost."},
     Option{"dry-run", "", "Check the change, but do not make it."},
     Option{.name = "bootstrap-controller",
            .value = "host:port,...",
@@ -28,10 +33,14 @@ constexpr std::array kFeaturesOptions{
 };
 constexpr Usage kFeaturesUsage{
     .program = "kafka-features.sh",
-    .summary = "Shows and changes feature levels. A cluster in ZooKeeper mode has no features.",
+    .summary = "Shows and changes the feature levels that switch on the protocols of Kafka 4.",
     .options = kFeaturesOptions,
     .operands = "describe|upgrade|downgrade|disable",
-    .examples = "  kafka-features.sh --bootstrap-server localhost:9092 describe\n",
+    .examples =
+        "  kafka-features.sh --bootstrap-server localhost:9092 describe\n"
+        "  kafka-features.sh --bootstrap-server localhost:9092 upgrade --feature group.version=1\n"
+        "  kafka-features.sh --bootstrap-server localhost:9092 upgrade --release-version 4.4\n"
+        "  kafka-features.sh --bootstrap-server localhost:9092 downgrade --release-version 3.9\n",
     .misuse = exit_failed,
 };
 
@@ -44,6 +53,8 @@ constexpr std::array<std::string_view, 23> kMetadataLevels{
 constexpr std::size_t kFirstSupportedLevel = 4;
 constexpr std::size_t kLastReleasedLevel = 21;
 constexpr std::int16_t kFirstWithFeatures = 3;
+// The default of request.timeout.ms. The controller answers within it.
+constexpr std::int32_t kUpdateTimeoutMs = 30'000;
 
 // FeatureUpdate.UpgradeType.
 constexpr std::int8_t kUpgrade = 1;
@@ -91,7 +102,36 @@ Result<std::pair<std::string, std::int16_t>> parse_feature(const std::string& te
     return std::pair(std::string(java::trim(name)), static_cast<std::int16_t>(*level));
 }
 
+// The levels that are the default in a release such as "4.2", "4.2.1" or "4.2-IV1".
+Result<Levels> release_levels(std::string_view version, std::string_view action) {
+    const std::string_view rest =
+        version.contains('.') ? version.substr(version.find('.') + 1) : "";
+    const auto major = java::parse_int32(version.substr(0, version.find('.')));
+    const auto minor = java::parse_int32(rest.substr(0, rest.find_first_of(".-")));
+    const std::pair release(major.value_or(0), minor.value_or(-1));
+    if (release < std::pair(3, 0) || release.second < 0 || release > std::pair(4, 4)) {
+        return invalid("Unknown release version '{}'. Give a release from 3.0 to 4.4.", version);
+    }
+    Levels levels;
+    for (const kafka::FeatureInfo& info : kafka::kFeatures) {
+        const bool is_on = release >= std::pair(4, info.feature == kafka::Feature::share ? 2 : 0);
+        if (is_on || action != "upgrade") {
+            levels.emplace(info.name, is_on ? info.max_level : 0);
+        }
+    }
+    if (levels.empty()) {
+        return invalid("Kafka {} has none of the features. They begin with 4.0.", version);
+    }
+    return levels;
+}
+
 Result<Levels> wanted_levels(const Options& options, std::string_view action) {
+    if (const auto version = options.text("release-version")) {
+        if (options.has("metadata") || options.has("feature")) {
+            return invalid("Can not specify `release-version` with other feature flags.");
+        }
+        return release_levels(*version, action);
+    }
     Levels levels;
     if (const auto version = options.text("metadata")) {
         levels.emplace(kMetadataVersion, TRY(metadata_level(*version)));
@@ -120,11 +160,15 @@ Result<Levels> wanted_levels(const Options& options, std::string_view action) {
     return levels;
 }
 
-Status describe_features(AdminSession& session) {
+Status describe_features(AdminSession& session, const Options& options) {
+    const auto node = TRY(options.number("node-id", 0, INT32_MAX));
+    const kafka::Target broker =
+        node ? kafka::Target(kafka::BrokerId(static_cast<std::int32_t>(*node)))
+             : kafka::Target(kafka::AnyBroker{});
     const kafka::ApiVersionsRequest request{
         .client_software_name = "millrace",
         .client_software_version = std::string(runtime::version())};
-    auto response = TRY(session.ask_since(kFirstWithFeatures, kafka::AnyBroker{}, request));
+    auto response = TRY(session.ask_since(kFirstWithFeatures, broker, request));
     TRY(check_code(response.error_code));
     Levels finalized;
     for (const auto& feature : response.finalized_features) {
@@ -166,11 +210,12 @@ std::optional<std::string> error_for(const Result<kafka::UpdateFeaturesResponse>
 Status run_feature_action(AdminSession& session, const Options& options) {
     const std::string action = sole_operand(options);
     if (action == "describe") {
-        return describe_features(session);
+        return describe_features(session, options);
     }
     const Levels levels = TRY(wanted_levels(options, action));
     const bool is_dry_run = options.has("dry-run");
-    kafka::UpdateFeaturesRequest request{.validate_only = is_dry_run};
+    kafka::UpdateFeaturesRequest request{.timeout_ms = kUpdateTimeoutMs,
+                                         .validate_only = is_dry_run};
     for (const auto& [name, level] : levels) {
         auto& row = request.feature_updates.emplace_back();
         row.feature = name;
@@ -198,10 +243,10 @@ Status run_feature_action(AdminSession& session, const Options& options) {
 std::optional<std::string> features_misuse(const Options& options) {
     // Each command with the options that it does not take.
     constexpr std::array<std::pair<std::string_view, std::string_view>, 4> kCommands{
-        {{"describe", "metadata,feature,unsafe,dry-run"},
-         {"upgrade", "unsafe"},
-         {"downgrade", ""},
-         {"disable", "metadata"}}};
+        {{"describe", "metadata,release-version,feature,unsafe,dry-run"},
+         {"upgrade", "unsafe,node-id"},
+         {"downgrade", "node-id"},
+         {"disable", "metadata,release-version,node-id"}}};
     const std::string action = sole_operand(options);
     const auto* const found =
         std::ranges::find_if(kCommands, [&](const auto& row) { return row.first == action; });

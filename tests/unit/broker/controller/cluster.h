@@ -223,9 +223,7 @@ inline void Host::perform(const ControlEffect& effect) {
         take(controller.producer_ids_read(block ? std::optional(*block) : std::nullopt,
                                           node.version));
     } else if (std::holds_alternative<ReadLevels>(effect)) {
-        const auto at = zk.nodes.find(std::string(paths::kLevels));
-        take(controller.levels_read(at == zk.nodes.end() ? LevelsRecord()
-                                                         : decode_levels(at->second.data)));
+        take(controller.levels_read(zk.levels()));
     } else if (const auto* write = std::get_if<Write>(&effect)) {
         perform(*write);
     } else if (const auto* tree = std::get_if<DeleteTree>(&effect)) {

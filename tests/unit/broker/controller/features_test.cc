@@ -4,7 +4,11 @@
 
 #include "tests/unit/broker/controller/cluster.h"
 
-namespace millrace::broker::controller {
+namespace features_test {
+
+using namespace millrace;
+using namespace millrace::broker::controller;
+
 namespace {
 
 using Catch::Contains;
@@ -29,10 +33,7 @@ struct FeatureCluster : Cluster {
         run();
         reports[2].group_partitions = {0};
     }
-    LevelsRecord stored() const {
-        const auto found = zk.nodes.find(std::string(paths::kLevels));
-        return found == zk.nodes.end() ? LevelsRecord() : *decode_levels(found->second.data);
-    }
+    LevelsRecord stored() const { return *zk.levels(); }
     bool is_marked() const {
         return is_controller_epoch_marked(zk.nodes.at("/controller_epoch").data);
     }
@@ -266,4 +267,4 @@ TEST_CASE("the znode of the levels is refused when it is damaged or from a later
     REQUIRE_THAT(cluster.ask(kAllOff, kDown), Contains("cannot be read"));
 }
 
-}  // namespace millrace::broker::controller
+}  // namespace features_test

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "broker/controller/cluster_state.h"
+#include "broker/metadata/feature_records.h"
 #include "broker/metadata/zk_paths.h"
 #include "broker/metadata/zk_records.h"
 #include "lib/zk/client.h"
@@ -59,6 +60,10 @@ class Zookeeper {
             return std::nullopt;
         }
         return *decode_partition_state(at->second.data, at->second.version);
+    }
+    Result<LevelsRecord> levels() const {
+        const auto at = nodes.find(std::string(paths::kLevels));
+        return at == nodes.end() ? LevelsRecord() : decode_levels(at->second.data);
     }
     std::optional<TopicView> topic(const std::string& name) const {
         const auto at = nodes.find(paths::topic(name));

@@ -1,0 +1,66 @@
+#include "operator/reconcile/feature_levels.h"
+
+#include <algorithm>
+
+#include "operator/reconcile/conditions.h"
+
+namespace millrace::kube_operator::reconcile {
+namespace {
+
+// The condition for levels that are not as wanted yet, or nothing.
+std::optional<api::Condition> change_features(const ClusterInput& input,
+                                              const BrokerReport* controller, ClusterPlan& plan) {
+    const bool is_raising = input.cluster.spec.features == api::kFeaturesAll;
+    const api::FeaturesStatus wanted{is_raising ? kafka::FeatureLevels::highest()
+                                                : kafka::FeatureLevels()};
+    if (input.cluster.spec.features.empty() || plan.status.features == wanted) {
+        return std::nullopt;
+    }
+    const auto changing = [](const char* reason, const std::string& message) {
+        return condition(std::string(kChangingFeatures), true, reason, message);
+    };
+    if (controller == nullptr) {
+        return changing("NoController", "the levels can be changed once there is a controller");
+    }
+    if (!controller->features) {
+        return changing(
+            "FeaturesUnsupported",
+            "the image of the controller has no feature levels; set a newer spec.image");
+    }
+    const std::optional<std::string>& answer = input.answers.features;
+    if (!answer) {
+        plan.requests.features = wanted.levels;
+        return changing("FeaturesWaiting", "the controller has not answered");
+    }
+    if (!answer->empty()) {
+        return changing("FeaturesWaiting", *answer);
+    }
+    plan.status.features = wanted;
+    return std::nullopt;
+}
+
+}  // namespace
+
+bool starts_with_features(const api::KafkaCluster& cluster) {
+    return cluster.status.cluster_id.empty() && cluster.spec.features != api::kFeaturesNone;
+}
+
+void plan_features(const ClusterInput& input, ClusterPlan& plan) {
+    const auto found = std::ranges::find_if(input.reports, [](const BrokerReport& report) {
+        return report.controller_id == report.broker_id;
+    });
+    const BrokerReport* controller = found == input.reports.end() ? nullptr : &*found;
+    if (controller != nullptr) {
+        plan.status.features = controller->features.value_or(api::FeaturesStatus());
+    }
+    stamp_or_withdraw(plan.status.conditions, kChangingFeatures,
+                      change_features(input, controller, plan), input.cluster.metadata.generation,
+                      input.environment.now);
+}
+
+bool awaits_lowering(const ClusterInput& input, const ClusterPlan& plan) {
+    return input.cluster.spec.features == api::kFeaturesNone &&
+           plan.status.features != api::FeaturesStatus();
+}
+
+}  // namespace millrace::kube_operator::reconcile

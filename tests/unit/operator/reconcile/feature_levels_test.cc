@@ -1,0 +1,95 @@
+#include "operator/reconcile/feature_levels.h"
+
+#include <catch2/catch.hpp>
+
+#include "tests/unit/operator/reconcile/cluster.h"
+
+namespace feature_levels_test {
+
+using namespace millrace;
+using namespace millrace::kube_operator;
+using namespace millrace::kube_operator::reconcile;
+using namespace millrace::kube_operator::reconcile::cluster_fixture;
+
+namespace {
+
+const api::FeaturesStatus kRaised{kafka::FeatureLevels::highest()};
+
+ClusterInput running(const std::string& wanted, const std::optional<api::FeaturesStatus>& present) {
+    ClusterInput input = settled(fresh(3), 0);
+    input.cluster.spec.features = wanted;
+    input.cluster.status.cluster_id = "id";
+    for (BrokerReport& report : input.reports) {
+        report.features = present;
+    }
+    return input;
+}
+
+std::string changing(const ClusterPlan& plan) {
+    const api::Condition* found = api::find_condition(plan.status.conditions, kChangingFeatures);
+    return found == nullptr ? "" : found->reason;
+}
+
+bool raises_new_cluster(const ClusterInput& input) {
+    return std::ranges::any_of(plan_cluster(input).actions, [](const Action& action) {
+        const auto* apply = std::get_if<ApplyObject>(&action);
+        return apply != nullptr && apply->json.contains("millrace.new.cluster.features=true");
+    });
+}
+
+}  // namespace
+
+TEST_CASE("only the first pods of a cluster ask for all features, and none restarts for it") {
+    ClusterInput input = fresh(3);
+    REQUIRE(raises_new_cluster(input));
+    input.cluster.spec.features = "None";
+    REQUIRE_FALSE(raises_new_cluster(input));
+
+    input = running("", kRaised);
+    REQUIRE(plan_cluster(input).status.rollout.phase == "Idle");
+    input.pods.pop_back();
+    REQUIRE_FALSE(raises_new_cluster(input));
+}
+
+TEST_CASE("the operator changes feature levels only if spec.features differs from them") {
+    struct Row {
+        std::string wanted;
+        std::optional<api::FeaturesStatus> present;
+        std::optional<kafka::FeatureLevels> asked;
+        std::string reason;
+    };
+    const api::FeaturesStatus none;
+    for (const Row& row : std::vector<Row>{
+             {"", none, {}, ""},
+             {"", kRaised, {}, ""},
+             {"All", kRaised, {}, ""},
+             {"None", none, {}, ""},
+             {"None", std::nullopt, {}, ""},
+             {"All", std::nullopt, {}, "FeaturesUnsupported"},
+             {"All", none, kRaised.levels, "FeaturesWaiting"},
+             {"None", kRaised, none.levels, "FeaturesWaiting"},
+             {"None", api::FeaturesStatus{.is_lowering = true}, none.levels, "FeaturesWaiting"}}) {
+        const ClusterPlan plan = plan_cluster(running(row.wanted, row.present));
+        REQUIRE(plan.requests.features == row.asked);
+        REQUIRE(changing(plan) == row.reason);
+        REQUIRE(plan.status.features == row.present.value_or(none));
+    }
+}
+
+TEST_CASE("a rollout waits until the feature levels are lowered") {
+    ClusterInput input = running("None", kRaised);
+    input.cluster.spec.image = "millrace:earlier";
+    input.answers.features = "group.version is in use";
+    ClusterPlan plan = plan_cluster(input);
+    REQUIRE(deleted_pods(plan).empty());
+    REQUIRE(plan.status.rollout.waiting_for == "the feature levels to be lowered");
+    REQUIRE(api::find_condition(plan.status.conditions, kChangingFeatures)->message ==
+            "group.version is in use");
+
+    input.answers.features = "";
+    plan = plan_cluster(input);
+    REQUIRE(changing(plan).empty());
+    REQUIRE(plan.status.rollout.waiting_for != "the feature levels to be lowered");
+}
+
+}  // namespace feature_levels_test
