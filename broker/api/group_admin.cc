@@ -77,7 +77,8 @@ void handle_delete_groups(Services& services, kafka::DeleteGroupsRequest request
     for (const std::string& group_id : request.groups_names) {
         const std::size_t at = pending->response.results.size();
         pending->response.results.push_back(
-            {group_id, wire_code(kafka::ErrorCode::group_authorization_failed)});
+            {.group_id = group_id,
+             .error_code = wire_code(kafka::ErrorCode::group_authorization_failed)});
         if (!access.may(AclOperation::remove, ResourceType::group, group_id)) {
             continue;
         }

@@ -11,13 +11,13 @@ import struct
 
 from harness.kafka_asker import batch
 from harness.kafka_messages import APIS, Caller, default_version, errors_of, values_of
+from harness.kafka_servers import WITH_FEATURES
 from harness.paths import ROOT
 from harness.waiting import eventually
 
 PAGE = ROOT / "docs/security/acls.md"
 # All features are on, and members outlast the walk without heartbeats.
-SETTINGS = ["millrace.new.cluster.features=true", "share.coordinator.state.topic.num.partitions=1",
-            "share.coordinator.state.topic.replication.factor=1", "share.coordinator.state.topic.min.isr=1",
+SETTINGS = [*WITH_FEATURES,
             *(f"group.{kind}{bound}.session.timeout.ms=900000" for kind in ("consumer", "share") for bound in ("", ".max"))]
 TYPES = {"Topic": 2, "Group": 3, "Cluster": 4, "TransactionalId": 5}
 OPERATIONS = {"All": 2, "Read": 3, "Write": 4, "Create": 5, "Delete": 6, "Alter": 7, "Describe": 8, "ClusterAction": 9, "DescribeConfigs": 10,

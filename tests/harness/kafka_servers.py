@@ -19,6 +19,9 @@ from harness.zk_servers import SKIPPED, Server, java_command, java_jars
 START_SECONDS = 30
 # What stopped brokers have logged about file calls on their event loop. Any such call fails the test.
 BLOCKING_CALLS = set()
+# The settings of a new cluster of one broker that has the protocols of Kafka 4.
+WITH_FEATURES = ["millrace.new.cluster.features=true", "share.coordinator.state.topic.num.partitions=1",
+                 "share.coordinator.state.topic.replication.factor=1", "share.coordinator.state.topic.min.isr=1"]
 
 
 class Checks:

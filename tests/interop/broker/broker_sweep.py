@@ -14,7 +14,7 @@ import subprocess
 import sys
 import time
 
-from harness.kafka_servers import Checks, pair, require
+from harness.kafka_servers import WITH_FEATURES, Checks, pair, require
 from harness.waiting import eventually
 
 SAMPLES = 12  # of each API and version
@@ -282,7 +282,7 @@ def main():
     checks = Checks("broker_sweep")
     seed = int(sys.argv[4]) if len(sys.argv) > 4 else random.randrange(1 << 32)
     print(f"seed {seed}")
-    with pair(sys.argv[2], sys.argv[1], "broker-sweep", ["offsets.topic.num.partitions=3"]) as (_, _, broker):
+    with pair(sys.argv[2], sys.argv[1], "broker-sweep", ["offsets.topic.num.partitions=3", *WITH_FEATURES]) as (_, _, broker):
         sweep = Sweep(broker, checks)
         try:
             run(sweep, sys.argv[3], seed)
