@@ -3,8 +3,10 @@
 
 #include "lib/kafka/error_code.h"
 #include "lib/kafka/groups.h"
+#include "lib/kafka/hashing.h"
 #include "lib/kafka/produce_fetch.h"
 #include "lib/kafka/record.h"
+#include "lib/kafka/topic_name.h"
 #include "lib/kafka/transactions.h"
 #include "tests/sim/kafka_workload.h"
 
@@ -41,8 +43,19 @@ constexpr kafka::VersionRange kVersions<kafka::AddPartitionsToTxnRequest>{3, 3};
 template <>
 constexpr kafka::VersionRange kVersions<kafka::OffsetFetchRequest>{7, 7};
 
+// The same for version 2 of the protocol.
+template <class Request>
+constexpr kafka::VersionRange kNewVersions = kVersions<Request>;
+template <>
+constexpr kafka::VersionRange kNewVersions<kafka::ProduceRequest>{12, 12};
+template <>
+constexpr kafka::VersionRange kNewVersions<kafka::TxnOffsetCommitRequest>{5, 5};
+template <>
+constexpr kafka::VersionRange kNewVersions<kafka::EndTxnRequest>{5, 5};
+
 // Kafka 3.9 tells the transactions of one epoch apart by their order alone: a request that arrives late would count for the next one
 // (KIP-890). So this producer takes a new epoch after each transaction in which it had to repeat a request.
+// With version 2 it needs no such care, and it sends late copies of requests and markers on connections of their own.
 class TransactionalProducerProgram : public Program {
  public:
     TransactionalProducerProgram(const runtime::Runtime& runtime, World& world,
@@ -56,6 +69,7 @@ class TransactionalProducerProgram : public Program {
           x_workload(workload),
           x_history(workload.transactions),
           x_cluster(runtime.loop, runtime.network, workload.bootstrap, cluster_options(name)),
+          x_late(runtime.loop, runtime.network, workload.bootstrap, cluster_options(name)),
           x_timeout_ms(runtime.loop.random().chance(0.5) ? 1'000 : 20'000) {
         x_workload.outstanding[x_name] = 1;  // until it has ended its last transaction
     }
@@ -90,6 +104,73 @@ class TransactionalProducerProgram : public Program {
         return std::chrono::microseconds(x_loop.random().between(0, millis * 1'000));
     }
 
+    template <class Request>
+    kafka::VersionRange versions() const {
+        return x_is_v2 ? kNewVersions<Request> : kVersions<Request>;
+    }
+
+    bool draws_late(double probability) {
+        return (x_is_v2 || x_workload.has_late_requests) && x_loop.random().chance(probability);
+    }
+
+    // Sends the request later, whatever the producer does then. `kept` is what the request refers to.
+    template <class Request>
+    void send_late(const kafka::Target& target, const Request& request,
+                   const std::shared_ptr<const Bytes>& kept = {}) {
+        ++x_workload.late_requests;
+        x_loop.run_after(up_to(300), [=, this, range = versions<Request>()] {
+            x_late.call<Request>(
+                target, request,
+                [this, kept](const Result<kafka::ResponseOf<Request>>& response) {
+                    x_world.note(
+                        x_name, "late",
+                        fmt::format("{} {}", kafka::name_of(kafka::ApiKey{Request::kApiKey}),
+                                    response ? kafka::name_of(error_of(*response)) : "unanswered"));
+                },
+                {.versions = range,
+                 .error_of = error_of<kafka::ResponseOf<Request>>,
+                 .retries_most = 0});
+        });
+    }
+
+    // Sends a marker of the ended transaction once more, in the name of the partition's last coordinator.
+    void repeat_marker(bool commits) {
+        const bool is_of_offsets = x_loop.random().chance(0.4);
+        const std::string topic(is_of_offsets ? kafka::kGroupTopic : kTopic);
+        const auto partition = is_of_offsets
+                                   ? kafka::partition_for_id(kGroup, 2)
+                                   : static_cast<std::int32_t>(x_loop.random().below(kPartitions));
+        const kafka::LeaderOf leader{{topic, kafka::PartitionId(partition)}};
+        kafka::WriteTxnMarkersRequest request;
+        request.markers.push_back({x_producer_id,
+                                   static_cast<std::int16_t>(x_epoch + 1),
+                                   commits,
+                                   {{topic, {partition}}},
+                                   -1,
+                                   2});
+        const auto send = [this, leader, request](
+                              const Result<kafka::DescribeProducersResponse>& response) mutable {
+            if (!response) {
+                return;
+            }
+            for (const auto& known : response->topics.at(0).partitions.at(0).active_producers) {
+                if (known.producer_id == request.markers[0].producer_id &&
+                    known.coordinator_epoch >= 0) {
+                    ++x_workload.late_requests;
+                    request.markers[0].coordinator_epoch = known.coordinator_epoch;
+                    x_late.call(leader, request,
+                                [](const Result<kafka::WriteTxnMarkersResponse>&) {},
+                                {.versions = {2, 2}, .retries_most = 0});
+                }
+            }
+        };
+        x_loop.run_after(up_to(60), [this, leader, topic, partition, send] {
+            x_late.call(
+                leader, kafka::DescribeProducersRequest{{{topic, {partition}}}}, send,
+                {.error_of = error_of<kafka::DescribeProducersResponse>, .retries_most = 0});
+        });
+    }
+
     // Asks until the request succeeds or is refused for good. again: what to do in place of repeating it.
     template <class Request>
     void ask(const kafka::Target& target, const Request& request, Then<Request> then,
@@ -114,7 +195,7 @@ class TransactionalProducerProgram : public Program {
             }
         };
         x_cluster.call<Request>(target, request, std::move(answered),
-                                {.versions = kVersions<Request>,
+                                {.versions = versions<Request>(),
                                  .error_of = error_of<kafka::ResponseOf<Request>>,
                                  .retries_most = 0});
     }
@@ -122,7 +203,9 @@ class TransactionalProducerProgram : public Program {
     // Another producer or the time-out has fenced it; or a former coordinator, asked to verify a write, does not know the transaction.
     void refused(ErrorCode error) {
         using enum ErrorCode;
-        if (error != producer_fenced && error != invalid_producer_epoch &&
+        // With version 2 this is the response to a commit after the time-out.
+        const bool is_timed_out = x_is_v2 && error == invalid_txn_state;
+        if (error != producer_fenced && error != invalid_producer_epoch && !is_timed_out &&
             error != transaction_abortable && error != invalid_producer_id_mapping) {
             x_world.violation(fmt::format("{} was refused with {}", x_name, kafka::name_of(error)));
         }
@@ -147,6 +230,8 @@ class TransactionalProducerProgram : public Program {
                                               x_epoch = response.producer_epoch;
                                               x_sequences.clear();
                                               x_has_repeated = false;
+                                              x_is_v2 = x_workload.uses_version_2 &&
+                                                        x_loop.random().chance(0.85);
                                               if (x_workload.issuing) {
                                                   read_counter();
                                               } else {
@@ -181,7 +266,15 @@ class TransactionalProducerProgram : public Program {
         const auto first = static_cast<std::int32_t>(random.below(kPartitions));
         const auto count = static_cast<std::int32_t>(random.between(1, kPartitions));
         x_unfinished = count + 1;
-        add_partitions(first, count);
+        x_must_abort = false;
+        if (x_is_v2) {
+            for (std::int32_t i = 0; i < count; ++i) {
+                produce((first + i) % kPartitions);
+            }
+            raise_counter();
+        } else {
+            add_partitions(first, count);
+        }
         if (random.chance(0.03)) {  // in the middle of whatever it does then
             after(up_to(30), [this] { initialize(x_loop.random().chance(0.5)); });
         }
@@ -236,8 +329,16 @@ class TransactionalProducerProgram : public Program {
                 finish_part();
             }
         };
-        ask<kafka::ProduceRequest>(
-            kafka::LeaderOf{{std::string(kTopic), kafka::PartitionId(partition)}}, request, take);
+        const kafka::LeaderOf leader{{std::string(kTopic), kafka::PartitionId(partition)}};
+        if (draws_late(0.1)) {
+            send_late(leader, request, batch);
+            if (x_loop.random().chance(0.3)) {  // the producer gives up on the only copy
+                x_must_abort = true;
+                finish_part();
+                return;
+            }
+        }
+        ask<kafka::ProduceRequest>(leader, request, take);
     }
 
     void raise_counter() {
@@ -248,6 +349,9 @@ class TransactionalProducerProgram : public Program {
         request.topics.push_back(
             {.name = std::string(kTopic),
              .partitions = {{.partition_index = x_counter, .committed_offset = x_number + 1}}});
+        if (draws_late(0.1)) {
+            send_late(group(), request);
+        }
         ask<kafka::TxnOffsetCommitRequest>(group(), request,
                                            [this](const auto&) { finish_part(); });
     }
@@ -256,7 +360,7 @@ class TransactionalProducerProgram : public Program {
     void finish_part() {
         if (--x_unfinished == 0) {
             after(up_to(x_loop.random().chance(0.02) ? 2'500 : 20),
-                  [this] { end(x_loop.random().chance(0.7)); });
+                  [this] { end(x_loop.random().chance(0.7) && !x_must_abort); });
         }
     }
 
@@ -264,8 +368,15 @@ class TransactionalProducerProgram : public Program {
         if (commits) {
             x_history.commit_asked(x_transaction);
         }
+        const kafka::EndTxnRequest request{x_id, x_producer_id, x_epoch, commits};
+        if (draws_late(0.3)) {
+            send_late(coordinator(), request);
+        }
         ask<kafka::EndTxnRequest>(
-            coordinator(), {x_id, x_producer_id, x_epoch, commits}, [this, commits](const auto&) {
+            coordinator(), request, [this, commits](const kafka::EndTxnResponse& response) {
+                if (x_is_v2) {
+                    take_epoch(response, commits);
+                }
                 if (commits) {
                     x_history.commit_acknowledged(x_transaction);
                     x_workload.answered(x_name, x_begun);
@@ -275,8 +386,30 @@ class TransactionalProducerProgram : public Program {
             });
     }
 
+    // A few producers return to the old protocol, as they do when the level is lowered.
+    void take_epoch(const kafka::EndTxnResponse& response, bool commits) {
+        if (draws_late(0.3)) {
+            repeat_marker(commits);
+        }
+        const bool overflows = x_epoch == INT16_MAX - 1;
+        if (overflows
+                ? response.producer_id == x_producer_id
+                : response.producer_id != x_producer_id || response.producer_epoch != x_epoch + 1) {
+            x_world.violation(
+                fmt::format("producer {} has ended epoch {} and got id {} with epoch {}",
+                            x_producer_id, x_epoch, response.producer_id, response.producer_epoch));
+        }
+        x_workload.overflows += overflows ? 1 : 0;
+        x_producer_id = response.producer_id;
+        x_epoch = response.producer_epoch;
+        x_sequences.clear();
+        x_has_repeated = false;
+        x_is_v2 = x_loop.random().chance(0.98);
+    }
+
     void go_on() {
-        if (x_has_repeated || !x_workload.issuing) {
+        const bool upgrades = x_workload.uses_version_2 && !x_is_v2 && x_loop.random().chance(0.2);
+        if (x_has_repeated || upgrades || !x_workload.issuing) {
             initialize(true);
         } else if (x_loop.random().chance(0.2)) {
             read_counter();
@@ -293,6 +426,7 @@ class TransactionalProducerProgram : public Program {
     KafkaWorkload& x_workload;
     TransactionHistory& x_history;
     kafka::ClusterClient x_cluster;
+    kafka::ClusterClient x_late;
     std::int32_t x_timeout_ms;
 
     std::uint64_t x_session = 0;  // rises whenever it starts over
@@ -300,11 +434,13 @@ class TransactionalProducerProgram : public Program {
     std::int16_t x_epoch = -1;
     std::map<std::int32_t, std::int32_t> x_sequences;  // the next of each partition
     bool x_has_repeated = false;
+    bool x_is_v2 = false;
     std::int64_t x_number = 0;  // of the counter
 
     TransactionHistory::Id x_transaction = 0;
     Instant x_begun;
     std::int32_t x_unfinished = 0;  // its partitions, and its offset
+    bool x_must_abort = false;
 };
 
 }  // namespace

@@ -9,10 +9,14 @@
 #include "lib/kafka/client/cluster_client.h"
 #include "tests/sim/group_history.h"
 #include "tests/sim/kafka_history.h"
+#include "tests/sim/ownership_history.h"
+#include "tests/sim/queue_history.h"
 #include "tests/sim/transaction_history.h"
 #include "tests/sim/world.h"
 
 namespace millrace::sim {
+
+class ReplicaChecks;
 
 inline constexpr std::string_view kTopic = "numbers";
 inline constexpr std::int32_t kPartitions = 3;
@@ -32,16 +36,24 @@ struct KafkaWorkload {
     KafkaHistory history;
     GroupHistory group;
     TransactionHistory transactions;
+    OwnershipHistory owners;
+    QueueHistory queue;
     std::map<std::string, MadeTopic> topics;
     std::set<std::int64_t> producer_ids;
     std::vector<runtime::Endpoint> bootstrap;
-    std::int16_t replicas = 1;      // of each partition that is written to
-    bool is_compacted = false;      // the topic, whose keys never come again: nothing may go
-    bool is_transactional = false;  // all records are written in transactions and read committed
-    bool prepared = false;          // the topic is there
-    bool issuing = true;            // false: nothing more is sent
-    bool gains_replicas = false;    // reassignments add replicas, however few there are at first
-    bool expects_damage = false;    // a consumer may be sent a batch whose checksum is wrong
+    std::int16_t replicas = 1;       // of each partition that is written to
+    bool is_compacted = false;       // the topic, whose keys never come again: nothing may go
+    bool is_transactional = false;   // all records are written in transactions and read committed
+    bool prepared = false;           // the topic is there
+    bool issuing = true;             // false: nothing more is sent
+    bool gains_replicas = false;     // reassignments add replicas, however few there are at first
+    bool expects_damage = false;     // a consumer may be sent a batch whose checksum is wrong
+    bool uses_version_2 = false;     // most transactions use version 2 of the protocol
+    bool has_late_requests = false;  // transactional requests are also delayed and repeated
+    std::size_t late_requests = 0;
+    std::size_t overflows = 0;  // EndTxn has replaced a producer id
+    double classic_share = 0;   // of the joins of a consumer group
+    std::set<kafka::BrokerId> knows_queue_settings;
     // By partition: retention or DeleteRecords has ordered the deletion of the records below it.
     std::map<std::int32_t, std::int64_t> deletable_end;
     std::set<std::int32_t> reassigned;  // partitions that were ordered to move to other brokers
@@ -51,7 +63,7 @@ struct KafkaWorkload {
     std::map<std::string, std::uint64_t> lives;
 
     explicit KafkaWorkload(const KafkaHistory::Report& report)
-        : history(report), group(report), transactions(report) {}
+        : history(report), group(report), transactions(report), owners(report), queue(report) {}
 
     void answered(const std::string& client, Instant begun) {
         Instant& since = answered_since[client];
@@ -66,6 +78,11 @@ struct KafkaWorkload {
         return client + "." + std::to_string(++lives[client]);
     }
 };
+
+// The name under which the work of a group on one partition counts as a client's progress.
+inline std::string partition_progress(std::int32_t partition) {
+    return "partition-" + std::to_string(partition);
+}
 
 kafka::ClusterClientOptions cluster_options(const std::string& client);
 
@@ -82,6 +99,11 @@ MakeProgram kafka_transactional_producer(World& world, std::string name, std::in
 MakeProgram kafka_consumer(World& world, KafkaWorkload& workload);
 // Shares the partitions with the other members and commits offsets.
 MakeProgram kafka_member(World& world, std::string name, KafkaWorkload& workload);
+// The same in a group of the consumer protocol, which it sometimes joins as a classic member.
+MakeProgram kafka_consumer_member(World& world, const std::string& name, KafkaWorkload& workload);
+// Consumes the partitions as a queue, together with the other share consumers.
+MakeProgram kafka_share_consumer(World& world, const std::string& name, KafkaWorkload& workload,
+                                 const ReplicaChecks& replicas);
 // Makes the topic that is written to, and others, and deletes some of those.
 MakeProgram kafka_topic_maker(World& world, std::string name, KafkaWorkload& workload);
 // Moves the partitions that are written to, and those of the coordinators, over three brokers. It is done when all have arrived.

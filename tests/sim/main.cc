@@ -45,6 +45,10 @@ void say_how_to_replay(int) {
 
 std::string replay_command(const ScenarioOptions& options) {
     const std::string brokers =
+        std::string(options.transactions_v2 ? " --transactions-v2" : "") +
+        (options.late_requests ? " --late-requests" : "") +
+        (options.consumer_groups ? " --consumer-groups" : "") +
+        (options.queues ? " --queues" : "") +
         (options.brokers < 0 ? "" : fmt::format(" --brokers {}", options.brokers)) +
         (options.replicas < 0 ? "" : fmt::format(" --replicas {}", options.replicas)) +
         (options.storage.empty() ? "" : " --storage " + options.storage);
@@ -67,13 +71,13 @@ bool report(const ScenarioOptions& options, const Outcome& outcome) {
         "seed {}: {:.0f} s, {} coordinators, {} leaders, {} brokers, {} elections, {} faults, {} events, hash "
         "{:016x}; acknowledged: {} "
         "writes, {} records, {} commits, {} transactions, {} topics; {} records read, {} watches told, {} sessions "
-        "expired, {} reconfigurations, {} removals{}\n",
+        "expired, {} reconfigurations, {} removals{}{}\n",
         options.seed, outcome.virtual_seconds, outcome.coordinators, outcome.leaders,
         outcome.brokers, outcome.elections, outcome.faults, outcome.events, outcome.trace_hash,
         outcome.writes_acknowledged, outcome.records_acknowledged, outcome.commits_acknowledged,
         outcome.transactions_committed, outcome.topics_made, outcome.records_consumed,
         outcome.watch_events, outcome.sessions_expired, outcome.reconfigurations, outcome.removals,
-        outcome.violations.empty() ? "" : "; FAILED");
+        outcome.details, outcome.violations.empty() ? "" : "; FAILED");
     for (std::size_t i = 0; i < std::min(outcome.violations.size(), kViolationsShown); ++i) {
         fmt::print("  {}\n", outcome.violations[i]);
     }
@@ -167,6 +171,14 @@ int main(int argc, char** argv) {
     app.add_option("--repeated", arguments.repeated, "run so many of them twice and compare");
     app.add_flag("--ensemble", scenario.ensemble, "several coordinators instead of one");
     app.add_flag("--transactions", scenario.transactions, "producers write in transactions");
+    app.add_flag("--transactions-v2", scenario.transactions_v2,
+                 "the same with version 2 of the protocol, late requests and overflowing epochs");
+    app.add_flag("--late-requests", scenario.late_requests,
+                 "requests of the old transaction protocol are delayed and repeated too")
+        ->needs("--transactions");
+    app.add_flag("--queues", scenario.queues, "a share group consumes the records");
+    app.add_flag("--consumer-groups", scenario.consumer_groups, "members use the consumer protocol")
+        ->excludes("--transactions", "--transactions-v2", "--queues");
     app.add_option("--brokers", scenario.brokers, "how many brokers; -1: drawn from the seed");
     app.add_option("--replicas", scenario.replicas,
                    "how many replicas a partition has; -1: drawn from the seed");
@@ -182,6 +194,7 @@ int main(int argc, char** argv) {
                  "disks make nothing durable; passes when a check notices");
     app.add_flag("--verbose", scenario.verbose, "print every event and the servers' log");
     CLI11_PARSE(app, argc, argv);
+    scenario.transactions = scenario.transactions || scenario.transactions_v2;
     if (arguments.seed) {
         arguments.first = *arguments.seed;
         arguments.count = 1;

@@ -44,6 +44,16 @@ void ReplicaChecks::look(const std::string& machine, broker::server::Node& node)
     (void)x_world.disk(machine).take_wait_time();  // these reads are not the broker's
 }
 
+ReplicaChecks::Leader ReplicaChecks::latest_leader(const kafka::Uuid& topic_id,
+                                                   std::int32_t partition) const {
+    const Key key{topic_id.to_string(), partition};
+    const auto behind = x_leaders.upper_bound({key, INT32_MAX});
+    if (behind == x_leaders.begin() || std::prev(behind)->first.first != key) {
+        return {};
+    }
+    return {std::prev(behind)->first.second, std::prev(behind)->second};
+}
+
 void ReplicaChecks::read(const std::string& machine, const Key& key, Partition& partition) {
     constexpr std::uint32_t kPiece = 1 << 20;
     constexpr std::size_t kProducerAt = 43;  // its id, epoch and sequence in a batch

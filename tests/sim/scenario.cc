@@ -42,7 +42,9 @@ class Scenario {
                                           {x_world, x_kafka, x_replica_checks, x_removals})) {
         x_world.trace().set_verbose(options.verbose);
         const std::uint64_t drawn = x_world.random().below(10);
-        x_brokers = options.transactions ? (drawn < 2 ? 1 : 3) : drawn < 2 ? 0 : drawn < 6 ? 1 : 3;
+        const bool needs_brokers =
+            options.transactions || options.consumer_groups || options.queues;
+        x_brokers = needs_brokers ? (drawn < 2 ? 1 : 3) : drawn < 2 ? 0 : drawn < 6 ? 1 : 3;
         if (options.brokers >= 0 || options.ensemble) {
             x_brokers = std::max(options.brokers, 0);
         }
@@ -52,6 +54,8 @@ class Scenario {
                                                                            : 1);
         x_kafka.is_compacted = x_world.random().chance(0.5);
         x_kafka.is_transactional = options.transactions;
+        x_kafka.uses_version_2 = options.transactions_v2;
+        x_kafka.has_late_requests = options.late_requests;
         if (!options.storage.empty()) {
             x_brokers = std::ssize(kStorageBrokers);
             x_storage->choose_workload(options.replicas);
@@ -63,8 +67,14 @@ class Scenario {
         add_zk_clients();
         if (x_brokers > 0 && x_options.transactions) {
             add_transactional_clients();
+        } else if (x_brokers > 0 && (x_options.consumer_groups || x_options.queues)) {
+            add_kafka_client("topics", kafka_topic_maker(x_world, "topics", x_kafka));
+            draw_mover();
         } else if (x_brokers > 0) {
             add_kafka_clients();
+        }
+        if (x_brokers > 0 && (x_options.consumer_groups || x_options.queues)) {
+            add_group_clients();
         }
         Random& random = x_world.random();
         const Duration fault_time = std::chrono::milliseconds(random.between(12'000, 30'000));
@@ -104,6 +114,7 @@ class Scenario {
                     x_kafka.history.consumed_count() + x_kafka.transactions.consumed_count(),
                 .commits_acknowledged = x_kafka.group.acknowledged(),
                 .transactions_committed = x_kafka.transactions.committed(),
+                .details = details(),
                 .topics_made = static_cast<std::size_t>(made),
                 .watch_events = x_zk.events,
                 .sessions_expired = x_zk.expirations,
@@ -113,6 +124,21 @@ class Scenario {
                 .power_losses = power_losses,
                 .replays = x_journal_checks.replays(),
                 .virtual_seconds = static_cast<double>(x_world.now().since_start.count()) * 1e-9};
+    }
+
+    std::string details() const {
+        std::string text;
+        if (x_options.transactions_v2 || x_options.late_requests) {
+            text += fmt::format(", {} late requests, {} overflows", x_kafka.late_requests,
+                                x_kafka.overflows);
+        }
+        if (x_options.consumer_groups) {
+            text += fmt::format(", {} owners", x_kafka.owners.confirmed_count());
+        }
+        if (x_options.queues) {
+            text += fmt::format(", {} records accepted", x_kafka.queue.accepted());
+        }
+        return text;
     }
 
     void add_client(const std::string& name, MakeProgram make) {
@@ -158,10 +184,19 @@ class Scenario {
         ConfigSource settings =
             draw_broker_settings(random, x_zk.connect_string(), x_kafka.replicas);
         x_storage->configure(settings, options);
+        // Requests of version 2 must also be safe while the level is not raised.
+        if (x_options.consumer_groups || x_options.queues ||
+            (x_options.transactions_v2 && random.chance(0.7))) {
+            add_feature_settings(settings, random, x_kafka.replicas);
+        }
+        const bool overflows = x_options.transactions_v2 && random.chance(0.7);
+        const auto first_epoch =
+            static_cast<std::int16_t>(overflows ? INT16_MAX - random.between(1, 12) : 0);
         for (int id = 1; id <= x_brokers; ++id) {
             const std::string name = fmt::format("broker-{}", id);
             add_server(name, options,
-                       broker_program(settings, id, name, x_replica_checks, x_journal_checks));
+                       broker_program(settings, id, name, x_replica_checks, x_journal_checks,
+                                      first_epoch));
             x_journal_checks.watch(name);
             x_kafka.bootstrap.push_back({name, kKafkaPort});
         }
@@ -227,6 +262,27 @@ class Scenario {
                              kafka_transactional_producer(x_world, name, i % kCounters, x_kafka));
         }
         add_client("consumer", kafka_consumer(x_world, x_kafka));
+    }
+
+    // The members of a consumer group or of a share group, which must work on every partition.
+    void add_group_clients() {
+        Random& random = x_world.random();
+        x_kafka.classic_share = random.chance(0.5) ? 0.4 : 0;
+        if (x_options.queues && !x_options.transactions) {
+            add_kafka_client("idempotent",
+                             kafka_idempotent_producer(x_world, "idempotent", x_kafka));
+        }
+        const std::int64_t members = random.between(2, 4);
+        for (std::int64_t i = 0; i < members; ++i) {
+            const std::string name = fmt::format("member-{}", i);
+            add_kafka_client(name,
+                             x_options.queues
+                                 ? kafka_share_consumer(x_world, name, x_kafka, x_replica_checks)
+                                 : kafka_consumer_member(x_world, name, x_kafka));
+        }
+        for (std::int32_t partition = 0; partition < kPartitions; ++partition) {
+            x_kafka_clients.push_back(partition_progress(partition));
+        }
     }
 
     // Clients that got nothing answered that they asked for since then.
@@ -325,6 +381,9 @@ class Scenario {
     }
 
     void check_records(KafkaFinal& kafka) {
+        if (x_options.queues) {
+            x_kafka.queue.check_final(kafka.logs);
+        }
         if (x_options.transactions) {
             x_kafka.transactions.check_final(kafka.logs, kafka.committed);
             return;

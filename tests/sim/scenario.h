@@ -10,12 +10,16 @@ namespace millrace::sim {
 
 struct ScenarioOptions {
     std::uint64_t seed = 1;
-    bool lying_disks = false;   // syncs make nothing durable: the checks must notice
-    bool ensemble = false;      // several coordinators
-    bool transactions = false;  // the clients of the brokers write in transactions
-    int brokers = -1;           // -1: drawn; none with an ensemble
-    int replicas = -1;          // of each partition; -1: drawn
-    std::string storage = {};   // the name of a storage scenario; empty: none
+    bool lying_disks = false;      // syncs make nothing durable: the checks must notice
+    bool ensemble = false;         // several coordinators
+    bool transactions = false;     // the clients of the brokers write in transactions
+    bool transactions_v2 = false;  // mostly with version 2 of the protocol, and late requests
+    bool late_requests = false;    // also with the old protocol: the checks must notice
+    bool consumer_groups = false;  // the members use the consumer protocol
+    bool queues = false;           // a share group consumes the records
+    int brokers = -1;              // -1: drawn; none with an ensemble
+    int replicas = -1;             // of each partition; -1: drawn
+    std::string storage = {};      // the name of a storage scenario; empty: none
     bool verbose = false;
 };
 
@@ -32,6 +36,7 @@ struct Outcome {
     std::size_t records_consumed = 0;
     std::size_t commits_acknowledged = 0;
     std::size_t transactions_committed = 0;
+    std::string details;  // what only some worlds count
     std::size_t topics_made = 0;
     std::size_t watch_events = 0;
     std::size_t sessions_expired = 0;

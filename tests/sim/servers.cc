@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "broker/api/transaction_service.h"
 #include "broker/server/node.h"
 #include "coordinator/admin/four_letter.h"
 #include "coordinator/server/node.h"
@@ -10,6 +11,7 @@
 #include "lib/base/java_values.h"
 #include "lib/base/properties.h"
 #include "tests/sim/broker_checks.h"
+#include "tests/sim/queue_history.h"
 
 namespace millrace::sim {
 
@@ -116,14 +118,15 @@ class BrokerProgram : public Program {
  public:
     BrokerProgram(const runtime::Runtime& runtime, Config config,
                   const std::function<void(std::string)>& ended, std::string name,
-                  ReplicaChecks& replica_checks)
+                  ReplicaChecks& replica_checks, std::int16_t first_epoch)
         : x_loop(runtime.loop),
           x_config(std::move(config)),
           x_node(runtime, x_config,
                  [ended](int exit_code) { ended(fmt::format("exit code {}", exit_code)); }),
           x_checks(x_node),
           x_name(std::move(name)),
-          x_replica_checks(replica_checks) {
+          x_replica_checks(replica_checks),
+          x_first_epoch(first_epoch) {
         x_replica_checks.begins(x_name);
     }
 
@@ -136,7 +139,12 @@ class BrokerProgram : public Program {
         x_node.stop();
         return true;
     }
-    void check() override { x_checks.check_cores(); }
+    void check() override {
+        x_checks.check_cores();
+        if (x_node.services() != nullptr) {
+            x_node.services()->transactions.core().set_first_epoch(x_first_epoch);
+        }
+    }
 
  private:
     void look() {
@@ -152,6 +160,7 @@ class BrokerProgram : public Program {
     BrokerChecks x_checks;
     std::string x_name;
     ReplicaChecks& x_replica_checks;
+    std::int16_t x_first_epoch;
 };
 
 // The journals are so small that they wrap, and are often removed and created again.
@@ -280,19 +289,47 @@ ConfigSource draw_broker_settings(Random& random, const std::string& coordinator
     return source;
 }
 
+void add_feature_settings(ConfigSource& settings, Random& random, int replicas) {
+    const auto set = [&](const std::string& key, std::initializer_list<int> values) {
+        settings.entries.push_back(
+            {key, std::to_string(values.begin()[random.below(values.size())]), 0});
+    };
+    settings.entries.push_back({"millrace.new.cluster.features", "true", 0});
+    set("group.min.session.timeout.ms", {1'000});
+    for (const std::string group : {"group.consumer.", "group.share."}) {
+        set(group + "min.session.timeout.ms", {1'000});
+        set(group + "session.timeout.ms", {2'000, 8'000});
+        set(group + "min.heartbeat.interval.ms", {100});
+        set(group + "heartbeat.interval.ms", {300});
+        set(group + "assignment.interval.ms", {0, 500});
+    }
+    set("group.share.min.record.lock.duration.ms", {1'000});
+    set("group.share.record.lock.duration.ms", {1'000, 3'000});
+    set("group.share.delivery.count.limit", {QueueHistory::kDeliveryLimit});
+    set("group.share.partition.max.record.locks", {100, 2'000});
+    set("share.coordinator.state.topic.num.partitions", {2});
+    set("share.coordinator.state.topic.replication.factor", {replicas});
+    set("share.coordinator.state.topic.segment.bytes", {3'000, 100'000'000});
+    set("share.coordinator.state.topic.prune.interval.ms", {1'000, 300'000});
+    set("share.coordinator.snapshot.update.records.per.snapshot", {3, 500});
+}
+
 MakeProgram broker_program(ConfigSource settings, std::int32_t id, std::string name,
-                           ReplicaChecks& replicas, JournalChecks& journals) {
+                           ReplicaChecks& replicas, JournalChecks& journals,
+                           std::int16_t first_epoch) {
     settings.entries.push_back({"broker.id", std::to_string(id), 0});
     settings.entries.push_back(
         {"advertised.listeners", fmt::format("PLAINTEXT://{}:{}", name, kKafkaPort), 0});
-    return [settings = std::move(settings), name = std::move(name), &replicas, &journals](
-               const runtime::Runtime& runtime, const std::function<void(std::string)>& ended) {
-        const ConfigSource own = with_journal_settings(settings, runtime.loop.random());
-        auto config = Config::build(broker::settings::schema(), std::span(&own, 1));
-        CHECK(config.has_value(), "the settings of the simulated broker are allowed");
-        journals.before_start(name, java::parse_list(config->text("log.dirs")));
-        return std::make_unique<BrokerProgram>(runtime, std::move(*config), ended, name, replicas);
-    };
+    return
+        [settings = std::move(settings), name = std::move(name), &replicas, &journals, first_epoch](
+            const runtime::Runtime& runtime, const std::function<void(std::string)>& ended) {
+            const ConfigSource own = with_journal_settings(settings, runtime.loop.random());
+            auto config = Config::build(broker::settings::schema(), std::span(&own, 1));
+            CHECK(config.has_value(), "the settings of the simulated broker are allowed");
+            journals.before_start(name, java::parse_list(config->text("log.dirs")));
+            return std::make_unique<BrokerProgram>(runtime, std::move(*config), ended, name,
+                                                   replicas, first_epoch);
+        };
 }
 
 bool broker_may_end(const std::string& why) {

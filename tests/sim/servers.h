@@ -24,9 +24,13 @@ MakeProgram member_program(coordinator::server::ServerOptions options, std::stri
 // What the brokers of a world have in common; each still needs its own id and address. coordinators: a connect string.
 // replicas: of each internal topic.
 ConfigSource draw_broker_settings(Random& random, const std::string& coordinators, int replicas);
+// Switches all features on, with short times for the groups of the new protocols.
+void add_feature_settings(ConfigSource& settings, Random& random, int replicas);
 // name: that of the broker's machine. Each start draws other settings for the journal.
+// first_epoch: that of new transactional producer ids.
 MakeProgram broker_program(ConfigSource settings, std::int32_t id, std::string name,
-                           ReplicaChecks& replicas, JournalChecks& journals);
+                           ReplicaChecks& replicas, JournalChecks& journals,
+                           std::int16_t first_epoch);
 // A broker may end when it finds no coordinators, or another session under its id, for too long.
 bool broker_may_end(const std::string& why);
 

@@ -1,0 +1,52 @@
+// Checks what the consumers of a share group saw (KIP-932).
+//
+// Rules: a delivered record is in the final log, at that offset. No record is delivered to a fetch
+// that was sent after its acceptance was confirmed. In the end every record was accepted by a
+// request that may have had its effect, or has come close to the delivery limit.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "lib/base/time.h"
+#include "tests/sim/kafka_history.h"
+
+namespace millrace::sim {
+
+class QueueHistory {
+ public:
+    static constexpr std::int16_t kDeliveryLimit = 10;
+    using Place = std::pair<std::int32_t, std::int64_t>;  // partition and offset
+
+    explicit QueueHistory(KafkaHistory::Report report) : x_report(std::move(report)) {}
+
+    void delivered(const Place& place, const std::string& value, std::int16_t count);
+    // Whether an acceptance of the record was confirmed before that time.
+    bool was_accepted(const Place& place, Instant before) const;
+
+    // A rejection counts as an acceptance: both finish the record.
+    void acceptance_sent(const Place& place) { ++x_records[place].acceptances; }
+    void acceptance_refused(const Place& place) { --x_records[place].acceptances; }
+    void acceptance_confirmed(const Place& place, Instant now);
+
+    void check_final(const std::map<std::int32_t, KafkaHistory::Log>& logs);
+
+    std::size_t accepted() const { return x_accepted; }
+
+ private:
+    struct Record {
+        std::string value;
+        std::int16_t deliveries = 0;  // the highest count that a consumer has seen
+        int acceptances = 0;          // sent, and not known to be refused
+        std::optional<Instant> confirmed_at;
+    };
+
+    KafkaHistory::Report x_report;
+    std::map<Place, Record> x_records;
+    std::size_t x_accepted = 0;
+};
+
+}  // namespace millrace::sim
