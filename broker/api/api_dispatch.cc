@@ -121,7 +121,7 @@ constexpr Served serve(std::int16_t max_version = kafka::kDefaultMaxVersion<Requ
 }
 
 constexpr std::array kServed{
-    serve<kafka::ProduceRequest, handle_produce>(12),
+    serve<kafka::ProduceRequest, handle_produce>(13),
     serve<kafka::FetchRequest, handle_fetch>(18),
     serve<kafka::ListOffsetsRequest, handle_list_offsets>(11),
     serve<kafka::MetadataRequest, handle_metadata>(13),
@@ -151,7 +151,7 @@ constexpr std::array kServed{
     serve<kafka::WriteTxnMarkersRequest, handle_write_txn_markers>(2),
     serve<kafka::DescribeTransactionsRequest, handle_describe_transactions>(),
     serve<kafka::ListTransactionsRequest, handle_list_transactions>(2),
-    serve<kafka::TxnOffsetCommitRequest, handle_txn_offset_commit>(5),
+    serve<kafka::TxnOffsetCommitRequest, handle_txn_offset_commit>(6),
     serve<kafka::DescribeAclsRequest, handle_describe_acls>(),
     serve<kafka::CreateAclsRequest, handle_create_acls>(),
     serve<kafka::DeleteAclsRequest, handle_delete_acls>(),
