@@ -239,7 +239,16 @@ def power(options: argparse.Namespace) -> Tally:
     return run_jobs("power", jobs, 1, show_output=True)
 
 
-PARTS = {part.__name__: part for part in (power, seeds, mutants, unit, sim, corpus, fuzz, threads)}
+def kills(options: argparse.Namespace) -> Tally:
+    """brokers are killed under transactions of version 2, a consumer group and a queue"""
+    build = Build("release", options.jobs)
+    build.make(SERVERS)
+    jobs = [dataclasses.replace(test, command=[*test.command, str(options.rounds)], seconds=test.seconds * max(1, options.rounds / 100))
+            for test in build.tests("-L", "kills", "-R", options.only)]
+    return run_jobs("kills", jobs, 1, show_output=True)
+
+
+PARTS = {part.__name__: part for part in (power, kills, seeds, mutants, unit, sim, corpus, fuzz, threads)}
 
 
 def positive(text: str) -> int:
@@ -258,6 +267,7 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--first-seed", type=positive, default=random.randrange(1 << 20, 1 << 40), help="default: random")
     parser.add_argument("--fuzz-seconds", type=positive, default=30, help="for each fuzz target (default: 30)")
     parser.add_argument("--losses", type=positive, default=120, help="losses of power for each kind of server (default: 120)")
+    parser.add_argument("--rounds", type=positive, default=100, help="rounds of kills (default: 100)")
     parser.add_argument("--mutants", nargs="+", default=[], metavar="CHOICE", help="numbers, ranges such as 90-110, or words")
     options = parser.parse_args()
     if unknown := [name for name in options.parts if name not in PARTS]:

@@ -146,7 +146,9 @@ millrace_interop_test(broker_kill.unsynced 300 LONG ${BROKER} ${COORDINATOR} $<T
 millrace_interop_test(broker_power 900 LONG ${BIN} $<TARGET_FILE:rdkafka_load>)
 millrace_interop_test(broker_replicas 180 FOREIGN ${BIN} $<TARGET_FILE:rdkafka_load>)
 millrace_interop_test(broker_replicas.threads 180 FOREIGN LONG ${BIN} $<TARGET_FILE:rdkafka_load> --network-threads 2)
+millrace_interop_test(broker_protocol_kills 2400 LONG ${BIN})
 # Parts of make proof.
+set_property(TEST interop/broker_protocol_kills APPEND PROPERTY LABELS kills)
 set_property(TEST interop/broker_kill.threads_long interop/broker_replicas.threads APPEND PROPERTY LABELS threads)
 set_property(TEST interop/broker_power interop/ensemble_power APPEND PROPERTY LABELS power)
 millrace_interop_test(broker_faults 1800 FOREIGN LONG ${BIN} 200)
