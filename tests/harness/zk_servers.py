@@ -24,7 +24,7 @@ LOGGING = """<configuration><appender name="err" class="ch.qos.logback.core.Cons
 def java_jars(product="zookeeper", version=None):
     """The class path of ZooKeeper's server, or of another product, in the usual version or another; None when it cannot be had on this
     machine."""
-    environment = os.environ if version is None else {**os.environ, f"{product.upper()}_VERSION": version}
+    environment = os.environ if version is None else {**os.environ, f"{product.partition('-')[0].upper()}_VERSION": version}
     found = subprocess.run([SUPPORT / "java_artifacts.sh", product], stdout=subprocess.PIPE, text=True, env=environment)
     if found.returncode == SKIPPED:
         return None

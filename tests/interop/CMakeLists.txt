@@ -166,6 +166,7 @@ millrace_interop_test(broker_transaction_reports.java 900 FOREIGN LONG ${BIN} ja
 millrace_interop_test(broker_franz_go 1200 FOREIGN LONG ${BIN})
 millrace_interop_test(broker_copiers 3000 FOREIGN LONG ${BIN} 200)
 millrace_interop_test(cluster_exactly_once 900 FOREIGN LONG ${BIN})
+millrace_interop_test(cluster_exactly_once.kafka4 900 FOREIGN LONG ${BIN} 6 kafka4)
 millrace_interop_test(page_walk.transactions 70 FOREIGN ${CMAKE_SOURCE_DIR}/docs/operations/transactions.md ${BIN} StartOffset)
 millrace_interop_test(broker_directories 300 FOREIGN ${BIN} $<TARGET_FILE:rdkafka_load>)
 millrace_interop_test(broker_directories.java_controls 400 FOREIGN LONG ${BIN} $<TARGET_FILE:rdkafka_load> 0)

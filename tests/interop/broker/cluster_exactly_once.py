@@ -2,7 +2,8 @@
 """A file that grows is read by a distributed worker of Kafka Connect with exactly-once support, and its words are counted by Kafka Streams
 with exactly_once_v2, while brokers, the worker and the application are killed. Each line arrives once and each word is counted once.
 
-Usage: cluster_exactly_once.py BIN [ROUNDS]. Exit 77 (skipped) without kcat, a JDK or Maven.
+Usage: cluster_exactly_once.py BIN [ROUNDS [kafka4]]. With kafka4 both are of Kafka 4 and use version 2 of the transaction protocol.
+Exit 77 (skipped) without kcat, a JDK or Maven.
 """
 import collections
 import contextlib
@@ -16,7 +17,9 @@ import urllib.request
 from harness.ensemble import Ensemble
 from harness.free_port import free_port
 from harness.kafka_cluster import PARTITIONS, Cluster
+from harness.kafka_messages import Caller, values_of
 from harness.kafka_servers import Checks, kafka_logging, require
+from harness.kraft import KAFKA_4_VERSION
 from harness.paths import CLIENT_SOURCES
 from harness.waiting import eventually
 from harness.zk_servers import SKIPPED, java_command, java_jars
@@ -124,6 +127,15 @@ def check_results(cluster, checks, lines):
           f"{len(read(cluster, 'counts', 'read_uncommitted')) - len(wanted)} counts")
 
 
+def check_version_2(cluster, checks, restarts):
+    """With the old protocol an epoch rises only when a producer starts or recovers, and not with each transaction."""
+    def highest_epoch(broker):
+        with Caller(broker.port) as caller:
+            ids = values_of(caller.call("ListTransactions"), "transactional_id")
+            return max(values_of(caller.call("DescribeTransactions", transactional_ids=ids), "producer_epoch"), default=0)
+    checks.check("transactions have bumped the epoch", eventually(lambda: max(map(highest_epoch, cluster.brokers)) > 5 + 2 * restarts))
+
+
 def run(stack, cluster, checks, jars, rounds):
     port, settings, writer = free_port(), cluster.folder / "worker.properties", Writer(cluster.folder / "lines")
     settings.write_text(WORKER.format(brokers=cluster.addresses, port=port))
@@ -154,18 +166,22 @@ def run(stack, cluster, checks, jars, rounds):
     check_results(cluster, checks, writer.lines)
 
 
-def main(binaries, rounds=6):
+def main(binaries, rounds=6, kind=""):
     require("kcat")
-    jars = java_jars("kafka-streams")
+    is_kafka_4 = kind == "kafka4"
+    settings = [*SETTINGS, "millrace.new.cluster.features=true"] if is_kafka_4 else SETTINGS
+    jars = java_jars("kafka-streams", KAFKA_4_VERSION if is_kafka_4 else None)
     if jars is None:
         print("skipped: Kafka Streams and Connect cannot be had here")
         return SKIPPED
     checks = Checks("cluster_exactly_once")
     with Ensemble(["ours"] * 3, pathlib.Path(binaries) / "millrace-coordinator") as ensemble, \
-            Cluster(binaries, ensemble.folder, SETTINGS, zookeeper=ensemble) as cluster, contextlib.ExitStack() as stack:
+            Cluster(binaries, ensemble.folder, settings, zookeeper=ensemble) as cluster, contextlib.ExitStack() as stack:
         try:
             cluster.start()
             run(stack, cluster, checks, jars, int(rounds))
+            if is_kafka_4:
+                check_version_2(cluster, checks, int(rounds))
         except (RuntimeError, subprocess.SubprocessError) as error:
             checks.check("the test comes to its end", False, error)
         if checks.failures:
