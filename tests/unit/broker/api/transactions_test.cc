@@ -353,7 +353,7 @@ TEST_CASE_METHOD(Transacting, "transactions are listed by state, producer and du
         return ask(request, 1).value().transaction_states.size();
     };
     REQUIRE(count({}) == 1);
-    REQUIRE(count({{"Ongoing"}, {producer.id}, 1999}) == 1);
+    REQUIRE(count({{"Ongoing"}, {producer.id}, 1999, {}}) == 1);
     REQUIRE(count({.state_filters = {"Unheard"}}) == 0);
     REQUIRE(count({.producer_id_filters = {producer.id + 1}}) == 0);
     REQUIRE(count({.duration_filter = 2000}) == 0);
@@ -404,7 +404,10 @@ TEST_CASE_METHOD(Transacting, "offsets behind a repeated marker belong to the ne
         disk.run_until_idle();
     };
     repeat_marker(kOffsets);
-    kafka::TxnOffsetCommitRequest request{"a", "g", producer.id, producer.epoch};
+    kafka::TxnOffsetCommitRequest request{.transactional_id = "a",
+                                          .group_id = "g",
+                                          .producer_id = producer.id,
+                                          .producer_epoch = producer.epoch};
     request.topics = {{.name = "orders", .partitions = {{.committed_offset = 5}}}};
     begin(request, 5);
     replicate_offsets();
