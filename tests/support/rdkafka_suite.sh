@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
-# rdkafka_suite.sh: prints the folder of librdkafka's sources, in which the library and tests/test-runner are built. The sources are those
-# of Debian 13, from the archive that apt uses on this machine. Fetched and built on the first call (one or two minutes of CPU) and kept in
+# rdkafka_suite.sh [2.8.0|2.15.1]: prints the folder of librdkafka's sources, in which the library and tests/test-runner are built. The
+# sources of 2.8.0 are those of Debian 13, from the archive that apt uses on this machine, and 2.15.1 is part of Confluent's package for
+# Node.js. Fetched and built on the first call (one or two minutes of CPU) and kept in
 # ${MILLRACE_CACHE:-$HOME/.cache/millrace}/clients. Exit 77 (skipped) when they cannot be had or a package is missing.
 set -euo pipefail
 
-version=2.8.0
-sha256=5bd1c46f63265f31c6bfcedcde78703f77d28238eadf23821c2b43fc30be3e25
+version=${1:-2.8.0}
 folder=${MILLRACE_CACHE:-$HOME/.cache/millrace}/clients/librdkafka-$version
 
 skip() {
@@ -28,12 +28,21 @@ jars=$("$(dirname "$0")/java_artifacts.sh" kafka) # some tests start a producer 
 rm -rf "$folder"
 mkdir "$folder"
 cd "$folder"
-# All releases of Debian keep the files of a source package in one folder of the archive.
-binary=$(apt-get download --print-uris librdkafka1 | cut -d"'" -f2) && [ -n "$binary" ] || skip "apt does not know librdkafka1; run apt-get update"
-/usr/lib/apt/apt-helper -qq -o APT::Sandbox::User="$(id -un)" download-file "${binary%/*}/librdkafka_$version.orig.tar.gz" sources.tar.gz \
-  "SHA256:$sha256" >&2 || skip "the sources of librdkafka $version could not be fetched"
-tar xf sources.tar.gz --strip-components=1
-rm sources.tar.gz
+case $version in
+  2.8.0)
+    # All releases of Debian keep the files of a source package in one folder of the archive.
+    binary=$(apt-get download --print-uris librdkafka1 | cut -d"'" -f2) && [ -n "$binary" ] || skip "apt does not know librdkafka1; run apt-get update"
+    /usr/lib/apt/apt-helper -qq -o APT::Sandbox::User="$(id -un)" download-file "${binary%/*}/librdkafka_$version.orig.tar.gz" sources.tgz \
+      SHA256:5bd1c46f63265f31c6bfcedcde78703f77d28238eadf23821c2b43fc30be3e25 >&2 || skip "the sources of librdkafka $version could not be fetched"
+    tar xf sources.tgz --strip-components=1
+    ;;
+  2.15.1)
+    archive=$(npm pack --silent @confluentinc/kafka-javascript@1.10.1) || skip "the sources of librdkafka $version could not be fetched with npm"
+    tar xf "$archive" --strip-components=3 package/deps/librdkafka
+    ;;
+  *) echo "rdkafka_suite.sh: the version must be 2.8.0 or 2.15.1, not $version" >&2; exit 2 ;;
+esac
+rm ./*.tgz
 
 # Two changes to the suite. A test fails on any broken connection, and with TEST_BROKERS_DIE set it does not.
 sed -i '/^test_error_cb(/a if (getenv("TEST_BROKERS_DIE") && (err == RD_KAFKA_RESP_ERR__TRANSPORT || err == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN)) return;' \

@@ -2,8 +2,9 @@
 """librdkafka's own test suite on our brokers: every test of it that needs a broker, in the runs of RUNS. Each run has a cluster of its
 own, set up as the suite's makers set up theirs. Each test has a process of its own, because a time-out ends the whole process.
 
-Usage: broker_rdkafka_suite.py BIN [--kills] [--java] [--keep FOLDER] [RUN | RUN:TEST]…
+Usage: broker_rdkafka_suite.py BIN [--kills | --kafka-4] [--java] [--keep FOLDER] [RUN | RUN:TEST]…
   --kills    the transactional tests instead, while one broker after the other is killed and started again
+  --kafka-4  a later release of the suite instead, with the consumer protocol and with its tests of share consumers
   --java     the brokers are Apache Kafka's: to see whether a failure is ours
   --keep     leaves the output of each test and the servers' files in this new folder
   RUN:TEST   only these, such as scram:0103 or scram:0103/do_test_fenced_txn
@@ -50,6 +51,8 @@ class Run:
     client: tuple = ()  # lines for test.conf
     is_alone: bool = False  # it measures milliseconds, and begins when the other runs are over
     delay: float = 0  # seconds by which the answers of the first broker that a client asks are late
+    environment: tuple = ()  # pairs of a variable and its value
+    passes_at_least: int = 1  # in a whole run; the suite skips tests in silence if it takes the broker for too old
 
 
 APART = {"0055", "0068", "0081", "0097", "0142"}
@@ -76,6 +79,16 @@ RUNS = {
 KILL_RUNS = {
     "kills": Run("none", ("0098", "0103/do_test_basic_producer_txn", "0103/do_test_consumer_producer_txn", "0103/do_test_fenced_txn",
                           "0103/do_test_empty_txn", "0129")),
+}
+SHARE_TESTS = (*(f"0{number}" for number in range(170, 182)), "0184", "0185")
+OF_QUEUES = {*SHARE_TESTS, "0190"}  # the last one needs client telemetry
+KAFKA_4_SETTINGS = ("millrace.new.cluster.features=true", "group.share.min.record.lock.duration.ms=1000")
+KAFKA_4 = (("TEST_KAFKA_VERSION", "4.2.0"),)
+CONSUMER_PROTOCOL = (*KAFKA_4, ("TEST_CONSUMER_GROUP_PROTOCOL", "consumer"))
+KAFKA_4_RUNS = {
+    "consumer-admin": Run("none", ("0081",), settings=KAFKA_4_SETTINGS, environment=CONSUMER_PROTOCOL),
+    "consumer": Run("none", settings=KAFKA_4_SETTINGS, environment=CONSUMER_PROTOCOL, passes_at_least=85),
+    "share": Run("none", SHARE_TESTS, settings=KAFKA_4_SETTINGS, environment=KAFKA_4, passes_at_least=len(SHARE_TESTS)),
 }
 KILLS_AT_LEAST = 10
 # A broker stays away this long after it was missed, so that clients have asked for the new group coordinator before it is back. The
@@ -111,6 +124,7 @@ class Site:
         plain = ",".join(broker.address for broker in self.cluster.brokers)
         self.environment = dict(os.environ, TEST_KAFKA_VERSION="3.9.0", KAFKA_PATH=str(folder), BROKERS=plain,
                                 LD_LIBRARY_PATH=f"{suite}/src:{suite}/src-cpp", **({"TEST_BROKERS_DIE": "1"} if arguments.kills else {}))
+        self.environment.update(run.environment)
         # With CI the suite is more patient, only warns of a call that took long, and measures no latency.
         self.environment.pop("CI", None)
         self.environment.update({} if run.is_alone else {"CI": "true"})
@@ -161,7 +175,7 @@ class Site:
                 "sasl.oauthbearer.config=principal=app scope=requiredScope"]
 
     def tests(self):
-        return self.run.tests or sorted({file.name[:4] for file in (self.suite / "tests").glob("0*-*.c*")} - APART - MOCKED)
+        return self.run.tests or sorted({file.name[:4] for file in (self.suite / "tests").glob("0*-*.c*")} - APART - MOCKED - OF_QUEUES)
 
     def log_of(self, test):
         return self.folder / f"{test.replace('/', '-')}.log"
@@ -244,7 +258,7 @@ def run_with_kills(checks, jobs):
     return suite.result()
 
 
-def judge(checks, sites, results, is_complete):
+def judge(checks, sites, results, arguments):
     everything = [each for found in results.values() for each in found]
     for each in everything:
         if each.state == "SKIPPED":
@@ -256,10 +270,11 @@ def judge(checks, sites, results, is_complete):
         own = [each for each in everything if each.run == site.name]
         count = collections.Counter(each.state for each in own)
         checks.check(f"{site.name}: {count['PASSED']} passed, {count['SKIPPED']} skipped, {count['FAILED']} failed",
-                     count["PASSED"] > 0 and not failures_in(own), [each.name for each in failures_in(own)])
+                     count["PASSED"] >= (1 if arguments.only else site.run.passes_at_least) and not failures_in(own),
+                     [each.name for each in failures_in(own)] or f"at least {site.run.passes_at_least} must pass")
         checks.check(f"{site.name}: all brokers still run", all(broker.process.poll() is None for broker in site.cluster.brokers),
                      site.cluster.report())
-    if is_complete:
+    if not (arguments.kills or arguments.kafka_4 or arguments.only):
         run = {each.name for each in everything if each.state != "SKIPPED"}
         checks.equal("tests that every run skips", {each.name for each in everything if "/" not in each.name} - run, set())
 
@@ -268,11 +283,12 @@ def main():
     parser = argparse.ArgumentParser(usage=__doc__)
     parser.add_argument("bin", type=lambda text: pathlib.Path(text).resolve())
     parser.add_argument("--kills", action="store_true")
+    parser.add_argument("--kafka-4", action="store_true")
     parser.add_argument("--java", action="store_true")
     parser.add_argument("--keep", type=pathlib.Path)
     parser.add_argument("only", nargs="*")
     arguments = parser.parse_intermixed_args()
-    built = subprocess.run([SUPPORT / "rdkafka_suite.sh"], stdout=subprocess.PIPE, text=True)
+    built = subprocess.run([SUPPORT / "rdkafka_suite.sh", "2.15.1" if arguments.kafka_4 else "2.8.0"], stdout=subprocess.PIPE, text=True)
     if built.returncode == SKIPPED:
         print("skipped: librdkafka's suite cannot be built here")
         return SKIPPED
@@ -284,14 +300,14 @@ def main():
         suite = pathlib.Path(built.stdout.strip())
         folder.mkdir(exist_ok=True)
         (folder / "src").symlink_to(suite / "src")  # a test reads ../src/statistics_schema.json
-        runs = KILL_RUNS if arguments.kills else RUNS
+        runs = KILL_RUNS if arguments.kills else KAFKA_4_RUNS if arguments.kafka_4 else RUNS
         wanted = [each.partition(":") for each in arguments.only or runs]
         sites = {name: Site(name, runs[name], suite, folder / name, arguments) for name in dict.fromkeys(name for name, _, _ in wanted)}
         for site in sites.values():
             stack.enter_context(site.cluster).start()
         jobs = [(sites[name], each) for name, _, test in wanted for each in ([test] if test else sites[name].tests())]
         results = run_with_kills(checks, jobs) if arguments.kills else run_whole(jobs)
-        judge(checks, sites.values(), results, not arguments.kills and not arguments.only)
+        judge(checks, sites.values(), results, arguments)
     print(f"-- {time.monotonic() - began:.0f} s")
     return checks.exit_code()
 
