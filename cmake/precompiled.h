@@ -26,9 +26,7 @@
 
 // A build that compiles file by file must find the files that forget to include one of these headers.
 #ifndef MILLRACE_FILE_BY_FILE
-#include <atomic>
 #include <filesystem>
-#include <mutex>
 #include <ranges>
 
 #include "lib/base/bytes.h"

@@ -157,7 +157,7 @@ def drain(port, names, topic_id, partitions, taken, total):
                 raise RuntimeError(f"only {sum(taken)} of {total} records were delivered")
             response = leader.call("ShareFetch", **names, share_session_epoch=epoch, max_wait_ms=100, min_bytes=1, max_bytes=50 << 20,
                                    max_records=FETCH_RECORDS, batch_size=FETCH_RECORDS, topics=topics(batches))
-            batches = {partition["partition_index"]: [{**acquired, "acknowledge_types": [ACCEPT]} for acquired in partition["acquired_records"]]
+            batches = {partition["partition_index"]: [{**each, "acknowledge_types": [ACCEPT]} for each in partition["acquired_records"]]
                        for topic in checked("ShareFetch", response)["responses"] for partition in topic["partitions"]
                        if partition["acquired_records"]}
             taken.append(sum(batch["last_offset"] - batch["first_offset"] + 1 for own in batches.values() for batch in own))
@@ -173,7 +173,8 @@ def read_queue(bed, topic, group, total):
         wait_until("the members have partitions", lambda: all(heartbeats(members)) and all(member.partitions() for member in members) and
                    len({partition for member in members for partition in member.partitions()}) == len(SPREAD))
         taken = []
-        sessions = [(broker.port, member.names, member.partitions()[0][0], led, taken, total) for member in members for broker in bed.brokers
+        sessions = [(broker.port, member.names, member.partitions()[0][0], led, taken, total)
+                    for member in members for broker in bed.brokers
                     if (led := [partition for _, partition in member.partitions() if SPREAD[partition][0] == broker.id])]
         meter = bed.meter()
         with concurrent.futures.ThreadPoolExecutor(len(sessions)) as threads:

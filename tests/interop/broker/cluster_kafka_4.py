@@ -47,7 +47,8 @@ class Scenario:
 
     def wait(self, what, holds):
         is_reached = eventually(holds, PATIENCE_SECONDS, 0.2)
-        return self.checks.check(f"{self.name}: {what}", is_reached, "\n".join(each.text()[-800:] for each in [self.producer, *self.members]))
+        outputs = "\n".join(each.text()[-800:] for each in [self.producer, *self.members])
+        self.checks.check(f"{self.name}: {what}", is_reached, outputs)
 
     def wait_for_records(self, what, *members):
         before = [member.count("record_data") for member in members]

@@ -44,9 +44,9 @@ def use_maps(checks, query, server):
 
 def use_replicated_table(checks, query, server):
     query("CREATE TABLE events (n UInt32) ENGINE = ReplicatedMergeTree('/tables/deep/down/events', 'one') ORDER BY n")
-    checks.equal("a replicated table is registered", ask(server, CHILDREN, "/tables/deep/down/events/replicas"), (0, number(1) + text("one")))
+    checks.equal("a replica is registered", ask(server, CHILDREN, "/tables/deep/down/events/replicas"), (0, number(1) + text("one")))
     query("DROP TABLE events SYNC")
-    checks.check("and removed", eventually(lambda: ask(server, EXISTS, "/tables/deep/down/events")[0] == NO_NODE))
+    checks.check("and removed with its table", eventually(lambda: ask(server, EXISTS, "/tables/deep/down/events")[0] == NO_NODE))
 
 
 def main(coordinator):
@@ -60,8 +60,9 @@ def main(coordinator):
     with Ensemble(["ours"] * 3, os.path.abspath(coordinator), ["keeperExtensions=true"]) as ensemble:
         leader = ensemble.start()
         follower = next(member for member in ensemble if member is not leader)
-        (ensemble.folder / "clickhouse.xml").write_text(CONFIG.format(port=follower.port))
-        session = importlib.import_module("chdb.session").Session(f"{ensemble.folder}/clickhouse?config-file={ensemble.folder}/clickhouse.xml")
+        config = ensemble.folder / "clickhouse.xml"
+        config.write_text(CONFIG.format(port=follower.port))
+        session = importlib.import_module("chdb.session").Session(f"{ensemble.folder}/clickhouse?config-file={config}")
 
         def query(sql):
             return str(session.query(sql, "TSV")).strip()

@@ -91,7 +91,8 @@ def main(coordinator, variant=""):
             check_offers(checks, f"nobody offers them once {changing} has joined without them", ensemble.members, False)
             checks.equal("clients that have read the flags are disconnected", [client.closed() for client in relying], [True] * len(ours))
             checks.equal("other clients stay", plain.ask(EXISTS, read("/"))[1], 0)
-        checks.check("the leader names the member", f"because server {changing.number} does not have it" in leader.log_text(), leader.log_text())
+        log = leader.log_text()
+        checks.check("the leader names the member", f"because server {changing.number} does not have it" in log, log)
         check_data(checks, changing, names)
 
         # Only the member without the additions has the last write, so it wins the next election.
