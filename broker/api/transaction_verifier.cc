@@ -159,14 +159,22 @@ void TransactionVerifier::ask_here(const txn::Sender& sender, const Guards& guar
         then();
         return;
     }
-    x_add_here(sender, partitions_of(guards),
-               [this, producer = sender.producer, guards,
-                then = std::move(then)](const txn::Respond& added) {
-                   for (const auto& [partition, guard] : guards) {
-                       record({partition, producer}, guard, added.error);
-                   }
-                   then();
-               });
+    // A partition that the coordinator's metadata lack counts as deleted, and would get no marker.
+    const bool is_unknown = std::ranges::any_of(guards, [this](const auto& item) {
+        return x_metadata.partition(item.first.topic, item.first.partition.value()) == nullptr;
+    });
+    auto answered = [this, producer = sender.producer, guards,
+                     then = std::move(then)](const txn::Respond& added) {
+        for (const auto& [partition, guard] : guards) {
+            record({partition, producer}, guard, added.error);
+        }
+        then();
+    };
+    if (is_unknown) {
+        answered({.error = ErrorCode::unknown_topic_or_partition});
+    } else {
+        x_add_here(sender, partitions_of(guards), std::move(answered));
+    }
 }
 
 void TransactionVerifier::ask(const txn::Sender& sender, const Guards& guards, bool adds,

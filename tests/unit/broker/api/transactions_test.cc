@@ -394,6 +394,12 @@ TEST_CASE_METHOD(Transacting, "Produce 12 waits for the marker of the previous t
             (is_in_time ? ErrorCode::none : ErrorCode::concurrent_transactions));
 }
 
+TEST_CASE_METHOD(Transacting, "Produce 12 adds no partition that would get no marker") {
+    name_leader("orders", -2);
+    REQUIRE(produce(0, 12) != ErrorCode::none);
+    REQUIRE(state() == "Empty");
+}
+
 TEST_CASE_METHOD(Transacting, "offsets behind a repeated marker belong to the next transaction") {
     end_and_bump(false);
     crash();
