@@ -17,6 +17,9 @@ constexpr std::string_view kConnect =
 constexpr std::string_view kMirrorMaker =
     "MirrorMaker needs a JVM. Use connect-mirror-maker.sh from Apache Kafka's distribution, with "
     "the brokers of Millrace as its source or target.";
+constexpr std::string_view kShareTools =
+    "Use kafka-console-share-consumer.sh, or this script from Apache Kafka 4's distribution, which "
+    "works with the brokers of Millrace.";
 
 // The scripts also stand in CMakeLists.txt, which makes their links.
 constexpr std::array kMissingTools{
@@ -37,6 +40,11 @@ constexpr std::array kMissingTools{
     MissingTool{"kafka-client-metrics", "ClientMetricsCommand",
                 "Brokers in ZooKeeper mode collect no metrics from clients. Use the clients' own "
                 "metrics, or /metrics on port 9404 of a broker."},
+    MissingTool{
+        "kafka-streams-groups", "StreamsGroupCommand",
+        "The brokers have no streams groups. Kafka Streams applications use consumer groups here: see kafka-consumer-groups.sh."},
+    MissingTool{"kafka-share-consumer-perf-test", "ShareConsumerPerformance", kShareTools},
+    MissingTool{"kafka-verifiable-share-consumer", "VerifiableShareConsumer", kShareTools},
     MissingTool{"trogdor", "Trogdor",
                 "Trogdor needs a JVM. Use kafka-producer-perf-test.sh and "
                 "kafka-consumer-perf-test.sh to put load on a cluster."},

@@ -29,7 +29,10 @@ struct Invocation {
 Result<int> kafka_topics(const Invocation& invocation);
 int console_producer(const Invocation& invocation);
 int console_consumer(const Invocation& invocation);
+int console_share_consumer(const Invocation& invocation);
 int consumer_groups(const Invocation& invocation);
+int share_groups(const Invocation& invocation);
+int kafka_groups(const Invocation& invocation);
 int kafka_configs(const Invocation& invocation);
 int log_dirs(const Invocation& invocation);
 int delete_records(const Invocation& invocation);

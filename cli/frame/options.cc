@@ -6,6 +6,7 @@
 #include <array>
 #include <charconv>
 
+#include "lib/base/check.h"
 #include "lib/base/config.h"
 
 namespace millrace::cli {
@@ -53,6 +54,21 @@ std::string wrapped(std::string_view text, std::size_t column) {
     return out;
 }
 
+// The options of the usage, in which each other spelling has the properties of its original.
+std::vector<Option> options_of(const Usage& usage) {
+    std::vector<Option> options(usage.options.begin(), usage.options.end());
+    for (Option& option : options) {
+        if (!option.same_as.empty()) {
+            const auto original = std::ranges::find(usage.options, option.same_as, &Option::name);
+            CHECK(original != usage.options.end(), "another spelling needs its original");
+            option.value = original->value;
+            option.repeatable = original->repeatable;
+        }
+    }
+    options.insert(options.end(), kStandardOptions.begin(), kStandardOptions.end());
+    return options;
+}
+
 std::string option_row(const Option& option) {
     std::string left =
         option.letter == 0 ? "  " : fmt::format("  -{}, ", std::string_view(&option.letter, 1));
@@ -66,7 +82,10 @@ std::string option_row(const Option& option) {
     } else {
         left.append(kHelpColumn - left.size(), ' ');
     }
-    return left + wrapped(option.doc, kHelpColumn) + '\n';
+    const std::string doc = option.same_as.empty()
+                                ? std::string(option.doc)
+                                : fmt::format("The same as --{}.", option.same_as);
+    return left + wrapped(doc, kHelpColumn) + '\n';
 }
 
 }  // namespace
@@ -89,10 +108,7 @@ int strip_dashes(std::string_view& word) {
 class OptionParser {
  public:
     OptionParser(const Usage& usage, std::span<const std::string> words)
-        : x_usage(usage), x_words(words) {
-        x_known.assign(usage.options.begin(), usage.options.end());
-        x_known.insert(x_known.end(), kStandardOptions.begin(), kStandardOptions.end());
-    }
+        : x_usage(usage), x_words(words), x_known(options_of(usage)) {}
 
     Result<Options> run() {
         while (x_next < x_words.size()) {
@@ -157,15 +173,21 @@ class OptionParser {
         if (!option->refusal.empty()) {
             return fail(Errc::unsupported, fmt::format("--{}: {}", name, option->refusal));
         }
-        const bool seen = x_options.x_values.contains(option->name);
-        std::vector<std::string>& values = x_options.x_values[std::string(option->name)];
+        const std::string key(option->same_as.empty() ? option->name : option->same_as);
+        const auto [spelling, is_first] = x_options.x_spellings.try_emplace(key, option->name);
+        if (spelling->second != option->name) {
+            return fail(Errc::invalid_argument,
+                        fmt::format("Options --{} and --{} cannot be specified together.",
+                                    spelling->second, option->name));
+        }
+        std::vector<std::string>& values = x_options.x_values[key];
         if (option->value.empty()) {
             if (equals != std::string_view::npos) {
                 return fail(Errc::invalid_argument, fmt::format("--{} takes no value", name));
             }
             return {};
         }
-        if (seen && !option->repeatable) {
+        if (!is_first && !option->repeatable) {
             return fail(
                 Errc::invalid_argument,
                 fmt::format("Found multiple arguments for option {}, but you asked for only one",
@@ -209,6 +231,13 @@ class OptionParser {
                 begun.push_back(option.name);
             }
         }
+        // An abbreviation that was unique before a spelling was added stays so.
+        const auto is_added = [this](std::string_view full) {
+            return !exact(full)->same_as.empty();
+        };
+        if (!std::ranges::all_of(begun, is_added)) {
+            std::erase_if(begun, is_added);
+        }
         if (begun.size() == 1) {
             return exact(begun.front());
         }
@@ -242,6 +271,11 @@ std::optional<std::string> Options::text(std::string_view name) const {
 
 std::string Options::text_or(std::string_view name, std::string_view otherwise) const {
     return text(name).value_or(std::string(otherwise));
+}
+
+std::string Options::spelling(std::string_view name) const {
+    const auto found = x_spellings.find(name);
+    return fmt::format("--{}", found == x_spellings.end() ? name : found->second);
 }
 
 std::vector<std::string> Options::all(std::string_view name) const {
@@ -291,13 +325,10 @@ std::string half_width(std::string_view text) {
 std::string help_text(const Usage& usage) {
     std::string out = fmt::format("{}\n\nUsage: {} [options]{}{}\n\nOptions:\n", usage.summary,
                                   usage.program, usage.operands.empty() ? "" : " ", usage.operands);
-    for (const Option& option : usage.options) {
+    for (const Option& option : options_of(usage)) {
         if (option.refusal.empty()) {
             out += option_row(option);
         }
-    }
-    for (const Option& option : kStandardOptions) {
-        out += option_row(option);
     }
     if (!usage.examples.empty()) {
         out += fmt::format("\nExamples:\n{}", usage.examples);

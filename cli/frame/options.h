@@ -25,7 +25,14 @@ struct Option {
     std::optional<std::string_view> implied = std::nullopt;
     // A letter that means the same behind one dash; letters of flags may stand behind one dash together.
     char letter = 0;
+    // Set: this is another spelling of that option, and commands read it under that name.
+    std::string_view same_as = {};
 };
+
+// Kafka 4.2 has renamed options (KIP-1147). Both spellings are accepted, but not together.
+constexpr Option other_spelling(std::string_view name, std::string_view of) {
+    return {.name = name, .same_as = of};
+}
 
 // What a command takes. Texts and options live as long as the process.
 struct Usage {
@@ -52,12 +59,15 @@ class Options {
     // Nothing when the option is absent. Errors: invalid_argument when it is no number of the range.
     Result<std::optional<std::int64_t>> number(std::string_view name, std::int64_t least,
                                                std::int64_t greatest) const;
+    // "--name", in the spelling that the user chose; for messages.
+    std::string spelling(std::string_view name) const;
     const std::vector<std::string>& operands() const { return x_operands; }
 
  private:
     friend class OptionParser;
 
     std::map<std::string, std::vector<std::string>, std::less<>> x_values;
+    std::map<std::string, std::string, std::less<>> x_spellings;
     std::vector<std::string> x_operands;
 };
 

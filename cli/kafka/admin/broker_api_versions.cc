@@ -1,4 +1,6 @@
 // kafka-broker-api-versions.sh: which versions of which requests each broker takes.
+#include "cli/kafka/admin/broker_api_versions.h"
+
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -40,7 +42,14 @@ constexpr std::array kOtherApis{
     OtherApi{72, "PushTelemetry"},
     OtherApi{80, "AddRaftVoter"},
     OtherApi{81, "RemoveRaftVoter"},
+    OtherApi{88, "StreamsGroupHeartbeat"},
+    OtherApi{89, "StreamsGroupDescribe"},
+    OtherApi{93, "StreamsGroupTopologyDescriptionUpdate"},
+    OtherApi{94, "UnregisterController"},
 };
+constexpr std::int16_t kLastKeyOfKafka3 = 87;
+// Kafka 4's tool does not miss the APIs that only brokers in ZooKeeper mode have.
+constexpr std::array<std::int16_t, 7> kZooKeeperKeys{4, 5, 6, 7, 56, 58, 67};
 
 std::string versions_text(const kafka::ApiVersionsResponseApiKey& offered,
                           const kafka::ApiInfo* known) {
@@ -58,13 +67,20 @@ std::string versions_text(const kafka::ApiVersionsResponseApiKey& offered,
                : fmt::format("{} [usable: {}]", range, usable);
 }
 
-std::string api_lines(const kafka::ApiVersionsResponse& response) {
+std::string api_lines(const kafka::ApiVersionsResponse& response, ToolRelease release) {
     std::map<std::int16_t, std::string> lines;
     for (const kafka::ApiInfo& api : kafka::all_apis()) {
         lines[api.key] = fmt::format("\t{}({}): UNSUPPORTED", api.name, api.key);
     }
     for (const OtherApi& api : kOtherApis) {
         lines[api.key] = fmt::format("\t{}({}): UNSUPPORTED", api.name, api.key);
+    }
+    std::erase_if(lines, [release](const auto& line) {
+        return release == ToolRelease::kafka_3 ? line.first > kLastKeyOfKafka3
+                                               : std::ranges::count(kZooKeeperKeys, line.first) > 0;
+    });
+    if (release == ToolRelease::kafka_3) {
+        lines[74] = "\tListClientMetricsResources(74): UNSUPPORTED";
     }
     for (const auto& offered : response.api_keys) {
         const kafka::ApiInfo* const known = kafka::find_api(offered.api_key);
@@ -79,6 +95,12 @@ std::string api_lines(const kafka::ApiVersionsResponse& response) {
 }
 
 Status print_versions(AdminSession& session, const Options& /*options*/) {
+    return print_api_versions(session, ToolRelease::kafka_3);
+}
+
+}  // namespace
+
+Status print_api_versions(AdminSession& session, ToolRelease release) {
     TRY(session.brokers());
     const auto metadata = TRY(session.metadata());
     for (const auto& broker : metadata.brokers) {
@@ -87,20 +109,19 @@ Status print_versions(AdminSession& session, const Options& /*options*/) {
             kafka::BrokerId(broker.node_id),
             kafka::ApiVersionsRequest{.client_software_name = "millrace",
                                       .client_software_version = std::string(runtime::version())});
-        fmt::print("{}:{} (id: {} rack: {}) -> ", broker.host, broker.port, broker.node_id,
-                   broker.rack.value_or("null"));
+        fmt::print("{}:{} (id: {} rack: {}{}) -> ", broker.host, broker.port, broker.node_id,
+                   broker.rack.value_or("null"),
+                   release == ToolRelease::kafka_4 ? " isFenced: false" : "");
         if (!versions) {
             fmt::print("ERROR: {}\n", versions.error().message);
         } else if (versions->error_code != 0) {
             fmt::print("ERROR: {}\n", error_text(versions->error_code, std::nullopt));
         } else {
-            fmt::print("(\n{}\n)\n", api_lines(*versions));
+            fmt::print("(\n{}\n)\n", api_lines(*versions, release));
         }
     }
     return {};
 }
-
-}  // namespace
 
 int broker_api_versions(const Invocation& invocation) {
     return run_admin_tool(invocation, {.usage = kApiVersionsUsage,

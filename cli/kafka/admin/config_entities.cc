@@ -11,8 +11,8 @@
 namespace millrace::cli {
 namespace {
 
-constexpr std::array<std::string_view, 6> kEntityTypes{"topics",  "clients",        "users",
-                                                       "brokers", "broker-loggers", "ips"};
+constexpr std::array<std::string_view, 7> kEntityTypes{
+    "topics", "clients", "users", "brokers", "broker-loggers", "ips", "groups"};
 
 // Short forms: --topic t, --user-defaults.
 struct Flag {
@@ -27,6 +27,7 @@ constexpr std::array kFlags{
     Flag{"broker", "brokers"},
     Flag{"broker-logger", "broker-loggers"},
     Flag{"ip", "ips"},
+    Flag{"group", "groups"},
     Flag{"client-defaults", "clients", true},
     Flag{"user-defaults", "users", true},
     Flag{"broker-defaults", "brokers", true},
@@ -62,6 +63,10 @@ Status check(const std::vector<ConfigEntity>& entities) {
                 "a --bootstrap-server argument",
                 entity.type, fmt::join(kEntityTypes, ", "));
         }
+        if (entity.type == "groups" && entity.name == "") {
+            return invalid(
+                "Groups have no default entity, and their names cannot be empty. The brokers' group.consumer.* and group.share.* settings are the defaults.");
+        }
         const bool is_broker = entity.type == "brokers" || entity.type == "broker-loggers";
         if (is_broker && entity.name && !entity.name->empty() && !java::parse_int32(*entity.name)) {
             return invalid(
@@ -87,14 +92,15 @@ std::int8_t resource_type(const ConfigEntity& entity) {
     constexpr std::int8_t kBrokerResource = 4;
     constexpr std::int8_t kLoggerResource = 8;
     return entity.type == "topics"    ? kTopicResource
+           : entity.type == "groups"  ? kGroupResource
            : entity.type == "brokers" ? kBrokerResource
                                       : kLoggerResource;
 }
 
 kafka::Target target_of(const ConfigEntity& entity) {
     const auto id = java::parse_int32(entity.name.value_or(""));
-    return entity.type == "topics" || !id ? kafka::Target(kafka::AnyBroker{})
-                                          : kafka::Target(kafka::BrokerId(*id));
+    return !entity.type.starts_with("broker") || !id ? kafka::Target(kafka::AnyBroker{})
+                                                     : kafka::Target(kafka::BrokerId(*id));
 }
 
 Status alter_configs(AdminSession& session, const ConfigEntity& entity, ConfigEdits edits) {

@@ -11,8 +11,9 @@
 
 namespace millrace::cli {
 
-// The resource type of a topic in DescribeConfigs and IncrementalAlterConfigs.
+// The resource types of topics and groups in DescribeConfigs and IncrementalAlterConfigs.
 constexpr std::int8_t kTopicResource = 2;
+constexpr std::int8_t kGroupResource = 32;
 // Operations of IncrementalAlterConfigs.
 constexpr std::int8_t kSetConfig = 0;
 constexpr std::int8_t kDeleteConfig = 1;
@@ -23,11 +24,12 @@ inline constexpr std::array<std::string_view, 4> kClientQuotas{
 
 // One --entity-type with its name. The name is empty for the default of all such entities, and absent for every one.
 struct ConfigEntity {
-    std::string type;  // "topics", "brokers", "broker-loggers", "users", "clients" or "ips"
+    std::string
+        type;  // "topics", "brokers", "broker-loggers", "users", "clients", "ips" or "groups"
     std::optional<std::string> name;
 };
 
-// These are for topics, brokers and loggers. A broker answers for itself; any broker for the rest.
+// These are for topics, groups, brokers and loggers. A broker answers for itself; any broker for the rest.
 std::int8_t resource_type(const ConfigEntity& entity);
 kafka::Target target_of(const ConfigEntity& entity);
 using ConfigEdits = std::vector<kafka::IncrementalAlterConfigsRequestResourceConfig>;

@@ -7,9 +7,10 @@
 
 #include "cli/kafka/admin/admin_tool.h"
 #include "cli/kafka/admin/group_admin.h"
+#include "cli/kafka/admin/group_options.h"
 #include "cli/kafka/admin/group_reset.h"
 #include "cli/kafka/admin/group_tables.h"
-#include "lib/base/java_values.h"
+#include "lib/kafka/re2_pattern.h"
 
 namespace millrace::cli {
 namespace {
@@ -22,12 +23,16 @@ constexpr std::array kGroupsOptions{
     Option{"delete", "", "Delete inactive groups."},
     Option{"reset-offsets", "", "Reset the offsets of inactive groups."},
     Option{"delete-offsets", "", "Delete the offsets of a group for topics."},
+    Option{"validate-regex", "regex",
+           "Check a pattern for a subscription with the consumer protocol. It needs no broker."},
     Option{"group", "name", "The consumer group. May be repeated, except with --delete-offsets.",
            true},
     Option{"all-groups", "", "Every group."},
     Option{"offsets", "", "With --describe: show offsets and lag (the default)."},
     Option{"members", "", "With --describe: show the members."},
-    Option{"verbose", "", "With --describe --members: also show the assigned partitions."},
+    Option{
+        "verbose", "",
+        "With --describe --members: also show the assigned partitions. For a group with the consumer protocol, every view also shows epochs."},
     Option{
         .name = "state",
         .value = "state,...",
@@ -66,8 +71,6 @@ constexpr Usage kGroupsUsage{
         "audit --topic orders --to-earliest --execute\n",
     .misuse = exit_failed,
 };
-constexpr std::array<std::string_view, 5> kGroupActions{"list", "describe", "delete",
-                                                        "reset-offsets", "delete-offsets"};
 constexpr std::array<std::string_view, 8> kGroupResetScenarios{
     "to-offset", "to-datetime", "by-duration", "to-earliest",
     "to-latest", "to-current",  "shift-by",    "from-file"};
@@ -77,69 +80,16 @@ constexpr std::array<std::string_view, 7> kStates{
 constexpr std::array<std::string_view, 2> kGroupTypes{"Consumer", "Classic"};
 constexpr std::int64_t kGroupsTimeoutMillis = 5000;
 
-std::optional<std::string> reset_misuse(const Options& options) {
-    if (options.has("dry-run") && options.has("execute")) {
-        return "Option [reset-offsets] only accepts one of [execute] and [dry-run]";
-    }
-    const auto given = given_options(options, kGroupResetScenarios);
-    if (given.size() > 1) {
-        return not_together(given[0], given[1]);
-    }
-    if (given.empty()) {
-        return fmt::format("Option '[reset-offsets]' requires one of the following scenarios: [{}]",
-                           fmt::join(kGroupResetScenarios, "], ["));
-    }
-    if (!options.has("all-topics") && !options.has("topic") && !options.has("from-file")) {
-        return "One of the reset scopes should be defined: --all-topics, --topic.";
-    }
-    return std::nullopt;
-}
-
-// What Java's tool checks before it connects. The message, or nothing.
 std::optional<std::string> groups_misuse(const Options& options) {
-    const auto actions = given_options(options, kGroupActions);
-    if (actions.size() != 1) {
-        return "Command must include exactly one action: --list, --describe, --delete, "
-               "--reset-offsets, --delete-offsets";
-    }
-    const std::string_view action = actions.front();
-    if (options.has("group") && (options.has("all-groups") || action == "list")) {
-        return not_together("group", action == "list" ? "list" : "all-groups");
-    }
-    if (options.has("topic") && (action == "list" || action == "describe")) {
-        return not_together("topic", action);
-    }
-    if (options.has("topic") && action == "delete") {
-        return "The consumer does not support topic-specific offset deletion from a consumer group.";
-    }
-    if (action == "delete-offsets" && (!options.has("group") || !options.has("topic"))) {
-        return "Option [delete-offsets] takes the following options: [group], [topic]";
-    }
-    if (action != "list" && !options.has("group") && !options.has("all-groups")) {
-        return fmt::format("Option [{}] takes one of these options: [group], [all-groups]", action);
-    }
-    const std::array<std::string_view, 3> views{"members", "offsets", "state"};
-    if (action == "describe" && given_options(options, views).size() > 1) {
-        return "Option [describe] takes at most one of these options: [members], [offsets], [state]";
-    }
-    return action == "reset-offsets" ? reset_misuse(options) : std::nullopt;
+    return group_tool_misuse(options, kGroupResetScenarios);
 }
 
-// The elements of a list, in the spelling of the known ones.
-Result<std::vector<std::string>> known_names(std::string_view text, std::string_view kind,
-                                             std::span<const std::string_view> known) {
-    std::vector<std::string> names;
-    for (const std::string_view word : java::parse_list(text)) {
-        const auto found = std::ranges::find_if(known, [word](std::string_view name) {
-            return java::equals_ignoring_case(name, word);
-        });
-        if (found == known.end()) {
-            return invalid("Invalid {0} list '{1}'. Valid {0}s are: {2}", kind, text,
-                           fmt::join(known, ", "));
-        }
-        names.emplace_back(*found);
-    }
-    return names;
+Result<std::vector<GroupListing>> list_consumer_groups(AdminSession& session,
+                                                       const std::vector<std::string>& states = {},
+                                                       const std::vector<std::string>& types = {}) {
+    std::vector<GroupListing> groups = TRY(list_groups(session, states, types));
+    std::erase_if(groups, [](const GroupListing& group) { return !group.is_of_consumers(); });
+    return groups;
 }
 
 Result<std::vector<std::string>> groups_of(AdminSession& session, const Options& options) {
@@ -147,7 +97,7 @@ Result<std::vector<std::string>> groups_of(AdminSession& session, const Options&
         return options.all("group");
     }
     std::vector<std::string> names;
-    for (const GroupListing& group : TRY(list_groups(session, {}, {}))) {
+    for (const GroupListing& group : TRY(list_consumer_groups(session))) {
         names.push_back(group.group);
     }
     return names;
@@ -165,7 +115,7 @@ Result<ListFilters> list_filters(const Options& options) {
 
 Status print_group_list(AdminSession& session, const Options& options) {
     const ListFilters filters = TRY(list_filters(options));
-    const auto groups = TRY(list_groups(session, filters.states, filters.types));
+    const auto groups = TRY(list_consumer_groups(session, filters.states, filters.types));
     if (options.has("state") || options.has("type")) {
         fmt::print("{}", listing_table(groups, options.has("type"), options.has("state")));
         return {};
@@ -192,7 +142,8 @@ bool tell_state(const GroupView& group) {
 
 // Partitions of the members, those with most first, then the others that have an offset.
 Result<std::vector<PartitionRow>> partition_rows(AdminSession& session, const GroupView& group) {
-    const CommittedOffsets committed = TRY(committed_offsets(session, group.group));
+    CommittedOffsets epochs;
+    const CommittedOffsets committed = TRY(committed_offsets(session, group.group, &epochs));
     std::vector<GroupMemberView> members = group.members;
     std::ranges::sort(members, std::greater(), [](const GroupMemberView& member) {
         return std::pair(member.partitions.size(), member.id);
@@ -221,7 +172,8 @@ Result<std::vector<PartitionRow>> partition_rows(AdminSession& session, const Gr
                  .end = end ? std::optional(end->offset) : std::nullopt,
                  .consumer = member.id,
                  .host = member.host,
-                 .client_id = member.client_id});
+                 .client_id = member.client_id,
+                 .leader_epoch = epochs.try_emplace(partition, -1).first->second});
         }
     }
     return rows;
@@ -230,18 +182,19 @@ Result<std::vector<PartitionRow>> partition_rows(AdminSession& session, const Gr
 Status print_group_descriptions(AdminSession& session, const Options& options) {
     std::vector<std::string> groups = TRY(groups_of(session, options));
     std::ranges::sort(groups);
+    const bool verbose = options.has("verbose");
     for (const std::string& name : groups) {
         const GroupView group = TRY(describe_group(session, name));
         const bool exists = tell_state(group);
         if (options.has("members")) {
             // Also without a member, as Java's tool has it.
-            fmt::print("{}", member_table(group, options.has("verbose")));
+            fmt::print("{}", member_table(group, verbose));
         } else if (!exists) {
             continue;
         } else if (options.has("state")) {
-            fmt::print("{}", state_table(group, TRY(session.coordinator(name))));
+            fmt::print("{}", state_table(group, TRY(session.coordinator(name)), verbose));
         } else if (const auto rows = TRY(partition_rows(session, group)); !rows.empty()) {
-            fmt::print("{}", offset_table(name, rows));
+            fmt::print("{}", offset_table(name, rows, verbose && group.epoch >= 0));
         }
     }
     return {};
@@ -251,10 +204,7 @@ Status delete_groups(AdminSession& session, const Options& options) {
     std::vector<std::string> deleted;
     std::string failures;
     for (const std::string& name : TRY(groups_of(session, options))) {
-        const auto response =
-            TRY(session.ask(coordinator_of(name), kafka::DeleteGroupsRequest{{name}}));
-        const auto code = response.results.empty() ? kafka::ErrorCode::unknown_server_error
-                                                   : kafka::top_error(response.results.front());
+        const kafka::ErrorCode code = TRY(delete_group(session, name));
         if (code == kafka::ErrorCode::none) {
             deleted.push_back(name);
         } else {
@@ -293,8 +243,9 @@ Status reset(AdminSession& session, const Options& options) {
                 name, group.state);
             continue;
         }
-        offsets = TRY(file ? plan_reset_from_file(session, *file, name)
-                           : plan_reset(session, options, name));
+        offsets = TRY(
+            file ? plan_reset_from_file(session, *file, name)
+                 : plan_reset(session, options, [&] { return committed_offsets(session, name); }));
         if (options.has("execute") && !offsets.empty()) {
             TRY(commit_offsets(session, name, offsets));
         }
@@ -354,9 +305,25 @@ OpenedSession open_for_groups(const Options& options) {
     return AdminSession::open(options, std::chrono::milliseconds(millis));
 }
 
+int validate_regex(const Invocation& invocation, const Options& options) {
+    if (const auto other = conflicting_option(
+            options, "validate-regex", "list,describe,delete,reset-offsets,delete-offsets")) {
+        return misuse_error(invocation, *other);
+    }
+    const std::string regex = options.text_or("validate-regex", "");
+    const auto pattern = kafka::Re2Pattern::compile(regex);
+    fmt::print("The regular expression `{}` is {}.\n", regex,
+               pattern ? "valid" : "invalid: " + pattern.error().message);
+    return exit_ok;
+}
+
 }  // namespace
 
 int consumer_groups(const Invocation& invocation) {
+    if (const auto options = Options::parse(kGroupsUsage, invocation.words);
+        options && options->has("validate-regex")) {
+        return validate_regex(invocation, *options);
+    }
     return run_admin_tool(
         invocation, {.usage = kGroupsUsage,
                      .required = "bootstrap-server",

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cctype>
 
 #include "cli/kafka/admin/admin_tool.h"
 #include "lib/base/java_values.h"
@@ -12,10 +13,10 @@
 namespace millrace::cli {
 namespace {
 
-constexpr std::string_view kConsumerProtocol = "consumer";
-constexpr std::string_view kClassicType = "Classic";
 constexpr std::int16_t kVersionOfStates = 4;
 constexpr std::int16_t kVersionOfTypes = 5;
+// Version 6 tells a group of another type from one that does not exist.
+constexpr kafka::VersionRange kDescribeGroupsVersions{0, 6};
 // Later versions of OffsetFetch ask for several groups.
 constexpr kafka::VersionRange kOffsetFetchVersions{2, 7};
 
@@ -38,9 +39,61 @@ GroupMemberView view_of(const kafka::DescribeGroupsResponseGroupMember& member) 
     return view;
 }
 
-kafka::ErrorCode group_error(const kafka::DescribeGroupsResponse& response) {
-    return response.groups.empty() ? kafka::ErrorCode::unknown_server_error
-                                   : kafka::error_from_wire(response.groups.front().error_code);
+std::vector<kafka::TopicPartition> partitions_of(const kafka::ConsumerGroupAssignment& assignment) {
+    std::vector<kafka::TopicPartition> partitions;
+    for (const auto& topic : assignment.topic_partitions) {
+        for (const std::int32_t partition : topic.partitions) {
+            partitions.push_back({topic.topic_name, kafka::PartitionId(partition)});
+        }
+    }
+    std::ranges::sort(partitions);
+    return partitions;
+}
+
+// For a group of ConsumerGroupDescribe or ShareGroupDescribe.
+template <class Described>
+GroupView view_with_epochs(const Described& described) {
+    GroupView view{.group = described.group_id,
+                   .state = described.group_state,
+                   .assignor = described.assignor_name,
+                   .epoch = described.group_epoch,
+                   .assignment_epoch = described.assignment_epoch};
+    for (const auto& member : described.members) {
+        GroupMemberView& shown = view.members.emplace_back(
+            GroupMemberView{.id = member.member_id,
+                            .host = member.client_host,
+                            .client_id = member.client_id,
+                            .partitions = partitions_of(member.assignment),
+                            .epoch = member.member_epoch});
+        if constexpr (requires { member.target_assignment; }) {
+            shown.instance = member.instance_id.value_or("");
+            shown.target = partitions_of(member.target_assignment);
+            if (member.member_type >= 0) {
+                shown.is_upgraded = member.member_type == 1;
+            }
+        }
+    }
+    std::ranges::sort(view.members, {}, &GroupMemberView::id);
+    return view;
+}
+
+// Returns nothing if the group is no group of the consumer protocol, or the broker has none.
+Result<std::optional<GroupView>> describe_by_consumer_protocol(AdminSession& session,
+                                                               const std::string& group) {
+    auto answer = session.ask(coordinator_of(group),
+                              kafka::ConsumerGroupDescribeRequest{.group_ids = {group}},
+                              {.versions = {0, 1}, .error_of = first_group_error});
+    if (!answer && answer.error().code == Errc::unsupported) {
+        return std::nullopt;
+    }
+    const auto response = TRY(std::move(answer));
+    const kafka::ErrorCode code = first_group_error(response);
+    if (code == kafka::ErrorCode::unsupported_version ||
+        code == kafka::ErrorCode::group_id_not_found) {
+        return std::nullopt;
+    }
+    TRY(check_code(std::to_underlying(code)));
+    return view_with_epochs(response.groups.front());
 }
 
 }  // namespace
@@ -61,13 +114,13 @@ Result<std::vector<GroupListing>> list_groups(AdminSession& session,
         const auto response = TRY(session.ask_since(version, broker, request));
         TRY(check_code(response.error_code));
         for (const auto& group : response.groups) {
-            if (group.protocol_type.empty() || group.protocol_type == kConsumerProtocol) {
-                const bool is_classic = java::equals_ignoring_case(group.group_type, kClassicType);
-                const std::string type = is_classic ? std::string(kClassicType) : group.group_type;
-                groups.push_back({group.group_id,
-                                  group.group_state.empty() ? "Unknown" : group.group_state,
-                                  type.empty() ? "Unknown" : type});
+            std::string type = group.group_type;
+            if (!type.empty()) {
+                type[0] = static_cast<char>(std::toupper(static_cast<unsigned char>(type[0])));
             }
+            groups.push_back({group.group_id,
+                              group.group_state.empty() ? "Unknown" : group.group_state, type,
+                              group.protocol_type});
         }
     }
     std::ranges::sort(groups, {}, &GroupListing::group);
@@ -75,11 +128,19 @@ Result<std::vector<GroupListing>> list_groups(AdminSession& session,
 }
 
 Result<GroupView> describe_group(AdminSession& session, const std::string& group) {
-    const kafka::DescribeGroupsRequest request{.groups = {group}};
+    if (auto view = TRY(describe_by_consumer_protocol(session, group))) {
+        return std::move(*view);
+    }
     const auto response =
-        TRY(session.ask(coordinator_of(group), request, {.error_of = group_error}));
-    const kafka::ErrorCode code = group_error(response);
+        TRY(session.ask(coordinator_of(group), kafka::DescribeGroupsRequest{.groups = {group}},
+                        {.versions = kDescribeGroupsVersions, .error_of = first_group_error}));
+    const kafka::ErrorCode code = first_group_error(response);
     if (code == kafka::ErrorCode::group_id_not_found) {
+        if (response.groups.front().error_message.value_or("").ends_with(
+                "is not a classic group.")) {
+            return invalid(
+                "Group {} is not a consumer group. kafka-groups.sh --list shows its type.", group);
+        }
         return GroupView{.group = group, .state = "Dead"};
     }
     if (code != kafka::ErrorCode::none) {
@@ -94,7 +155,32 @@ Result<GroupView> describe_group(AdminSession& session, const std::string& group
     return view;
 }
 
-Result<CommittedOffsets> committed_offsets(AdminSession& session, const std::string& group) {
+Result<GroupView> describe_share_group(AdminSession& session, const std::string& group) {
+    const auto response = TRY(session.ask(coordinator_of(group),
+                                          kafka::ShareGroupDescribeRequest{.group_ids = {group}},
+                                          {.error_of = first_group_error}));
+    const kafka::ErrorCode code = first_group_error(response);
+    if (code == kafka::ErrorCode::group_id_not_found) {
+        const auto& missing = response.groups.front();
+        return GroupView{.group = group,
+                         .state = "Dead",
+                         .why_missing = error_text(missing.error_code, missing.error_message)};
+    }
+    TRY(check_code(std::to_underlying(code)));
+    return view_with_epochs(response.groups.front());
+}
+
+Result<kafka::ErrorCode> delete_group(AdminSession& session, const std::string& group) {
+    const auto error_of = [](const kafka::DeleteGroupsResponse& response) {
+        return response.results.empty() ? kafka::ErrorCode::unknown_server_error
+                                        : kafka::top_error(response.results.front());
+    };
+    return error_of(TRY(session.ask(coordinator_of(group), kafka::DeleteGroupsRequest{{group}},
+                                    {.error_of = error_of})));
+}
+
+Result<CommittedOffsets> committed_offsets(AdminSession& session, const std::string& group,
+                                           CommittedOffsets* epochs) {
     // Without topics, the request is for all that have an offset.
     const kafka::OffsetFetchRequest request{.group_id = group, .topics = std::nullopt};
     const auto response =
@@ -103,9 +189,13 @@ Result<CommittedOffsets> committed_offsets(AdminSession& session, const std::str
     CommittedOffsets offsets;
     for (const auto& topic : response.topics) {
         for (const auto& partition : topic.partitions) {
+            const kafka::TopicPartition at{topic.name,
+                                           kafka::PartitionId(partition.partition_index)};
             if (partition.committed_offset >= 0) {
-                offsets[{topic.name, kafka::PartitionId(partition.partition_index)}] =
-                    partition.committed_offset;
+                offsets[at] = partition.committed_offset;
+            }
+            if (epochs != nullptr) {
+                (*epochs)[at] = partition.committed_leader_epoch;
             }
         }
     }

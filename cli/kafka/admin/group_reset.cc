@@ -69,10 +69,9 @@ Result<CommittedOffsets> within_logs(AdminSession& session, const CommittedOffse
     return offsets;
 }
 
-Result<CommittedOffsets> shifted(AdminSession& session, const std::string& group,
+Result<CommittedOffsets> shifted(AdminSession& session, const CommittedOffsets& committed,
                                  const std::vector<kafka::TopicPartition>& partitions,
                                  std::int64_t by) {
-    const CommittedOffsets committed = TRY(committed_offsets(session, group));
     CommittedOffsets wanted;
     for (const kafka::TopicPartition& partition : partitions) {
         const auto found = committed.find(partition);
@@ -87,13 +86,13 @@ Result<CommittedOffsets> shifted(AdminSession& session, const std::string& group
     return within_logs(session, wanted);
 }
 
-Result<CommittedOffsets> current(AdminSession& session, const std::string& group,
+Result<CommittedOffsets> current(AdminSession& session, const CommittedOffsets& committed,
                                  const std::vector<kafka::TopicPartition>& partitions) {
-    const CommittedOffsets committed = TRY(committed_offsets(session, group));
     CommittedOffsets offsets;
     std::vector<kafka::TopicPartition> without;
     for (const kafka::TopicPartition& partition : partitions) {
-        if (const auto found = committed.find(partition); found != committed.end()) {
+        if (const auto found = committed.find(partition);
+            found != committed.end() && found->second >= 0) {
             offsets.insert(*found);
         } else {
             without.push_back(partition);
@@ -167,7 +166,7 @@ Status check_partitions_exist(AdminSession& session, const OffsetsFile& file,
 }
 
 Result<std::vector<kafka::TopicPartition>> scope_of(AdminSession& session, const Options& options,
-                                                    const std::string& group) {
+                                                    const CurrentOffsets& read_current) {
     if (!options.has("all-topics")) {
         auto named = TRY(parse_topic_scope(session, options.all("topic")));
         std::vector<kafka::TopicPartition> existing;
@@ -182,7 +181,7 @@ Result<std::vector<kafka::TopicPartition>> scope_of(AdminSession& session, const
         return named;
     }
     std::vector<kafka::TopicPartition> partitions;
-    for (const auto& [partition, offset] : TRY(committed_offsets(session, group))) {
+    for (const auto& [partition, offset] : TRY(read_current())) {
         partitions.push_back(partition);
     }
     return partitions;
@@ -241,8 +240,8 @@ Result<CommittedOffsets> plan_reset_from_file(AdminSession& session, const Offse
 }
 
 Result<CommittedOffsets> plan_reset(AdminSession& session, const Options& options,
-                                    const std::string& group) {
-    const auto partitions = TRY(scope_of(session, options, group));
+                                    const CurrentOffsets& read_current) {
+    const auto partitions = TRY(scope_of(session, options, read_current));
     if (const auto offset = TRY(options.number("to-offset", INT64_MIN, INT64_MAX))) {
         CommittedOffsets wanted;
         for (const kafka::TopicPartition& partition : partitions) {
@@ -251,7 +250,7 @@ Result<CommittedOffsets> plan_reset(AdminSession& session, const Options& option
         return within_logs(session, wanted);
     }
     if (const auto by = TRY(options.number("shift-by", INT64_MIN, INT64_MAX))) {
-        return shifted(session, group, partitions, *by);
+        return shifted(session, TRY(read_current()), partitions, *by);
     }
     if (const auto text = options.text("to-datetime")) {
         return offsets_at(session, partitions, TRY(parse_datetime(*text)));
@@ -261,7 +260,7 @@ Result<CommittedOffsets> plan_reset(AdminSession& session, const Options& option
         return offsets_at(session, partitions, session.runner().loop().wall_now().millis - back);
     }
     if (options.has("to-current")) {
-        return current(session, group, partitions);
+        return current(session, TRY(read_current()), partitions);
     }
     return offsets_at(session, partitions,
                       options.has("to-earliest") ? kEarliestTimestamp : kLatestTimestamp);

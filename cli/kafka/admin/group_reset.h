@@ -1,6 +1,7 @@
-// New offsets for a consumer group: `kafka-consumer-groups.sh --reset-offsets`.
+// New offsets for a consumer group or a share group: the option --reset-offsets of their tools.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -9,9 +10,12 @@
 
 namespace millrace::cli {
 
+// Reads the offsets that a group has. -1 is a partition of a share group that has not started.
+using CurrentOffsets = std::function<Result<CommittedOffsets>()>;
+
 // The committed offsets that the options ask for, of one group. Nothing is committed. Errors: invalid_argument, not_found.
 Result<CommittedOffsets> plan_reset(AdminSession& session, const Options& options,
-                                    const std::string& group);
+                                    const CurrentOffsets& read_current);
 
 // "yyyy-MM-ddTHH:mm:ss.SSS", with a zone such as Z, +02 or +02:00 behind it or in UTC: milliseconds since 1970.
 Result<std::int64_t> parse_datetime(std::string_view text);

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <set>
 
 #include "cli/frame/java_exception.h"
 
@@ -30,7 +31,48 @@ std::string assignment_text(const std::vector<kafka::TopicPartition>& partitions
     return lists.empty() ? "-" : fmt::format("{}", fmt::join(lists, ", "));
 }
 
+// "audit:0;orders:0,1", for partitions that are sorted.
+std::string named_assignment(const std::vector<kafka::TopicPartition>& partitions,
+                             std::string_view if_empty) {
+    std::vector<std::string> topics;
+    for (std::size_t i = 0; i < partitions.size(); ++i) {
+        const bool is_first = i == 0 || partitions[i].topic != partitions[i - 1].topic;
+        if (is_first) {
+            topics.push_back(partitions[i].topic);
+        }
+        topics.back() += fmt::format("{}{}", is_first ? ':' : ',', partitions[i].partition.value());
+    }
+    std::ranges::sort(topics);
+    return fmt::to_string(fmt::join(topics, ";")) + std::string(topics.empty() ? if_empty : "");
+}
+
 }  // namespace
+
+std::string known_number(std::int64_t number) {
+    return number < 0 ? "-" : std::to_string(number);
+}
+
+std::string table_text(std::vector<TableColumn> columns, const TableRows& rows) {
+    std::vector<std::string> headings;
+    for (std::size_t i = 0; i < columns.size(); ++i) {
+        headings.emplace_back(columns[i].heading);
+        for (const auto& row : rows) {
+            columns[i].width = std::max(columns[i].width, columns[i].grows ? row[i].size() : 0);
+        }
+    }
+    std::string out = "\n";
+    const auto append = [&](const std::vector<std::string>& row) {
+        for (std::size_t i = 0; i < columns.size(); ++i) {
+            if (columns[i].is_shown) {
+                out += fmt::format("{}{:<{}}", i == 0 ? "" : " ", row[i], columns[i].width);
+            }
+        }
+        out += '\n';
+    };
+    append(headings);
+    std::ranges::for_each(rows, append);
+    return out;
+}
 
 std::string listing_table(const std::vector<GroupListing>& groups, bool with_type,
                           bool with_state) {
@@ -45,75 +87,120 @@ std::string listing_table(const std::vector<GroupListing>& groups, bool with_typ
     };
     std::string out = row("GROUP", "TYPE", "STATE");
     for (const GroupListing& group : groups) {
-        out += row(group.group, group.type, group.state);
+        out += row(group.group, group.type.empty() ? "Unknown" : group.type, group.state);
     }
     return out;
 }
 
-std::string offset_table(const std::string& group, const std::vector<PartitionRow>& rows) {
-    std::size_t topic = kColumnWidth;
-    std::size_t consumer = kColumnWidth;
-    std::size_t host = kColumnWidth;
-    for (const PartitionRow& row : rows) {
-        topic = std::max(topic, row.partition.topic.size());
-        consumer = std::max(consumer, row.consumer.size());
-        host = std::max(host, row.host.size());
-    }
-    constexpr std::string_view kForm =
-        "\n{:<{}} {:<{}} {:<10} {:<15} {:<15} {:<15} {:<{}} {:<{}} {}";
-    const std::size_t name = std::max(kColumnWidth, group.size());
-    std::string out =
-        fmt::format(kForm, "GROUP", name, "TOPIC", topic, "PARTITION", "CURRENT-OFFSET",
-                    "LOG-END-OFFSET", "LAG", "CONSUMER-ID", consumer, "HOST", host, "CLIENT-ID");
+std::string offset_table(const std::string& group, const std::vector<PartitionRow>& rows,
+                         bool with_epochs) {
+    TableRows cells;
     for (const PartitionRow& row : rows) {
         const auto lag =
             row.offset && row.end ? std::optional(*row.end - *row.offset) : std::nullopt;
-        out += fmt::format(kForm, group, name, row.partition.topic, topic,
-                           row.partition.partition.value(), or_dash(row.offset), or_dash(row.end),
-                           or_dash(lag), row.consumer, consumer, row.host, host, row.client_id);
+        cells.push_back({group, row.partition.topic,
+                         std::to_string(row.partition.partition.value()),
+                         known_number(row.leader_epoch), or_dash(row.offset), or_dash(row.end),
+                         or_dash(lag), row.consumer, row.host, row.client_id});
     }
-    return out + '\n';
+    return table_text({growing("GROUP"),
+                       growing("TOPIC"),
+                       {"PARTITION", 10},
+                       {"LEADER-EPOCH", 15, with_epochs},
+                       {"CURRENT-OFFSET", 15},
+                       {"LOG-END-OFFSET", 15},
+                       {"LAG", 15},
+                       growing("CONSUMER-ID"),
+                       growing("HOST"),
+                       {"CLIENT-ID"}},
+                      cells);
 }
 
 std::string member_table(const GroupView& group, bool verbose) {
-    const auto width = [&group](std::size_t least, std::string GroupMemberView::* field) {
-        for (const GroupMemberView& member : group.members) {
-            least = std::max(least, (member.*field).size());
-        }
-        return least;
-    };
-    const std::size_t name = std::max(kColumnWidth, group.group.size());
-    const std::size_t id = width(kColumnWidth, &GroupMemberView::id);
-    const std::size_t instance = width(17, &GroupMemberView::instance);
-    const std::size_t host = width(kColumnWidth, &GroupMemberView::host);
-    const std::size_t client = width(kColumnWidth, &GroupMemberView::client_id);
-    const bool any_static = std::ranges::any_of(
-        group.members, [](const GroupMemberView& member) { return !member.instance.empty(); });
-    const auto row = [&](std::string_view first, const GroupMemberView& member,
-                         std::string_view count, std::string_view assignment) {
-        return fmt::format("{:<{}} {:<{}} {}{:<{}} {:<{}} {:<15} {}\n", first, name, member.id, id,
-                           any_static ? fmt::format("{:<{}} ", member.instance, instance) : "",
-                           member.host, host, member.client_id, client, count,
-                           verbose ? assignment : "");
-    };
-    const GroupMemberView heading{"CONSUMER-ID", "GROUP-INSTANCE-ID", "HOST", "CLIENT-ID", {}};
-    std::string out = '\n' + row("GROUP", heading, "#PARTITIONS", "ASSIGNMENT");
+    const bool is_classic = group.epoch < 0;
+    const bool with_epochs = verbose && !is_classic;
+    bool any_static = false;
+    std::set<std::optional<bool>> upgraded;
+    TableRows rows;
     for (const GroupMemberView& member : group.members) {
-        out += row(group.group, member, std::to_string(member.partitions.size()),
-                   assignment_text(member.partitions));
+        any_static |= !member.instance.empty();
+        upgraded.insert(member.is_upgraded);
+        rows.push_back({group.group, member.id, member.instance, member.host, member.client_id,
+                        std::to_string(member.partitions.size()),
+                        verbose ? assignment_text(member.partitions) : "",
+                        known_number(member.epoch), named_assignment(member.partitions, "-"),
+                        known_number(group.assignment_epoch), named_assignment(member.target, "-"),
+                        member.is_upgraded ? fmt::to_string(*member.is_upgraded) : "-"});
     }
-    return out;
+    const bool is_mixed = upgraded.contains(true) && upgraded.contains(false);
+    // Without --verbose, Java's lines end with a blank, which the column without a heading gives.
+    return table_text({growing("GROUP"),
+                       growing("CONSUMER-ID"),
+                       growing("GROUP-INSTANCE-ID", 17, any_static),
+                       growing("HOST"),
+                       growing("CLIENT-ID"),
+                       {"#PARTITIONS", 15},
+                       {verbose ? "ASSIGNMENT" : "", 0, !with_epochs},
+                       {"CURRENT-EPOCH", 15, with_epochs},
+                       growing("CURRENT-ASSIGNMENT", 20, with_epochs),
+                       {"TARGET-EPOCH", 15, with_epochs},
+                       growing("TARGET-ASSIGNMENT", 20, with_epochs),
+                       {"UPGRADED", 0, with_epochs && is_mixed}},
+                      rows);
 }
 
-std::string state_table(const GroupView& group, const std::string& coordinator) {
-    // The width is that of the second column, in Java's tool too.
-    const std::size_t width = std::max<std::size_t>(25, coordinator.size());
-    constexpr std::string_view kForm = "\n{:<{}} {:<25} {:<20} {:<15} {}";
-    return fmt::format(kForm, "GROUP", width, "COORDINATOR (ID)", "ASSIGNMENT-STRATEGY", "STATE",
-                       "#MEMBERS") +
-           fmt::format(kForm, group.group, width, coordinator, group.assignor, group.state,
-                       group.members.size()) +
-           '\n';
+std::string state_table(const GroupView& group, const std::string& coordinator, bool verbose) {
+    const std::string members = std::to_string(group.members.size());
+    if (group.epoch < 0) {
+        // The first width is that of the second column, in Java's tool too.
+        return table_text({{"GROUP", std::max<std::size_t>(25, coordinator.size())},
+                           {"COORDINATOR (ID)", 25},
+                           {"ASSIGNMENT-STRATEGY", 20},
+                           {"STATE", 15},
+                           {"#MEMBERS"}},
+                          {{group.group, coordinator, group.assignor, group.state, members}});
+    }
+    return table_text(
+        {growing("GROUP"),
+         growing("COORDINATOR (ID)", 25),
+         {"ASSIGNMENT-STRATEGY", 20},
+         {"STATE", 20},
+         {"GROUP-EPOCH", 15, verbose},
+         {"TARGET-ASSIGNMENT-EPOCH", 25, verbose},
+         {"#MEMBERS"}},
+        {{group.group, coordinator, group.assignor.empty() ? "-" : group.assignor, group.state,
+          known_number(group.epoch), known_number(group.assignment_epoch), members}});
+}
+
+std::string share_member_table(const GroupView& group, bool verbose) {
+    TableRows rows;
+    for (const GroupMemberView& member : group.members) {
+        rows.push_back({group.group, member.id, member.host, member.client_id,
+                        std::to_string(member.partitions.size()), std::to_string(member.epoch),
+                        named_assignment(member.partitions, "")});
+    }
+    return rows.empty() ? ""
+                        : table_text({growing("GROUP"),
+                                      growing("CONSUMER-ID"),
+                                      growing("HOST"),
+                                      growing("CLIENT-ID"),
+                                      {"#PARTITIONS", 12},
+                                      {"MEMBER-EPOCH", 13, verbose},
+                                      {"ASSIGNMENT"}},
+                                     rows);
+}
+
+std::string share_state_table(const GroupView& group, const std::string& coordinator,
+                              bool verbose) {
+    return table_text(
+        {growing("GROUP"),
+         growing("COORDINATOR (ID)", 25),
+         {"STATE", 15},
+         {"GROUP-EPOCH", 12, verbose},
+         {"ASSIGNMENT-EPOCH", 17, verbose},
+         {"#MEMBERS"}},
+        {{group.group, coordinator, group.state, std::to_string(group.epoch),
+          std::to_string(group.assignment_epoch), std::to_string(group.members.size())}});
 }
 
 std::string reset_table(const GroupOffsets& groups) {

@@ -1,16 +1,19 @@
-// kafka-configs.sh: settings of topics, brokers, users and clients at run time.
+// kafka-configs.sh: settings of topics, brokers, users, clients and groups at run time.
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <array>
 #include <cstdio>
 #include <map>
+#include <set>
 
 #include "cli/frame/input_file.h"
 #include "cli/kafka/admin/admin_tool.h"
 #include "cli/kafka/admin/config_entities.h"
+#include "cli/kafka/admin/group_admin.h"
 #include "cli/kafka/admin/scram_users.h"
 #include "cli/kafka/admin/stored_configs.h"
+#include "cli/kafka/connection/feature_advice.h"
 #include "lib/base/java_values.h"
 #include "lib/base/properties.h"
 #include "lib/kafka/configs.h"
@@ -25,7 +28,8 @@ constexpr std::array kConfigsOptions{
     Option{"describe", "", "Show settings."},
     Option{"alter", "", "Change settings."},
     Option{"all", "", "With --describe: include static and default values."},
-    Option{"entity-type", "type", "topics, brokers, broker-loggers, users, clients or ips.", true},
+    Option{"entity-type", "type", "topics, brokers, broker-loggers, users, clients, ips or groups.",
+           true},
     Option{"entity-name", "name", "Which one.", true},
     Option{"entity-default", "",
            "The default entity, whose values apply where an entity has none."},
@@ -39,6 +43,11 @@ constexpr std::array kConfigsOptions{
     Option{"client-defaults", "", "--entity-type clients --entity-default"},
     Option{"ip", "address", "--entity-type ips --entity-name address"},
     Option{"ip-defaults", "", "--entity-type ips --entity-default"},
+    Option{"group", "name", "--entity-type groups --entity-name name"},
+    Option{.name = "client-metrics",
+           .value = "name",
+           .doc = "",
+           .refusal = "brokers in ZooKeeper mode collect no metrics from clients"},
     Option{"add-config", "k1=v1,k2=[v1,v2]", "The configs to add or change."},
     Option{"add-config-file", "file", "A properties file with the configs to add or change."},
     Option{"delete-config", "k1,k2", "The configs to delete.", true},
@@ -54,7 +63,7 @@ constexpr std::array kConfigsOptions{
 };
 constexpr Usage kConfigsUsage{
     .program = "kafka-configs.sh",
-    .summary = "Shows and changes settings of topics, brokers, users and clients.",
+    .summary = "Shows and changes settings of topics, brokers, users, clients and groups.",
     .options = kConfigsOptions,
     .operands = "",
     .examples =
@@ -65,13 +74,15 @@ constexpr Usage kConfigsUsage{
 };
 
 // DescribeConfigsResponse.ConfigSource.
-constexpr std::array<std::string_view, 7> kSources{"UNKNOWN",
+constexpr std::array<std::string_view, 9> kSources{"UNKNOWN",
                                                    "DYNAMIC_TOPIC_CONFIG",
                                                    "DYNAMIC_BROKER_CONFIG",
                                                    "DYNAMIC_DEFAULT_BROKER_CONFIG",
                                                    "STATIC_BROKER_CONFIG",
                                                    "DEFAULT_CONFIG",
-                                                   "DYNAMIC_BROKER_LOGGER_CONFIG"};
+                                                   "DYNAMIC_BROKER_LOGGER_CONFIG",
+                                                   "DYNAMIC_CLIENT_METRICS_CONFIG",
+                                                   "DYNAMIC_GROUP_CONFIG"};
 
 using Configs = std::vector<kafka::DescribeConfigsResponseResourceConfig>;
 
@@ -89,7 +100,10 @@ Result<Configs> configs_of(AdminSession& session, const ConfigEntity& entity, bo
     auto& result = response.results.front();
     TRY(check_code(result.error_code, result.error_message));
     if (!all && entity.type != "broker-loggers") {
-        const std::int8_t source = entity.type == "topics" ? 1 : entity.name == "" ? 3 : 2;
+        const std::int8_t source = entity.type == "topics"   ? 1
+                                   : entity.type == "groups" ? 8
+                                   : entity.name == ""       ? 3
+                                                             : 2;
         std::erase_if(result.configs,
                       [source](const auto& config) { return config.config_source != source; });
     }
@@ -110,8 +124,33 @@ std::string config_line(const kafka::DescribeConfigsResponseResourceConfig& conf
                        fmt::join(synonyms, ", "));
 }
 
+struct KnownGroups {
+    std::set<std::string> names;  // of the groups that exist or have settings
+    bool is_complete = false;     // false: the user may not list those with settings
+};
+
+Result<KnownGroups> known_groups(AdminSession& session) {
+    KnownGroups known;
+    for (const GroupListing& group : TRY(list_groups(session))) {
+        known.names.insert(group.group);
+    }
+    const auto listed = session.ask_since(1, kafka::AnyBroker{},
+                                          kafka::ListConfigResourcesRequest{{kGroupResource}});
+    known.is_complete = listed && listed->error_code == 0;
+    if (known.is_complete) {
+        for (const auto& resource : listed->config_resources) {
+            known.names.insert(resource.resource_name);
+        }
+    }
+    return known;
+}
+
 Result<std::vector<std::string>> names_of_all(AdminSession& session, const ConfigEntity& entity) {
     std::vector<std::string> names;
+    if (entity.type == "groups") {
+        const KnownGroups known = TRY(known_groups(session));
+        return std::vector(known.names.begin(), known.names.end());
+    }
     if (entity.type == "topics") {
         for (const auto& topic : TRY(session.metadata()).topics) {
             names.push_back(topic.name.value_or(""));
@@ -127,6 +166,14 @@ Result<std::vector<std::string>> names_of_all(AdminSession& session, const Confi
 }
 
 Status describe_resources(AdminSession& session, const ConfigEntity& entity, bool all) {
+    if (entity.type == "groups" && entity.name && !all) {
+        const KnownGroups known = TRY(known_groups(session));
+        if (known.is_complete && !known.names.contains(*entity.name)) {
+            fmt::print("The group '{}' doesn't exist and doesn't have dynamic config.\n",
+                       *entity.name);
+            return {};
+        }
+    }
     const auto names = entity.name ? std::vector{*entity.name} : TRY(names_of_all(session, entity));
     for (const std::string& name : names) {
         if (name.empty()) {
@@ -235,8 +282,12 @@ Status alter_resource(AdminSession& session, const ConfigEntity& entity,
     for (const auto& config : TRY(configs_of(session, entity, false))) {
         present.push_back(config.name);
     }
-    TRY(entity.type == "broker-loggers" ? check_present(keys_of(changes), present, "broker logger")
-                                        : check_present(changes.deleted, present, "config"));
+    // Kafka 4, which has brought settings of groups, lets one delete a setting that is not set.
+    if (entity.type != "groups") {
+        TRY(entity.type == "broker-loggers"
+                ? check_present(keys_of(changes), present, "broker logger")
+                : check_present(changes.deleted, present, "config"));
+    }
     ConfigEdits edits;
     for (const auto& [name, value] : changes.added) {
         edits.push_back({name, kSetConfig, value});
@@ -313,7 +364,7 @@ Status alter_entities(AdminSession& session, const std::vector<ConfigEntity>& en
     const ConfigEntity& first = entities.front();
     if (std::ranges::any_of(entities, [](const ConfigEntity& entity) { return !entity.name; })) {
         return invalid(
-            first.type == "topics" || first.type == "broker-loggers"
+            first.type == "topics" || first.type == "groups" || first.type == "broker-loggers"
                 ? "an entity name must be specified with --alter of " + first.type
                 : "an entity-name or default entity must be specified with --alter of users, clients, brokers or ips");
     }
@@ -397,7 +448,20 @@ int kafka_configs(const Invocation& invocation) {
     if (!session) {
         return refusal(invocation, session.error());
     }
-    return exit_code_of(run_config_action(**session, *options, *entities));
+    Status done = run_config_action(**session, *options, *entities);
+    if (!done && entities->front().type == "groups" && done.error().code != Errc::timed_out) {
+        // A cluster has settings of groups as soon as one of the two features is on.
+        const auto advice = [&session](kafka::Feature feature) {
+            return feature_advice((*session)->runner(), (*session)->cluster(), feature);
+        };
+        const auto of_group = advice(kafka::Feature::group);
+        const auto of_share = of_group ? advice(kafka::Feature::share) : std::nullopt;
+        if (of_share) {
+            const bool is_for_share = options->text_or("add-config", "").starts_with("share.");
+            done = invalid("{}\n{}", done.error().message, is_for_share ? *of_share : *of_group);
+        }
+    }
+    return exit_code_of(done);
 }
 
 }  // namespace millrace::cli

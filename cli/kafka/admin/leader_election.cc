@@ -21,6 +21,7 @@ using kafka::ErrorCode;
 constexpr std::array kElectionOptions{
     Option{"bootstrap-server", "host:port,...", "The brokers to connect to."},
     Option{"admin.config", "file", "Client properties."},
+    other_spelling("command-config", "admin.config"),
     Option{
         "election-type", "type",
         "preferred elects the first replica if it is in sync. unclean elects any live replica of a partition without a leader, which may lose messages."},

@@ -44,6 +44,8 @@ constexpr std::array kReassignOptions{
     Option{
         "additional", "",
         "With --execute: run although other reassignments are active, or change their throttle."},
+    Option{"disallow-replication-factor-change", "",
+           "With --execute: refuse to change the number of replicas of a partition."},
     Option{"preserve-throttles", "", "With --verify and --cancel: keep the throttles."},
 };
 constexpr Usage kReassignUsage{
@@ -69,8 +71,9 @@ struct ReassignAction {
 };
 constexpr std::array kReassignActions{
     ReassignAction{"generate", "topics-to-move-json-file,broker-list", "disable-rack-aware"},
-    ReassignAction{"execute", "reassignment-json-file",
-                   "additional,throttle,replica-alter-log-dirs-throttle,timeout"},
+    ReassignAction{
+        "execute", "reassignment-json-file",
+        "additional,throttle,replica-alter-log-dirs-throttle,timeout,disallow-replication-factor-change"},
     ReassignAction{"verify", "reassignment-json-file", "preserve-throttles"},
     ReassignAction{"cancel", "reassignment-json-file", "preserve-throttles,timeout"},
     ReassignAction{"list", "", ""},
@@ -370,7 +373,11 @@ class Reassigner {
             }
             request.topics.back().partitions.push_back({partition.partition.value(), replicas});
         }
-        const auto response = TRY(x_session.ask(kafka::TheController{}, std::move(request)));
+        request.allow_replication_factor_change =
+            !x_options.has("disallow-replication-factor-change");
+        const std::int16_t least = request.allow_replication_factor_change ? 0 : 1;
+        const auto response = TRY(
+            x_session.ask(kafka::TheController{}, std::move(request), {.versions = {least, 1}}));
         TRY(check_code(response.error_code, response.error_message));
         std::map<kafka::TopicPartition, std::string> errors;
         for (const auto& topic : response.responses) {

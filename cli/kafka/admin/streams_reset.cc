@@ -26,6 +26,7 @@ constexpr std::array kStreamsResetOptions{
            "The brokers to connect to (default: localhost:9092)."},
     Option{"bootstrap-servers", "host:port,...", "A deprecated name of --bootstrap-server."},
     Option{"config-file", "file", "Client properties."},
+    other_spelling("command-config", "config-file"),
     Option{"input-topics", "list", "Topics whose offsets are reset, by default to the start.",
            true},
     Option{"intermediate-topics", "list", "Topics whose offsets are set to the end.", true},

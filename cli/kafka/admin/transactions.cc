@@ -19,7 +19,10 @@ constexpr std::array kTransactionsOptions{
     Option{"command-config", "file", "Client properties."},
     Option{"duration-filter", "ms",
            "list: only transactions that have been running for longer than this."},
-    Option{"transactional-id", "id", "describe: the transactional id."},
+    Option{"transactional-id", "id", "describe, forceTerminateTransaction: the transactional id."},
+    other_spelling("transactionalId", "transactional-id"),
+    Option{"transactional-id-pattern", "regex",
+           "list: only transactional ids that match this pattern, in RE2's syntax."},
     Option{"topic", "name", "describe-producers, abort, find-hanging: the topic."},
     Option{"partition", "number", "Its partition."},
     Option{"broker-id", "id", "describe-producers, find-hanging: ask this broker, not the leader."},
@@ -36,7 +39,7 @@ constexpr Usage kTransactionsUsage{
     .program = "kafka-transactions.sh",
     .summary = "Shows transactions, and finds and aborts hanging ones.",
     .options = kTransactionsOptions,
-    .operands = "list|describe|describe-producers|find-hanging|abort",
+    .operands = "list|describe|describe-producers|find-hanging|abort|forceTerminateTransaction",
     .examples = "  kafka-transactions.sh --bootstrap-server localhost:9092 list\n",
     .misuse = exit_failed,
 };
@@ -113,10 +116,12 @@ struct Listed {
 Result<std::vector<Listed>> list_all(AdminSession& session,
                                      const kafka::ListTransactionsRequest& request) {
     std::vector<Listed> all;
-    const std::int16_t version = request.duration_filter >= 0 ? 1 : 0;
+    const std::int16_t version = request.transactional_id_pattern ? 2
+                                 : request.duration_filter >= 0   ? 1
+                                                                  : 0;
     const auto brokers = TRY(session.brokers());
     for (const auto& [broker, endpoint] : brokers) {
-        const auto response = TRY(session.ask_since(version, broker, request));
+        const auto response = TRY(session.ask(broker, request, {.versions = {version, 2}}));
         TRY(succeeded(kafka::top_error(response), "list transactions"));
         for (const auto& state : response.transaction_states) {
             all.push_back({broker, state});
@@ -151,7 +156,8 @@ std::vector<std::string> partition_names(const Description& description) {
 Result<Table> list_transactions(AdminSession& session, const Options& options) {
     const auto duration = TRY(options.number("duration-filter", INT64_MIN, INT64_MAX));
     const auto all = TRY(
-        list_all(session, {.duration_filter = std::max<std::int64_t>(duration.value_or(-1), -1)}));
+        list_all(session, {.duration_filter = std::max<std::int64_t>(duration.value_or(-1), -1),
+                           .transactional_id_pattern = options.text("transactional-id-pattern")}));
     Table table{{"TransactionalId", "Coordinator", "ProducerId", "TransactionState"}};
     for (const auto& [coordinator, state] : all) {
         table.push_back({state.transactional_id, to_string(coordinator.value()),
@@ -300,6 +306,18 @@ Result<Table> abort_transaction(AdminSession& session, const Options& options) {
     return Table{};
 }
 
+// Taking a new epoch fences the producer, and the coordinator aborts its open transaction.
+Result<Table> terminate_transaction(AdminSession& session, const Options& options) {
+    const std::string id = TRY(required(options, "transactional-id"));
+    const kafka::InitProducerIdRequest request{
+        .transactional_id = id,
+        .transaction_timeout_ms = static_cast<std::int32_t>(to_millis(session.request_timeout()))};
+    const auto response =
+        TRY(session.ask(kafka::CoordinatorOf{kafka::CoordinatorType::transaction, id}, request));
+    TRY(succeeded(kafka::top_error(response), "force terminate transactionalId `" + id + "`"));
+    return Table{};
+}
+
 struct TransactionAction {
     std::string_view name;
     Result<Table> (*run)(AdminSession&, const Options&);
@@ -308,7 +326,9 @@ constexpr std::array kTransactionActions{
     TransactionAction{"list", list_transactions},
     TransactionAction{"describe", describe_transaction},
     TransactionAction{"describe-producers", describe_producers},
-    TransactionAction{"find-hanging", find_hanging}, TransactionAction{"abort", abort_transaction}};
+    TransactionAction{"find-hanging", find_hanging},
+    TransactionAction{"abort", abort_transaction},
+    TransactionAction{"forceTerminateTransaction", terminate_transaction}};
 
 const TransactionAction* transaction_action(const Options& options) {
     return std::ranges::find(kTransactionActions, sole_operand(options), &TransactionAction::name);

@@ -37,7 +37,6 @@ constexpr std::array kUnseenKeys{
     UnseenKey{"config.providers", "config providers are resolved when the file is read"},
     UnseenKey{"connections.max.idle.ms", "a tool uses its connections until it ends"},
     UnseenKey{"enable.metrics.push", "brokers in ZooKeeper mode do not request client metrics"},
-    UnseenKey{"group.remote.assignor", "belongs to group.protocol=consumer"},
     UnseenKey{"internal.leave.group.on.close", "a tool always leaves its group"},
     UnseenKey{"internal.throw.on.fetch.stable.offset.unsupported", "for Kafka Streams"},
     UnseenKey{"key.deserializer", "the tool prints bytes; see --key-deserializer"},
@@ -62,11 +61,35 @@ constexpr std::array kUnseenKeys{
     UnseenKey{"retries", "default.api.timeout.ms counts"},
     UnseenKey{"security.providers", "for TLS and SASL"},
     UnseenKey{"send.buffer.bytes", "the system chooses"},
+    UnseenKey{"share.acknowledgement.mode",
+              "the tool acknowledges each message itself, as Java's does"},
     UnseenKey{"socket.connection.setup.timeout.max.ms",
               "every connection attempt has the same timeout"},
     UnseenKey{"transaction.timeout.ms", "for transactions"},
     UnseenKey{"value.deserializer", "the tool prints bytes; see --value-deserializer"},
     UnseenKey{"value.serializer", "the tool sends what it reads"},
+};
+// Settings of classic consumers that other kinds of groups do not have, each with what to do instead.
+struct GroupKey {
+    std::string_view name;
+    std::string_view with_share_group;
+    std::string_view with_consumer_protocol = {};  // empty: the setting works
+};
+constexpr std::array kGroupKeys{
+    GroupKey{"session.timeout.ms",
+             "set share.session.timeout.ms on the group with kafka-configs.sh",
+             "set consumer.session.timeout.ms on the group with kafka-configs.sh"},
+    GroupKey{"heartbeat.interval.ms",
+             "set share.heartbeat.interval.ms on the group with kafka-configs.sh",
+             "set consumer.heartbeat.interval.ms on the group with kafka-configs.sh"},
+    GroupKey{"partition.assignment.strategy", "the broker assigns the partitions",
+             "use group.remote.assignor"},
+    GroupKey{"auto.offset.reset", "set share.auto.offset.reset on the group with kafka-configs.sh"},
+    GroupKey{"isolation.level", "set share.isolation.level on the group with kafka-configs.sh"},
+    GroupKey{"enable.auto.commit", "records are acknowledged instead"},
+    GroupKey{"group.instance.id", "it has no static members"},
+    GroupKey{"group.protocol", "it has a protocol of its own"},
+    GroupKey{"group.remote.assignor", "it has only one assignor"},
 };
 // Read only when security.protocol needs them, as in the Java clients.
 constexpr std::array<std::string_view, 3> kUnseenFamilies{"sasl.", "ssl.", "millrace.ssl."};
@@ -160,7 +183,15 @@ std::vector<ConfigKey> consumer_keys() {
         long_key("metadata.max.age.ms", "10000", "How often new partitions are looked for."),
         boolean_key("allow.auto.create.topics", "true", "Reading may create the topic."),
         boolean_key("exclude.internal.topics", "true", "Of topics that match --include."),
-        {.name = "group.protocol", .default_value = "classic", .doc = "Only classic is offered."},
+        {.name = "group.protocol", .default_value = "classic", .doc = "classic or consumer."},
+        {.name = "group.remote.assignor",
+         .doc = "With group.protocol=consumer: an assignor of the broker."},
+        int_key("max.poll.records", "500", "How many records a share consumer acquires at a time.",
+                1),
+        {.name = "share.acquire.mode",
+         .default_value = "batch_optimized",
+         .doc = "Whether max.poll.records is rounded up to a whole batch.",
+         .allowed = {"batch_optimized", "record_limit"}},
         {.name = "partition.assignment.strategy",
          .type = KeyType::list,
          .default_value = "range,cooperative-sticky",
@@ -215,13 +246,33 @@ Status check_security_protocol(const Config& config) {
     return {};
 }
 
-// The keys whose values ask for something that the tools do not have, each with the reason.
-std::vector<std::pair<std::string, std::string>> settings_not_offered(const Config& config) {
-    std::vector<std::pair<std::string, std::string>> found;
-    if (config.has("group.protocol") &&
-        !java::equals_ignoring_case(config.text("group.protocol"), "classic")) {
-        found.emplace_back("group.protocol", fmt::format("'{}' is not offered, only classic",
-                                                         config.text("group.protocol")));
+struct NotOffered {
+    std::string key;
+    std::string why;
+    bool is_assignor = false;  // one element of a list, whose others may be usable
+};
+
+// The keys whose values ask for something that the tools do not have.
+std::vector<NotOffered> settings_not_offered(ClientKind kind, const Config& config) {
+    std::vector<NotOffered> found;
+    const std::string protocol =
+        config.has("group.protocol") ? config.text("group.protocol") : "classic";
+    const bool is_consumer = java::equals_ignoring_case(protocol, "consumer");
+    if (!is_consumer && !java::equals_ignoring_case(protocol, "classic")) {
+        found.emplace_back("group.protocol",
+                           fmt::format("'{}' is not offered, only classic and consumer", protocol));
+    }
+    const bool shares = kind == ClientKind::share_consumer;
+    for (const GroupKey& key : kGroupKeys) {
+        const std::string_view why = shares        ? key.with_share_group
+                                     : is_consumer ? key.with_consumer_protocol
+                                                   : "";
+        if (!why.empty() && config.is_set(key.name)) {
+            found.emplace_back(
+                std::string(key.name),
+                fmt::format("cannot be set {}; {}",
+                            shares ? "in a share group" : "with group.protocol=consumer", why));
+        }
     }
     if (config.has("transactional.id") && !config.text("transactional.id").empty()) {
         found.emplace_back("transactional.id",
@@ -234,7 +285,8 @@ std::vector<std::pair<std::string, std::string>> settings_not_offered(const Conf
                 found.emplace_back("partition.assignment.strategy",
                                    fmt::format("{} is not one of Kafka's four assignors, and "
                                                "classes cannot be loaded",
-                                               name));
+                                               name),
+                                   true);
             }
         }
     }
@@ -276,6 +328,10 @@ Result<std::vector<ConfigSource>> layers_of(const PropertySources& sources) {
 
 }  // namespace
 
+bool is_typed(const Config& properties, const PropertySources& sources, const std::string& key) {
+    return properties.is_set(key) && properties.values().at(key).origin == sources.pairs_option;
+}
+
 Duration millis_of(const Config& properties, std::string_view key) {
     return std::chrono::milliseconds(std::min(properties.int64(key), kMillisMax));
 }
@@ -301,11 +357,9 @@ Result<Config> client_properties(ClientKind kind, const PropertySources& sources
                     config.error().message);
     }
     TRY(check_security_protocol(*config));
-    for (const auto& [key, why] : settings_not_offered(*config)) {
+    for (const auto& [key, why, is_assignor] : settings_not_offered(kind, *config)) {
         const std::string& origin = config->values().at(key).origin;
-        // What was typed is an order. A file usually belongs to an application.
-        if (origin == sources.pairs_option &&
-            (key != "partition.assignment.strategy" || !has_usable_assignor(*config))) {
+        if (is_typed(*config, sources, key) && !(is_assignor && has_usable_assignor(*config))) {
             return fail(Errc::unsupported, fmt::format("{}: {}", key, why));
         }
         config->add_warning(fmt::format("{}: {}: {}; going on without it", origin, key, why));

@@ -11,7 +11,7 @@
 
 namespace millrace::cli {
 
-enum class ClientKind { admin, producer, consumer };
+enum class ClientKind { admin, producer, consumer, share_consumer };
 
 // Where client properties come from; a later one wins.
 struct PropertySources {
@@ -23,6 +23,10 @@ struct PropertySources {
 // Errors: unsupported for a setting that would change what is not offered, invalid_argument for a wrong value. Keys that are none
 // of the client's are told on standard error and left out: files of real clients carry keys of others.
 Result<Config> client_properties(ClientKind kind, const PropertySources& sources);
+
+// Whether the value of the key comes from the command line. What was typed is an order, while a file
+// usually belongs to an application.
+bool is_typed(const Config& properties, const PropertySources& sources, const std::string& key);
 
 // The value of a key that Java's clients keep as a long of milliseconds.
 Duration millis_of(const Config& properties, std::string_view key);

@@ -1,4 +1,4 @@
-// kafka-console-consumer.sh: prints the messages of topics.
+// kafka-console-consumer.sh and kafka-console-share-consumer.sh: print the messages of topics.
 #include <fmt/format.h>
 #include <signal.h>
 #include <unistd.h>
@@ -35,9 +35,12 @@ constexpr std::array kConsoleConsumerOptions{
            "print.headers=true, print.value=false, key.separator=, line.separator=, "
            "headers.separator=, null.literal=, key.deserializer=, value.deserializer=.",
            true},
+    other_spelling("formatter-property", "property"),
     Option{"formatter-config", "file", "A file with the properties that --property accepts."},
     Option{"consumer-property", "key=value", "A consumer property.", true},
+    other_spelling("command-property", "consumer-property"),
     Option{"consumer.config", "file", "A file of consumer properties."},
+    other_spelling("command-config", "consumer.config"),
     Option{"formatter", "class",
            "Of org.apache.kafka.tools.consumer: DefaultMessageFormatter, OffsetsMessageFormatter, "
            "GroupMetadataMessageFormatter, TransactionLogMessageFormatter, NoOpMessageFormatter."},
@@ -60,6 +63,40 @@ constexpr Usage kConsoleConsumerUsage{
         "audit\n",
     .misuse = exit_failed,
 };
+constexpr std::array kShareConsumerOptions{
+    Option{"bootstrap-server", "host:port,...", "The brokers to connect to."},
+    Option{"topic", "name", "The topic to read."},
+    Option{"group", "name", "The share group; default console-share-consumer."},
+    Option{"max-messages", "number", "Exit after this number of messages."},
+    Option{"timeout-ms", "ms", "Exit if no message arrives for this time."},
+    Option{"release", "", "Release each message, so that it is delivered again."},
+    Option{"reject", "", "Reject each message, so that it is not delivered again."},
+    Option{"reject-message-on-error", "",
+           "Reject a message that cannot be printed instead of exiting."},
+    Option{"property", "key=value",
+           "print.delivery=true, and the properties of kafka-console-consumer.sh.", true},
+    other_spelling("formatter-property", "property"),
+    Option{"formatter-config", "file", "A file with the properties that --property accepts."},
+    Option{"command-property", "key=value", "A consumer property.", true},
+    other_spelling("consumer-property", "command-property"),
+    Option{"command-config", "file", "A file of consumer properties."},
+    other_spelling("consumer-config", "command-config"),
+    Option{"formatter", "class", "One of the formatters of kafka-console-consumer.sh."},
+    Option{"key-deserializer", "class",
+           "One of Kafka's built-in deserializers for a single value."},
+    Option{"value-deserializer", "class",
+           "One of Kafka's built-in deserializers for a single value."},
+    java_only_option("enable-systest-events", "", "is for Kafka's own system tests"),
+};
+constexpr Usage kShareConsumerUsage{
+    .program = "kafka-console-share-consumer.sh",
+    .summary = "Reads messages as a member of a share group, prints them and acknowledges them.",
+    .options = kShareConsumerOptions,
+    .examples =
+        "  kafka-console-share-consumer.sh --bootstrap-server localhost:9092 --topic jobs --group workers\n",
+    .misuse = exit_failed,
+};
+constexpr std::uint64_t kGeneratedGroups = 100'000;
 constexpr std::size_t kOutputBytes = 256 * 1024;
 
 // What Java's tool checks before it connects. The message, or nothing.
@@ -126,10 +163,53 @@ Result<std::int64_t> start_offset(const Options& options) {
     return offset;
 }
 
-Result<ConsumerPlan> plan_console_consumer(const Options& options) {
+// The group of --group or of group.id, or an empty string.
+Result<std::string> chosen_group(const Options& options, const Config& properties) {
+    const std::string typed = options.text_or("group", "");
+    const std::string set = properties.has("group.id") ? properties.text("group.id") : "";
+    if (!typed.empty() && !set.empty() && typed != set) {
+        return fail(Errc::invalid_argument,
+                    fmt::format("The group ids provided in different places (directly using "
+                                "'--group', via '--consumer-property', or via "
+                                "'--consumer.config') do not match. Detected group ids: '{}', '{}'",
+                                typed, set));
+    }
+    return typed.empty() ? set : typed;
+}
+
+Status plan_limits(ConsumerPlan& plan, const Options& options) {
+    if (const auto most = TRY(options.number("max-messages", -1, INT64_MAX)); most >= 0) {
+        plan.max_messages = most;
+    }
+    if (const auto timeout = TRY(options.number("timeout-ms", -1, INT64_MAX)); timeout >= 0) {
+        plan.timeout =
+            std::chrono::milliseconds(std::min(*timeout, to_millis(EventRunner::kForever)));
+    }
+    return {};
+}
+
+Result<ConsumerPlan> plan_share_consumer(const Options& options) {
+    constexpr std::string_view kDefaultId = "console-share-consumer";
+    const Config properties = TRY(client_properties(
+        ClientKind::share_consumer, {.file = options.text_or("command-config", ""),
+                                     .pairs = options.all("command-property"),
+                                     .pairs_option = options.spelling("command-property")}));
+    ConsumerPlan plan =
+        TRY(consumer_plan(*options.text("bootstrap-server"), properties, kDefaultId));
+    const std::string group = TRY(chosen_group(options, properties));
+    plan.topic = options.text("topic");
+    plan.group.reset();
+    plan.share = {.group = group.empty() ? std::string(kDefaultId) : group,
+                  .max_records = properties.int32("max.poll.records"),
+                  .is_limit_exact = properties.text("share.acquire.mode") == "record_limit"};
+    TRY(plan_limits(plan, options));
+    return plan;
+}
+
+Result<ConsumerPlan> plan_console_consumer(const Options& options, Random& random) {
     PropertySources sources{.file = options.text_or("consumer.config", ""),
                             .pairs = options.all("consumer-property"),
-                            .pairs_option = "--consumer-property"};
+                            .pairs_option = options.spelling("consumer-property")};
     if (const auto level = options.text("isolation-level")) {
         sources.pairs.push_back("isolation.level=" + *level);
     }
@@ -155,23 +235,17 @@ Result<ConsumerPlan> plan_console_consumer(const Options& options) {
         plan.partition = static_cast<std::int32_t>(*partition);
         plan.start = TRY(start_offset(options));
         plan.group.reset();
-    } else if (const std::string group = options.text_or("group", ""); !group.empty()) {
-        if (plan.group && plan.group->group != group) {
-            return fail(
-                Errc::invalid_argument,
-                fmt::format("The group ids provided in different places (directly using "
-                            "'--group', via '--consumer-property', or via "
-                            "'--consumer.config') do not match. Detected group ids: '{}', '{}'",
-                            group, plan.group->group));
+    } else {
+        plan.group = group_options(properties, TRY(chosen_group(options, properties)));
+        if (!plan.group && uses_consumer_protocol(properties)) {
+            // Kafka's tool always joins a group. This one does so only to use the protocol.
+            plan.group = group_options(
+                properties, fmt::format("console-consumer-{}", random.below(kGeneratedGroups)));
+            plan.group->auto_commit &= properties.is_set("enable.auto.commit");
         }
-        plan.group = group_options(properties, group);
     }
-    if (const auto most = TRY(options.number("max-messages", -1, INT64_MAX)); most >= 0) {
-        plan.max_messages = most;
-    }
-    if (const auto timeout = TRY(options.number("timeout-ms", -1, INT64_MAX)); timeout >= 0) {
-        plan.timeout = std::chrono::milliseconds(*timeout);
-    }
+    plan.may_fall_back = !is_typed(properties, sources, "group.protocol");
+    TRY(plan_limits(plan, options));
     return plan;
 }
 
@@ -179,21 +253,24 @@ Result<ConsumerPlan> plan_console_consumer(const Options& options) {
 class Printer final : public ConsumerListener {
  public:
     // skip_unprintable: a message that the format does not fit ends nothing.
-    Printer(RecordFormat format, bool skip_unprintable)
-        : x_format(std::move(format)), x_skip_unprintable(skip_unprintable) {}
+    Printer(RecordFormat format, bool skip_unprintable,
+            kafka::AcknowledgeType acknowledgement = kafka::AcknowledgeType::accept)
+        : x_format(std::move(format)),
+          x_skip_unprintable(skip_unprintable),
+          x_acknowledgement(acknowledgement) {}
 
     Status on_record(const kafka::TopicPartition& partition, kafka::TimestampType timestamp_type,
                      const kafka::Record& record) override {
-        Status printed =
-            append_record(x_output, x_format, partition.partition.value(), timestamp_type, record);
-        if (!printed) {
-            if (!x_skip_unprintable) {
-                return printed;
-            }
-            fmt::print(stderr, "{} at offset {}: {}\n", partition.to_string(), record.offset,
-                       printed.error().message);
-        }
-        return x_output.size() >= kOutputBytes ? on_records_end() : Status{};
+        TRY(print(partition, timestamp_type, record, std::nullopt));
+        return {};
+    }
+
+    Result<kafka::AcknowledgeType> on_delivery(const kafka::TopicPartition& partition,
+                                               kafka::TimestampType timestamp_type,
+                                               const kafka::Record& record,
+                                               std::int16_t delivery_count) override {
+        const bool is_printed = TRY(print(partition, timestamp_type, record, delivery_count));
+        return is_printed ? x_acknowledgement : kafka::AcknowledgeType::reject;
     }
 
     Status on_records_end() override {
@@ -209,10 +286,44 @@ class Printer final : public ConsumerListener {
     }
 
  private:
+    // Returns false for a message that is skipped.
+    Result<bool> print(const kafka::TopicPartition& partition, kafka::TimestampType timestamp_type,
+                       const kafka::Record& record, std::optional<std::int16_t> delivery_count) {
+        const Status printed = append_record(x_output, x_format, partition.partition.value(),
+                                             timestamp_type, record, delivery_count);
+        if (!printed) {
+            if (!x_skip_unprintable) {
+                return fail(printed.error());
+            }
+            fmt::print(stderr, "{} at offset {}: {}\n", partition.to_string(), record.offset,
+                       printed.error().message);
+        }
+        if (x_output.size() >= kOutputBytes) {
+            TRY(on_records_end());
+        }
+        return printed.has_value();
+    }
+
     RecordFormat x_format;
     bool x_skip_unprintable;
+    kafka::AcknowledgeType x_acknowledgement;
     std::string x_output;
 };
+
+int print_messages(const Invocation& invocation, EventRunner& runner, const ConsumerPlan& plan,
+                   Printer& printer) {
+    // A reader that went away shall not keep the group waiting for the session timeout.
+    ::signal(SIGPIPE, SIG_IGN);
+    runner.take_signals();
+    ConsumerRun run(runner, plan, printer);
+    const Status done = run.run();
+    if (run.timed_out()) {
+        fmt::print(stderr, "No message for {} ms.\n", to_millis(*plan.timeout));
+    }
+    run.close();
+    fmt::print(stderr, "Processed a total of {} messages\n", run.messages());
+    return exit_code_of(invocation, done, done ? runner.interrupted() : 0);
+}
 
 }  // namespace
 
@@ -223,19 +334,30 @@ int console_consumer(const Invocation& invocation) {
         }
         TRY(require_options(options, {"bootstrap-server"}));
         Printer printer(TRY(record_format(options)), options.has("skip-message-on-error"));
-        const ConsumerPlan plan = TRY(plan_console_consumer(options));
-        // A reader that went away shall not keep the group waiting for the session timeout.
-        ::signal(SIGPIPE, SIG_IGN);
         EventRunner runner;
-        runner.take_signals();
-        ConsumerRun run(runner, plan, printer);
-        const Status done = run.run();
-        if (run.timed_out()) {
-            fmt::print(stderr, "No message for {} ms.\n", to_millis(*plan.timeout));
+        const ConsumerPlan plan = TRY(plan_console_consumer(options, runner.loop().random()));
+        return print_messages(invocation, runner, plan, printer);
+    });
+}
+
+int console_share_consumer(const Invocation& invocation) {
+    return run_tool(kShareConsumerUsage, invocation, [&](const Options& options) -> Result<int> {
+        if (!options.has("topic")) {
+            return misuse_error(invocation, "--topic is a required argument");
         }
-        run.close();
-        fmt::print(stderr, "Processed a total of {} messages\n", run.messages());
-        return exit_code_of(invocation, done, done ? runner.interrupted() : 0);
+        TRY(require_options(options, {"bootstrap-server"}));
+        if (options.has("reject") && options.has("release")) {
+            return misuse_error(invocation,
+                                "At most one of --reject and --release may be specified.");
+        }
+        using enum kafka::AcknowledgeType;
+        Printer printer(TRY(record_format(options)), options.has("reject-message-on-error"),
+                        options.has("reject")    ? reject
+                        : options.has("release") ? release
+                                                 : accept);
+        const ConsumerPlan plan = TRY(plan_share_consumer(options));
+        EventRunner runner;
+        return print_messages(invocation, runner, plan, printer);
     });
 }
 

@@ -26,9 +26,12 @@ constexpr std::array kConsoleProducerOptions{
            "headers.separator=<,>, headers.key.separator=<:>, ignore.error=true, "
            "null.marker=<text>.",
            true},
+    other_spelling("reader-property", "property"),
     Option{"reader-config", "file", "A file with the properties that --property accepts."},
     Option{"producer-property", "key=value", "A producer property.", true},
+    other_spelling("command-property", "producer-property"),
     Option{"producer.config", "file", "A file of producer properties."},
+    other_spelling("command-config", "producer.config"),
     Option{"request-required-acks", "0|1|all", "The acks setting of the producer; default all."},
     Option{.name = "compression-codec",
            .value = "name",
@@ -62,7 +65,9 @@ constexpr Usage kConsoleProducerUsage{
 };
 
 Result<LineFormat> line_format(const Options& options) {
-    if (const auto reader = options.text("line-reader"); reader && *reader != kDefaultReader) {
+    if (const auto reader = options.text("line-reader");
+        reader && *reader != kDefaultReader &&
+        *reader != "org.apache.kafka.tools.LineMessageReader") {
         return fail(Errc::unsupported,
                     fmt::format("--line-reader {}: classes cannot be loaded; only "
                                 "LineMessageReader is built in",
@@ -85,7 +90,7 @@ Result<LineFormat> line_format(const Options& options) {
 Result<ProducerPlan> plan_console_producer(const Options& options) {
     PropertySources sources{.file = options.text_or("producer.config", ""),
                             .pairs = options.all("producer-property"),
-                            .pairs_option = "--producer-property"};
+                            .pairs_option = options.spelling("producer-property")};
     constexpr std::array<std::pair<std::string_view, std::string_view>, 10> kSameAs{{
         {"request-required-acks", "acks"},
         {"compression-codec", "compression.type"},

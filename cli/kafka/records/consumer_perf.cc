@@ -14,7 +14,9 @@ constexpr std::array kConsumerPerfOptions{
     Option{"bootstrap-server", "host:port,...", "The brokers to connect to."},
     Option{"broker-list", "host:port,...", "A deprecated name of --bootstrap-server."},
     Option{"topic", "name", "The topic to read."},
+    Option{"include", "regex", "A regular expression for the topics to read."},
     Option{"messages", "number", "Exit after this number of messages."},
+    other_spelling("num-records", "messages"),
     Option{"group", "name", "The consumer group; default perf-consumer-<random number>."},
     Option{"from-latest", "", "Start at the end where no offset is committed."},
     Option{"fetch-size", "bytes",
@@ -24,6 +26,8 @@ constexpr std::array kConsumerPerfOptions{
            .doc = "Exit if no message arrives for this time; default 10000.",
            .implied = "10000"},
     Option{"consumer.config", "file", "A file of consumer properties."},
+    other_spelling("command-config", "consumer.config"),
+    Option{"command-property", "key=value", "A consumer property.", true},
     Option{"show-detailed-stats", "",
            "Print statistics for each interval instead of once at the end."},
     Option{"reporting-interval", "ms", "The interval of --show-detailed-stats; default 5000."},
@@ -58,18 +62,27 @@ Result<Duration> millis_option(const Options& options, std::string_view name,
 
 Result<ConsumerPerfPlan> plan_consumer_perf(const Options& options, Random& random) {
     const std::string bootstrap = TRY(bootstrap_option(options));
-    TRY(require_options(options, {"topic", "messages"}));
+    TRY(require_options(options, {options.has("include") ? "include" : "topic", "messages"}));
+    if (options.has("include") && options.has("topic")) {
+        return fail(Errc::invalid_argument, "Exactly one of --include/--topic is required.");
+    }
     const std::string group =
         options.text_or("group", fmt::format("perf-consumer-{}", random.below(kGroupNumbers)));
-    const PropertySources sources{
+    PropertySources sources{
         .file = options.text_or("consumer.config", ""),
         .pairs = {"group.id=" + group,
                   "max.partition.fetch.bytes=" + options.text_or("fetch-size", "1048576")},
         .pairs_option = "the command line"};
+    const std::vector<std::string> typed = options.all("command-property");
+    sources.pairs.insert(sources.pairs.begin(), typed.begin(), typed.end());
     const Config properties = TRY(client_properties(ClientKind::consumer, sources));
     ConsumerPerfPlan plan;
     plan.reading = TRY(consumer_plan(bootstrap, properties, "perf-consumer-client"));
+    plan.reading.may_fall_back = !is_typed(properties, sources, "group.protocol");
     plan.reading.topic = options.text("topic");
+    if (const auto include = options.text("include")) {
+        plan.reading.include = TRY(kafka::JavaPattern::compile(*include));
+    }
     plan.reading.fetch.reset =
         options.has("from-latest") ? kafka::OffsetReset::latest : kafka::OffsetReset::earliest;
     plan.reading.max_messages = TRY(options.number("messages", 0, INT64_MAX));
@@ -110,10 +123,17 @@ class ConsumerPerfMeter final : public ConsumerListener {
         return {};
     }
 
-    void on_assigned(const kafka::PartitionFetcher::Starts&) override {
-        x_total.rebalancing += x_loop.now() - x_join_began;
+    void on_assigned(const kafka::PartitionFetcher::Starts& gained) override {
+        x_total.rebalancing += x_loop.now() - x_join_began.value_or(x_loop.now());
+        x_join_began.reset();
+        x_partitions += gained.size();
     }
-    void on_revoked() override { x_join_began = x_loop.now(); }
+    void on_revoked(const std::set<kafka::TopicPartition>& lost) override {
+        x_partitions -= lost.size();
+        if (x_partitions == 0) {
+            x_join_began = x_loop.now();
+        }
+    }
 
     void print_end(bool with_metrics) {
         x_total.elapsed = x_loop.now() - x_began;
@@ -137,7 +157,8 @@ class ConsumerPerfMeter final : public ConsumerListener {
     const ConsumerPerfPlan& x_plan;
     std::string x_start_date;
     Instant x_began;
-    Instant x_join_began;
+    std::optional<Instant> x_join_began;  // absent while the member reads
+    std::size_t x_partitions = 0;
     Consumed x_total;
     Consumed x_reported;  // at the last detailed line
 };

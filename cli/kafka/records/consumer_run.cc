@@ -5,6 +5,11 @@
 #include <algorithm>
 #include <utility>
 
+#include "cli/kafka/connection/feature_advice.h"
+#include "lib/base/java_values.h"
+#include "lib/kafka/client/classic_member.h"
+#include "lib/kafka/client/consumer_member.h"
+
 namespace millrace::cli {
 namespace {
 
@@ -43,6 +48,10 @@ std::vector<kafka::Assignor> assignors_of(const Config& properties) {
 
 }  // namespace
 
+bool uses_consumer_protocol(const Config& properties) {
+    return java::equals_ignoring_case(properties.text("group.protocol"), "consumer");
+}
+
 std::optional<kafka::GroupOptions> group_options(const Config& properties, std::string id) {
     if (id.empty()) {
         return std::nullopt;
@@ -51,6 +60,12 @@ std::optional<kafka::GroupOptions> group_options(const Config& properties, std::
     group.group = std::move(id);
     if (properties.has("group.instance.id")) {
         group.instance = properties.text("group.instance.id");
+    }
+    if (uses_consumer_protocol(properties)) {
+        group.protocol = kafka::GroupProtocol::consumer;
+    }
+    if (properties.has("group.remote.assignor")) {
+        group.remote_assignor = properties.text("group.remote.assignor");
     }
     group.assignors = assignors_of(properties);
     group.session_timeout_ms = properties.int32("session.timeout.ms");
@@ -85,6 +100,14 @@ Result<ConsumerPlan> consumer_plan(std::string_view bootstrap, const Config& pro
     return plan;
 }
 
+Result<kafka::AcknowledgeType> ConsumerListener::on_delivery(const kafka::TopicPartition& partition,
+                                                             kafka::TimestampType timestamp_type,
+                                                             const kafka::Record& record,
+                                                             std::int16_t /*delivery_count*/) {
+    TRY(on_record(partition, timestamp_type, record));
+    return kafka::AcknowledgeType::accept;
+}
+
 ConsumerRun::ConsumerRun(EventRunner& runner, ConsumerPlan plan, ConsumerListener& listener)
     : x_plan(std::move(plan)),
       x_runner(runner),
@@ -98,32 +121,93 @@ ConsumerRun::ConsumerRun(EventRunner& runner, ConsumerPlan plan, ConsumerListene
                          return take(partition, timestamp_type, record);
                      },
                  .on_failure = [this](const Error& error) { finish(fail(error)); }}) {
-    if (!x_plan.group) {
+    if (x_plan.share) {
+        make_share_consumer();
+    } else if (x_plan.group) {
+        make_member();
+    }
+}
+
+void ConsumerRun::make_member() {
+    kafka::GroupMember::Events events{
+        .on_assigned =
+            [this](const kafka::PartitionFetcher::Starts& starts) {
+                x_listener.on_assigned(starts);
+                x_fetcher.add(starts);
+            },
+        .on_revoked =
+            [this](const std::set<kafka::TopicPartition>& lost) {
+                x_fetcher.remove(lost);
+                end_records();
+                x_listener.on_revoked(lost);
+            },
+        .positions = [this] { return x_fetcher.positions(); },
+        .on_failure = [this](const Error& error) { finish(fail(error)); },
+        .on_committed = [this](
+                            const kafka::PartitionFetcher::Positions& positions,
+                            const Status& status) { x_listener.on_committed(positions, status); }};
+    if (x_plan.group->protocol == kafka::GroupProtocol::consumer) {
+        x_member = std::make_unique<kafka::ConsumerMember>(x_runner.loop(), x_cluster,
+                                                           *x_plan.group, std::move(events));
         return;
     }
     x_patient = std::make_unique<kafka::ClusterClient>(
         x_runner.loop(), x_runner.network(), x_plan.bootstrap,
         patient_options(x_plan.cluster, *x_plan.group));
-    x_member = std::make_unique<kafka::GroupMember>(
-        x_runner.loop(), kafka::GroupMember::Clusters{*x_patient, x_cluster}, *x_plan.group,
-        kafka::GroupMember::Events{
-            .on_assigned =
-                [this](kafka::PartitionFetcher::Starts starts) {
-                    x_listener.on_assigned(starts);
-                    x_fetcher.assign(std::move(starts));
+    x_member = std::make_unique<kafka::ClassicMember>(x_runner.loop(), x_cluster, *x_patient,
+                                                      *x_plan.group, std::move(events));
+}
+
+void ConsumerRun::make_share_consumer() {
+    const auto deliver = [this](
+                             const kafka::TopicPartition& partition, kafka::TimestampType type,
+                             const kafka::Record& record,
+                             std::int16_t delivery_count) -> std::optional<kafka::AcknowledgeType> {
+        if (over()) {
+            return std::nullopt;
+        }
+        const auto outcome = x_listener.on_delivery(partition, type, record, delivery_count);
+        return count(outcome ? Status{} : fail(outcome.error())) ? std::optional(*outcome)
+                                                                 : std::nullopt;
+    };
+    x_share = std::make_unique<kafka::ShareConsumer>(
+        x_runner.loop(), x_cluster, *x_plan.share, x_plan.fetch,
+        kafka::ShareFetcher::Events{
+            .on_record = deliver,
+            .on_records_end = [this] { return end_records(); },
+            .on_unacknowledged =
+                [](const std::string& why) {
+                    fmt::print(
+                        stderr,
+                        "WARNING: Messages may be delivered again, because their acknowledgement failed: {}\n",
+                        why);
                 },
-            .on_revoked =
-                [this] {
-                    x_fetcher.stop();
-                    end_records();
-                    x_listener.on_revoked();
-                },
-            .positions = [this] { return x_fetcher.positions(); },
-            .on_failure = [this](const Error& error) { finish(fail(error)); },
-            .on_committed =
-                [this](const kafka::PartitionFetcher::Positions& positions, const Status& status) {
-                    x_listener.on_committed(positions, status);
-                }});
+            .on_failure = [this](const Error& error) { finish(fail(error)); }});
+}
+
+// If the run has ended because the cluster lacks the protocol of the group, this adds what to do to
+// the error. Returns true if the run goes on with the classic protocol instead.
+bool ConsumerRun::explain_missing_protocol() {
+    const bool is_new =
+        x_plan.share || (x_plan.group && x_plan.group->protocol == kafka::GroupProtocol::consumer);
+    if (!is_new || !x_end || *x_end || x_end->error().code != Errc::unsupported) {
+        return false;
+    }
+    const auto advice = feature_advice(
+        x_runner, x_cluster, x_plan.share ? kafka::Feature::share : kafka::Feature::group);
+    if (!advice || !x_plan.may_fall_back) {
+        x_end = fail(Errc::unsupported, advice.value_or(x_end->error().message));
+        return false;
+    }
+    fmt::print(stderr, "WARNING: group.protocol=consumer: going on with the classic protocol. {}\n",
+               *advice);
+    x_plan.group->protocol = kafka::GroupProtocol::classic;
+    x_refused_member = std::move(x_member);
+    x_end.reset();
+    make_member();
+    x_member->subscribe(x_topics);
+    watch_timeout();
+    return true;
 }
 
 Status ConsumerRun::run() {
@@ -134,14 +218,21 @@ Status ConsumerRun::run() {
     }
     discover();
     x_runner.run_until([this] { return over(); });
+    if (explain_missing_protocol()) {
+        x_runner.run_until([this] { return over(); });
+    }
     return x_end.value_or(Status{});
 }
 
 void ConsumerRun::close() {
-    if (x_member != nullptr) {
-        bool left = false;
+    bool left = false;
+    if (x_share != nullptr) {
+        x_share->close([&left] { left = true; });
+        x_runner.run_until([&left] { return left; });
+    } else if (x_member != nullptr) {
         x_member->leave([&left] { left = true; });
         x_runner.run_until([&left] { return left; });
+        x_listener.on_revoked(x_member->partitions());
     }
 }
 
@@ -212,9 +303,13 @@ Status ConsumerRun::use_topics(const kafka::MetadataResponse& response) {
             starts[{name, kafka::PartitionId(partition.partition_index)}] = std::nullopt;
         }
     }
+    x_topics = std::move(names);
+    if (x_share != nullptr) {
+        x_share->subscribe(x_topics);
+        return {};
+    }
     if (x_member != nullptr) {
-        x_member->subscribe(std::move(names));
-        x_member->check_partitions();
+        x_member->subscribe(x_topics);
         return {};
     }
     if (x_plan.partition) {
@@ -230,13 +325,15 @@ Status ConsumerRun::use_topics(const kafka::MetadataResponse& response) {
 
 bool ConsumerRun::take(const kafka::TopicPartition& partition, kafka::TimestampType timestamp_type,
                        const kafka::Record& record) {
-    if (over()) {
-        return false;
-    }
+    return !over() && count(x_listener.on_record(partition, timestamp_type, record));
+}
+
+// Counts a record that the listener has taken, or ends the run with the listener's error.
+bool ConsumerRun::count(Status taken) {
     if (!std::exchange(x_turn_has_records, true)) {
         x_runner.loop().at_turn_end([this] { end_records(); });
     }
-    if (Status taken = x_listener.on_record(partition, timestamp_type, record); !taken) {
+    if (!taken) {
         finish(std::move(taken));
         return false;
     }
@@ -250,15 +347,19 @@ bool ConsumerRun::take(const kafka::TopicPartition& partition, kafka::TimestampT
     return true;
 }
 
-void ConsumerRun::end_records() {
+// Returns whether the listener has dealt with all records so far.
+bool ConsumerRun::end_records() {
     if (!std::exchange(x_turn_has_records, false)) {
-        return;
+        return true;
     }
     if (Status ended = x_listener.on_records_end(); !ended) {
         finish(std::move(ended));
-    } else if (x_member != nullptr && !x_plan.group->commit_interval) {
+        return false;
+    }
+    if (x_member != nullptr && !x_plan.group->commit_interval) {
         x_member->commit_soon();
     }
+    return true;
 }
 
 void ConsumerRun::watch_timeout() {
@@ -277,6 +378,9 @@ void ConsumerRun::watch_timeout() {
 void ConsumerRun::finish(Status why) {
     if (!x_end) {
         x_end = std::move(why);
+    }
+    if (x_share != nullptr) {
+        x_share->stop();
     }
 }
 

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -12,6 +13,7 @@
 #include "cli/kafka/connection/kafka_connection.h"
 #include "lib/kafka/client/group_member.h"
 #include "lib/kafka/client/partition_fetcher.h"
+#include "lib/kafka/client/share_consumer.h"
 #include "lib/kafka/java_pattern.h"
 
 namespace millrace::cli {
@@ -25,6 +27,9 @@ struct ConsumerPlan {
     std::optional<std::int32_t> partition;     // this one only
     std::int64_t start = -1;                   // of `partition`; -1 latest, -2 earliest
     std::optional<kafka::GroupOptions> group;  // absent: every partition, without a group
+    // The classic protocol is used, with a warning, if the cluster lacks the group's protocol.
+    bool may_fall_back = false;
+    std::optional<kafka::ShareOptions> share;  // a share group, instead of `group`
     std::optional<std::int64_t> max_messages;
     std::optional<Duration> timeout;  // without a message
     kafka::FetchOptions fetch;
@@ -37,6 +42,8 @@ struct ConsumerPlan {
 Result<ConsumerPlan> consumer_plan(std::string_view bootstrap, const Config& properties,
                                    std::string_view client_id);
 
+bool uses_consumer_protocol(const Config& properties);
+
 // The settings of a member of this group; nothing for an empty id.
 std::optional<kafka::GroupOptions> group_options(const Config& properties, std::string id);
 
@@ -48,10 +55,15 @@ class ConsumerListener {
     // After an error the record does not count as read.
     virtual Status on_record(const kafka::TopicPartition& partition,
                              kafka::TimestampType timestamp_type, const kafka::Record& record) = 0;
+    // Is called instead of on_record in a share group. After an error the record is released.
+    virtual Result<kafka::AcknowledgeType> on_delivery(const kafka::TopicPartition& partition,
+                                                       kafka::TimestampType timestamp_type,
+                                                       const kafka::Record& record,
+                                                       std::int16_t delivery_count);
     // At the end of a turn of the loop that brought records.
     virtual Status on_records_end() = 0;
     virtual void on_assigned(const kafka::PartitionFetcher::Starts&) {}
-    virtual void on_revoked() {}
+    virtual void on_revoked(const std::set<kafka::TopicPartition>&) {}
     virtual void on_committed(const kafka::PartitionFetcher::Positions&, const Status&) {}
 };
 
@@ -68,13 +80,17 @@ class ConsumerRun {
     bool timed_out() const { return x_timed_out; }
 
  private:
+    void make_member();
+    void make_share_consumer();
+    bool explain_missing_protocol();
     void discover();
     void discovered(Result<kafka::MetadataResponse> response);
     void discover_again(Duration delay);
     Status use_topics(const kafka::MetadataResponse& response);
     bool take(const kafka::TopicPartition& partition, kafka::TimestampType timestamp_type,
               const kafka::Record& record);
-    void end_records();
+    bool count(Status taken);
+    bool end_records();
     void watch_timeout();
     void finish(Status why);
     bool over() const { return x_end.has_value() || x_runner.interrupted() != 0; }
@@ -87,6 +103,9 @@ class ConsumerRun {
     std::unique_ptr<ConnectionCheck> x_check;  // until the first record
     kafka::PartitionFetcher x_fetcher;
     std::unique_ptr<kafka::GroupMember> x_member;
+    std::unique_ptr<kafka::GroupMember> x_refused_member;  // its callbacks may still be pending
+    std::unique_ptr<kafka::ShareConsumer> x_share;
+    std::vector<std::string> x_topics;  // of the last subscription
     std::optional<Status> x_end;
     bool x_turn_has_records = false;
     bool x_warned_of_topic = false;

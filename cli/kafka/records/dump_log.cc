@@ -39,6 +39,8 @@ constexpr std::array kDumpLogOptions{
                      "classes cannot be loaded; values are printed as text"),
     java_only_option("cluster-metadata-decoder", "",
                      "brokers in ZooKeeper mode have no such topic"),
+    java_only_option("share-group-state-decoder", "",
+                     "use kafka-share-groups.sh --describe, or this tool of Apache Kafka 4"),
     java_only_option("remote-log-metadata-decoder", "", "tiered storage is not offered"),
 };
 constexpr Usage kDumpLogUsage{

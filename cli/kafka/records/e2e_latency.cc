@@ -1,6 +1,8 @@
 // kafka-e2e-latency.sh: the time until a message is acknowledged and consumed, one message at a time (Kafka's EndToEndLatency).
 #include <fmt/format.h>
 
+#include <array>
+
 #include "cli/kafka/connection/kafka_connection.h"
 #include "cli/kafka/records/consumer_run.h"
 #include "cli/kafka/records/load_tools.h"
@@ -11,11 +13,30 @@
 namespace millrace::cli {
 namespace {
 
+// The first six are in the order of the operands, which Kafka 4.2 has replaced with them.
+constexpr std::array kLatencyOptions{
+    Option{"bootstrap-server", "host:port,...", "The brokers to connect to."},
+    Option{"topic", "name", "The topic to use."},
+    Option{"num-records", "number", "The number of messages to send."},
+    Option{"producer-acks", "1|all", "The acks setting of the producer."},
+    Option{"record-size", "bytes", "The size of each value."},
+    Option{"command-config", "file", "Client properties."},
+    Option{"record-key-size", "bytes", "The size of each key; default 0: no key."},
+    Option{"num-headers", "number", "The number of headers of each message; default 0."},
+    Option{"record-header-key-size", "bytes", "The size of the key of each header; default 0."},
+    Option{"record-header-size", "bytes",
+           "The size of the value of each header; default 0, and -1 for null."},
+};
+constexpr std::size_t kLatencyOperands = 5;  // without the file
 constexpr Usage kLatencyUsage{
     .program = "kafka-e2e-latency.sh",
     .summary = "Sends messages one at a time and prints their end-to-end latency.",
+    .options = kLatencyOptions,
     .operands = "broker_list topic num_messages producer_acks message_size_bytes [properties_file]",
-    .examples = "  kafka-e2e-latency.sh localhost:9092 test 10000 all 1024\n",
+    .examples =
+        "  kafka-e2e-latency.sh localhost:9092 test 10000 all 1024\n"
+        "  kafka-e2e-latency.sh --bootstrap-server localhost:9092 --topic test --num-records 10000 \\\n"
+        "    --producer-acks all --record-size 1024\n",
     .misuse = exit_failed,
 };
 constexpr Duration kPollTime = 60s;
@@ -26,9 +47,48 @@ struct LatencyPlan {
     ConsumerPlan reading;
     std::int32_t messages = 0;
     std::size_t bytes = 0;
+    std::string key;  // empty: none
+    std::size_t headers = 0;
+    std::string header_key;
+    std::optional<std::string> header_value;
 };
 
-Result<LatencyPlan> plan_latency(const std::vector<std::string>& words) {
+// Returns the operands, or the options that stand for them.
+Result<std::vector<std::string>> latency_arguments(const Options& options) {
+    std::vector<std::string> words = options.operands();
+    const bool has_operands = !words.empty();
+    for (const Option& option : std::span(kLatencyOptions).first(kLatencyOperands + 1)) {
+        if (has_operands && options.has(option.name)) {
+            return fail(Errc::invalid_argument,
+                        fmt::format("--{} cannot be used together with operands", option.name));
+        }
+        if (!has_operands && options.has("bootstrap-server")) {
+            if (words.size() < kLatencyOperands) {
+                TRY(require_options(options, {option.name}));
+            }
+            words.push_back(options.text_or(option.name, ""));
+        }
+    }
+    return words;
+}
+
+Status plan_key_and_headers(LatencyPlan& plan, const Options& options) {
+    constexpr std::int64_t kBytesMax = 1 << 20;
+    constexpr std::int64_t kHeadersMax = 1 << 16;
+    const auto size = [&options](std::string_view name, std::int64_t most) -> Result<std::size_t> {
+        return static_cast<std::size_t>(TRY(options.number(name, 0, most)).value_or(0));
+    };
+    plan.key.assign(TRY(size("record-key-size", kBytesMax)), 'K');
+    plan.headers = TRY(size("num-headers", kHeadersMax));
+    plan.header_key.assign(TRY(size("record-header-key-size", kBytesMax)), 'H');
+    if (options.text("record-header-size") != "-1") {
+        plan.header_value.emplace(TRY(size("record-header-size", kBytesMax)), 'V');
+    }
+    return {};
+}
+
+Result<LatencyPlan> plan_latency(const Options& options) {
+    const std::vector<std::string> words = TRY(latency_arguments(options));
     if (words.size() != 5 && words.size() != 6) {
         return fail(Errc::invalid_argument,
                     fmt::format("USAGE: {} {}", kLatencyUsage.program, kLatencyUsage.operands));
@@ -51,6 +111,7 @@ Result<LatencyPlan> plan_latency(const std::vector<std::string>& words) {
     const Config producer = TRY(client_properties(ClientKind::producer, sources));
     const Config consumer = TRY(client_properties(ClientKind::consumer, {.file = file}));
     LatencyPlan plan{.messages = messages, .bytes = static_cast<std::size_t>(bytes)};
+    TRY(plan_key_and_headers(plan, options));
     plan.sending = TRY(producer_plan(words[0], words[1], producer, "e2e-latency"));
     plan.reading = TRY(consumer_plan(words[0], consumer, "e2e-latency"));
     // The broker answers a fetch with the first message.
@@ -80,10 +141,17 @@ class RoundTrips {
         x_fetcher.assign(ends);
         TRY(wait_for([&] { return x_fetcher.positions().size() == ends.size(); }));
         Latencies latencies;
+        kafka::Message message;
+        if (!x_plan.key.empty()) {
+            message.key = as_bytes(x_plan.key);
+        }
+        message.headers.assign(x_plan.headers,
+                               {x_plan.header_key, x_plan.header_value.transform(as_bytes)});
         for (std::int32_t i = 0; i < x_plan.messages; ++i) {
             x_awaited.emplace(x_plan.bytes, static_cast<char>('A' + i % 26));
             const Instant began = x_runner.loop().now();
-            TRY(x_sender.producer().add({.value = as_bytes(*x_awaited)}));
+            message.value = as_bytes(*x_awaited);
+            TRY(x_sender.producer().add(message));
             TRY(wait_for([this] { return !x_awaited && x_sender.producer().idle(); }));
             const Duration took = x_runner.loop().now() - began;
             latencies.add(took);
@@ -177,7 +245,7 @@ class RoundTrips {
 
 int e2e_latency(const Invocation& invocation) {
     return run_tool(kLatencyUsage, invocation, [&](const Options& options) -> Result<int> {
-        const LatencyPlan plan = TRY(plan_latency(options.operands()));
+        const LatencyPlan plan = TRY(plan_latency(options));
         return exit_code_of(invocation, RoundTrips(plan).run(), 0);
     });
 }

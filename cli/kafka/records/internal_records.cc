@@ -119,11 +119,12 @@ Result<Json> value_json(InternalRecords kind, BytesView value) {
                                              : versioned_json<kafka::TransactionLogValue>(value);
 }
 
-// __consumer_offsets holds records of two kinds, told apart by the version of the key.
+// The version of a key in __consumer_offsets tells offsets, classic groups and the records of
+// Kafka 4's groups apart. The formatters of Kafka 4 skip the last kind.
 Result<bool> is_of_other_kind(InternalRecords kind, BytesView key) {
     const std::int16_t version = TRY(kafka::peek_version(key));
-    return (kind == InternalRecords::offsets && version == kGroupKeyVersion) ||
-           (kind == InternalRecords::groups && version >= 0 && version < kGroupKeyVersion);
+    return (kind == InternalRecords::offsets && version >= kGroupKeyVersion) ||
+           (kind == InternalRecords::groups && version >= 0 && version != kGroupKeyVersion);
 }
 
 // Option.toString of Scala.

@@ -86,11 +86,12 @@ std::string produced_window_line(const Produced& produced, Duration elapsed) {
         per_second(mebibytes(produced.bytes), elapsed), all.mean_millis(), all.percentile(1));
 }
 
-std::string produced_total_line(const Produced& produced, Duration elapsed) {
+std::string produced_total_line(const Produced& produced, Duration elapsed, bool is_steady_state) {
     const Latencies& all = produced.latencies;
     return fmt::format(
-        "{} records sent, {:f} records/sec ({:.2f} MB/sec), {:.2f} ms avg latency, {}.00 ms max latency, {} ms 50th, {} ms 95th, {} ms 99th, {} ms 99.9th.\n",
-        all.count(), per_second(static_cast<double>(all.count()), elapsed),
+        "{}{} records sent, {:f} records/sec ({:.2f} MB/sec), {:.2f} ms avg latency, {}.00 ms max latency, {} ms 50th, {} ms 95th, {} ms 99th, {} ms 99.9th.\n",
+        all.count(), is_steady_state ? " steady state" : "",
+        per_second(static_cast<double>(all.count()), elapsed),
         per_second(mebibytes(produced.bytes), elapsed), all.mean_millis(), all.percentile(1),
         all.percentile(0.5), all.percentile(0.95), all.percentile(0.99), all.percentile(0.999));
 }

@@ -35,7 +35,8 @@ struct Produced {
     std::uint64_t bytes = 0;
 };
 std::string produced_window_line(const Produced& produced, Duration elapsed);
-std::string produced_total_line(const Produced& produced, Duration elapsed);
+std::string produced_total_line(const Produced& produced, Duration elapsed,
+                                bool is_steady_state = false);
 
 // What a consumer has done since its start.
 struct Consumed {

@@ -17,6 +17,8 @@ namespace millrace::cli {
 namespace {
 
 constexpr std::array kProducerPerfOptions{
+    Option{"bootstrap-server", "host:port,...",
+           "The brokers to connect to; overrides bootstrap.servers."},
     Option{"topic", "name", "The topic to write to."},
     Option{"num-records", "number", "The number of messages to send."},
     Option{"throughput", "number", "The maximum number of messages per second; -1: no limit."},
@@ -30,7 +32,12 @@ constexpr std::array kProducerPerfOptions{
     Option{"producer-props", "key=value ...",
            "Producer properties, such as bootstrap.servers. They override --producer.config.",
            true},
+    other_spelling("command-property", "producer-props"),
     Option{"producer.config", "file", "A file of producer properties."},
+    other_spelling("command-config", "producer.config"),
+    Option{"warmup-records", "number",
+           "Also print a summary that leaves out this number of first messages."},
+    Option{"reporting-interval", "ms", "The time between two lines of progress; default 5000."},
     Option{"print-metrics", "", "Print the counts of sent and failed messages at the end."},
     Option{"transaction-duration-ms", "ms",
            "Send in transactions and commit each after this time; default 0: no transactions."},
@@ -47,7 +54,6 @@ constexpr Usage kProducerPerfUsage{
         "    --throughput -1 --producer-props bootstrap.servers=localhost:9092 acks=all\n",
     .misuse = exit_failed,
 };
-constexpr Duration kWindow = 5s;
 constexpr std::int64_t kPayloadBytesMax = 1 << 30;  // of a message, and of the file
 // Random letters repeat after so many bytes: more than a batch, so that compression gains nothing by it.
 constexpr std::size_t kLetterBytes = 4 << 20;
@@ -105,17 +111,25 @@ class Payloads {
 struct ProducerPerfPlan {
     ProducerPlan sending;
     Pace pace;
+    Duration window{};
+    std::int64_t warmup_records = 0;
     bool print_metrics = false;
 };
 
 Result<ProducerPerfPlan> plan_producer_perf(const Options& options) {
     TRY(require_options(options, {"topic", "num-records", "throughput"}));
-    if (!options.has("producer-props") && !options.has("producer.config")) {
-        return fail(Errc::invalid_argument,
-                    "Either --producer-props or --producer.config must be specified.");
+    if (!options.has("producer-props") && !options.has("producer.config") &&
+        !options.has("bootstrap-server")) {
+        return fail(
+            Errc::invalid_argument,
+            "Either --producer-props or --producer.config must be specified, or --bootstrap-server.");
     }
     ProducerPerfPlan plan;
     plan.pace.messages = *TRY(options.number("num-records", 1, INT64_MAX));
+    plan.warmup_records =
+        TRY(options.number("warmup-records", 0, plan.pace.messages - 1)).value_or(0);
+    plan.window = std::chrono::milliseconds(
+        TRY(options.number("reporting-interval", 1, INT32_MAX)).value_or(5000));
     const auto rate = java::parse_double(*options.text("throughput"));
     if (!rate || std::isnan(*rate)) {
         return fail(Errc::invalid_argument,
@@ -125,8 +139,11 @@ Result<ProducerPerfPlan> plan_producer_perf(const Options& options) {
     plan.pace.per_second = *rate;
     PropertySources sources{.file = options.text_or("producer.config", ""),
                             .pairs = options.all("producer-props"),
-                            .pairs_option = "--producer-props"};
+                            .pairs_option = options.spelling("producer-props")};
     sources.pairs.insert(sources.pairs.end(), options.operands().begin(), options.operands().end());
+    if (const auto bootstrap = options.text("bootstrap-server")) {
+        sources.pairs.push_back("bootstrap.servers=" + *bootstrap);
+    }
     const Config properties = TRY(client_properties(ClientKind::producer, sources));
     plan.sending = TRY(producer_plan(
         properties.has("bootstrap.servers") ? properties.text("bootstrap.servers") : "",
@@ -147,21 +164,33 @@ Result<ProducerPerfPlan> plan_producer_perf(const Options& options) {
 
 // Counts acknowledged messages and prints a line for each window. Their tags are the milliseconds at which they were sent.
 struct ProducerPerfMeter {
+    const ProducerPerfPlan& plan;
     Instant window_began;
     Produced window;
     Produced total;
+    // The steady state leaves out the records that are acknowledged first.
+    Instant steady_began;
+    Produced steady;
 
     void count(const kafka::BatchOutcome& outcome, Instant now) {
         if (outcome.error) {
             return;
         }
-        for (Produced* const span : {&window, &total}) {
-            span->bytes += outcome.value_bytes;
-            for (const std::int64_t sent : outcome.tags) {
-                span->latencies.add(std::chrono::milliseconds(to_millis(now.since_start) - sent));
+        const auto add = [&](Produced& span, std::span<const std::int64_t> tags) {
+            span.bytes +=
+                outcome.value_bytes * tags.size() / std::max<std::size_t>(outcome.tags.size(), 1);
+            for (const std::int64_t sent : tags) {
+                span.latencies.add(std::chrono::milliseconds(to_millis(now.since_start) - sent));
             }
+        };
+        if (plan.warmup_records > 0) {
+            const std::int64_t warming = std::clamp<std::int64_t>(
+                plan.warmup_records - total.latencies.count(), 0, std::ssize(outcome.tags));
+            add(steady, outcome.tags.subspan(static_cast<std::size_t>(warming)));
         }
-        if (now - window_began >= kWindow) {
+        add(window, outcome.tags);
+        add(total, outcome.tags);
+        if (now - window_began >= plan.window) {
             print_now(produced_window_line(std::exchange(window, {}), now - window_began));
             window_began = now;
         }
@@ -171,7 +200,12 @@ struct ProducerPerfMeter {
 Status measure(EventRunner& runner, const ProducerPerfPlan& plan, Payloads& payloads) {
     const runtime::Loop& loop = runner.loop();
     const Instant began = loop.now();
-    ProducerPerfMeter meter{.window_began = began};
+    ProducerPerfMeter meter{.plan = plan, .window_began = began};
+    if (plan.warmup_records > 0) {
+        print_now(fmt::format(
+            "Warmup first {} records. Steady state results will print after the complete test summary.\n",
+            plan.warmup_records));
+    }
     const auto complain = [](const std::string& why) { fmt::print(stderr, "{}\n", why); };
     ProducerRun run(runner, plan.sending,
                     {.on_loss = complain, .on_outcome = [&](const kafka::BatchOutcome& outcome) {
@@ -179,6 +213,9 @@ Status measure(EventRunner& runner, const ProducerPerfPlan& plan, Payloads& payl
                      }});
     TRY(run.start());
     const std::int64_t sent = run.send(plan.pace, [&](std::int64_t number) {
+        if (number == plan.warmup_records) {
+            meter.steady_began = loop.now();
+        }
         const Status added = run.producer().add(
             {.value = as_bytes(payloads.of(number)), .tag = to_millis(loop.now().since_start)});
         if (!added) {
@@ -187,6 +224,9 @@ Status measure(EventRunner& runner, const ProducerPerfPlan& plan, Payloads& payl
     });
     const Duration elapsed = loop.now() - began;
     print_now(produced_total_line(meter.total, elapsed));
+    if (meter.steady.latencies.count() > 0) {
+        print_now(produced_total_line(meter.steady, loop.now() - meter.steady_began, true));
+    }
     const std::uint64_t lost = run.producer().lost();
     if (plan.print_metrics) {
         print_now(

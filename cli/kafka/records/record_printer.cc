@@ -162,6 +162,8 @@ Status set_property(RecordFormat& format, std::string_view name, std::string_vie
         {"print.timestamp", &format.timestamp},
         {"print.partition", &format.partition},
         {"print.offset", &format.offset},
+        {"print.delivery", &format.delivery},
+        {"print.epoch", &format.epoch},
         {"print.headers", &format.headers},
         {"print.key", &format.key},
         {"print.value", &format.value},
@@ -193,14 +195,15 @@ Status set_property(RecordFormat& format, std::string_view name, std::string_vie
         Errc::not_found,
         fmt::format(
             "--property {} is unknown and is ignored; the known properties are print.timestamp, print.partition, "
-            "print.offset, print.headers, print.key, print.value, key.separator, "
+            "print.offset, print.delivery, print.epoch, print.headers, print.key, print.value, key.separator, "
             "line.separator, headers.separator, null.literal, key.deserializer, "
             "value.deserializer and headers.deserializer",
             name));
 }
 
 Status append_record(std::string& out, const RecordFormat& format, std::int32_t partition,
-                     kafka::TimestampType timestamp_type, const kafka::Record& record) {
+                     kafka::TimestampType timestamp_type, const kafka::Record& record,
+                     std::optional<std::int16_t> delivery_count) {
     switch (format.form) {
         case RecordForm::nothing:
             return {};
@@ -230,6 +233,12 @@ Status append_record(std::string& out, const RecordFormat& format, std::int32_t 
     }
     if (begin_column(format.offset)) {
         fmt::format_to(std::back_inserter(out), "Offset:{}", record.offset);
+    }
+    if (begin_column(format.delivery)) {
+        out += "Delivery:" + (delivery_count ? std::to_string(*delivery_count) : "NOT_PRESENT");
+    }
+    if (begin_column(format.epoch)) {
+        out += "Epoch:NOT_PRESENT";  // Kafka's console tools never pass the epoch to the formatter
     }
     if (begin_column(format.headers)) {
         TRY(append_headers(out, format, record));

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -24,6 +25,8 @@ struct RecordFormat {
     bool timestamp = false;
     bool partition = false;
     bool offset = false;
+    bool delivery = false;
+    bool epoch = false;
     bool headers = false;
     bool key = false;
     bool value = true;
@@ -49,6 +52,7 @@ Status set_property(RecordFormat& format, std::string_view name, std::string_vie
 // Appends the record with its line end; nothing at all when no part of it is printed. Errors: malformed when a key or a value
 // is not as long as its type.
 Status append_record(std::string& out, const RecordFormat& format, std::int32_t partition,
-                     kafka::TimestampType timestamp_type, const kafka::Record& record);
+                     kafka::TimestampType timestamp_type, const kafka::Record& record,
+                     std::optional<std::int16_t> delivery_count = std::nullopt);
 
 }  // namespace millrace::cli

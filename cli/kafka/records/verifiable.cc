@@ -28,6 +28,7 @@ constexpr std::array kProducerOptions{
     Option{"acks", "0|1|-1", "The acks setting of the producer; default -1: all in-sync replicas."},
     Option{"producer.config", "file",
            "A file of producer properties. They override the options and the default retries=0."},
+    other_spelling("command-config", "producer.config"),
     Option{"message-create-time", "ms", "The timestamp at the start, in ms since 1970."},
     Option{"value-prefix", "number", "Values are <prefix>.0, <prefix>.1 and so on."},
     Option{"repeating-keys", "number",
@@ -49,17 +50,19 @@ constexpr std::array kConsumerOptions{
     Option{"group-instance-id", "name", "Join as a static member."},
     Option{"max-messages", "number",
            "Exit after this number of messages; default -1: run until interrupted."},
-    Option{"session-timeout", "ms", "The session timeout of the consumer; default 30000."},
+    Option{"session-timeout", "ms",
+           "The session timeout with the classic protocol; default 30000."},
     Option{"verbose", "", "Print each record."},
     Option{"enable-autocommit", "",
            "Commit at intervals, without events, instead of after each fetch."},
     Option{"reset-policy", "earliest|latest|none",
            "Where to start without a committed offset; default earliest."},
-    Option{"assignment-strategy", "class", "One of Kafka's four assignors; default range."},
-    Option{"group-protocol", "name", "Only classic."},
+    Option{"assignment-strategy", "class",
+           "With the classic protocol: one of Kafka's four assignors; default range."},
+    Option{"group-protocol", "name", "classic (default) or consumer."},
+    Option{"group-remote-assignor", "name", "With the consumer protocol: uniform or range."},
     Option{"consumer.config", "file", "A file of consumer properties. The options override them."},
-    java_only_option("group-remote-assignor", "name",
-                     "belongs to the group protocol consumer; there is only classic"),
+    other_spelling("command-config", "consumer.config"),
 };
 constexpr Usage kConsumerUsage{
     .program = "kafka-verifiable-consumer.sh",
@@ -204,17 +207,29 @@ Result<ConsumerPlan> read_plan(const Options& options) {
     TRY(require_options(options, {"topic", "group-id"}));
     const std::string bootstrap = TRY(bootstrap_option(options));
     const std::string group = *options.text("group-id");
+    const std::string protocol = options.text_or("group-protocol", "classic");
     PropertySources sources{
         .file = options.text_or("consumer.config", ""),
         .pairs = {"group.id=" + group, "enable.auto.commit=true",
                   "auto.offset.reset=" + options.text_or("reset-policy", "earliest"),
-                  "session.timeout.ms=" + options.text_or("session-timeout", "30000"),
-                  "group.protocol=" + options.text_or("group-protocol", "classic"),
-                  "partition.assignment.strategy=" +
-                      options.text_or("assignment-strategy", "range")},
+                  "group.protocol=" + protocol},
         .pairs_option = "the command line"};
-    if (const auto instance = options.text("group-instance-id")) {
-        sources.pairs.push_back("group.instance.id=" + *instance);
+    if (java::equals_ignoring_case(protocol, "classic")) {
+        sources.pairs.insert(sources.pairs.end(),
+                             {"session.timeout.ms=30000", "partition.assignment.strategy=range"});
+    }
+    constexpr std::array<std::pair<std::string_view, std::string_view>, 4> kSameAs{{
+        {"session-timeout", "session.timeout.ms"},
+        {"assignment-strategy", "partition.assignment.strategy"},
+        {"group-instance-id", "group.instance.id"},
+        {"group-remote-assignor", "group.remote.assignor"},
+    }};
+    for (const auto& [option, key] : kSameAs) {
+        if (const auto value = options.text(option)) {
+            std::erase_if(sources.pairs,
+                          [&key](const std::string& pair) { return pair.starts_with(key); });
+            sources.pairs.push_back(fmt::format("{}={}", key, *value));
+        }
     }
     const Config properties = TRY(client_properties(ClientKind::consumer, sources));
     ConsumerPlan plan =
@@ -272,18 +287,17 @@ class ConsumerEvents final : public ConsumerListener {
     }
 
     void on_assigned(const kafka::PartitionFetcher::Starts& starts) override {
-        x_assigned.clear();
+        std::set<kafka::TopicPartition> gained;
         for (const auto& [partition, start] : starts) {
-            append_object(x_assigned, partition_fields(partition));
+            gained.insert(partition);
         }
-        print_assignment("partitions_assigned");
+        print_partitions("partitions_assigned", gained);
     }
 
-    void on_revoked() override {
-        if (!x_assigned.empty()) {
-            print_assignment("partitions_revoked");
+    void on_revoked(const std::set<kafka::TopicPartition>& lost) override {
+        if (!lost.empty()) {
+            print_partitions("partitions_revoked", lost);
         }
-        x_assigned.clear();
     }
 
     // Names only the partitions with records since their last commit.
@@ -319,8 +333,13 @@ class ConsumerEvents final : public ConsumerListener {
         std::int64_t count = 0;
     };
 
-    void print_assignment(std::string_view event) const {
-        print_now(event_line(x_loop, event, fmt::format(R"("partitions":[{}])", x_assigned)));
+    void print_partitions(std::string_view event,
+                          const std::set<kafka::TopicPartition>& partitions) const {
+        std::string elements;
+        for (const kafka::TopicPartition& partition : partitions) {
+            append_object(elements, partition_fields(partition));
+        }
+        print_now(event_line(x_loop, event, fmt::format(R"("partitions":[{}])", elements)));
     }
 
     const runtime::Loop& x_loop;
@@ -328,7 +347,6 @@ class ConsumerEvents final : public ConsumerListener {
     bool x_prints_commits;
     std::vector<Range> x_ranges;
     kafka::PartitionFetcher::Positions x_uncommitted;
-    std::string x_assigned;  // elements of a JSON array
 };
 
 }  // namespace
@@ -353,7 +371,6 @@ int verifiable_consumer(const Invocation& invocation) {
         print_now(event_line(runner.loop(), "startup_complete"));
         const Status end = run.run();
         run.close();
-        events.on_revoked();
         print_now(event_line(runner.loop(), "shutdown_complete"));
         return exit_code_of(invocation, end, runner.interrupted());
     });

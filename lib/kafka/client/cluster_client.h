@@ -88,6 +88,8 @@ class ClusterClient {
 
     // The connection to a broker that view() knows, made when needed. Null when it does not.
     Client* connection(BrokerId broker);
+    // Whether a request that failed with this error of Client may succeed when it is repeated.
+    static bool worth_retrying(Errc code);
 
  private:
     // A request and the state of its retries. Only the virtual functions know the type of the
@@ -111,7 +113,6 @@ class ClusterClient {
     template <class Request, class Then>
     class TypedCall;
 
-    static bool worth_retrying(Errc code);
     void start(std::unique_ptr<Call> created, Target target);
     void run(const CallPtr& call);
     void look_up(const CallPtr& call);

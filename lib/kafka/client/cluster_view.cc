@@ -52,6 +52,15 @@ const ClusterView::Topic* ClusterView::topic(const std::string& name) const {
     return found == x_topics.end() ? nullptr : &found->second;
 }
 
+const std::string* ClusterView::name_of(const Uuid& topic_id) const {
+    for (const auto& [name, known] : x_topics) {
+        if (known.id == topic_id) {
+            return &name;
+        }
+    }
+    return nullptr;
+}
+
 BrokerId ClusterView::leader(const TopicPartition& of) const {
     const Topic* const known = topic(of.topic);
     if (known == nullptr) {

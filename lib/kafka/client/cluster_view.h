@@ -42,6 +42,8 @@ class ClusterView {
 
     // Null when unknown.
     const Topic* topic(const std::string& name) const;
+    // Null when no known topic has the id. It looks at every topic.
+    const std::string* name_of(const Uuid& topic_id) const;
     // kNoBroker when unknown or when there is none.
     BrokerId leader(const TopicPartition& of) const;
     std::optional<runtime::Endpoint> endpoint(BrokerId broker) const;

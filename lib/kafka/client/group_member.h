@@ -1,10 +1,11 @@
-// One member of a consumer group, by the classic protocol: joins, assigns when it leads, keeps itself alive, commits, leaves.
+// One member of a consumer group: what both protocols share. It reads the committed offsets of the
+// partitions that it gains, commits positions, and leaves.
 #pragma once
 
 #include <cstdint>
 #include <functional>
-#include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -14,86 +15,85 @@
 
 namespace millrace::kafka {
 
+enum class GroupProtocol { classic, consumer };
+
 struct GroupOptions {
     std::string group;
-    std::optional<std::string>
-        instance;  // of a static member, who keeps its partitions when it goes
-    std::vector<Assignor> assignors = {Assignor::range};  // by preference; never empty
-    std::int32_t session_timeout_ms = 45'000;
+    GroupProtocol protocol = GroupProtocol::classic;
+    // The id of a static member, which keeps its partitions when it leaves.
+    std::optional<std::string> instance;
     std::int32_t rebalance_timeout_ms = 300'000;
-    Duration heartbeat_interval = 3s;
     bool auto_commit = true;
     std::optional<Duration> commit_interval = 5s;  // absent: when commit_soon() asks for it
+
+    // For the classic protocol. With the consumer protocol the broker decides these.
+    std::vector<Assignor> assignors = {Assignor::range};  // by preference; never empty
+    std::int32_t session_timeout_ms = 45'000;
+    Duration heartbeat_interval = 3s;
+
+    // For the consumer protocol: the name of an assignor of the broker.
+    std::optional<std::string> remote_assignor;
 };
 
-// The loop and both clusters outlive it, and the loop turns no more after its end.
+// The loop and the cluster outlive it, and the loop turns no more after its end.
 class GroupMember {
  public:
     struct Events {
-        // Partitions with their committed offsets, none where nothing was committed.
-        std::function<void(PartitionFetcher::Starts)> on_assigned;
-        // Nothing of the group may be read until the next assignment.
-        std::function<void()> on_revoked;
+        // Partitions that the member gains, with their committed offsets where there are any.
+        std::function<void(const PartitionFetcher::Starts&)> on_assigned;
+        // These partitions may not be read any more.
+        std::function<void(const std::set<TopicPartition>&)> on_revoked;
         std::function<PartitionFetcher::Positions()> positions;
+        // unsupported: the brokers do not offer the member's protocol.
         std::function<void(const Error&)> on_failure;
         // A commit has been answered or given up.
         std::function<void(const PartitionFetcher::Positions&, const Status&)> on_committed;
     };
-    // Joining waits for the other members, so it has connections of its own, with a long request timeout.
-    struct Clusters {
-        ClusterClient& patient;
-        ClusterClient& prompt;
-    };
 
-    GroupMember(runtime::Loop& loop, Clusters clusters, GroupOptions options, Events events);
+    virtual ~GroupMember() = default;
+    GroupMember(const GroupMember&) = delete;
+    GroupMember& operator=(const GroupMember&) = delete;
 
-    // Joins with these topics; joins again when they are others than before.
-    void subscribe(std::vector<std::string> topics);
-    // To be called now and then: the leader looks whether topics have more partitions than it has assigned.
-    void check_partitions();
+    // Joins with these topics, or changes the subscription. To be called now and then, also with the
+    // same topics, so that new partitions are noticed.
+    virtual void subscribe(std::vector<std::string> topics) = 0;
     // Commits the positions now, or after the commit that an earlier call has in flight.
     void commit_soon();
     // Commits, leaves, calls back.
     void leave(runtime::Task then);
+    const std::set<TopicPartition>& partitions() const { return x_reading; }
 
- private:
+ protected:
     enum class State { outside, joining, member, left };
     using Task = runtime::Task;
 
+    GroupMember(runtime::Loop& loop, ClusterClient& cluster, GroupOptions options, Events events);
+
+    virtual void send_leave(Task then) = 0;
+
     CoordinatorOf coordinator() const;
-    void rejoin();
-    void join();
-    void joined(const Result<JoinGroupResponse>& response);
-    void lead(const JoinGroupResponse& response);
-    std::map<std::string, Bytes> divide() const;
-    std::map<std::string, std::int32_t> partition_counts() const;
-    void sync(const std::map<std::string, Bytes>& assignments);
-    void synced(const Result<SyncGroupResponse>& response);
-    void fetch_offsets(const Assignment& assignment);
-    void offsets_fetched(const Result<OffsetFetchResponse>& response);
-    void heartbeat_later();
-    void heartbeat();
-    void take_heartbeat(const Result<HeartbeatResponse>& response);
+    // Fetches the committed offsets of the partitions, and passes them to on_assigned.
+    void take_over(const Assignment& gained);
     void commit_later();
     void commit(Task then);
-    void send_leave(Task then);
-    void fail_with(ErrorCode code);
+    void fail_with(ErrorCode code, const std::optional<std::string>& message = std::nullopt);
 
     runtime::Loop& x_loop;
-    Clusters x_clusters;
+    ClusterClient& x_cluster;
     GroupOptions x_options;
     Events x_events;
     State x_state = State::outside;
-    std::uint64_t x_round = 0;  // answers and timers of an earlier join are thrown away
+    std::uint64_t x_round = 0;  // responses and timers of an earlier join are ignored
     std::vector<std::string> x_topics;
     std::string x_member_id;
-    std::int32_t x_generation = -1;
-    Assignor x_assignor = Assignor::range;  // the one that the group chose
-    bool x_leads = false;
+    std::int32_t x_generation = -1;      // the member epoch, with the consumer protocol
+    std::set<TopicPartition> x_reading;  // passed to on_assigned and not revoked since
+
+ private:
+    void offsets_fetched(const Result<OffsetFetchResponse>& response);
+
     bool x_committing = false;  // for commit_soon()
     bool x_commit_wanted = false;
-    Subscriptions x_subscriptions;                          // of all, while leading
-    std::map<std::string, std::int32_t> x_assigned_counts;  // partitions when assigned
 };
 
 }  // namespace millrace::kafka

@@ -10,7 +10,6 @@ namespace {
 
 // Versions 13 and up name topics by id.
 constexpr VersionRange kFetchVersions{4, 12};
-constexpr std::size_t kInflatedBytesMax = 512 << 20;
 constexpr Duration kRefreshDelay = 200ms;
 constexpr std::int64_t kLatest = -1;
 constexpr std::int64_t kEarliest = -2;
@@ -91,8 +90,15 @@ void PartitionFetcher::add(const Starts& starts) {
     pump_later();
 }
 
-void PartitionFetcher::stop() {
-    assign({});
+// The responses that are under way are dropped, because a partition may return with another position.
+void PartitionFetcher::remove(const std::set<TopicPartition>& partitions) {
+    Starts kept;
+    for (const auto& [partition, state] : x_partitions) {
+        if (!partitions.contains(partition)) {
+            kept[partition] = state.position.value_or(state.wanted);
+        }
+    }
+    assign(std::move(kept));
 }
 
 void PartitionFetcher::resume() {

@@ -12,6 +12,9 @@
 
 namespace millrace::kafka {
 
+// The most that one compressed batch may become.
+constexpr std::size_t kInflatedBytesMax = 512 << 20;
+
 // Where a partition starts that has no position, or whose position is outside the log.
 enum class OffsetReset { earliest, latest, none };
 
@@ -45,8 +48,8 @@ class PartitionFetcher {
     void assign(Starts starts);
     // Adds partitions that are not read yet.
     void add(const Starts& starts);
-    // Nothing is read any more.
-    void stop();
+    // Stops reading these partitions. The others keep their positions.
+    void remove(const std::set<TopicPartition>& partitions);
     // While paused no new fetch starts.
     void pause() { x_paused = true; }
     void resume();

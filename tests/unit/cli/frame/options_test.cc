@@ -36,6 +36,23 @@ std::string message(std::vector<std::string> words) {
     return options.error().message;
 }
 
+TEST_CASE("another spelling is read as its original, and leaves abbreviations as they were") {
+    constexpr std::array kSpelled{Option{"compression", "name", "How."},
+                                  Option{"property", "key=value", "A setting.", true},
+                                  other_spelling("command-property", "property")};
+    const Usage usage{.program = "tool", .options = kSpelled};
+    const auto read = [&usage](std::vector<std::string> words) {
+        return Options::parse(usage, words);
+    };
+    const auto options = read({"--command-property", "a=1", "--comm=b=2", "--com", "zstd"});
+    REQUIRE(options->all("property") == std::vector<std::string>{"a=1", "b=2"});
+    REQUIRE(options->spelling("property") == "--command-property");
+    REQUIRE(options->text("compression") == "zstd");
+    REQUIRE(read({"--property", "a=1", "--command-property", "b=2"}).error().message ==
+            "Options --property and --command-property cannot be specified together.");
+    REQUIRE(help_text(usage).contains("--command-property <key=value>  The same as --property.\n"));
+}
+
 TEST_CASE("letters stand for names, behind one dash also several") {
     const auto options = parse({"-dyz", "5", "file"}, "file");
     REQUIRE(options->has("dump"));

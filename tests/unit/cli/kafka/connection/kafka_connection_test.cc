@@ -2,6 +2,8 @@
 
 #include <catch2/catch.hpp>
 
+#include "cli/kafka/connection/feature_advice.h"
+
 #include "cli/kube/local_api.h"
 
 namespace millrace::cli::kafka_connection_test {
@@ -108,7 +110,42 @@ TEST_CASE("a group takes Kafka's assignors and the classic protocol") {
     REQUIRE(consumer("partition.assignment.strategy=x.Own,range"));
     REQUIRE(consumer("partition.assignment.strategy=shaded.RangeAssignor"));
     REQUIRE(consumer("group.protocol=CLASSIC"));
-    REQUIRE(consumer("group.protocol=consumer").error().code == Errc::unsupported);
+    REQUIRE(consumer("group.protocol=consumer"));
+    REQUIRE(consumer("group.protocol=streams").error().code == Errc::unsupported);
+}
+
+TEST_CASE("settings that belong to the broker in the new kinds of groups are refused") {
+    const auto refusal = [](ClientKind kind, std::vector<std::string> pairs) {
+        const auto config = client_properties(
+            kind, {.pairs = std::move(pairs), .pairs_option = "--command-property"});
+        return config ? "" : config.error().message;
+    };
+    REQUIRE(refusal(ClientKind::consumer, {"session.timeout.ms=9000"}).empty());
+    REQUIRE(
+        refusal(ClientKind::consumer, {"group.protocol=consumer", "isolation.level=read_committed"})
+            .empty());
+    REQUIRE(refusal(ClientKind::consumer, {"group.protocol=CONSUMER", "session.timeout.ms=9000"})
+                .contains("set consumer.session.timeout.ms on the group"));
+    REQUIRE(refusal(ClientKind::consumer,
+                    {"group.protocol=consumer", "partition.assignment.strategy=range"})
+                .contains("use group.remote.assignor"));
+    REQUIRE(refusal(ClientKind::share_consumer, {"auto.offset.reset=earliest"})
+                .contains("set share.auto.offset.reset on the group"));
+}
+
+TEST_CASE("the advice tells a feature that is off from brokers that lack it") {
+    kafka::ApiVersionsResponse versions;
+    const auto advice = [&versions] {
+        return feature_advice(versions, kafka::Feature::share, "b:9092").value_or("");
+    };
+    REQUIRE(advice().starts_with("The brokers do not support share groups"));
+    versions.supported_features = {{"share.version", 0, 1}, {"group.version", 0, 1}};
+    versions.finalized_features = {{"group.version", 1, 1}};
+    REQUIRE(
+        advice() ==
+        "The cluster has not switched on share groups. To do so, run: kafka-features.sh --bootstrap-server b:9092 upgrade --feature share.version=1");
+    versions.finalized_features.push_back({"share.version", 2, 2});
+    REQUIRE(advice().empty());
 }
 
 TEST_CASE("a property that would change what is not offered is refused") {
