@@ -23,17 +23,22 @@ CLASSES = {"kafka-topics.sh": "org.apache.kafka.tools.TopicCommand", "kafka-cons
            "kafka-verifiable-consumer.sh": "org.apache.kafka.tools.VerifiableConsumer",
            "kafka-delegation-tokens.sh": "org.apache.kafka.tools.DelegationTokenCommand",
            "zkCli.sh": "org.apache.zookeeper.ZooKeeperMain"}
+CLASSES_OF_KAFKA_4 = CLASSES | {script: "org.apache.kafka.tools." + name for script, name in {
+    "kafka-configs.sh": "ConfigCommand", "kafka-console-share-consumer.sh": "consumer.ConsoleShareConsumer",
+    "kafka-groups.sh": "GroupsCommand", "kafka-share-groups.sh": "consumer.group.ShareGroupCommand",
+    "kafka-transactions.sh": "TransactionsCommand"}.items()}
 
 
 class JavaTools:
     """Main methods in one JVM, which costs one start of a JVM instead of one for each line."""
 
-    def __init__(self, jars, *options):
+    def __init__(self, jars, *options, classes=CLASSES):
+        self.classes = classes
         words = ["java", "-Xmx512m", "-XX:TieredStopAtLevel=1", *options, "-cp", jars, CLIENT_SOURCES / "java_tools.java"]
         self.process = subprocess.Popen(words, stdin=subprocess.PIPE, stdout=subprocess.PIPE)
 
     def run(self, name, words, stdin):
-        strings = [text.encode() for text in (CLASSES[name], stdin, *words)]
+        strings = [text.encode() for text in (self.classes[name], stdin, *words)]
         self.process.stdin.write(struct.pack(">i", len(strings)) +
                                  b"".join(struct.pack(">i", len(text)) + text for text in strings))
         self.process.stdin.flush()

@@ -289,7 +289,8 @@ def compare_administration(comparison):
     offsets("--topic", "@nope")
     offsets("--topic", "@m", "--time", "bogus")
     compare_elections(comparison("kafka-leader-election.sh"))
-    comparison("kafka-broker-api-versions.sh")()
+    # Kafka 3.9 knows neither the names of the APIs that Kafka 4 has added nor their later versions.
+    comparison("kafka-broker-api-versions.sh")(out=lambda text: re.sub(r"\w+(?=\((74|9\d)\))| \[(un)?usable.*?\]", "", text))
     comparison("kafka-log-dirs.sh")("--describe", "--broker-list", "7")
 
 

@@ -196,7 +196,7 @@ class LoadTools(unittest.TestCase):
     @ours_only
     def test_what_is_not_offered(self):
         self.tool(f"{self.perf} transactional.id=a --num-records 1 --record-size 1 --throughput 1", 2, "transactions")
-        self.tool(f"verifiable-consumer {self.about} --group-id g --group-protocol consumer", 2, "only classic")
+        self.tool(f"verifiable-consumer {self.about} --group-id g --group-protocol streams", 2, "only classic and consumer")
         self.tool(f"consumer-perf-test {self.about} --messages 1 --date-format ww", 2, "letter 'w'")
         self.tool(f"cluster unregister -b {self.broker.address} --id 1", 2, "KRaft")
 

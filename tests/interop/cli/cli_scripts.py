@@ -149,7 +149,7 @@ class Console(unittest.TestCase):
             self.assertRegex(sent.stderr, f"WARNING: .*{key}")
         with Background(CONSUMER, "--bootstrap-server", CLUSTER.addresses, "--topic", "app", "--from-beginning", "--consumer.config",
                         settings, "--property", "print.partition=true") as reader:
-            for text in ("Partition:0\ta\n", "Partition:1\tb\n", "com.example.Own"):
+            for text in ("Partition:0\ta\n", "Partition:1\tb\n", "com.example.Own", "going on with the classic protocol"):
                 reader.expect(text)
             self.assertIn("cooperative-sticky", CLUSTER.tool("kafka-consumer-groups.sh", "--describe", "--group", "app", "--state").stdout)
 

@@ -30,7 +30,7 @@ NAMES = ("kafka-topics.sh", "kafka-console-producer.sh", "kafka-console-consumer
          "zookeeper-shell.sh", "zookeeper-security-migration.sh", "kafka-cluster.sh", "kafka-producer-perf-test.sh", "kafka-consumer-perf-test.sh", "kafka-e2e-latency.sh",
          "kafka-delegation-tokens.sh", "kafka-verifiable-producer.sh", "kafka-verifiable-consumer.sh", "kafka-transactions.sh",
          "kafka-run-class.sh", "kafka-features.sh", "kafka-storage.sh", "kafka-replica-verification.sh",
-         "kafka-streams-application-reset.sh")
+         "kafka-streams-application-reset.sh", "kafka-groups.sh", "kafka-share-groups.sh", "kafka-console-share-consumer.sh")
 
 
 class Servers:
@@ -47,7 +47,9 @@ class Servers:
         (self.folder / "server.properties").write_text(
             f"broker.id=1\nlisteners=PLAINTEXT://{self.kafka}\nlog.dirs={self.folder}/kafka\n"
             f"zookeeper.connect={self.zk}\noffsets.topic.replication.factor=1\ngroup.initial.rebalance.delay.ms=0\n"
-            "millrace.admin.listener=\n")
+            "millrace.admin.listener=\nshare.coordinator.state.topic.replication.factor=1\nshare.coordinator.state.topic.min.isr=1\n"
+            "share.coordinator.state.topic.num.partitions=1\ngroup.consumer.assignment.interval.ms=0\n" +
+            "".join(f"group.{kind}.{bound}heartbeat.interval.ms=100\n" for kind in ("consumer", "share") for bound in ("", "min.")))
         self.broker = None
 
     def zk_server(self, action):
@@ -399,6 +401,48 @@ class Groups(unittest.TestCase):
                 member.wait(PATIENCE)
         # Members that leave in order commit first: no line is read twice.
         self.assertEqual(sum(out.read_text().count("\n") for out in outputs), sent)
+
+
+class GroupsOfKafka4(unittest.TestCase):
+    def follow_advice(self, refused, feature):
+        """Runs the command that a tool names when a feature is off."""
+        advice = re.search(rf"run: (kafka-features\.sh .* {feature})$", refused.stdout + refused.stderr, re.MULTILINE)
+        self.assertTrue(refused.returncode == 1 and advice, refused)
+        run(*advice[1].split()).check_returncode()
+
+    def test_the_consumer_protocol(self):
+        topics("--create", "--topic", "modern", "--partitions", "2")
+        produce("modern", "a\tb\nc\td\ne\tf\n", "--reader-property", "parse.key=true")
+        reading = ("--from-beginning", "--command-property", "group.protocol=consumer", "--max-messages")
+        self.follow_advice(consume("modern", *reading, "1"), "group.version=1")
+        values = [consume("modern", "--group", "modern", *reading, count).stdout for count in ("1", "2")]
+        self.assertEqual(sorted("".join(values).split()), ["b", "d", "f"])
+        self.assertRegex(ask("kafka-groups.sh", "--list", "--consumer").stdout, r"\nmodern +Consumer +consumer ")
+        self.assertRegex(ask("kafka-consumer-groups.sh", "--describe", "--group", "modern", "--state", "--verbose").stdout,
+                         r"GROUP-EPOCH .*\nmodern .* uniform +Empty +\d+ +\d+ +0\n")
+
+    def test_a_queue(self):
+        def work(*words):
+            return ask("kafka-console-share-consumer.sh", "--topic", "jobs", "--group", "workers", "--formatter-property",
+                       "print.delivery=true", *words)
+
+        def admin(*words):
+            return ask("kafka-share-groups.sh", "--group", "workers", *words)
+
+        topics("--create", "--topic", "jobs")
+        produce("jobs", "a\nb\nc\n")
+        self.assertIn("share.version=1", admin("--describe").stdout)
+        self.follow_advice(work(), "share.version=1")
+        ask("kafka-configs.sh", "--alter", "--group", "workers", "--add-config", "share.auto.offset.reset=earliest").check_returncode()
+        eventually(lambda: "DYNAMIC_GROUP_CONFIG:share.auto.offset.reset=earliest" in
+                   ask("kafka-configs.sh", "--describe", "--entity-type", "groups").stdout, PATIENCE, what="the setting")
+        self.assertEqual(work("--max-messages", "1", "--release").stdout, "Delivery:1\ta\n")
+        self.assertEqual(work("--max-messages", "2").stdout, "Delivery:2\ta\nDelivery:2\tb\n")
+        self.assertRegex(admin("--describe").stdout, r"\nworkers +jobs +0 +2 +1\n")
+        self.assertIn("is not a consumer group", ask("kafka-consumer-groups.sh", "--describe", "--group", "workers").stdout)
+        self.assertRegex(admin("--reset-offsets", "--all-topics", "--to-earliest", "--execute").stdout, r"\nworkers +jobs +0 +0\n")
+        self.assertEqual(work("--max-messages", "1", "--reject").stdout, "Delivery:1\ta\n")
+        self.assertEqual(admin("--delete").stdout, "Deletion of requested share groups ('workers') was successful.\n")
 
 
 class Administration(unittest.TestCase):
