@@ -86,5 +86,5 @@ ensemble:
 cluster:
   enabled: false
   name: ""           # Defaults to RELEASE-kafka.
-  spec: {}           # The spec of the KafkaCluster.
+  spec: {}           # The spec of the KafkaCluster. With features: All or None, it switches the protocols of Kafka 4.
   pools: {}          # The spec of each BrokerPool, by name. If empty, there is a pool "brokers" with three replicas.

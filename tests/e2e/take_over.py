@@ -56,7 +56,7 @@ class TakeOver:
 
     def steps(self):
         steps = [("java-writes", self.write_with_java), ("refused-while-in-use", self.apply_too_early), ("take-over", self.take_over),
-                 ("restart", self.restart), ("hand-back", self.hand_back), ("delete", self.delete)]
+                 ("restart", self.restart), ("features", self.switch_features), ("hand-back", self.hand_back), ("delete", self.delete)]
         return [(name, self.guarded(step)) for name, step in steps]
 
     def guarded(self, step):
@@ -171,6 +171,16 @@ class TakeOver:
         eventually(lambda: self.space.pods().get(name, pod)["metadata"]["uid"] != pod["metadata"]["uid"], PATIENCE, 0.1, what="a new pod")
         self.space.wait_settled()
         self.check_clients()
+
+    def switch_features(self):
+        def levels():
+            features = self.space.get("kafkacluster", self.cluster)["status"].get("features", {})
+            return [features.get(name, 0) for name in ("groupVersion", "shareVersion", "transactionVersion", "lowering")]
+
+        assert not any(levels()), levels()
+        for value, wanted in (("All", [1, 1, 2, False]), ("None", [0, 0, 0, False])):
+            self.space.kubectl("patch", "kafkacluster", self.cluster, "--type=merge", "-p", json.dumps({"spec": {"features": value}}))
+            eventually(lambda wanted=wanted: levels() == wanted, PATIENCE, 0.1, what=f"the features are {value}")
 
     def hand_back(self):
         self.space.kubectl("delete", "kafkacluster", self.cluster)

@@ -3,6 +3,7 @@
 // in a path, records of __transaction_state.
 #include "broker/group/coordinator.h"
 #include "broker/group/records.h"
+#include "broker/metadata/feature_records.h"
 #include "broker/metadata/zk_paths.h"
 #include "broker/metadata/zk_records.h"
 #include "broker/settings/topic_values.h"
@@ -109,6 +110,9 @@ void check_node(fuzz::Input& input) {
     using namespace controller;
     const std::size_t kind = input.choice(12);
     const BytesView json = input.rest();
+    check_fixed_point(decode_levels(json), decode_levels);
+    const auto report = decode_feature_report(json);
+    CHECK(!report || decode_feature_report(encode(*report)));
     if (kind == 0) {
         check_fixed_point(decode_broker(json), decode_broker);
     } else if (kind == 1) {

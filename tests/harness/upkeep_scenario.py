@@ -11,8 +11,8 @@ CONFIG = {"offsets.topic.replication.factor": "2", "transaction.state.log.replic
 
 class Upkeep(Scenario):
     def steps(self):
-        return [(step.__name__, step) for step in (self.create, self.roll, self.change_volumes, self.change_topics, self.drain,
-                                                   self.delete_pool, self.read_all)]
+        return [(step.__name__, step) for step in (self.create, self.switch_features, self.roll, self.change_volumes, self.change_topics,
+                                                   self.drain, self.delete_pool, self.read_all)]
 
     def replaced(self, before):
         return {name for name, process in self.operator.processes().items() if before.get(name) != process}
@@ -35,6 +35,18 @@ class Upkeep(Scenario):
                            resource("KafkaCluster", "demo", ensembleRef={"name": "demo"}, config=CONFIG),
                            resource("BrokerPool", "main", clusterRef={"name": "demo"}, replicas=3))
         eventually(lambda: self.cluster.ready("kcl", "demo"), READY_SECONDS, 0.1, what="the cluster is ready")
+
+    def switch_features(self):
+        def levels():
+            features = self.status("kcl", "demo").get("features", {})
+            return [features.get(name, 0) for name in ("groupVersion", "shareVersion", "transactionVersion", "lowering")]
+
+        before = self.operator.processes()
+        assert levels() == [1, 1, 2, False], levels()
+        for value, wanted in (("None", [0, 0, 0, False]), ("All", [1, 1, 2, False])):
+            self.cluster.patch("kcl", "demo", {"spec": {"features": value}})
+            eventually(lambda wanted=wanted: levels() == wanted, READY_SECONDS, 0.1, what=f"the features are {value}")
+        assert not self.replaced(before)
 
     def roll(self):
         before = self.operator.processes()

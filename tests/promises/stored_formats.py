@@ -11,6 +11,7 @@ import contextlib
 import json
 import os
 import pathlib
+import re
 import shutil
 import subprocess
 import sys
@@ -21,7 +22,7 @@ from kazoo.client import KazooClient
 from kazoo.security import make_acl, make_digest_acl
 
 from harness.journals import USE_JOURNAL, has_journal
-from harness.kafka_messages import Caller, errors_of
+from harness.kafka_messages import Caller, errors_of, values_of
 from harness.kafka_servers import Broker, Checks
 from harness.waiting import eventually
 from harness.zk_servers import Server
@@ -35,18 +36,22 @@ BROKER_SETTINGS = ["zookeeper.session.timeout.ms=2000", "zookeeper.connection.ti
 ALL_ACLS = dict(resource_type_filter=1, resource_name_filter=None, pattern_type_filter=1, principal_filter=None, host_filter=None,
                 operation=1, permission_type=1)
 AUTHORIZER = ["authorizer.class.name=kafka.security.authorizer.AclAuthorizer", "super.users=User:ANONYMOUS"]
+FEATURES = ["millrace.new.cluster.features=true", "share.coordinator.state.topic.num.partitions=1",
+            "share.coordinator.state.topic.replication.factor=1", "share.coordinator.state.topic.min.isr=1"]
+GROUP_RESOURCE = 32
 
 
 class Servers:
     """A coordinator and a broker on the directories coordinator/data and broker/data below a root."""
 
-    def __init__(self, binaries, root, number):
+    def __init__(self, binaries, root, number, settings=()):
+        self.binaries = binaries
         self.root = root
         self.number = number
         self.coordinator = Server([binaries / "millrace-coordinator"], root / "coordinator", root / "coordinator/data",
                                   ["tickTime=250", "snapCount=100", "preAllocSize=64"])
         self.broker = Broker([binaries / "millrace-broker"], root / "broker", self.coordinator.address, 0,
-                             BROKER_SETTINGS + (AUTHORIZER if number >= 2 else []) + (USE_JOURNAL if number >= 3 else []))
+                             [*BROKER_SETTINGS, *settings] + (AUTHORIZER if number >= 2 else []) + (USE_JOURNAL if number >= 3 else []))
 
     def __enter__(self):
         with contextlib.ExitStack() as undo:
@@ -79,6 +84,11 @@ class Servers:
             return not errors_of(answers[-1])
         assert eventually(succeeds), f"{name}: {answers[-1]}"
         return answers[-1]
+
+    def levels(self):
+        shown = subprocess.run([self.binaries / "kafka-features.sh", "--bootstrap-server", self.broker.address, "describe"], text=True,
+                               capture_output=True, timeout=30, check=True).stdout
+        return {name: int(level) for name, level in re.findall(r"Feature: (\S+).*FinalizedVersionLevel: ([1-9])", shown)}
 
     def kcat(self, *words, lines=None):
         return subprocess.run(["kcat", "-b", self.broker.address, *words], input=lines, text=True, capture_output=True, timeout=30,
@@ -143,6 +153,52 @@ def fill_format_2(servers):
     servers.call("AlterClientQuotas", entries=[quota])
 
 
+def fill_queue(servers, topic_id):
+    """Of ten records, the first three are accepted and the fifth is rejected."""
+    start = dict(name="share.auto.offset.reset", config_operation=0, value="earliest")
+    servers.call("IncrementalAlterConfigs", resources=[dict(resource_type=GROUP_RESOURCE, resource_name="workers", configs=[start])])
+    member = dict(group_id="workers", member_id="worker")
+    assert eventually(lambda: values_of(servers.call("ShareGroupHeartbeat", **member, subscribed_topic_names=["queue"]), "partitions"))
+    with Caller(servers.broker.port) as caller:
+        topics = [dict(topic_id=topic_id, partitions=[dict(partition_index=0)])]
+        assert eventually(lambda: values_of(caller.call("ShareFetch", **member, max_wait_ms=500, min_bytes=1, max_records=10, batch_size=10,
+                                                        topics=topics), "first_offset"))
+        topics[0]["partitions"][0]["acknowledgement_batches"] = [dict(first_offset=0, last_offset=2, acknowledge_types=[1]),
+                                                                 dict(first_offset=4, last_offset=4, acknowledge_types=[3])]
+        answer = caller.call("ShareAcknowledge", **member, share_session_epoch=-1, topics=topics)
+        assert not errors_of(answer), answer
+    servers.call("ShareGroupHeartbeat", **member, member_epoch=-1)
+
+
+def fill_format_4(servers):
+    """What needs feature levels: a consumer group with a member, a queue, settings of a group, a transaction of version 2."""
+    servers.create("queue")
+    servers.produce("queue", range(10))
+    servers.call("ConsumerGroupHeartbeat", group_id="modern", member_id="reader", rebalance_timeout_ms=60000,
+                 subscribed_topic_names=["plain"], topic_partitions=[])
+    fill_queue(servers, servers.call("Metadata", 12, topics=[dict(name="queue")])["topics"][0]["topic_id"])
+    granted = servers.call("InitProducerId", transactional_id="second", transaction_timeout_ms=60000)
+    producer = dict(transactional_id="second", producer_id=granted["producer_id"], producer_epoch=granted["producer_epoch"])
+    offsets = [dict(name="plain", partitions=[dict(partition_index=1, committed_offset=9)])]
+    servers.call("TxnOffsetCommit", 5, **producer, group_id="modern", topics=offsets)
+    servers.call("EndTxn", 5, **producer, committed=True)
+    assert eventually(lambda: values_of(servers.call("OffsetFetch", 5, group_id="modern", topics=None), "committed_offset"))
+
+
+def queued_offsets(servers):
+    """Acquires the records that the queue has yet to deliver."""
+    def deliverable():
+        with Caller(servers.broker.port) as caller:
+            topics = [dict(topic_id=topic_id, partitions=[dict(partition_index=0)])]
+            answer = caller.call("ShareFetch", group_id="workers", member_id="checker", max_wait_ms=500, min_bytes=1, max_records=10,
+                                 batch_size=10, topics=topics)
+        return [offset for ranges in values_of(answer, "acquired_records") for one in ranges
+                for offset in range(one["first_offset"], one["last_offset"] + 1)]
+
+    topic_id = servers.call("Metadata", 12, topics=[dict(name="queue")])["topics"][0]["topic_id"]
+    return eventually(deliverable)
+
+
 def fill_journal(servers):
     """Returns a segment and its synced size. Its other records are durable only in the journal."""
     servers.create("journaled")
@@ -182,6 +238,16 @@ def read_all(servers):
         found["transactions"] = servers.call("DescribeTransactions", transactional_ids=["aborted", "committed"])["transaction_states"]
         found["ACLs"] = servers.call("DescribeAcls", **ALL_ACLS)["resources"]
         found["quotas"] = servers.call("DescribeClientQuotas")["entries"]
+    if servers.number >= 4:
+        found["levels"] = servers.levels()
+        group = servers.call("ConsumerGroupDescribe", group_ids=["modern"])
+        found["consumer group"] = [values_of(group, name) for name in ("group_epoch", "member_id", "member_epoch", "partitions")]
+        found["offsets of the consumer group"] = servers.call("OffsetFetch", 5, group_id="modern", topics=None)["topics"]
+        found["share group"] = values_of(servers.call("ShareGroupDescribe", group_ids=["workers"]), "group_state")
+        settings = servers.call("DescribeConfigs", resources=[dict(resource_type=GROUP_RESOURCE, resource_name="workers",
+                                                                   configuration_keys=["share.auto.offset.reset"])])
+        found["settings of the share group"] = values_of(settings["results"][0]["configs"], "value")
+        found["transaction of version 2"] = servers.call("DescribeTransactions", transactional_ids=["second"])["transaction_states"]
     return json.loads(json.dumps(found))
 
 
@@ -193,11 +259,13 @@ def without_owner(member):
 def record(binaries, number, scratch):
     with tarfile.open(HERE / f"formats/{number}.tar.xz", "w:xz") as archive:
         for state in STATES:
-            with Servers(binaries, scratch / state, number) as servers:
+            with Servers(binaries, scratch / state, number, FEATURES if number >= 4 else ()) as servers:
                 fill_tree(servers)
                 fill_logs(servers)
                 if number >= 2:
                     fill_format_2(servers)
+                if number >= 4:
+                    fill_format_4(servers)
                 synced_part = fill_journal(servers) if number >= 3 else None
                 assert eventually(lambda: read_all(servers) == read_all(servers))
                 (servers.root / "expected.json").write_text(json.dumps(read_all(servers), indent=1))
@@ -213,10 +281,14 @@ def record(binaries, number, scratch):
 def check(checks, binaries, number, root):
     what = f"format {number}, {root.name}"
     expected = json.loads((root / "expected.json").read_text())
-    with Servers(binaries, root, number) as servers:
+    with Servers(binaries, root, number, FEATURES) as servers:
         found = read_all(servers)
         for key in sorted(expected.keys() | found.keys()):
             checks.equal(f"{what}: {key}", found.get(key), expected.get(key))
+        if number >= 4:
+            checks.equal(f"{what}: the queue goes on", queued_offsets(servers), [3, 5, 6, 7, 8, 9])
+        else:
+            checks.equal(f"{what}: no feature level is raised", servers.levels(), {})
         servers.produce("plain", range(10), "-X", "enable.idempotence=true")
         checks.equal(f"{what}: new records follow", len(servers.records("plain")), len(expected["records of plain"]) + 10)
         with servers.zookeeper() as tree:

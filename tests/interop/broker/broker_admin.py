@@ -5,6 +5,7 @@ Usage: broker_admin.py BIN_DIRECTORY
 """
 import contextlib
 import gzip
+import re
 import struct
 import sys
 import tempfile
@@ -81,6 +82,24 @@ def check_features(checks, cluster):
                      (NONE, [INVALID_REQUEST]) if number == cluster.controller() else (NOT_CONTROLLER, []))
 
 
+def check_levels(checks, cluster):
+    def levels():
+        printed = (cluster.tool("kafka-features.sh", "describe", "--node-id", str(broker.id)).stdout for broker in cluster.brokers)
+        return {tuple(re.findall(r"FinalizedVersionLevel: (\d)\tEpoch: (\d+)", text)) for text in printed}
+
+    cluster.tool("kafka-features.sh", "upgrade", "--release-version", "4.4")
+    checks.equal("every broker has the raised levels at once", levels(), {(("1", "2"), ("1", "2"), ("2", "2"))})
+    checks.check("/feature names none of them", "group.version" not in cluster.shell("get", "/feature"))
+    with Caller(cluster.brokers[0].port) as producer, Caller(cluster.brokers[0].port) as consumer:
+        producer.call("InitProducerId", transactional_id=None)
+        consumer.call("Fetch", 11, replica_id=-1)
+        lowered = cluster.tool("kafka-features.sh", "downgrade", "--release-version", "3.9")
+        checks.check("the levels are lowered", lowered.returncode == 0, lowered)
+        checks.equal("the epoch rises again", levels(), {(("0", "3"),) * 3})
+        checks.check("a producer has to connect again", not producer.is_served())
+        checks.equal("a consumer stays connected", consumer.call("Fetch", 11, replica_id=-1)["error_code"], NONE)
+
+
 def produce(client, topic, records, version=7):
     answer = client.call("Produce", version, acks=-1, timeout_ms=20000, topics=[dict(name=topic, partitions=[dict(records=records)])])
     return values_of(answer, "error_code")[0]
@@ -154,6 +173,7 @@ def main():
         cluster.start()
         check_loggers(checks, cluster.brokers[0])
         check_features(checks, cluster)
+        check_levels(checks, cluster)
         check_single_replica(checks, cluster)
         check_long_strings(checks, cluster.brokers[cluster.controller()])
         check_deleted_records(checks, cluster)

@@ -331,9 +331,11 @@ class Administration(unittest.TestCase):
         self.assertEqual(refused.returncode, 1)
         self.assertRegex(refused.stderr, "for a legacy cluster.*\nSkip this step")
 
-    def test_a_cluster_in_zookeeper_mode_has_no_features(self):
+    def test_a_cluster_has_no_features_until_they_are_raised(self):
         described = CLUSTER.tool("kafka-features.sh", "describe")
-        self.assertEqual((described.returncode, described.stdout), (0, ""))
+        self.assertEqual(described.stdout.count("FinalizedVersionLevel: 0\t"), 3, described)
+        checked = CLUSTER.tool("kafka-features.sh", "upgrade", "--release-version", "4.0", "--dry-run")
+        self.assertEqual(checked.stdout, "group.version can be upgraded to 1.\ntransaction.version can be upgraded to 2.\n")
         upgraded = CLUSTER.tool("kafka-features.sh", "upgrade", "--metadata", "3.7")
         self.assertEqual((upgraded.returncode, upgraded.stderr), (1, "1 out of 1 operation(s) failed.\n"))
         self.assertIn("Could not upgrade metadata.version to 19. ", upgraded.stdout)

@@ -1,15 +1,20 @@
 #!/usr/bin/env python3
-"""Types docs/migration/kafka.md while a producer writes with acks=all and a group reads: from Apache Kafka to Millrace and back, and nothing
-is lost, nothing repeated.
+"""Types docs/migration/kafka.md while a producer writes with acks=all and a group reads: from Apache Kafka to Millrace, through the
+features of Kafka 4 with its clients, and back. Nothing is lost, and nothing is repeated.
 
 Usage: migration_kafka.py PAGE BIN_DIRECTORY RDKAFKA_LOAD. Exit 77 (skipped) without a JDK or Maven.
 """
+import os
 import pathlib
+import re
+import signal
 import subprocess
 import sys
 
 from harness.kafka_servers import Checks, RecordLoad, kafka_jars, kafka_logging
+from harness.kraft import kafka_4_jars
 from harness.page_shell import type_page
+from harness.waiting import eventually
 from harness.zk_servers import SKIPPED, java_command
 
 SECONDS = 500
@@ -17,20 +22,22 @@ PROGRESS_SECONDS = 60
 ADDRESSES = ",".join(f"127.0.0.1:909{number}" for number in (1, 2, 3))
 TOPIC, PARTITIONS = "orders", 6
 READ_EACH_TIME = 50
-# In the place of Apache Kafka's own script, which its jars do not have.
-START = """#!/usr/bin/env bash
-exec {java} "$1"
-"""
+# The scripts of Apache Kafka that the page uses, which its jars do not have.
+KAFKA_SCRIPTS = {"kafka-server-start.sh": "kafka.Kafka"}
+KAFKA_4_SCRIPTS = {"kafka-features.sh": "org.apache.kafka.tools.FeatureCommand",
+                   "kafka-producer-perf-test.sh": "org.apache.kafka.tools.ProducerPerformance",
+                   "kafka-console-consumer.sh": "org.apache.kafka.tools.consumer.ConsoleConsumer",
+                   "kafka-console-share-consumer.sh": "org.apache.kafka.tools.consumer.ConsoleShareConsumer"}
 
 
-def apache_kafka(folder, jars):
+def apache_kafka(home, jars, scripts):
     """A folder as of an unpacked Apache Kafka, with what the page uses of it."""
-    script = folder / "apache-kafka" / "bin" / "kafka-server-start.sh"
-    script.parent.mkdir(parents=True)
-    words = java_command(jars, "kafka.Kafka", kafka_logging(folder))
-    script.write_text(START.format(java=" ".join(f"'{word}'" for word in words)))
-    script.chmod(0o755)
-    return script.parent.parent
+    (home / "bin").mkdir(parents=True)
+    for name, main_class in scripts.items():
+        java = " ".join(f"'{word}'" for word in java_command(jars, main_class, kafka_logging(home)))
+        (home / "bin" / name).write_text(f'#!/usr/bin/env bash\nexec {java} "$@"\n')
+        (home / "bin" / name).chmod(0o755)
+    return str(home)
 
 
 class Group:
@@ -47,33 +54,85 @@ class Group:
         return found.returncode == 0
 
 
+class Payments:
+    """Watches the clients of Kafka 4 that the page starts. The values of their topic are the numbers from 0."""
+
+    def __init__(self, folder, checks, binaries):
+        self.folder, self.checks, self.binaries = folder, checks, pathlib.Path(binaries)
+
+    def read_by(self, client):
+        return sorted(int(line) for line in (self.folder / f"{client}.out").read_text().splitlines() if line.isdigit())
+
+    def tool(self, name, *words):
+        return subprocess.run([self.binaries / name, "--bootstrap-server", ADDRESSES, *words], capture_output=True, text=True,
+                              timeout=PROGRESS_SECONDS, check=False).stdout
+
+    def after(self, block, shown):
+        if not (self.folder / "billing.out").exists():
+            return
+        wanted = len(self.read_by("billing")) + READ_EACH_TIME
+        self.checks.check("transactions are committed and read",
+                          eventually(lambda: len(self.read_by("billing")) >= wanted, PROGRESS_SECONDS))
+        if "switch_off || true" in block:
+            refusal = shown.rpartition("Could not disable")[2]
+            self.checks.check("the refusal names both groups", "billing" in refusal and "workers" in refusal, refusal)
+            row = self.tool("kafka-transactions.sh", "describe", "--transactional-id", "payer").splitlines()[-1].split()
+            self.checks.check("each transaction has had an epoch of its own", int(row[3]) > 2, row)
+
+    def finish(self):
+        """Runs on Apache Kafka."""
+        def stop(client):
+            os.kill(int((self.folder / f"{client}.pid").read_text()), signal.SIGTERM)
+
+        def stored():
+            printed = subprocess.run(["kcat", "-b", ADDRESSES, "-C", "-t", "payments", "-e", "-q"], capture_output=True, text=True,
+                                     timeout=PROGRESS_SECONDS, check=True).stdout
+            return sorted(map(int, printed.split()))
+
+        stop("producer")
+        eventually(lambda: self.read_by("billing") == stored(), PROGRESS_SECONDS, 0.5)
+        committed, queued = stored(), self.read_by("workers")
+        self.checks.equal("every committed payment is there once", committed, list(range(len(committed))))
+        self.checks.equal("the consumer has read each once, with both protocols", self.read_by("billing"), committed)
+        self.checks.check("the queue has delivered its payments once", len(set(queued)) == len(queued) > 0 and queued[0] == 0, queued)
+        self.checks.check("the state of the queues is gone", "__share_group_state" not in self.tool("kafka-topics.sh", "--list"))
+        logs = "".join((self.folder / f"log{number}").read_text(errors="replace") for number in (1, 2, 3))
+        complaints = [line for line in logs.splitlines() if re.search("(?i)error (loading|processing change notification)", line)]
+        self.checks.equal("Apache Kafka has read all groups, transactions and notices", complaints, [])
+
+
 def walk(shell, folder, checks, binaries, program):
     """The blocks up to the one that makes the topic come first; all that follows happens under load."""
     steps = iter(shell)
     while TOPIC not in next(steps):
         pass
     group = Group(binaries)
+    payments = Payments(folder, checks, binaries)
     with RecordLoad(program, ADDRESSES, TOPIC, PARTITIONS, folder / "acknowledged") as load:
         load.wait_for(READ_EACH_TIME, PROGRESS_SECONDS)
         checks.check("a group reads", group.read())
         for block in steps:
             load.wait_for(READ_EACH_TIME, PROGRESS_SECONDS)
             checks.check(f"records and the group go on through: {block.splitlines()[0]} …", group.read())
+            payments.after(block, shell.shown())
         load.finish()
+    payments.finish()
     holds, told = load.verify()
     checks.check(told.splitlines()[-1] if told else "the topic can be read", holds, told)
     checks.equal("the group has read each message once", len(set(group.lines)), len(group.lines))
 
 
 def main(page, binaries, program):
-    jars = kafka_jars()
-    if jars is None:
+    jars, jars_4 = kafka_jars(), kafka_4_jars()
+    if jars is None or jars_4 is None:
         print("skipped: Java's broker cannot be had here")
         return SKIPPED
     checks = Checks("migration_kafka")
 
     def homes(folder):
-        return {"KAFKA": str(apache_kafka(folder, jars)), "MILLRACE": str(pathlib.Path(binaries).resolve().parent)}
+        return {"KAFKA": apache_kafka(folder / "kafka-3", jars, KAFKA_SCRIPTS),
+                "KAFKA4": apache_kafka(folder / "kafka-4", jars_4, KAFKA_4_SCRIPTS),
+                "MILLRACE": str(pathlib.Path(binaries).resolve().parent)}
     return type_page(checks, page, SECONDS, homes, lambda shell, folder: walk(shell, folder, checks, binaries, program))
 
 
