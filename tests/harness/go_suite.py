@@ -8,6 +8,7 @@ import subprocess
 class GoSuite:
     def __init__(self, folder):
         self.folder = folder
+        self.output, self.passed = "", set()
 
     @classmethod
     def build(cls, folder, module, version, package=""):
@@ -21,11 +22,12 @@ class GoSuite:
                        env={**os.environ, "GOFLAGS": "-mod=mod"})
         return cls(folder)
 
-    def run(self, seconds, **environment):
-        """Prints how each test has ended; returns the exit code."""
-        done = subprocess.run([self.folder / "tests", "-test.v", f"-test.timeout={seconds}s"], cwd=self.folder, stdout=subprocess.PIPE,
-                              stderr=subprocess.STDOUT, text=True, errors="replace", env={**os.environ, **environment})
-        ended = re.findall(r"^--- (PASS|FAIL|SKIP): (\S+)", done.stdout, re.MULTILINE)
+    def run(self, seconds, *options, **environment):
+        """Prints how each test and subtest has ended; returns the exit code. Keeps the output, and the names of those that passed."""
+        done = subprocess.run([self.folder / "tests", "-test.v", f"-test.timeout={seconds}s", *options], cwd=self.folder,
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace", env={**os.environ, **environment})
+        ended = re.findall(r"^ *--- (PASS|FAIL|SKIP): (\S+)", done.stdout, re.MULTILINE)
+        self.output, self.passed = done.stdout, {test for how, test in ended if how == "PASS"}
         for how, test in ended:
             print(f"{'ok' if how == 'PASS' else how}: {test}")
         if done.returncode:

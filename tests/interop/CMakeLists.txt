@@ -164,7 +164,7 @@ millrace_interop_test(broker_transactions.java_secure 900 FOREIGN LONG ${BIN} ja
 millrace_interop_test(broker_transaction_reports 600 LONG ${BIN})
 millrace_interop_test(broker_transaction_reports.java 900 FOREIGN LONG ${BIN} java)
 millrace_interop_test(broker_franz_go 1200 FOREIGN LONG ${BIN})
-millrace_interop_test(broker_franz_go.kafka_4 1800 FOREIGN LONG ${BIN} --kafka-4)
+millrace_interop_test(broker_franz_go.kafka_4 1200 FOREIGN LONG ${BIN} --kafka-4)
 millrace_interop_test(broker_copiers 3000 FOREIGN LONG ${BIN} 200)
 millrace_interop_test(cluster_exactly_once 900 FOREIGN LONG ${BIN})
 millrace_interop_test(cluster_exactly_once.kafka4 900 FOREIGN LONG ${BIN} 6 kafka4)
