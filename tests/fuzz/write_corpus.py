@@ -1,15 +1,18 @@
 #!/usr/bin/env python3
-"""Writes the first inputs of every target but the codec ones: write_corpus.py FOLDER.
+"""Writes the first inputs of every target but the codec ones: PYTHONPATH=tests tests/fuzz/write_corpus.py FOLDER.
 
 Captured bytes come from tests/golden; everything else is made here. Inputs that once broke something are added by hand under
 names that begin with "broke-", and are left alone.
 """
+import base64
 import gzip
 import pathlib
 import ssl
 import struct
 import subprocess
 import sys
+
+from harness.kafka_messages import APIS, Codec
 
 GOLDEN = pathlib.Path(__file__).resolve().parent.parent / "golden"
 
@@ -301,13 +304,46 @@ def broker_client():
     return captured | {f"repeated-{name}": steps for name, steps in repeated.items()} | {"long-names": long_names} | {
         "produce-fetch": produce + fetch + old_fetch + offsets, "long-poll": fetch + produce + wait, "silent": silent + metadata,
         "group": coordinator + join + wait + commit + committed, "expiry": join + wait * 8, "metadata": metadata,
-        "versions": request(18, 0, b"") + request(18, 99, b"") + request(18, 3, b"\0\2a\2b\0"), "unserved": request(77, 0, b""),
+        "versions": request(18, 0, b"") + request(18, 99, b"") + request(18, 3, b"\0\2a\2b\0"), "unserved": request(58, 0, b""),
         "transaction": begin + request(26, 0, sender + b"\1") + fetch, "fencing": begin + init + init, "timed-out": begin + wait * 3,
         "producer": request(22, 0, struct.pack(">hi", -1, 60_000)), "escape": escape, "hang-up": join + choose(5, choose(0)) + wait,
         "two": produce + request(1, 4, struct.pack(">iiiib", -1, 500, 1, 1 << 20, 0) + topic + struct.pack(">iiqi", 1, 0, 0, 1 << 20), 1),
         "huge": choose(0, choose(0, piece(struct.pack(">i", 0x7fffffff)))), "half": choose(0, choose(0, piece(struct.pack(">ih", 44, 3)))),
     } | {f"any-{first:02}": b"".join(of_any(index, version, 7 * index + version) for index in range(first, first + 4)
-                                     for version in range(0, 12, 3)) for first in range(0, 48, 4)}
+                                     for version in range(0, 12, 3)) for first in range(0, 76, 4)} | kafka_4_requests(request, batch)
+
+
+def kafka_4_requests(request, batch):
+    """Random topic ids and member ids lead nowhere, so these inputs use those of the target's world."""
+    def ask(name, **fields):
+        api = APIS[name]
+        return request(api.key, api.versions[-1], b"\0" + Codec(api, api.versions[-1]).write("", api.request, fields))
+
+    def orders(**partition):
+        topic_id = base64.urlsafe_b64decode("lMt-darETGKkGf4HgNLXcg==")
+        return [dict(name="orders", topic_name="orders", topic_id=topic_id, partitions=[partition])]
+
+    member = dict(group_id="readers", member_id="m", rebalance_timeout_ms=1000, subscribed_topic_names=["orders"], topic_partitions=[])
+    produce = ask("Produce", acks=-1, timeout_ms=1000, topics=orders(records=batch))
+    offsets = ask("OffsetCommit", **member, generation_id_or_member_epoch=2, topics=orders())
+    offsets += ask("OffsetFetch", groups=[member | dict(topics=None)])
+    accept = orders(acknowledgement_batches=[dict(acknowledge_types=[1])])
+    state = orders(state_batches=[dict(last_offset=1, delivery_state=2)])
+    wait = choose(4, b"\x7f")
+    return {
+        "topic-ids": produce + ask("DescribeTopicPartitions", response_partition_limit=2, cursor=dict(topic_name="c")) + offsets,
+        "group-settings": ask("IncrementalAlterConfigs", resources=[dict(resource_type=32, resource_name="..", configs=[
+            dict(name="share.auto.offset.reset", value="by_duration:PT1S")])]) + ask("ListConfigResources"),
+        "consumer-group": ask("ConsumerGroupHeartbeat", **member) + offsets + ask("ConsumerGroupDescribe", group_ids=["readers"]) +
+        ask("ConsumerGroupHeartbeat", **member | dict(member_id="n"), subscribed_topic_regex="o.*") + wait * 8,
+        "share-group": ask("AlterShareGroupOffsets", **member, topics=orders()) + ask("ShareGroupHeartbeat", **member) + produce +
+        ask("ShareFetch", **member, max_records=5, topics=orders()) +
+        ask("ShareAcknowledge", **member, share_session_epoch=1, topics=accept) +
+        ask("DescribeShareGroupOffsets", groups=[member | dict(topics=None)]) + wait * 8 +
+        ask("DeleteShareGroupOffsets", **member, topics=orders()),
+        "share-state": b"".join(ask(f"{verb}ShareGroupState", **member, topics=state)
+                                for verb in ("Initialize", "Write", "Read", "Delete")),
+    }
 
 
 def broker_files():
