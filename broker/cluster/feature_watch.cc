@@ -27,15 +27,30 @@ std::vector<std::int32_t> led_partitions_of(replica::ReplicaSet& replicas, std::
 
 }  // namespace
 
-void FeatureWatch::attach(zk::Client& client, CoordinatorReads& reads, std::function<void()> then) {
+void FeatureWatch::attach(zk::Client& client, CoordinatorReads& reads) {
     x_client = &client;
     x_reads = &reads;
     read_kafka_epoch();
     watch(paths::kLevels, &FeatureWatch::levels_changed);
-    read_levels([this, then = std::move(then)] {
+    read_levels([this] {
         read_survey();
-        then();
+        if (const auto then = std::exchange(x_when_known, nullptr)) {
+            then();
+        }
     });
+}
+
+void FeatureWatch::detach() {
+    x_reads = nullptr;
+    x_when_known = nullptr;
+}
+
+void FeatureWatch::when_known(std::function<void()> then) {
+    if (x_knows_levels) {
+        then();
+    } else {
+        x_when_known = std::move(then);
+    }
 }
 
 // Only exists() leaves a watch on a znode that has yet to be created.

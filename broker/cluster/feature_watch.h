@@ -31,10 +31,11 @@ class FeatureWatch {
           x_replicas(replicas),
           x_hooks(std::move(hooks)) {}
 
-    // Begins a session. `then` runs when the levels are known. Nothing more happens once `reads`
-    // is destroyed or detach() was called.
-    void attach(zk::Client& client, CoordinatorReads& reads, std::function<void()> then);
-    void detach() { x_reads = nullptr; }
+    // Begins a session. Both references stay valid until detach().
+    void attach(zk::Client& client, CoordinatorReads& reads);
+    void detach();
+    // Runs `then` as soon as the levels have been read once, unless the session ends before.
+    void when_known(std::function<void()> then);
 
  private:
     void watch(std::string_view path, void (FeatureWatch::*read)());
@@ -55,6 +56,7 @@ class FeatureWatch {
     zk::Client* x_client = nullptr;
     CoordinatorReads* x_reads = nullptr;  // null without a session
     bool x_knows_levels = false;
+    std::function<void()> x_when_known;
     controller::LevelsRecord x_record;
     std::int64_t x_kafka_epoch = -1;  // the version of /feature
 };

@@ -162,15 +162,14 @@ void Node::registered() {
                                 });
     x_cluster->set_client(&x_session.client());
     learn_transaction_topic();
-    x_feature_watch->attach(x_session.client(), *x_session.reads(),
-                            [this] { load_stored_state(); });
+    x_feature_watch->attach(x_session.client(), *x_session.reads());
+    x_configs.attach(x_session.client(), broker_id(),
+                     [this] { x_feature_watch->when_known([this] { load_stored_state(); }); });
 }
 
 void Node::load_stored_state() {
-    x_configs.attach(x_session.client(), broker_id(), [this] {
-        load_acls(
-            [this] { load_tokens([this] { learn_group_topic([this] { settings_loaded(); }); }); });
-    });
+    load_acls(
+        [this] { load_tokens([this] { learn_group_topic([this] { settings_loaded(); }); }); });
 }
 
 void Node::session_ended() {

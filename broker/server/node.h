@@ -93,6 +93,7 @@ class Node {
     void register_broker();
     controller::BrokerRegistration registration_record() const;
     void registered();
+    // Loads what else must be known before the broker serves, once the settings and levels are.
     void load_stored_state();
     void session_ended();
     void directory_failed();

@@ -96,6 +96,26 @@ TEST_CASE("the first broker makes the cluster id") {
     REQUIRE(done.broker_epoch == 42);
 }
 
+TEST_CASE("only a cluster that is new gets the feature levels together with its id") {
+    RegistrationOptions options = numbered(1);
+    options.raises_new_cluster = true;
+    const bool has_data = GENERATE(false, true);
+    if (has_data) {
+        options.stored_cluster_id = "earlier";
+    }
+    World world(options);
+    world.persistent_nodes();
+    const auto operations = [&world] {
+        world.answer(zk::ErrorCode::no_node);
+        world.answer(zk::ErrorCode::ok);
+        return std::get<ZkMulti>(world.step).ops.size();
+    };
+    REQUIRE(operations() == (has_data ? 1 : 4));
+    // /controller_epoch exists, so the cluster has only lost its id.
+    world.answer(zk::ErrorCode::node_exists);
+    REQUIRE(operations() == 1);
+}
+
 TEST_CASE("the first producer ids are given out from a block that Java's brokers can read") {
     World world(numbered(1));
     std::map<std::string, std::string> made;
