@@ -38,6 +38,11 @@ void BrokerChecks::look() {
     if (x_node.replicas() == nullptr) {
         return;
     }
+    const broker::api::Features& features = x_node.services()->features;
+    CHECK(features.levels() == x_levels || features.epoch() > x_features_epoch,
+          "feature levels change only with a higher epoch");
+    x_levels = features.levels();
+    x_features_epoch = features.epoch();
     for (const broker::log::LogDirectory* directory : x_node.directories()) {
         directory->invariants();
     }

@@ -32,6 +32,8 @@ class BrokerChecks {
 
     broker::server::Node& x_node;
     std::int32_t x_controller_epoch = 0;
+    std::int64_t x_features_epoch = -1;
+    kafka::FeatureLevels x_levels;
     // By topic id and partition: a topic that is made again begins anew.
     std::map<std::pair<std::string, std::int32_t>, Seen> x_seen;
 };

@@ -1,6 +1,9 @@
-// Clients that delete records and move replicas between disks. The removal checks judge the effect.
+// Clients that delete records, move replicas between disks and switch features. The removal checks
+// and the checks of the brokers judge the effect.
 #include <fmt/format.h>
 
+#include "lib/kafka/configs.h"
+#include "lib/kafka/features.h"
 #include "lib/kafka/log_dirs.h"
 #include "lib/kafka/topic_name.h"
 #include "lib/kafka/topics.h"
@@ -85,6 +88,33 @@ MakeProgram kafka_disk_mover(World& world, KafkaWorkload& workload,
             kafka::BrokerId(broker), std::move(request),
             [](const Result<kafka::AlterReplicaLogDirsResponse>&) {});
     });
+}
+
+// Only a completed lowering counts as progress.
+MakeProgram kafka_feature_switcher(World& world, const std::string& name, KafkaWorkload& workload) {
+    workload.outstanding[name] = 0;
+    return admin_program(
+        workload, [&world, name, &workload](kafka::ClusterClient& cluster, Random& random) {
+            const bool raises = random.chance(0.5);
+            kafka::UpdateFeaturesRequest request{.timeout_ms = 3'000};
+            for (const kafka::FeatureInfo& info : kafka::kFeatures) {
+                request.feature_updates.push_back(
+                    {.feature = std::string(info.name),
+                     .max_version_level = raises ? info.max_level : std::int16_t{0},
+                     .upgrade_type = static_cast<std::int8_t>(raises ? 1 : 2)});
+            }
+            const auto take = [&world, name, &workload, raises, begun = world.now()](
+                                  const Result<kafka::UpdateFeaturesResponse>& response) {
+                const bool is_done = response && response->error_code == 0;
+                world.note(name, raises ? "raise" : "lower",
+                           !response ? "no answer" : response->error_message.value_or("done"));
+                if (is_done && !raises) {
+                    workload.answered(name, begun);
+                }
+            };
+            cluster.call<kafka::UpdateFeaturesRequest>(kafka::TheController{}, std::move(request),
+                                                       take, {.versions = {2, 2}});
+        });
 }
 
 }  // namespace millrace::sim

@@ -110,6 +110,8 @@ MakeProgram kafka_topic_maker(World& world, std::string name, KafkaWorkload& wor
 MakeProgram kafka_mover(World& world, std::string name, KafkaWorkload& workload);
 // Sends DeleteRecords for the partitions that are written to.
 MakeProgram kafka_record_deleter(World& world, KafkaWorkload& workload);
+// Raises and lowers all feature levels.
+MakeProgram kafka_feature_switcher(World& world, const std::string& name, KafkaWorkload& workload);
 // Moves replicas between these log directories of their brokers.
 MakeProgram kafka_disk_mover(World& world, KafkaWorkload& workload,
                              std::vector<std::string> directories);

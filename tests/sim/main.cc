@@ -48,7 +48,7 @@ std::string replay_command(const ScenarioOptions& options) {
         std::string(options.transactions_v2 ? " --transactions-v2" : "") +
         (options.late_requests ? " --late-requests" : "") +
         (options.consumer_groups ? " --consumer-groups" : "") +
-        (options.queues ? " --queues" : "") +
+        (options.queues ? " --queues" : "") + (options.features ? " --features" : "") +
         (options.brokers < 0 ? "" : fmt::format(" --brokers {}", options.brokers)) +
         (options.replicas < 0 ? "" : fmt::format(" --replicas {}", options.replicas)) +
         (options.storage.empty() ? "" : " --storage " + options.storage);
@@ -179,6 +179,8 @@ int main(int argc, char** argv) {
     app.add_flag("--queues", scenario.queues, "a share group consumes the records");
     app.add_flag("--consumer-groups", scenario.consumer_groups, "members use the consumer protocol")
         ->excludes("--transactions", "--transactions-v2", "--queues");
+    app.add_flag("--features", scenario.features, "the feature levels are raised and lowered")
+        ->excludes("--transactions-v2", "--queues", "--consumer-groups");
     app.add_option("--brokers", scenario.brokers, "how many brokers; -1: drawn from the seed");
     app.add_option("--replicas", scenario.replicas,
                    "how many replicas a partition has; -1: drawn from the seed");

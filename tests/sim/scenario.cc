@@ -76,6 +76,9 @@ class Scenario {
         if (x_brokers > 0 && (x_options.consumer_groups || x_options.queues)) {
             add_group_clients();
         }
+        if (x_brokers > 0 && x_options.features) {
+            add_kafka_client("features", kafka_feature_switcher(x_world, "features", x_kafka));
+        }
         Random& random = x_world.random();
         const Duration fault_time = std::chrono::milliseconds(random.between(12'000, 30'000));
         Faults faults(x_world,

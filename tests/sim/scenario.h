@@ -17,6 +17,7 @@ struct ScenarioOptions {
     bool late_requests = false;    // also with the old protocol: the checks must notice
     bool consumer_groups = false;  // the members use the consumer protocol
     bool queues = false;           // a share group consumes the records
+    bool features = false;         // the feature levels are raised and lowered
     int brokers = -1;              // -1: drawn; none with an ensemble
     int replicas = -1;             // of each partition; -1: drawn
     std::string storage = {};      // the name of a storage scenario; empty: none
