@@ -9,12 +9,14 @@
 
 namespace millrace::zk {
 
-// The subtrees that Kafka protects, and that of Millrace's feature levels.
+// The subtrees that Kafka protects.
 inline constexpr auto kKafkaRoots = std::to_array<std::string_view>(
     {"/admin", "/brokers", "/cluster", "/config", "/controller", "/controller_epoch",
      "/isr_change_notification", "/latest_producer_id_block", "/log_dir_event_notification",
      "/delegation_token", "/feature", "/kafka-acl", "/kafka-acl-changes", "/kafka-acl-extended",
-     "/kafka-acl-extended-changes", "/millrace_features"});
+     "/kafka-acl-extended-changes"});
+// Millrace's own subtree, which exists only once a feature level was raised.
+inline constexpr std::string_view kFeatureLevelsRoot = "/millrace_features";
 
 // All rights for the identities of who sets it. Everybody may read, except where credentials are kept. /consumers stays open.
 std::vector<Acl> kafka_acl(std::string_view path);

@@ -62,6 +62,7 @@ class Migration {
     // Returns how many nodes it has changed.
     Result<std::size_t> run() {
         x_waiting.assign(zk::kKafkaRoots.begin(), zk::kKafkaRoots.end());
+        x_waiting.emplace_back(zk::kFeatureLevelsRoot);
         x_waiting.emplace_back("/");
         while (!x_waiting.empty() && x_failure) {
             const auto batch = x_session.ask<zk::Nothing>([this](zk::Client& client, auto then) {
