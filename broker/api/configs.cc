@@ -1,7 +1,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
 #include <set>
 #include <utility>
 
@@ -20,6 +19,9 @@ using kafka::ErrorCode;
 
 // DYNAMIC_BROKER_LOGGER_CONFIG. The protocol has it beside the layers that settings come from.
 constexpr auto kLoggerSource = static_cast<settings::ConfigLayer>(6);
+
+// Every name is a group, so the size of the cluster does not bound the response, as it does for topics.
+constexpr std::size_t kDescribedGroupsMax = 2000;
 
 bool is_asked(const DescribeConfigsRequest::Resource& resource, const std::string& name) {
     return !resource.configuration_keys || std::ranges::find(*resource.configuration_keys, name) !=
@@ -161,15 +163,23 @@ void handle_describe_configs(Services& services, DescribeConfigsRequest request,
     });
     const auto response = std::make_shared<DescribeConfigsResponse>();
     const Access access(services, call);
+    std::size_t groups = 0;
     std::erase_if(request.resources, [&](const auto& resource) {
-        const ErrorCode error = access.check_configs(
-            AclOperation::describe_configs, resource.resource_type, resource.resource_name);
+        const bool is_excess =
+            resource.resource_type == kGroupResource && ++groups > kDescribedGroupsMax;
+        const ErrorCode error =
+            is_excess ? ErrorCode::invalid_request
+                      : access.check_configs(AclOperation::describe_configs, resource.resource_type,
+                                             resource.resource_name);
         if (error != ErrorCode::none) {
-            response->results.push_back({wire_code(error),
-                                         std::string(message_of(error)),
-                                         resource.resource_type,
-                                         resource.resource_name,
-                                         {}});
+            response->results.push_back(
+                {wire_code(error),
+                 is_excess
+                     ? fmt::format("Ask for at most {} groups at a time.", kDescribedGroupsMax)
+                     : std::string(message_of(error)),
+                 resource.resource_type,
+                 resource.resource_name,
+                 {}});
         }
         return error != ErrorCode::none;
     });
@@ -197,45 +207,6 @@ void handle_describe_configs(Services& services, DescribeConfigsRequest request,
         services.cluster.refresh_config(entity, finish);
     }
     finish();
-}
-
-void handle_list_config_resources(Services& services, kafka::ListConfigResourcesRequest request,
-                                  Call<kafka::ListConfigResourcesRequest> call) {
-    constexpr std::int8_t kClientMetricsResource = 16;  // of which this broker has none
-    constexpr std::array kListedTypes{kGroupResource, kClientMetricsResource, kBrokerLoggerResource,
-                                      kBrokerResource, kTopicResource};
-    const auto is_known = [&](std::int8_t type) {
-        return std::ranges::count(kListedTypes, type) > 0;
-    };
-    const auto is_wanted = [&](std::int8_t type) {
-        return call.version() > 0 && (request.resource_types.empty() ||
-                                      std::ranges::count(request.resource_types, type) > 0);
-    };
-    kafka::ListConfigResourcesResponse response;
-    if (!std::ranges::all_of(request.resource_types, is_known)) {
-        response.error_code = wire_code(ErrorCode::unsupported_version);
-        call.respond(response);
-        return;
-    }
-    if (is_wanted(kGroupResource)) {
-        for (const auto& [group_id, own] : services.config.group_overrides()) {
-            response.config_resources.push_back({group_id, kGroupResource});
-        }
-    }
-    for (const std::int8_t type : {kBrokerLoggerResource, kBrokerResource}) {
-        if (is_wanted(type)) {
-            for (const controller::BrokerView& broker :
-                 services.metadata.brokers(call.listener())) {
-                response.config_resources.push_back({std::to_string(broker.id), type});
-            }
-        }
-    }
-    if (is_wanted(kTopicResource)) {
-        for (const auto& [name, topic] : services.metadata.topics()) {
-            response.config_resources.push_back({name, kTopicResource});
-        }
-    }
-    call.respond(response);
 }
 
 }  // namespace millrace::broker::api

@@ -23,6 +23,7 @@ Handler<kafka::ApiVersionsRequest> handle_api_versions;
 Handler<kafka::MetadataRequest> handle_metadata;
 Handler<kafka::DescribeClusterRequest> handle_describe_cluster;
 Handler<kafka::DescribeTopicPartitionsRequest> handle_describe_topic_partitions;
+Handler<kafka::ListConfigResourcesRequest> handle_list_config_resources;
 Handler<kafka::FindCoordinatorRequest> handle_find_coordinator;
 
 // group_membership.cc, group_offsets.cc, group_admin.cc
@@ -51,7 +52,6 @@ Handler<kafka::CreateTopicsRequest> handle_create_topics;
 Handler<kafka::CreatePartitionsRequest> handle_create_partitions;
 Handler<kafka::DeleteTopicsRequest> handle_delete_topics;
 Handler<kafka::DescribeConfigsRequest> handle_describe_configs;
-Handler<kafka::ListConfigResourcesRequest> handle_list_config_resources;
 Handler<kafka::AlterConfigsRequest> handle_alter_configs;
 Handler<kafka::IncrementalAlterConfigsRequest> handle_incremental_alter_configs;
 Handler<kafka::InitProducerIdRequest> handle_init_producer_id;

@@ -1,8 +1,10 @@
 #include <algorithm>
+#include <array>
 #include <set>
 #include <utility>
 
 #include "broker/api/access.h"
+#include "broker/api/config_entries.h"
 #include "broker/api/handlers.h"
 #include "lib/kafka/topic_name.h"
 
@@ -328,7 +330,52 @@ void answer_describe_topic_partitions(Services& services,
     page.send();
 }
 
+void answer_list_config_resources(Services& services,
+                                  const kafka::ListConfigResourcesRequest& request,
+                                  const Call<kafka::ListConfigResourcesRequest>& call) {
+    constexpr std::int8_t kClientMetricsResource = 16;  // of which this broker has none
+    constexpr std::array kListedTypes{kGroupResource, kClientMetricsResource, kBrokerLoggerResource,
+                                      kBrokerResource, kTopicResource};
+    const auto is_known = [&](std::int8_t type) {
+        return std::ranges::count(kListedTypes, type) > 0;
+    };
+    const auto is_wanted = [&](std::int8_t type) {
+        return call.version() > 0 && (request.resource_types.empty() ||
+                                      std::ranges::count(request.resource_types, type) > 0);
+    };
+    kafka::ListConfigResourcesResponse response;
+    if (!std::ranges::all_of(request.resource_types, is_known)) {
+        response.error_code = wire_code(ErrorCode::unsupported_version);
+        call.respond(response);
+        return;
+    }
+    if (is_wanted(kGroupResource)) {
+        for (const auto& [group_id, own] : services.config.group_overrides()) {
+            response.config_resources.push_back({group_id, kGroupResource});
+        }
+    }
+    for (const std::int8_t type : {kBrokerLoggerResource, kBrokerResource}) {
+        if (is_wanted(type)) {
+            for (const controller::BrokerView& broker :
+                 services.metadata.brokers(call.listener())) {
+                response.config_resources.push_back({std::to_string(broker.id), type});
+            }
+        }
+    }
+    if (is_wanted(kTopicResource)) {
+        for (const auto& [name, topic] : services.metadata.topics()) {
+            response.config_resources.push_back({name, kTopicResource});
+        }
+    }
+    call.respond(response);
+}
+
 }  // namespace
+
+void handle_list_config_resources(Services& services, kafka::ListConfigResourcesRequest request,
+                                  Call<kafka::ListConfigResourcesRequest> call) {
+    when_cluster_is_known(services, std::move(request), call, answer_list_config_resources);
+}
 
 void handle_describe_topic_partitions(Services& services, DescribeTopicPartitionsRequest request,
                                       Call<DescribeTopicPartitionsRequest> call) {

@@ -1,8 +1,9 @@
-// What DescribeConfigs costs when a tool asks for every topic at once.
+// What DescribeConfigs costs when a tool asks for every topic at once, and the settings of groups.
 #include <malloc.h>
 
 #include <catch2/catch.hpp>
 
+#include "broker/api/config_entries.h"
 #include "tests/support/lone_broker.h"
 
 namespace configs_test {
@@ -37,6 +38,40 @@ TEST_CASE("to describe many topics takes memory for each of them once") {
     REQUIRE(::mallinfo2().uordblks < before + 20'000'000);
     broker.loop.run_until_idle();
     REQUIRE(exchange->answer);
+}
+
+TEST_CASE("the settings of groups are described up to a limit, and altered only with a feature") {
+    broker::testing::LoneBroker broker;
+    kafka::DescribeConfigsRequest request;
+    for (int i = 0; i <= 2000; ++i) {
+        request.resources.push_back({32, std::to_string(i), std::nullopt});
+    }
+    const auto described = broker.ask(request, 4).value().results;
+    REQUIRE(described.size() == 2001);
+    REQUIRE(std::ranges::count(described, 0,
+                               &kafka::DescribeConfigsResponse::Resource::error_code) == 2000);
+
+    kafka::IncrementalAlterConfigsRequest change;
+    change.resources.push_back({32, "g", {{"share.auto.offset.reset", 0, "earliest"}}});
+    const auto alter = [&] {
+        return kafka::error_from_wire(broker.ask(change, 1).value().responses.at(0).error_code);
+    };
+    REQUIRE(alter() == kafka::ErrorCode::invalid_config);
+    broker.features.set(kafka::FeatureLevels::highest(), {}, 1);
+    REQUIRE(alter() == kafka::ErrorCode::none);
+}
+
+TEST_CASE("every group id has a znode of its own") {
+    for (const std::string id : {"g", ".", "..", "%2E", "a/b", "<default>"}) {
+        const std::string entity = api::group_entity(id);
+        REQUIRE(api::group_of_entity(entity) == id);
+        REQUIRE(std::ranges::count(entity, '/') == 1);
+        REQUIRE_FALSE((entity.ends_with("/.") || entity.ends_with("/..")));
+    }
+    for (const char* other :
+         {"groups", "groups/", "groups/a/b", "groups/%67", "topics/g", "groupsXg"}) {
+        REQUIRE_FALSE(api::group_of_entity(other));
+    }
 }
 
 }  // namespace configs_test

@@ -40,7 +40,7 @@ TEST_CASE("every honoured broker setting of groups changes what the cores read")
             const std::int64_t other = static_cast<double>(usual) > key.min ? usual - 1 : usual + 1;
             INFO(name);
             const std::string value = texts.contains(name) ? texts.at(name) : std::to_string(other);
-            CHECK(in_force(broker_with({{name, value, 1}})) != before);
+            REQUIRE(in_force(broker_with({{name, value, 1}})) != before);
         }
     }
 }
@@ -63,7 +63,7 @@ TEST_CASE("a group's own settings are checked against the broker's bounds") {
         const Status valid = check_group_values(own, broker);
         INFO(own.begin()->first << ": " << (valid ? "" : valid.error().message));
         REQUIRE(valid.has_value() == message.empty());
-        CHECK((valid || valid.error().message.contains(message)));
+        REQUIRE((valid || valid.error().message.contains(message)));
     }
 }
 
