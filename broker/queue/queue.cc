@@ -19,22 +19,24 @@ constexpr Refusal kNotLeader{ErrorCode::not_leader_or_follower,
 
 // Translates an error of the share coordinator for the client, as Kafka does.
 Refusal refusal_of_coordinator(ErrorCode error) {
-    switch (error) {
-        case ErrorCode::none:
-            return {};
-        case ErrorCode::coordinator_not_available:
-            return {error, "The share coordinator is not available."};
-        case ErrorCode::unknown_topic_or_partition:
-            return {error, "The share coordinator does not know the partition."};
-        case ErrorCode::fenced_leader_epoch:
-            return kNotLeader;
-        case ErrorCode::fenced_state_epoch:
-            return {ErrorCode::not_leader_or_follower, "The group's offsets have been changed."};
-        default:
-            return {ErrorCode::unknown_server_error,
-                    "The share coordinator has no state of this group for the partition. A "
-                    "consumer must be assigned a partition before it fetches from it."};
+    if (error == ErrorCode::none) {
+        return {};
     }
+    if (error == ErrorCode::coordinator_not_available) {
+        return {error, "The share coordinator is not available."};
+    }
+    if (error == ErrorCode::unknown_topic_or_partition) {
+        return {error, "The share coordinator does not know the partition."};
+    }
+    if (error == ErrorCode::fenced_leader_epoch) {
+        return kNotLeader;
+    }
+    if (error == ErrorCode::fenced_state_epoch) {
+        return {ErrorCode::not_leader_or_follower, "The group's offsets have been changed."};
+    }
+    return {ErrorCode::unknown_server_error,
+            "The share coordinator has no state of this group for the partition. A consumer must "
+            "be assigned a partition before it fetches from it."};
 }
 
 Refusal refusal_of_read(const Error& error) {
