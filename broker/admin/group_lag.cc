@@ -16,8 +16,7 @@ constexpr std::int64_t kLatest = -1;
 
 void GroupLag::collect(const group::Coordinator& groups, const controller::MetadataCache& metadata,
                        std::function<void()> then) {
-    groups.for_each_group(
-        [this](const auto& membership, const auto& offsets) { note(membership, offsets); });
+    groups.for_each_group([this](const group::GroupSummary& group) { note(group); });
     std::map<std::int32_t, kafka::ListOffsetsRequest> by_leader;
     for (const auto& [at, high_watermark] : x_collected.high_watermarks) {
         const controller::CachedPartition* known =
@@ -44,8 +43,9 @@ void GroupLag::collect(const group::Coordinator& groups, const controller::Metad
     finish_one();
 }
 
-void GroupLag::note(const group::Membership& membership, const group::Offsets& offsets) {
-    const std::string& id = membership.group_id();
+void GroupLag::note(const group::GroupSummary& summary) {
+    const std::string& id = summary.id;
+    const group::Offsets& offsets = summary.offsets;
     const std::string group = runtime::label("consumergroup", id.substr(0, kGroupIdBytesMax));
     std::size_t bytes = x_collected.text_bytes + kLineBytes + group.size();
     for (const auto& [at, committed] : offsets.committed()) {
@@ -56,7 +56,7 @@ void GroupLag::note(const group::Membership& membership, const group::Offsets& o
         return;
     }
     x_collected.text_bytes = bytes;
-    x_collected.members.emplace_back(group, membership.roster().size());
+    x_collected.members.emplace_back(group, summary.members);
     for (const auto& [at, committed] : offsets.committed()) {
         x_collected.offsets.push_back(
             {group + "," + runtime::partition_labels(at.topic, at.partition.value()),

@@ -48,7 +48,7 @@ class GroupLag {
         std::size_t omitted_groups = 0;
     };
 
-    void note(const group::Membership& membership, const group::Offsets& offsets);
+    void note(const group::GroupSummary& summary);
     void ask(std::int32_t leader, kafka::ListOffsetsRequest request);
     void take(const kafka::ListOffsetsResponse& response);
     void finish_one();

@@ -322,7 +322,7 @@ void write_groups(const group::Coordinator& groups, runtime::MetricText& out) {
     using enum group::GroupState;
     const std::string prefix = "kafka_coordinator_group_groupmetadatamanager_";
     std::size_t committed = 0;
-    groups.for_each_group([&](const auto&, const auto& offsets) { committed += offsets.size(); });
+    groups.for_each_group([&](const auto& group) { committed += group.offsets.size(); });
     out.single(prefix + "numoffsets", "Committed offsets kept here.", committed);
     out.single(prefix + "numgroups", "Groups served here.", groups.group_count());
     out.single(prefix + "numgroupsempty", "Groups without members.", groups.count_in(empty));

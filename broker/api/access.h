@@ -25,6 +25,11 @@ class Access {
           x_address(call.client_host()),
           x_api(static_cast<kafka::ApiKey>(Request::kApiKey)) {}
 
+    // For work that goes on after the call has been answered.
+    Access(const Services& services, const kafka::Principal& principal, const std::string& address,
+           kafka::ApiKey api)
+        : x_services(services), x_principal(principal), x_address(address), x_api(api) {}
+
     // False when the broker has no authorizer.
     bool is_checked() const { return x_services.authorization != nullptr; }
 

@@ -136,7 +136,7 @@ constexpr std::array kServed{
     serve<kafka::HeartbeatRequest, handle_heartbeat>(),
     serve<kafka::LeaveGroupRequest, handle_leave_group>(),
     serve<kafka::SyncGroupRequest, handle_sync_group>(),
-    serve<kafka::DescribeGroupsRequest, handle_describe_groups>(),
+    serve<kafka::DescribeGroupsRequest, handle_describe_groups>(6),
     serve<kafka::ListGroupsRequest, handle_list_groups>(),
     serve<kafka::SaslHandshakeRequest, handle_sasl_handshake>(),
     serve<kafka::ApiVersionsRequest, handle_api_versions>(5),
@@ -180,6 +180,8 @@ constexpr std::array kServed{
     serve<kafka::AlterPartitionRequest, handle_alter_partition>(),
     serve<kafka::UpdateFeaturesRequest, handle_update_features>(2),
     serve<kafka::AllocateProducerIdsRequest, handle_allocate_producer_ids>(),
+    serve<kafka::ConsumerGroupHeartbeatRequest, handle_consumer_group_heartbeat>(),
+    serve<kafka::ConsumerGroupDescribeRequest, handle_consumer_group_describe>(),
     serve<kafka::ListConfigResourcesRequest, handle_list_config_resources>(),
     serve<kafka::DescribeTopicPartitionsRequest, handle_describe_topic_partitions>(),
 };

@@ -65,6 +65,7 @@ template <class Request>
 concept CheckedByHandler =
     OneOf<Request, kafka::ProduceRequest, kafka::ListOffsetsRequest, kafka::MetadataRequest,
           kafka::OffsetFetchRequest, kafka::FindCoordinatorRequest, kafka::DescribeGroupsRequest,
+          kafka::ConsumerGroupHeartbeatRequest, kafka::ConsumerGroupDescribeRequest,
           kafka::ListGroupsRequest, kafka::DeleteGroupsRequest, kafka::CreateTopicsRequest,
           kafka::CreatePartitionsRequest, kafka::DeleteTopicsRequest, kafka::DeleteRecordsRequest,
           kafka::OffsetForLeaderEpochRequest, kafka::DescribeConfigsRequest,

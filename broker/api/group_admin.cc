@@ -7,6 +7,7 @@ namespace millrace::broker::api {
 
 void handle_describe_groups(Services& services, kafka::DescribeGroupsRequest request,
                             Call<kafka::DescribeGroupsRequest> call) {
+    constexpr std::int16_t kUnknownGroupIsErrorFrom = 6;
     kafka::DescribeGroupsResponse response;
     keep_distinct(request.groups);
     const Access access(services, call);
@@ -20,11 +21,15 @@ void handle_describe_groups(Services& services, kafka::DescribeGroupsRequest req
         const group::DescribeResponse found = services.groups.core().describe(group_id);
         auto& answer = response.groups.emplace_back();
         answer.error_code = wire_code(found.error);
+        if (call.version() >= kUnknownGroupIsErrorFrom && !found.not_found.empty()) {
+            answer.error_code = wire_code(kafka::ErrorCode::group_id_not_found);
+            answer.error_message = found.not_found;
+        }
         answer.group_id = group_id;
         answer.group_state = found.state;
         answer.protocol_type = found.protocol_type;
         answer.protocol_data = found.protocol_name;
-        if (request.include_authorized_operations && found.error == kafka::ErrorCode::none) {
+        if (request.include_authorized_operations && answer.error_code == 0) {
             answer.authorized_operations = access.operations(ResourceType::group, group_id);
         }
         for (const group::DescribedMember& member : found.members) {
@@ -50,8 +55,8 @@ void handle_list_groups(Services& services, kafka::ListGroupsRequest request,
     const bool sees_all = access.has_on_cluster(AclOperation::describe);
     for (const group::ListedGroup& group : found.groups) {
         if (sees_all || access.has(AclOperation::describe, ResourceType::group, group.group_id)) {
-            response.groups.push_back(
-                {group.group_id, group.protocol_type, group.state, "classic"});
+            response.groups.push_back({group.group_id, group.protocol_type, group.state,
+                                       std::string(name_of(group.type))});
         }
     }
     call.respond(response);

@@ -13,6 +13,7 @@ namespace {
 using kafka::ErrorCode;
 using kafka::TopicPartition;
 
+constexpr std::int16_t kMemberEpochsFrom = 9;     // OffsetCommit
 constexpr std::int16_t kOffsetTopicIdsFrom = 10;  // OffsetCommit and OffsetFetch
 constexpr std::int16_t kTxnOffsetTopicIdsFrom = 6;
 
@@ -101,6 +102,7 @@ void commit_verified(Services& services, const kafka::TxnOffsetCommitRequest& re
     group::CommitRequest commit;
     commit.group_id = request.group_id;
     commit.generation = request.generation_id;
+    commit.knows_member_epochs = call.version() >= kTxnOffsetTopicIdsFrom;
     commit.member_id = request.member_id;
     commit.group_instance_id = request.group_instance_id;
     const Split split = collect_offsets(services, Access(services, call), request.topics,
@@ -151,8 +153,11 @@ AnsweredGroup fetch_group(Services& services, const Access& access, const AskedG
         return {.group_id = asked.group_id,
                 .error_code = wire_code(ErrorCode::group_authorization_failed)};
     }
-    group::FetchRequest fetch{
-        .group_id = asked.group_id, .partitions = std::nullopt, .require_stable = require_stable};
+    group::FetchRequest fetch{.group_id = asked.group_id,
+                              .partitions = std::nullopt,
+                              .require_stable = require_stable,
+                              .member_id = asked.member_id,
+                              .member_epoch = asked.member_epoch};
     std::vector<AnsweredGroup::GroupTopic> forbidden;
     if (asked.topics) {
         fetch.partitions.emplace();
@@ -168,15 +173,19 @@ AnsweredGroup fetch_group(Services& services, const Access& access, const AskedG
             }
         }
     }
-    const group::FetchResponse found = services.groups.core().fetch(fetch);
+    group::FetchResponse found = services.groups.core().fetch(fetch);
     AnsweredGroup answer;
     answer.group_id = asked.group_id;
     answer.error_code = wire_code(found.error);
-    for (const group::FetchedOffset& offset : found.offsets) {
+    for (group::FetchedOffset& offset : found.offsets) {
         if (answer.topics.empty() || answer.topics.back().name != offset.at.topic) {
             const controller::CachedTopic* topic = services.metadata.topic(offset.at.topic);
             answer.topics.push_back({.name = offset.at.topic,
                                      .topic_id = topic == nullptr ? kafka::Uuid() : topic->id});
+        }
+        if (is_by_id && asked.topics && !offset.topic_id.is_zero() &&
+            offset.topic_id != answer.topics.back().topic_id) {
+            offset = {.at = offset.at};  // it was committed for an earlier topic of this name
         }
         answer.topics.back().partitions.push_back({.partition_index = offset.at.partition.value(),
                                                    .committed_offset = offset.offset,
@@ -224,6 +233,7 @@ void handle_offset_commit(Services& services, kafka::OffsetCommitRequest request
     group::CommitRequest commit;
     commit.group_id = request.group_id;
     commit.generation = request.generation_id_or_member_epoch;
+    commit.knows_member_epochs = call.version() >= kMemberEpochsFrom;
     commit.member_id = request.member_id;
     commit.group_instance_id = request.group_instance_id;
     if (request.retention_time_ms >= 0) {

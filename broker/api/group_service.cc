@@ -11,11 +11,19 @@ using group::Moment;
 using kafka::ErrorCode;
 
 GroupService::GroupService(runtime::Loop& loop, replica::ReplicaSet& replicas,
-                           const group::CoordinatorConfig& config)
+                           const settings::BrokerConfig& config,
+                           const controller::MetadataCache& metadata, Features& features)
     : x_loop(loop),
+      x_group_configs(config.groups()),
+      x_metadata(metadata),
+      x_features(features),
       x_logs(loop, replicas),
-      x_core(config, loop.random()),
-      x_commit_timeout(config.commit_timeout) {}
+      x_core(config.values().groups, loop.random(), *this),
+      x_commit_timeout(config.values().groups.commit_timeout) {
+    features.add({.feature = kafka::Feature::group,
+                  .report = [this](kafka::Dependents& out) { x_core.report_consumer_groups(out); },
+                  .clean_up = [this] { perform(x_core.force_classic(moment())); }});
+}
 
 GroupService::~GroupService() {
     x_loop.cancel(x_timer);
@@ -27,6 +35,14 @@ Moment GroupService::moment() const {
 
 kafka::TopicPartition GroupService::partition_of(const std::string& group_id) const {
     return {std::string(kafka::kGroupTopic), kafka::PartitionId(x_core.partition_of(group_id))};
+}
+
+std::optional<group::TopicFacts> GroupService::topic(std::string_view name) const {
+    const controller::CachedTopic* found = x_metadata.topic(name);
+    if (found == nullptr || found->id.is_zero()) {
+        return std::nullopt;
+    }
+    return group::TopicFacts{found->id, static_cast<std::int32_t>(found->partitions.size())};
 }
 
 group::Token GroupService::expect(Reply reply) {

@@ -6,22 +6,28 @@
 #include <map>
 
 #include "broker/api/coordinator_logs.h"
+#include "broker/api/features.h"
+#include "broker/api/regex_resolver.h"
 #include "broker/group/coordinator.h"
+#include "broker/metadata/metadata_cache.h"
 #include "broker/replica/replica_set.h"
+#include "broker/settings/broker_config.h"
 #include "lib/runtime/loop.h"
 
 namespace millrace::broker::api {
 
-class GroupService {
+class GroupService final : public group::ClusterView {
  public:
     // All references outlive the service.
     GroupService(runtime::Loop& loop, replica::ReplicaSet& replicas,
-                 const group::CoordinatorConfig& config);
-    ~GroupService();
+                 const settings::BrokerConfig& config, const controller::MetadataCache& metadata,
+                 Features& features);
+    ~GroupService() override;
     GroupService(const GroupService&) = delete;
     GroupService& operator=(const GroupService&) = delete;
 
     group::Coordinator& core() { return x_core; }
+    RegexResolver& regex_resolver() { return x_regex_resolver; }
     group::Moment moment() const;
     // The partition of __consumer_offsets that holds a group.
     kafka::TopicPartition partition_of(const std::string& group_id) const;
@@ -37,6 +43,15 @@ class GroupService {
     // It leads it no more. No epoch: the partition is gone.
     void resign(std::int32_t partition, std::optional<std::int32_t> leader_epoch);
 
+    bool knows_topics() const override { return x_metadata.has_all_topics(); }
+    std::uint64_t topics_version() const override { return x_metadata.topics_version(); }
+    std::optional<group::TopicFacts> topic(std::string_view name) const override;
+    const std::string* topic_name(const kafka::Uuid& id) const override {
+        return x_metadata.topic_name(id);
+    }
+    const group::GroupConfigs& configs() const override { return x_group_configs; }
+    bool has_consumer_groups() const override { return x_features.has(kafka::Feature::group); }
+
  private:
     Status replay(std::int32_t partition, const kafka::BatchView& batch,
                   const kafka::Record& record);
@@ -44,8 +59,12 @@ class GroupService {
     void arm_timer();
 
     runtime::Loop& x_loop;
+    const group::GroupConfigs& x_group_configs;
+    const controller::MetadataCache& x_metadata;
+    const Features& x_features;
     CoordinatorLogs x_logs;
     group::Coordinator x_core;
+    RegexResolver x_regex_resolver;
     Duration x_commit_timeout;
     std::uint64_t x_next_token = 1;
     std::map<std::uint64_t, Reply> x_waiting;

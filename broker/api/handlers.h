@@ -39,6 +39,10 @@ Handler<kafka::DescribeGroupsRequest> handle_describe_groups;
 Handler<kafka::ListGroupsRequest> handle_list_groups;
 Handler<kafka::DeleteGroupsRequest> handle_delete_groups;
 
+// consumer_groups.cc
+Handler<kafka::ConsumerGroupHeartbeatRequest> handle_consumer_group_heartbeat;
+Handler<kafka::ConsumerGroupDescribeRequest> handle_consumer_group_describe;
+
 // transactions.cc
 Handler<kafka::AddPartitionsToTxnRequest> handle_add_partitions_to_txn;
 Handler<kafka::AddOffsetsToTxnRequest> handle_add_offsets_to_txn;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "broker/group/consumer_checks.h"
 #include "lib/base/check.h"
 #include "lib/base/text.h"
 
@@ -47,10 +48,34 @@ ErrorCode commit_error(ErrorCode error) {
                               .too_large = ErrorCode::invalid_commit_offset_size});
 }
 
+// For a commit with a generation, to a group that is gone. Kafka 3.9 and Kafka 4 differ here.
+ErrorCode missing_group_error(const CommitRequest& request, bool transactional, bool is_kafka_4) {
+    if (request.knows_member_epochs && (is_kafka_4 || transactional)) {
+        return ErrorCode::group_id_not_found;
+    }
+    return transactional && !is_kafka_4 ? ErrorCode::unknown_member_id
+                                        : ErrorCode::illegal_generation;
+}
+
+// The states or types that a filter of ListGroups names.
+std::set<std::string> normalized_filter(const std::set<std::string>& filter) {
+    std::set<std::string> names;
+    for (const std::string& name : filter) {
+        names.insert(lower_case(trim_text(name)));
+    }
+    return names;
+}
+
+std::string missing_group_message(GroupType type, const std::string& group_id) {
+    return fmt::format("{} group {:.1000} not found.",
+                       type == GroupType::share ? "Share" : "Consumer", group_id);
+}
+
 }  // namespace
 
-Coordinator::Coordinator(const CoordinatorConfig& config, Random& random)
-    : x_config(config), x_random(random) {}
+Coordinator::Coordinator(const CoordinatorConfig& config, Random& random,
+                         const ClusterView& cluster)
+    : x_config(config), x_random(random), x_cluster(cluster) {}
 
 ErrorCode Coordinator::check_group(const std::string& group_id, bool empty_allowed) const {
     if (group_id.empty() && !empty_allowed) {
@@ -63,32 +88,37 @@ ErrorCode Coordinator::check_group(const std::string& group_id, bool empty_allow
     return x_owned.contains(partition) ? ErrorCode::none : ErrorCode::not_coordinator;
 }
 
-Coordinator::Groups::iterator Coordinator::find_or_create(const std::string& group_id, Moment at) {
-    const auto found = x_groups.find(group_id);
-    if (found != x_groups.end()) {
-        return found;
+// For a request that may change the members of a group.
+ErrorCode Coordinator::check_change(const std::string& group_id, bool is_modern) const {
+    if (const ErrorCode error = check_group(group_id, false); error != ErrorCode::none) {
+        return error;
     }
-    Membership membership(group_id, partition_of(group_id), x_config.membership, at.wall);
-    return x_groups.emplace(group_id, Group{std::move(membership), {}, {}}).first;
+    // To a broker that has just started, all topics would seem deleted.
+    if (is_modern && !x_cluster.knows_topics()) {
+        return ErrorCode::coordinator_load_in_progress;
+    }
+    const auto queue = x_queues.find(group_id);
+    return queue == x_queues.end() ? ErrorCode::none : queue->second.failure();
 }
 
-// Ends a step of one group: notes its appends, files its deadline, hands the effects over.
-std::vector<Effect> Coordinator::finish(Groups::iterator group, Moment at) {
-    if (!x_next_expiry) {
-        x_next_expiry = at.now + x_config.retention_check_interval;
-    }
-    std::vector<Effect> effects = x_out.take();
-    for (const Effect& effect : effects) {
-        if (const auto* append = std::get_if<Append>(&effect)) {
-            x_pending.try_emplace(append->ticket, Pending{group->first, PendingStore{}});
-        }
-    }
-    file_deadline(group);
-    return effects;
+bool Coordinator::is_modern(const std::string& group_id) const {
+    const auto group = x_groups.find(group_id);
+    return group != x_groups.end() && group->second.modern() != nullptr;
+}
+
+Coordinator::Groups::iterator Coordinator::find_or_create(const std::string& group_id, Moment at) {
+    return x_groups
+        .try_emplace(group_id, group_id, partition_of(group_id), x_config.membership, at.wall)
+        .first;
 }
 
 void Coordinator::file_deadline(Groups::iterator group) {
-    const std::optional<Instant> deadline = group->second.membership.next_deadline();
+    // While its heartbeats are refused, no member of a group may expire.
+    const auto queue = x_queues.find(group->first);
+    const bool is_frozen =
+        group->second.modern() != nullptr && queue != x_queues.end() && queue->second.is_failing();
+    const std::optional<Instant> deadline =
+        is_frozen ? std::nullopt : group->second.next_deadline();
     if (group->second.filed == deadline) {
         return;
     }
@@ -109,7 +139,7 @@ void Coordinator::erase_group(Groups::iterator group) {
 }
 
 std::vector<Effect> Coordinator::join(Token token, const JoinRequest& request, Moment at) {
-    ErrorCode error = check_group(request.group_id, false);
+    ErrorCode error = check_change(request.group_id, is_modern(request.group_id));
     auto group = x_groups.find(request.group_id);
     if (error == ErrorCode::none && group == x_groups.end()) {
         const bool valid = request.session_timeout >= x_config.membership.session_timeout_min &&
@@ -129,12 +159,12 @@ std::vector<Effect> Coordinator::join(Token token, const JoinRequest& request, M
     }
     group = find_or_create(request.group_id, at);
     Step now = step(at);
-    group->second.membership.join(token, request, now);
-    return finish(group, at);
+    group->second.join(token, request, now);
+    return finish(request.group_id, now);
 }
 
 std::vector<Effect> Coordinator::sync(Token token, const SyncRequest& request, Moment at) {
-    ErrorCode error = check_group(request.group_id, false);
+    ErrorCode error = check_change(request.group_id, is_modern(request.group_id));
     if (error == ErrorCode::coordinator_load_in_progress) {
         // The round under way was lost with the former coordinator. Old clients do not know the loading error here.
         error = ErrorCode::rebalance_in_progress;
@@ -148,8 +178,8 @@ std::vector<Effect> Coordinator::sync(Token token, const SyncRequest& request, M
         return x_out.take();
     }
     Step now = step(at);
-    group->second.membership.sync(token, request, now);
-    return finish(group, at);
+    group->second.sync(token, request, now);
+    return finish(request.group_id, now);
 }
 
 ErrorCode Coordinator::heartbeat(const HeartbeatRequest& request, Moment at) {
@@ -165,12 +195,14 @@ ErrorCode Coordinator::heartbeat(const HeartbeatRequest& request, Moment at) {
         return ErrorCode::unknown_member_id;
     }
     Step now = step(at);
-    return group->second.membership.heartbeat(request, now);
+    const ErrorCode answer = group->second.heartbeat(request, now);
+    file_deadline(group);
+    return answer;
 }
 
 std::vector<Effect> Coordinator::leave(Token token, const LeaveRequest& request, Moment at) {
     LeaveResponse response;
-    response.error = check_group(request.group_id, false);
+    response.error = check_change(request.group_id, false);
     const auto group = x_groups.find(request.group_id);
     if (response.error != ErrorCode::none || group == x_groups.end()) {
         if (response.error == ErrorCode::none) {
@@ -180,58 +212,141 @@ std::vector<Effect> Coordinator::leave(Token token, const LeaveRequest& request,
         return x_out.take();
     }
     Step now = step(at);
-    response = group->second.membership.leave(request, now);
+    response = group->second.leave(request, now);
     x_out.respond(token, std::move(response));
-    return finish(group, at);
+    return finish(request.group_id, now);
+}
+
+Coordinator::HeartbeatOutcome Coordinator::consumer_heartbeat(Token token,
+                                                              const ConsumerHeartbeat& heartbeat,
+                                                              Moment at) {
+    const std::string& id = heartbeat.request.group_id;
+    GroupError refusal = check_heartbeat(heartbeat, x_cluster.configs());
+    if (!refusal) {
+        refusal.error = check_change(id, true);
+    }
+    auto group = x_groups.find(id);
+    const bool is_new = group == x_groups.end();
+    if (!refusal && is_new && heartbeat.request.member_epoch != 0) {
+        refusal = {ErrorCode::group_id_not_found,
+                   heartbeat.request.member_epoch > 0
+                       ? missing_group_message(GroupType::consumer, id)
+                       : find(id, GroupType::consumer).message};
+    }
+    if (refusal) {
+        x_out.respond(token, ConsumerHeartbeatResponse{refusal.error, std::move(refusal.message)});
+        return {x_out.take()};
+    }
+    group = is_new ? find_or_create(id, at) : group;
+    Step now = step(at);
+    ConsumerHeartbeatResponse response = group->second.consumer_heartbeat(heartbeat, is_new, now);
+    std::optional<RegexJob> job;
+    if (response.error == ErrorCode::none && heartbeat.request.member_epoch >= 0) {
+        job = group->second.consumer()->begin_resolving(now);
+    } else if (is_new) {
+        erase_group(group);
+    }
+    x_out.respond(token, std::move(response));
+    return {finish(id, now), std::move(job)};
+}
+
+std::vector<Effect> Coordinator::regexes_resolved(const std::string& group_id, RegexMatches matches,
+                                                  Moment at) {
+    const auto group = x_groups.find(group_id);
+    if (group == x_groups.end() || group->second.consumer() == nullptr) {
+        return {};
+    }
+    Step now = step(at);
+    group->second.consumer()->finish_resolving(std::move(matches), now);
+    return finish(group_id, now);
+}
+
+std::vector<Effect> Coordinator::change_share_group(
+    Token token, const std::string& group_id, bool create, Moment at,
+    const std::function<void(ModernGroup&, Step&)>& change) {
+    StoredResponse response{check_change(group_id, true)};
+    const bool is_new = !x_groups.contains(group_id);
+    if (response.error == ErrorCode::none && is_new && !create) {
+        response = {ErrorCode::group_id_not_found,
+                    missing_group_message(GroupType::share, group_id)};
+    } else if (response.error == ErrorCode::none && !is_new) {
+        Found found = find(group_id, GroupType::share);
+        response = {found.error, std::move(found.message)};
+    }
+    if (response.error != ErrorCode::none) {
+        x_out.respond(token, std::move(response));
+        return x_out.take();
+    }
+    const auto group = find_or_create(group_id, at);
+    if (is_new) {
+        group->second.become_share_group();
+    }
+    Step now = step(at);
+    change(*group->second.modern(), now);
+    if (is_new && now.records.empty()) {
+        erase_group(group);
+    }
+    x_out.respond(token, std::move(response));
+    return finish(group_id, now);
+}
+
+Coordinator::Found Coordinator::find(const std::string& group_id, GroupType type) const {
+    if (const ErrorCode error = check_group(group_id, false); error != ErrorCode::none) {
+        return {error};
+    }
+    const auto group = x_groups.find(group_id);
+    if (group == x_groups.end()) {
+        return {ErrorCode::group_id_not_found, fmt::format("Group {:.1000} not found.", group_id)};
+    }
+    if (group->second.type() != type) {
+        return {ErrorCode::group_id_not_found,
+                fmt::format("Group {:.1000} is not a {} group.", group_id, name_of(type))};
+    }
+    return {.group = group->second.modern()};
 }
 
 std::vector<Effect> Coordinator::commit(Token token, const CommitRequest& request, Moment at) {
-    ErrorCode error = check_group(request.group_id, true);
-    auto group = x_groups.find(request.group_id);
-    if (error == ErrorCode::none && group == x_groups.end() && request.generation >= 0) {
-        error = ErrorCode::illegal_generation;  // of a group that is gone
-    }
-    if (error == ErrorCode::none) {
-        group = find_or_create(request.group_id, at);
-        Step now = step(at);
-        error = group->second.membership.check_commit(request, false, now);
-    }
-    if (error != ErrorCode::none) {
-        x_out.respond(token, all_failed(request, error));
-        return x_out.take();
-    }
-    store_commit(token, TransactionalCommitRequest{request, -1, -1}, group, at);
-    return finish(group, at);
+    return commit_checked(token, request, -1, -1, at);
 }
 
 std::vector<Effect> Coordinator::commit_transactional(Token token,
                                                       const TransactionalCommitRequest& request,
                                                       Moment at) {
-    ErrorCode error = check_group(request.commit.group_id, false);
-    auto group = x_groups.end();
-    if (error == ErrorCode::none) {
-        group = find_or_create(request.commit.group_id, at);
-        Step now = step(at);
-        error = group->second.membership.check_commit(request.commit, true, now);
-    }
-    if (error != ErrorCode::none) {
-        x_out.respond(token, all_failed(request.commit, error));
-        return x_out.take();
-    }
-    store_commit(token, request, group, at);
-    return finish(group, at);
+    return commit_checked(token, request.commit, request.producer_id, request.producer_epoch, at);
 }
 
-void Coordinator::store_commit(Token token, const TransactionalCommitRequest& request,
-                               Groups::iterator group, Moment at) {
+std::vector<Effect> Coordinator::commit_checked(Token token, const CommitRequest& request,
+                                                std::int64_t producer_id,
+                                                std::int16_t producer_epoch, Moment at) {
+    const bool transactional = producer_id >= 0;
+    ErrorCode error = check_group(request.group_id, !transactional);
+    auto group = x_groups.find(request.group_id);
+    if (error == ErrorCode::none && group == x_groups.end() && request.generation >= 0) {
+        error = missing_group_error(request, transactional, x_cluster.has_consumer_groups());
+    }
+    Step now = step(at);
+    if (error == ErrorCode::none) {
+        group = group == x_groups.end() ? find_or_create(request.group_id, at) : group;
+        error = group->second.check_commit(request, transactional, now);
+    }
+    if (error != ErrorCode::none) {
+        x_out.respond(token, all_failed(request, error));
+        return x_out.take();
+    }
+    store_commit(token, request,
+                 {.partition = partition_of(request.group_id),
+                  .timestamp = at.wall,
+                  .producer_id = producer_id,
+                  .producer_epoch = producer_epoch},
+                 group->second);
+    return finish(request.group_id, now);
+}
+
+void Coordinator::store_commit(Token token, const CommitRequest& request, Append append,
+                               Group& group) {
     PendingCommit pending{
-        .token = token, .errors = {}, .staged = {}, .producer_id = request.producer_id};
-    Append append;
-    append.partition = partition_of(group->first);
-    append.timestamp = at.wall;
-    append.producer_id = request.producer_id;
-    append.producer_epoch = request.producer_epoch;
-    for (const OffsetCommit& each : request.commit.offsets) {
+        .token = token, .errors = {}, .staged = {}, .producer_id = append.producer_id};
+    for (const OffsetCommit& each : request.offsets) {
         if (utf16_length(each.metadata) > x_config.offset_metadata_max) {
             pending.errors.push_back(ErrorCode::offset_metadata_too_large);
             continue;
@@ -241,26 +356,28 @@ void Coordinator::store_commit(Token token, const TransactionalCommitRequest& re
         value.offset = each.offset;
         value.leader_epoch = each.leader_epoch;
         value.metadata = each.metadata;
-        value.commit_timestamp = each.commit_timestamp.value_or(at.wall.millis);
-        if (request.commit.retention_ms) {
-            value.expire_timestamp = at.wall.millis + *request.commit.retention_ms;
+        value.commit_timestamp = each.commit_timestamp.value_or(append.timestamp.millis);
+        if (request.retention_ms) {
+            value.expire_timestamp = append.timestamp.millis + *request.retention_ms;
+        } else if (x_cluster.has_consumer_groups()) {
+            value.topic_id = x_cluster.topic(each.at.topic).value_or(TopicFacts{}).id;
         }
         append.records.push_back(
-            {encode_offset_key({group->first, each.at}), encode_offset_value(value)});
+            {encode_offset_key({group.id(), each.at}), encode_offset_value(value)});
         pending.staged.emplace_back(each.at, std::move(value));
     }
     if (pending.staged.empty()) {
         x_out.respond(token, CommitResponse{std::move(pending.errors)});
         return;
     }
-    if (request.producer_id >= 0) {
-        group->second.offsets.stage_transactional(request.producer_id, pending.staged);
-        x_in_transaction[{append.partition, request.producer_id}].insert(group->first);
+    if (append.producer_id >= 0) {
+        group.offsets().stage_transactional(append.producer_id, pending.staged);
+        x_in_transaction[{append.partition, append.producer_id}].insert(group.id());
     } else {
-        group->second.offsets.stage(pending.staged);
+        group.offsets().stage(pending.staged);
     }
     const Ticket ticket = x_out.append(std::move(append));
-    x_pending.emplace(ticket, Pending{group->first, std::move(pending)});
+    x_pending.emplace(ticket, Pending{group.id(), std::move(pending)});
 }
 
 FetchResponse Coordinator::fetch(const FetchRequest& request) const {
@@ -271,7 +388,11 @@ FetchResponse Coordinator::fetch(const FetchRequest& request) const {
     }
     const auto group = x_groups.find(request.group_id);
     if (group != x_groups.end()) {
-        return group->second.offsets.fetch(request);
+        if (const ConsumerGroup* consumer = group->second.consumer()) {
+            response.error = check_member_fetch(consumer->roster(), request);
+        }
+        return response.error == ErrorCode::none ? group->second.offsets().fetch(request)
+                                                 : response;
     }
     for (const TopicPartition& at : request.partitions.value_or(std::vector<TopicPartition>{})) {
         response.offsets.push_back({.at = at, .metadata = {}});
@@ -286,11 +407,14 @@ DescribeResponse Coordinator::describe(const std::string& group_id) const {
         return response;
     }
     const auto group = x_groups.find(group_id);
-    if (group == x_groups.end()) {
+    if (group == x_groups.end() || group->second.classic() == nullptr) {
         response.state = name_of(GroupState::dead);
+        response.not_found =
+            fmt::format("Group {:.1000} {}.", group_id,
+                        group == x_groups.end() ? "not found" : "is not a classic group");
         return response;
     }
-    return group->second.membership.describe();
+    return group->second.classic()->describe();
 }
 
 ListResponse Coordinator::list(const std::set<std::string>& states,
@@ -299,23 +423,26 @@ ListResponse Coordinator::list(const std::set<std::string>& states,
     if (!x_loading.empty()) {
         response.error = ErrorCode::coordinator_load_in_progress;
     }
-    std::set<std::string> wanted;
-    for (const std::string& state : states) {
-        wanted.insert(lower_case(state));
-    }
-    const bool classic = types.empty() || std::ranges::any_of(types, [](const std::string& type) {
-                             return lower_case(type) == "classic";
-                         });
-    if (!classic) {
-        return response;
-    }
+    const std::set<std::string> wanted_states = normalized_filter(states);
+    const std::set<std::string> wanted_types = normalized_filter(types);
     for (const auto& [id, group] : x_groups) {
-        const std::string state(name_of(group.membership.state()));
-        if (wanted.empty() || wanted.contains(lower_case(state))) {
-            response.groups.push_back({id, group.membership.protocol_type().value_or(""), state});
+        const std::string type(name_of(group.type()));
+        const std::string state(group.state());
+        if ((states.empty() || wanted_states.contains(lower_case(state))) &&
+            (types.empty() || wanted_types.contains(type))) {
+            const Membership* classic = group.classic();
+            response.groups.push_back(
+                {id, classic != nullptr ? classic->protocol_type().value_or("") : type, state,
+                 group.type()});
         }
     }
     return response;
+}
+
+void Coordinator::for_each_group(const std::function<void(const GroupSummary&)>& visit) const {
+    for (const auto& [id, group] : x_groups) {
+        visit({id, group.type(), group.state(), group.size(), group.offsets(), group.modern()});
+    }
 }
 
 std::vector<Effect> Coordinator::appended(Ticket ticket, ErrorCode error, std::int64_t base_offset,
@@ -325,7 +452,11 @@ std::vector<Effect> Coordinator::appended(Ticket ticket, ErrorCode error, std::i
         return {};
     }
     Pending pending = std::move(node.mapped());
+    if (std::holds_alternative<PendingQueue>(pending.what)) {
+        return queue_appended(pending.group_id, ticket, error, at);
+    }
     const auto group = x_groups.find(pending.group_id);
+    Step now = step(at);
     if (auto* commit = std::get_if<PendingCommit>(&pending.what)) {
         commit_appended(pending.group_id, std::move(*commit), error, base_offset);
     } else if (auto* deletion = std::get_if<PendingDeletion>(&pending.what)) {
@@ -337,18 +468,17 @@ std::vector<Effect> Coordinator::appended(Ticket ticket, ErrorCode error, std::i
         } else if (deletion->token) {
             x_out.respond(*deletion->token, std::move(deletion->response));
         }
-    } else if (group != x_groups.end()) {
-        Step now = step(at);
-        group->second.membership.stored(ticket, store_error(error), now);
+    } else if (group != x_groups.end() && group->second.classic() != nullptr) {
+        group->second.classic()->stored(ticket, store_error(error), now);
     }
-    return group == x_groups.end() ? x_out.take() : finish(group, at);
+    return finish(pending.group_id, now);
 }
 
 void Coordinator::commit_appended(const std::string& group_id, PendingCommit commit,
                                   ErrorCode error, std::int64_t base_offset) {
     const auto group = x_groups.find(group_id);
     if (group != x_groups.end()) {
-        Offsets& offsets = group->second.offsets;
+        Offsets& offsets = group->second.offsets();
         const bool transactional = commit.producer_id >= 0;
         if (error == ErrorCode::none && transactional) {
             offsets.appended_transactional(commit.producer_id, commit.staged, base_offset);
@@ -368,6 +498,9 @@ void Coordinator::commit_appended(const std::string& group_id, PendingCommit com
 
 std::optional<Instant> Coordinator::next_deadline() const {
     std::optional<Instant> next = x_next_expiry;
+    if (x_retry_at && (!next || *x_retry_at < *next)) {
+        next = x_retry_at;
+    }
     if (!x_deadlines.empty() && (!next || x_deadlines.begin()->first < *next)) {
         next = x_deadlines.begin()->first;
     }
@@ -380,31 +513,32 @@ std::vector<Effect> Coordinator::expire(Moment at) {
         const auto group = x_groups.find(x_deadlines.begin()->second);
         CHECK(group != x_groups.end(), "a deadline goes with its group");
         Step now = step(at);
-        group->second.membership.expire(now);
-        std::vector<Effect> more = finish(group, at);
-        std::ranges::move(more, std::back_inserter(effects));
+        group->second.expire(now);
+        append_effects(effects, finish(group->first, now));
+    }
+    if (x_retry_at && *x_retry_at <= at.now) {
+        x_retry_at.reset();
+        for (auto queue = x_queues.begin(); queue != x_queues.end();) {
+            queue->second.end_pause();
+            send_queued(queue++, at, effects);
+        }
     }
     if (x_next_expiry && *x_next_expiry <= at.now) {
-        expire_offsets(at);
+        append_effects(effects, expire_offsets(at));
         x_next_expiry = at.now + x_config.retention_check_interval;
-        std::vector<Effect> more = x_out.take();
-        std::ranges::move(more, std::back_inserter(effects));
     }
     return effects;
 }
 
 std::size_t Coordinator::count_in(GroupState state) const {
-    return static_cast<std::size_t>(std::ranges::count_if(
-        x_groups, [state](const auto& group) { return group.second.membership.state() == state; }));
+    return static_cast<std::size_t>(std::ranges::count_if(x_groups, [state](const auto& group) {
+        return group.second.classic() != nullptr && group.second.classic()->state() == state;
+    }));
 }
 
 std::optional<std::string> Coordinator::invariants() const {
     for (const auto& [id, group] : x_groups) {
-        std::optional<std::string> broken = group.membership.invariants();
-        if (!broken) {
-            broken = group.offsets.invariants();
-        }
-        if (broken) {
+        if (const std::optional<std::string> broken = group.invariants()) {
             return id + ": " + *broken;
         }
         if (!x_owned.contains(partition_of(id))) {
@@ -412,6 +546,11 @@ std::optional<std::string> Coordinator::invariants() const {
         }
         if (group.filed && !x_deadlines.contains({*group.filed, id})) {
             return id + ": its deadline is not filed";
+        }
+    }
+    for (const auto& [id, queue] : x_queues) {
+        if (!x_pending.contains(queue.ticket) && !x_retry_at) {
+            return id + ": its records wait for nothing";
         }
     }
     for (const std::int32_t partition : x_owned) {

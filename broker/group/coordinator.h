@@ -8,14 +8,16 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
 #include <string>
 #include <vector>
 
-#include "broker/group/membership.h"
-#include "broker/group/offsets.h"
+#include "broker/group/group.h"
+#include "broker/group/write_queue.h"
+#include "lib/kafka/features.h"
 #include "lib/kafka/hashing.h"
 
 namespace millrace::broker::group {
@@ -42,10 +44,19 @@ struct LoadedRecord {
     std::optional<BytesView> value;  // nullopt: a tombstone
 };
 
+struct GroupSummary {
+    const std::string& id;
+    GroupType type;
+    std::string_view state;  // as ListGroups spells it
+    std::size_t members;
+    const Offsets& offsets;
+    const ModernGroup* modern;  // null for a classic group
+};
+
 class Coordinator {
  public:
-    // The random source names new members; it must outlive the coordinator.
-    Coordinator(const CoordinatorConfig& config, Random& random);
+    // The random source names new members. It and the view must outlive the coordinator.
+    Coordinator(const CoordinatorConfig& config, Random& random, const ClusterView& cluster);
     // Groups point to the configuration inside.
     Coordinator(const Coordinator&) = delete;
     Coordinator& operator=(const Coordinator&) = delete;
@@ -86,9 +97,31 @@ class Coordinator {
     std::vector<Effect> delete_group(Token token, const std::string& group_id, Moment at);
     std::vector<Effect> delete_offsets(Token token, const DeleteOffsetsRequest& request, Moment at);
 
+    struct HeartbeatOutcome {
+        std::vector<Effect> effects;
+        // To be run with the rights of the sender, and reported with regexes_resolved.
+        std::optional<RegexJob> regex_job = {};
+    };
+    HeartbeatOutcome consumer_heartbeat(Token token, const ConsumerHeartbeat& heartbeat, Moment at);
+    std::vector<Effect> regexes_resolved(const std::string& group_id, RegexMatches matches,
+                                         Moment at);
+    // Runs `change` at once, and answers with a StoredResponse when all records of the group are
+    // committed. If there is no such share group to change, the response says why. A new group for
+    // which `change` writes no record is dropped again.
+    std::vector<Effect> change_share_group(Token token, const std::string& group_id, bool create,
+                                           Moment at,
+                                           const std::function<void(ModernGroup&, Step&)>& change);
+
+    struct Found {
+        ErrorCode error = ErrorCode::none;
+        std::string message = {};
+        const ModernGroup* group = nullptr;
+    };
+    // A consumer group or a share group, or the error for a request to describe it.
+    Found find(const std::string& group_id, GroupType type) const;
     FetchResponse fetch(const FetchRequest& request) const;
     DescribeResponse describe(const std::string& group_id) const;
-    // Empty filters let everything through; states compare without case; the only type here is "classic".
+    // Empty filters let everything through; states and types compare without case.
     ListResponse list(const std::set<std::string>& states,
                       const std::set<std::string>& types) const;
 
@@ -100,34 +133,33 @@ class Coordinator {
     // Topics are gone: their offsets go with them.
     std::vector<Effect> forget_topics(const std::set<std::string>& topics, Moment at);
 
+    // Adds the partitions that are being loaded, and the groups that have uncommitted records or
+    // tombstones of this type.
+    void report_writes(GroupType type, kafka::Dependents& out) const;
+    // Adds all that depends on group.version.
+    void report_consumer_groups(kafka::Dependents& out) const;
+    // Turns every consumer group into a classic one, because group.version is being lowered.
+    std::vector<Effect> force_classic(Moment at);
+
     // Early at times: expire() then finds nothing to do.
     std::optional<Instant> next_deadline() const;
     std::vector<Effect> expire(Moment at);
 
     std::size_t group_count() const { return x_groups.size(); }
-    // Calls visit(membership, offsets) for each group, by id.
-    template <class Visit>
-    void for_each_group(Visit visit) const {
-        for (const auto& [id, group] : x_groups) {
-            visit(group.membership, group.offsets);
-        }
-    }
-    // Groups in the state, for metrics.
+    // In the order of the ids.
+    void for_each_group(const std::function<void(const GroupSummary&)>& visit) const;
+    // Classic groups in the state, for metrics.
     std::size_t count_in(GroupState state) const;
     std::optional<std::string> invariants() const;
 
  private:
-    struct Group {
-        Membership membership;
-        Offsets offsets;
-        std::optional<Instant> filed;  // where x_deadlines holds it
-    };
     using Groups = std::map<std::string, Group, std::less<>>;
+    using Queues = std::map<std::string, WriteQueue>;
 
     // What is being read from one partition.
     struct Loading {
-        std::int32_t epoch = 0;                                   // of the leader when it began
-        std::map<std::string, std::optional<GroupValue>> groups;  // nullopt: tombstone
+        std::int32_t epoch = 0;  // of the leader when it began
+        std::map<std::string, LoadedGroup> groups;
         std::map<OffsetKey, CommittedOffset> offsets;
         std::map<std::int64_t, std::map<OffsetKey, CommittedOffset>> transactional;
     };
@@ -138,35 +170,47 @@ class Coordinator {
         std::int64_t producer_id = -1;
     };
     struct PendingStore {};  // the membership knows what for
+    struct PendingQueue {};  // a batch of the group's WriteQueue
     struct PendingDeletion {
         std::optional<Token> token;  // nullopt: nobody waits
         Response response;           // when the append succeeds
     };
     struct Pending {
         std::string group_id;
-        std::variant<PendingCommit, PendingStore, PendingDeletion> what;
+        std::variant<PendingCommit, PendingStore, PendingQueue, PendingDeletion> what;
     };
 
     bool update_epoch(std::int32_t partition, std::optional<std::int32_t> epoch);
     ErrorCode check_group(const std::string& group_id, bool empty_allowed) const;
-    Step step(Moment at) { return {at, x_random, x_out}; }
-    std::vector<Effect> finish(Groups::iterator group, Moment at);
+    ErrorCode check_change(const std::string& group_id, bool is_modern) const;
+    bool is_modern(const std::string& group_id) const;
+    Step step(Moment at) { return {at, x_random, x_out, x_cluster}; }
+    std::vector<Effect> finish(const std::string& group_id, Step& step);
+    void send_queued(Queues::iterator queue, Moment at, std::vector<Effect>& effects);
+    std::vector<Effect> queue_appended(const std::string& group_id, Ticket ticket, ErrorCode error,
+                                       Moment at);
     void file_deadline(Groups::iterator group);
     Groups::iterator find_or_create(const std::string& group_id, Moment at);
-    Group& install(const std::string& group_id, const GroupValue* value, Moment at);
-    void store_commit(Token token, const TransactionalCommitRequest& request,
-                      Groups::iterator group, Moment at);
+    std::vector<Effect> commit_checked(Token token, const CommitRequest& request,
+                                       std::int64_t producer_id, std::int16_t producer_epoch,
+                                       Moment at);
+    void store_commit(Token token, const CommitRequest& request, Append append, Group& group);
     void commit_appended(const std::string& group_id, PendingCommit commit, ErrorCode error,
                          std::int64_t base_offset);
-    void delete_with_tombstones(Groups::iterator group, const std::vector<TopicPartition>& offsets,
-                                PendingDeletion pending, Moment at);
-    void expire_offsets(Moment at);
+    std::vector<Effect> delete_with_tombstones(Groups::iterator group,
+                                               const std::vector<TopicPartition>& offsets,
+                                               PendingDeletion pending, bool may_remove_group,
+                                               Moment at);
+    std::vector<Effect> expire_offsets(Moment at);
     void erase_group(Groups::iterator group);
 
     CoordinatorConfig x_config;
     Random& x_random;
+    const ClusterView& x_cluster;
     Outbox x_out;
     Groups x_groups;
+    Queues x_queues;                    // only those that hold records; one can outlive its group
+    std::optional<Instant> x_retry_at;  // of the queues that are failing
     std::set<std::pair<Instant, std::string>> x_deadlines;
     // The groups that a marker concerns, by partition and producer id. An entry goes with the marker or the partition.
     std::map<std::pair<std::int32_t, std::int64_t>, std::set<std::string>> x_in_transaction;

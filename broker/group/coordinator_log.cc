@@ -1,11 +1,19 @@
-// What the coordinator reads from and forgets in __consumer_offsets: loading, unloading, deletion, expiry.
+// What the coordinator reads from, writes to and forgets in __consumer_offsets.
 #include "broker/group/coordinator.h"
 #include "lib/base/check.h"
+#include "lib/base/log.h"
 
 namespace millrace::broker::group {
 namespace {
 
 constexpr unsigned char kFirstOfFourBytes = 0xf0;
+constexpr Duration kFailedAppendPause = std::chrono::milliseconds(200);
+
+// Commits and deletions of offsets go to the log directly, and commits are answered directly.
+bool is_commit_response(const Effect& effect) {
+    const auto* respond = std::get_if<Respond>(&effect);
+    return respond != nullptr && std::holds_alternative<CommitResponse>(respond->response);
+}
 
 }  // namespace
 
@@ -50,10 +58,23 @@ Status Coordinator::replay(std::int32_t partition, const LoadedRecord& record) {
     Loading& loading = found->second;
     const RecordKey key = TRY(decode_key(record.key));
     if (const auto* group = std::get_if<GroupKey>(&key)) {
-        std::optional<GroupValue>& slot = loading.groups[group->group_id];
-        slot.reset();
+        LoadedGroup& loaded = loading.groups[group->group_id];
+        loaded.classic.reset();
         if (record.value) {
-            slot = TRY(decode_group_value(*record.value));
+            loaded.classic = TRY(decode_group_value(*record.value));
+            loaded.latest = GroupType::classic;
+        }
+        return {};
+    }
+    if (const auto* modern = std::get_if<ModernGroupKey>(&key)) {
+        LoadedGroup& loaded = loading.groups[modern->group_id];
+        const GroupType type = group_type_of(modern->key.type);
+        StoredRecords& records = type == GroupType::consumer ? loaded.consumer : loaded.share;
+        if (record.value) {
+            records[modern->key].assign(record.value->begin(), record.value->end());
+            loaded.latest = type;
+        } else {
+            records.erase(modern->key);
         }
         return {};
     }
@@ -90,19 +111,6 @@ void Coordinator::replay_marker(std::int32_t partition, std::int64_t producer_id
     }
 }
 
-Coordinator::Group& Coordinator::install(const std::string& group_id, const GroupValue* value,
-                                         Moment at) {
-    const auto found = x_groups.find(group_id);
-    if (found != x_groups.end()) {
-        return found->second;
-    }
-    const std::int32_t partition = partition_of(group_id);
-    Membership membership = value == nullptr
-                                ? Membership(group_id, partition, x_config.membership, at.wall)
-                                : Membership(group_id, partition, x_config.membership, *value);
-    return x_groups.emplace(group_id, Group{std::move(membership), {}, {}}).first->second;
-}
-
 std::vector<Effect> Coordinator::finish_load(std::int32_t partition, Moment at) {
     auto node = x_loading.extract(partition);
     if (node.empty()) {
@@ -110,38 +118,130 @@ std::vector<Effect> Coordinator::finish_load(std::int32_t partition, Moment at) 
     }
     Loading& loading = node.mapped();
     x_owned.insert(partition);
-    std::set<std::string> names;
-    for (const auto& [id, value] : loading.groups) {
-        // A record in the wrong partition (the topic has grown) belongs to nobody.
-        if (value && partition_of(id) == partition) {
-            install(id, &*value, at);
-            names.insert(id);
-        }
-    }
+    // A record in the wrong partition (the topic has grown) belongs to nobody.
     for (auto& [key, offset] : loading.offsets) {
         if (partition_of(key.group_id) == partition) {
-            install(key.group_id, nullptr, at).offsets.restore(key.at, std::move(offset));
-            names.insert(key.group_id);
+            find_or_create(key.group_id, at)->second.offsets().restore(key.at, std::move(offset));
+            loading.groups.try_emplace(key.group_id);
         }
     }
     for (auto& [producer_id, offsets] : loading.transactional) {
         for (auto& [key, offset] : offsets) {
             if (partition_of(key.group_id) == partition) {
-                install(key.group_id, nullptr, at)
-                    .offsets.restore_transactional(producer_id, key.at, std::move(offset));
+                Group& group = find_or_create(key.group_id, at)->second;
+                group.offsets().restore_transactional(producer_id, key.at, std::move(offset));
                 x_in_transaction[{partition, producer_id}].insert(key.group_id);
-                names.insert(key.group_id);
+                loading.groups.try_emplace(key.group_id);
             }
         }
     }
     std::vector<Effect> effects;
-    for (const std::string& id : names) {
-        const auto group = x_groups.find(id);
+    for (const auto& [id, loaded] : loading.groups) {
+        if (partition_of(id) != partition) {
+            continue;
+        }
+        const auto group = find_or_create(id, at);
         Step now = step(at);
-        group->second.membership.start_sessions(now);
-        std::vector<Effect> more = finish(group, at);
-        std::ranges::move(more, std::back_inserter(effects));
+        if (!group->second.restore(loaded, now) && !group->second.offsets().any()) {
+            erase_group(group);
+        }
+        append_effects(effects, finish(id, now));
     }
+    return effects;
+}
+
+// Ends a step of one group, which may be gone: queues its records, holds its answers back behind
+// them, files its deadline, and returns the effects.
+std::vector<Effect> Coordinator::finish(const std::string& group_id, Step& step) {
+    if (!x_next_expiry) {
+        x_next_expiry = step.at.now + x_config.retention_check_interval;
+    }
+    auto queue = x_queues.find(group_id);
+    if (!step.records.empty()) {
+        queue = x_queues.try_emplace(group_id).first;
+        queue->second.add(std::move(step.records));
+    }
+    const bool is_queued = queue != x_queues.end() && !queue->second.is_empty();
+    std::vector<Effect> effects;
+    for (Effect& effect : x_out.take()) {
+        auto* append = std::get_if<Append>(&effect);
+        if (append != nullptr && is_queued && !x_pending.contains(append->ticket)) {
+            // The record of a group that has just become classic must not overtake the conversion.
+            queue->second.add(std::move(append->records));
+            queue->second.hold(append->ticket);
+        } else if (append == nullptr && is_queued && !is_commit_response(effect)) {
+            queue->second.hold(std::get<Respond>(std::move(effect)));
+        } else {
+            if (append != nullptr) {
+                x_pending.try_emplace(append->ticket, Pending{group_id, PendingStore{}});
+            }
+            effects.push_back(std::move(effect));
+        }
+    }
+    if (queue != x_queues.end()) {
+        send_queued(queue, step.at, effects);
+    }
+    if (const auto group = x_groups.find(group_id); group != x_groups.end()) {
+        file_deadline(group);
+    }
+    return effects;
+}
+
+void Coordinator::send_queued(Queues::iterator queue, Moment at, std::vector<Effect>& effects) {
+    if (queue->second.is_empty()) {
+        x_queues.erase(queue);
+        return;
+    }
+    std::vector<GroupRecord> batch = queue->second.next_batch();
+    if (!batch.empty()) {
+        queue->second.ticket = x_out.append({.partition = partition_of(queue->first),
+                                             .timestamp = at.wall,
+                                             .records = std::move(batch)});
+        x_pending.emplace(queue->second.ticket, Pending{queue->first, PendingQueue{}});
+        append_effects(effects, x_out.take());
+    }
+}
+
+std::vector<Effect> Coordinator::queue_appended(const std::string& group_id, Ticket ticket,
+                                                ErrorCode error, Moment at) {
+    const auto queue = x_queues.find(group_id);
+    if (queue == x_queues.end() || queue->second.ticket != ticket) {
+        return {};  // the partition was unloaded meanwhile
+    }
+    const bool was_failing = queue->second.is_failing();
+    WriteQueue::Outcome outcome = queue->second.appended(error);
+    const bool is_failing = queue->second.is_failing();
+    if (is_failing && !x_retry_at) {
+        x_retry_at = at.now + kFailedAppendPause;
+    }
+    const auto found = x_groups.find(group_id);
+    Group* group = found == x_groups.end() ? nullptr : &found->second;
+    Step now = step(at);
+    std::vector<Effect> effects;
+    for (WriteQueue::Waiter& waiter : outcome.released) {
+        if (auto* respond = std::get_if<Respond>(&waiter)) {
+            if (outcome.error != ErrorCode::none) {
+                respond->response = with_error(std::move(respond->response), outcome.error);
+            }
+            effects.emplace_back(std::move(*respond));
+        } else if (group != nullptr && group->classic() != nullptr) {
+            group->classic()->stored(std::get<Ticket>(waiter), outcome.error, now);
+        }
+    }
+    if (was_failing && !is_failing && group != nullptr && group->modern() != nullptr) {
+        group->modern()->start_sessions(now);
+    }
+    if (outcome.refused_key) {
+        log_warning("group",
+                    "group {:.200}: a record is larger than max.message.bytes or "
+                    "segment.bytes of __consumer_offsets, and is not stored",
+                    group_id);
+        const Result<RecordKey> key = decode_key(*outcome.refused_key);
+        if (key && group != nullptr && std::holds_alternative<ModernGroupKey>(*key)) {
+            group->on_record_too_large(std::get<ModernGroupKey>(*key).key, now);
+        }
+    }
+    append_effects(effects, finish(group_id, now));
     return effects;
 }
 
@@ -161,10 +261,25 @@ std::vector<Effect> Coordinator::unload(std::int32_t partition, std::optional<st
         const auto next = std::next(group);
         if (partition_of(group->first) == partition) {
             Step now = step(at);
-            group->second.membership.unload(ErrorCode::not_coordinator, now);
+            if (Membership* classic = group->second.classic()) {
+                classic->unload(ErrorCode::not_coordinator, now);
+            }
             erase_group(group);
         }
         group = next;
+    }
+    for (auto queue = x_queues.begin(); queue != x_queues.end();) {
+        if (partition_of(queue->first) != partition) {
+            ++queue;
+            continue;
+        }
+        for (WriteQueue::Waiter& waiter : queue->second.take_waiters()) {
+            if (auto* respond = std::get_if<Respond>(&waiter)) {
+                x_out.respond(respond->token,
+                              with_error(std::move(respond->response), ErrorCode::not_coordinator));
+            }
+        }
+        queue = x_queues.erase(queue);
     }
     return x_out.take();
 }
@@ -174,16 +289,15 @@ std::vector<Effect> Coordinator::delete_group(Token token, const std::string& gr
     const auto group = x_groups.find(group_id);
     if (error == ErrorCode::none && group == x_groups.end()) {
         error = ErrorCode::group_id_not_found;
-    } else if (error == ErrorCode::none && group->second.membership.state() != GroupState::empty) {
+    } else if (error == ErrorCode::none && !group->second.is_empty()) {
         error = ErrorCode::non_empty_group;
     }
     if (error != ErrorCode::none) {
         x_out.respond(token, DeleteGroupResponse{error});
         return x_out.take();
     }
-    const std::vector<TopicPartition> removed = group->second.offsets.remove_all();
-    delete_with_tombstones(group, removed, {token, DeleteGroupResponse{}}, at);
-    return x_out.take();
+    const std::vector<TopicPartition> removed = group->second.offsets().remove_all();
+    return delete_with_tombstones(group, removed, {token, DeleteGroupResponse{}}, true, at);
 }
 
 std::vector<Effect> Coordinator::delete_offsets(Token token, const DeleteOffsetsRequest& request,
@@ -191,20 +305,18 @@ std::vector<Effect> Coordinator::delete_offsets(Token token, const DeleteOffsets
     DeleteOffsetsResponse response;
     response.error = check_group(request.group_id, false);
     const auto group = x_groups.find(request.group_id);
-    if (response.error == ErrorCode::none && group == x_groups.end()) {
+    if (response.error == ErrorCode::none &&
+        (group == x_groups.end() || group->second.type() == GroupType::share)) {
         response.error = ErrorCode::group_id_not_found;
     }
     std::vector<TopicPartition> eligible;
     if (response.error == ErrorCode::none) {
-        const Membership& membership = group->second.membership;
-        const bool empty = membership.state() == GroupState::empty;
-        if (!empty && !membership.is_consumer_group()) {
+        const Membership* classic = group->second.classic();
+        if (classic != nullptr && !group->second.is_empty() && !classic->is_consumer_group()) {
             response.error = ErrorCode::non_empty_group;
         }
         for (const TopicPartition& at_partition : request.partitions) {
-            const auto& topics = membership.subscribed_topics();
-            // While the subscriptions are unknown every topic counts as subscribed.
-            const bool subscribed = !empty && (!topics || topics->contains(at_partition.topic));
+            const bool subscribed = group->second.is_subscribed_to(at_partition.topic);
             response.partitions.push_back(subscribed ? ErrorCode::group_subscribed_to_topic
                                                      : ErrorCode::none);
             if (!subscribed) {
@@ -220,15 +332,16 @@ std::vector<Effect> Coordinator::delete_offsets(Token token, const DeleteOffsets
         x_out.respond(token, std::move(response));
         return x_out.take();
     }
-    const std::vector<TopicPartition> removed = group->second.offsets.remove(eligible);
-    delete_with_tombstones(group, removed, {token, std::move(response)}, at);
-    return x_out.take();
+    const std::vector<TopicPartition> removed = group->second.offsets().remove(eligible);
+    return delete_with_tombstones(group, removed, {token, std::move(response)},
+                                  group->second.type() == GroupType::classic, at);
 }
 
 // Appends tombstones for offsets already removed from memory, and for the group itself when nothing is left of it.
-void Coordinator::delete_with_tombstones(Groups::iterator group,
-                                         const std::vector<TopicPartition>& offsets,
-                                         PendingDeletion pending, Moment at) {
+std::vector<Effect> Coordinator::delete_with_tombstones(Groups::iterator group,
+                                                        const std::vector<TopicPartition>& offsets,
+                                                        PendingDeletion pending,
+                                                        bool may_remove_group, Moment at) {
     Append append;
     append.partition = partition_of(group->first);
     append.timestamp = at.wall;
@@ -236,33 +349,38 @@ void Coordinator::delete_with_tombstones(Groups::iterator group,
         append.records.push_back({encode_offset_key({group->first, each}), std::nullopt});
     }
     const std::string group_id = group->first;
-    if (group->second.membership.state() == GroupState::empty && !group->second.offsets.any()) {
+    Step now = step(at);
+    if (may_remove_group && group->second.is_empty() && !group->second.offsets().any()) {
         // Generation 0 never wrote a metadata record: the group stored offsets only.
-        if (group->second.membership.generation() > 0) {
-            append.records.push_back({encode_group_key(group_id), std::nullopt});
+        if (const ModernGroup* modern = group->second.modern()) {
+            modern->write_tombstones(now);
+        } else if (group->second.classic()->generation() > 0) {
+            (x_queues.contains(group_id) ? now.records : append.records)
+                .push_back({encode_group_key(group_id), std::nullopt});
         }
         erase_group(group);
     }
-    if (append.records.empty()) {
-        if (pending.token) {
-            x_out.respond(*pending.token, std::move(pending.response));
-        }
-        return;
+    if (!append.records.empty()) {
+        const Ticket ticket = x_out.append(std::move(append));
+        x_pending.emplace(ticket, Pending{group_id, std::move(pending)});
+    } else if (pending.token) {
+        x_out.respond(*pending.token, std::move(pending.response));
     }
-    const Ticket ticket = x_out.append(std::move(append));
-    x_pending.emplace(ticket, Pending{group_id, std::move(pending)});
+    return finish(group_id, now);
 }
 
 std::vector<Effect> Coordinator::forget_topics(const std::set<std::string>& topics, Moment at) {
-    for (auto group = x_groups.begin(); group != x_groups.end();) {
-        const auto next = std::next(group);
-        const std::vector<TopicPartition> removed = group->second.offsets.remove_topics(topics);
+    std::vector<Effect> effects;
+    for (auto next = x_groups.begin(); next != x_groups.end();) {
+        const auto group = next++;
+        const std::vector<TopicPartition> removed = group->second.offsets().remove_topics(topics);
         if (!removed.empty()) {
-            delete_with_tombstones(group, removed, {std::nullopt, DeleteGroupResponse{}}, at);
+            append_effects(effects,
+                           delete_with_tombstones(group, removed, {},
+                                                  group->second.type() == GroupType::classic, at));
         }
-        group = next;
     }
-    return x_out.take();
+    return effects;
 }
 
 void Coordinator::end_transaction(std::int32_t partition, std::int64_t producer_id, bool commit) {
@@ -272,33 +390,71 @@ void Coordinator::end_transaction(std::int32_t partition, std::int64_t producer_
     }
     for (const std::string& id : concerned.mapped()) {
         const auto group = x_groups.find(id);
-        if (group != x_groups.end() && group->second.offsets.end_transaction(producer_id, commit)) {
+        if (group != x_groups.end() &&
+            group->second.offsets().end_transaction(producer_id, commit)) {
             x_in_transaction[{partition, producer_id}].insert(id);
         }
     }
 }
 
-void Coordinator::expire_offsets(Moment at) {
-    const std::int64_t retention_ms = to_millis(x_config.offsets_retention);
-    for (auto group = x_groups.begin(); group != x_groups.end();) {
-        const auto next = std::next(group);
-        const Membership& membership = group->second.membership;
-        std::vector<TopicPartition> removed;
-        const bool empty = membership.state() == GroupState::empty;
-        if (!membership.protocol_type()) {
-            removed = group->second.offsets.remove_expired({}, at.wall, retention_ms);
-        } else if (empty) {
-            removed = group->second.offsets.remove_expired({membership.state_timestamp(), {}},
-                                                           at.wall, retention_ms);
-        } else if (membership.state() == GroupState::stable && membership.subscribed_topics()) {
-            removed = group->second.offsets.remove_expired(
-                {std::nullopt, *membership.subscribed_topics()}, at.wall, retention_ms);
+std::vector<Effect> Coordinator::expire_offsets(Moment at) {
+    std::vector<Effect> effects;
+    for (auto next = x_groups.begin(); next != x_groups.end();) {
+        const auto group = next++;
+        const std::optional<ExpiryRule> rule = group->second.expiry_rule();
+        if (!rule) {
+            continue;
         }
-        if (!removed.empty() || (empty && !group->second.offsets.any())) {
-            delete_with_tombstones(group, removed, {std::nullopt, DeleteGroupResponse{}}, at);
+        Offsets& offsets = group->second.offsets();
+        const std::vector<TopicPartition> removed =
+            offsets.remove_expired(*rule, at.wall, to_millis(x_config.offsets_retention));
+        if (!removed.empty() || (group->second.is_empty() && !offsets.any())) {
+            append_effects(effects, delete_with_tombstones(group, removed, {}, true, at));
         }
-        group = next;
     }
+    return effects;
+}
+
+void Coordinator::report_writes(GroupType type, kafka::Dependents& out) const {
+    for (const auto& [partition, loading] : x_loading) {
+        out.unknown.add(fmt::format("__consumer_offsets-{} is being loaded", partition));
+    }
+    for (const auto& [id, queue] : x_queues) {
+        if (queue.has_records_of(type)) {
+            out.leftovers.add(fmt::format("{} group {} has records that are not committed yet",
+                                          name_of(type), id));
+        }
+    }
+}
+
+void Coordinator::report_consumer_groups(kafka::Dependents& out) const {
+    report_writes(GroupType::consumer, out);
+    for (const auto& [id, group] : x_groups) {
+        if (group.consumer() == nullptr) {
+            continue;
+        }
+        const std::size_t count = group.size() - group.consumer()->roster().classic_count();
+        if (count > 0) {
+            out.clients.add(fmt::format("consumer group {} has {} {} the consumer protocol", id,
+                                        count,
+                                        count == 1 ? "member that uses" : "members that use"));
+        } else {
+            out.leftovers.add(
+                fmt::format("consumer group {} has records of the consumer protocol", id));
+        }
+    }
+}
+
+std::vector<Effect> Coordinator::force_classic(Moment at) {
+    std::vector<Effect> effects;
+    for (auto& [id, group] : x_groups) {
+        if (group.consumer() != nullptr) {
+            Step now = step(at);
+            group.force_classic(now);
+            append_effects(effects, finish(id, now));
+        }
+    }
+    return effects;
 }
 
 }  // namespace millrace::broker::group

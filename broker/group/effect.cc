@@ -1,4 +1,7 @@
-// Effects as one line, for logs and test transcripts.
+// The functions of requests.h.
+#include <algorithm>
+#include <array>
+
 #include "broker/group/requests.h"
 
 namespace millrace::broker::group {
@@ -44,7 +47,39 @@ std::string line_of(const DeleteOffsetsResponse& response) {
                           response.partitions);
 }
 
+std::string line_of(const ConsumerHeartbeatResponse& response) {
+    return fmt::format("consumer-heartbeat error={} member={} epoch={}", name_of(response.error),
+                       response.member_id.value_or("-"), response.member_epoch);
+}
+
+std::string line_of(const StoredResponse& response) {
+    return fmt::format("stored error={}", name_of(response.error));
+}
+
 }  // namespace
+
+std::string_view name_of(GroupType type) {
+    constexpr std::array<std::string_view, 3> kNames{"classic", "consumer", "share"};
+    return kNames.at(static_cast<std::size_t>(type));
+}
+
+void append_effects(std::vector<Effect>& to, std::vector<Effect> more) {
+    std::ranges::move(more, std::back_inserter(to));
+}
+
+Response with_error(Response response, ErrorCode error) {
+    std::visit(
+        [error](auto& answer) {
+            if constexpr (requires { answer.error; }) {
+                answer = std::remove_reference_t<decltype(answer)>();
+                answer.error = error;
+            } else {
+                answer.offsets.assign(answer.offsets.size(), error);
+            }
+        },
+        response);
+    return response;
+}
 
 std::string to_string(const Effect& effect) {
     if (const auto* respond = std::get_if<Respond>(&effect)) {

@@ -67,6 +67,20 @@ Membership::Membership(std::string group_id, std::int32_t partition, const Membe
     compute_topics();
 }
 
+Membership::Membership(std::string group_id, std::int32_t partition, const MembershipConfig& config,
+                       std::int32_t generation, Roster roster, WallTime created)
+    : x_group_id(std::move(group_id)),
+      x_partition(partition),
+      x_config(config),
+      x_state(GroupState::stable),
+      x_state_timestamp(created.millis),
+      x_generation(generation),
+      x_protocol_type("consumer"),
+      x_protocol_name(roster.select_protocol()),
+      x_roster(std::move(roster)) {
+    compute_topics();
+}
+
 void Membership::start_sessions(Step& step) {
     for (auto& [id, member] : x_roster.members()) {
         expect_heartbeat(member, member.session_timeout, step);

@@ -15,11 +15,10 @@
 #include <variant>
 #include <vector>
 
-#include "broker/group/outbox.h"
+#include "broker/group/modern_group.h"
 #include "broker/group/records.h"
 #include "broker/group/requests.h"
 #include "broker/group/roster.h"
-#include "lib/base/random.h"
 
 namespace millrace::broker::group {
 
@@ -42,13 +41,6 @@ struct MembershipConfig {
     std::size_t pending_max = 100'000;
 };
 
-// What one step needs besides its event.
-struct Step {
-    Moment at;
-    Random& random;
-    Outbox& out;
-};
-
 class Membership {
  public:
     Membership(std::string group_id, std::int32_t partition, const MembershipConfig& config,
@@ -56,6 +48,9 @@ class Membership {
     // From the last metadata record in the log. Sessions start anew.
     Membership(std::string group_id, std::int32_t partition, const MembershipConfig& config,
                const GroupValue& value);
+    // A stable group with the classic members of a consumer group, which share a protocol.
+    Membership(std::string group_id, std::int32_t partition, const MembershipConfig& config,
+               std::int32_t generation, Roster roster, WallTime created);
     // Call once after a restore: starts the sessions, and a rebalance when the group is above size_max.
     void start_sessions(Step& step);
 
@@ -63,6 +58,8 @@ class Membership {
     void sync(Token token, const SyncRequest& request, Step& step);
     ErrorCode heartbeat(const HeartbeatRequest& request, Step& step);
     LeaveResponse leave(const LeaveRequest& request, Step& step);
+    // Starts a rebalance unless one is being prepared.
+    void maybe_prepare(Step& step);
     // The outcome of an append that this group asked for. Unknown tickets are ignored.
     void stored(Ticket ticket, ErrorCode error, Step& step);
     // Acts on every deadline that has passed.
@@ -80,6 +77,7 @@ class Membership {
     std::int32_t generation() const { return x_generation; }
     const std::string& group_id() const { return x_group_id; }
     const std::optional<std::string>& protocol_type() const { return x_protocol_type; }
+    const std::optional<std::string>& protocol_name() const { return x_protocol_name; }
     const Roster& roster() const { return x_roster; }
     // Milliseconds; nullopt for a group loaded from a record older than version 2.
     std::optional<std::int64_t> state_timestamp() const { return x_state_timestamp; }
@@ -87,6 +85,8 @@ class Membership {
     // nullopt: not a consumer group, or its subscriptions cannot be read.
     const std::optional<std::set<std::string>>& subscribed_topics() const { return x_topics; }
     DescribeResponse describe() const;
+    // The metadata record of the group, with these assignments or, if null, the present ones.
+    GroupRecord record(const std::map<std::string, Bytes>* assignments) const;
 
     // The first broken invariant in words.
     std::optional<std::string> invariants() const;
@@ -106,7 +106,6 @@ class Membership {
     void answer_current(Token token, const Member& member, Step& step);
 
     // membership_round.cc: the rounds of a rebalance
-    void maybe_prepare(Step& step);
     void prepare(Step& step);
     void try_complete_join(Step& step);
     void on_join_deadline(Step& step);

@@ -148,8 +148,7 @@ void Membership::propagate(ErrorCode error, Step& step) {
     }
 }
 
-// Asks for the metadata record of the group, with these assignments or the present ones.
-Ticket Membership::store(const std::map<std::string, Bytes>* assignments, Step& step) {
+GroupRecord Membership::record(const std::map<std::string, Bytes>* assignments) const {
     GroupValue value;
     value.protocol_type = x_protocol_type.value_or("");
     value.generation = x_generation;
@@ -173,10 +172,14 @@ Ticket Membership::store(const std::map<std::string, Bytes>* assignments, Step& 
         }
         value.members.push_back(std::move(entry));
     }
+    return {encode_group_key(x_group_id), encode_group_value(value)};
+}
+
+Ticket Membership::store(const std::map<std::string, Bytes>* assignments, Step& step) {
     Append append;
     append.partition = x_partition;
     append.timestamp = step.at.wall;
-    append.records.push_back({encode_group_key(x_group_id), encode_group_value(value)});
+    append.records.push_back(record(assignments));
     return step.out.append(std::move(append));
 }
 

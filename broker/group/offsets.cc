@@ -129,6 +129,7 @@ FetchResponse Offsets::fetch(const FetchRequest& request) const {
             fetched.offset = found->second.value.offset;
             fetched.leader_epoch = found->second.value.leader_epoch;
             fetched.metadata = found->second.value.metadata;
+            fetched.topic_id = found->second.value.topic_id;
         }
         fetched.at = std::move(at);
         response.offsets.push_back(std::move(fetched));

@@ -1,5 +1,9 @@
 #include "broker/group/records.h"
 
+#include <algorithm>
+#include <array>
+
+#include "lib/kafka/message_codec.h"
 #include "lib/kafka/versioned.h"
 
 namespace millrace::broker::group {
@@ -9,9 +13,37 @@ constexpr std::int16_t kOffsetKeyVersion = 1;
 constexpr std::int16_t kGroupKeyVersion = 2;
 constexpr std::int16_t kOffsetValueVersion = 3;
 constexpr std::int16_t kOffsetValueVersionWithExpiry = 1;  // the only one that carries it
+constexpr std::int16_t kOffsetValueVersionWithTopicId = 4;
 constexpr std::int16_t kGroupValueVersion = 3;
+constexpr std::int16_t kFirstShareRecord = 10;
+constexpr std::int16_t kLastShareRecord = 15;
+
+bool key_has_name(std::int16_t type) {
+    constexpr std::array<std::int16_t, 7> kTypes{5, 7, 8, 10, 13, 14, 16};
+    return std::ranges::count(kTypes, type) > 0;
+}
 
 }  // namespace
+
+GroupType group_type_of(std::int16_t record_type) {
+    if (record_type >= kFirstShareRecord && record_type <= kLastShareRecord) {
+        return GroupType::share;
+    }
+    const bool is_consumer =
+        (record_type >= kConsumerEpochRecord && record_type <= kConsumerAssignmentRecord) ||
+        record_type == kConsumerRegexRecord;
+    return is_consumer ? GroupType::consumer : GroupType::classic;
+}
+
+Bytes encode_modern_key(std::string_view group_id, const ModernKey& key) {
+    wire::Writer out;
+    out.int16(key.type);
+    kafka::write_string(out, group_id, false);
+    if (key_has_name(key.type)) {
+        kafka::write_string(out, key.name, false);
+    }
+    return out.take();
+}
 
 Bytes encode_offset_key(const OffsetKey& key) {
     kafka::OffsetCommitKey message;
@@ -22,9 +54,11 @@ Bytes encode_offset_key(const OffsetKey& key) {
 }
 
 Bytes encode_offset_value(const OffsetValue& value) {
-    const bool expires = value.expire_timestamp != -1;
-    return kafka::encode_versioned(value,
-                                   expires ? kOffsetValueVersionWithExpiry : kOffsetValueVersion);
+    if (value.expire_timestamp != -1) {
+        return kafka::encode_versioned(value, kOffsetValueVersionWithExpiry);
+    }
+    return kafka::encode_versioned(
+        value, value.topic_id.is_zero() ? kOffsetValueVersion : kOffsetValueVersionWithTopicId);
 }
 
 Bytes encode_group_key(const std::string& group_id) {
@@ -53,7 +87,17 @@ Result<RecordKey> decode_key(BytesView bytes) {
         kafka::GroupMetadataKey key = TRY(kafka::GroupMetadataKey::decode(in, version));
         return RecordKey(GroupKey{std::move(key.group)});
     }
-    return RecordKey(UnknownKey{version});
+    if (group_type_of(version) == GroupType::classic) {
+        return RecordKey(UnknownKey{version});
+    }
+    ModernGroupKey key{kafka::read_string(in, false), {version}};
+    if (key_has_name(version)) {
+        key.key.name = kafka::read_string(in, false);
+    }
+    if (!in.ok()) {
+        return fail(Errc::malformed, "a key of __consumer_offsets ends early");
+    }
+    return RecordKey(std::move(key));
 }
 
 Result<OffsetValue> decode_offset_value(BytesView bytes) {

@@ -13,6 +13,7 @@
 #include "lib/base/strong_id.h"
 #include "lib/base/time.h"
 #include "lib/kafka/error_code.h"
+#include "lib/kafka/groups.h"
 #include "lib/kafka/ids.h"
 
 namespace millrace::broker::group {
@@ -24,6 +25,11 @@ using kafka::TopicPartition;
 using Token = StrongId<struct TokenTag, std::uint64_t>;
 // The coordinator's name of one append to __consumer_offsets.
 using Ticket = StrongId<struct TicketTag, std::uint64_t>;
+
+enum class GroupType : std::uint8_t { classic, consumer, share };
+
+// "classic", "consumer" or "share".
+std::string_view name_of(GroupType type);
 
 // Both clocks of one step: deadlines follow the first, timestamps in records the second.
 struct Moment {
@@ -109,6 +115,29 @@ struct LeaveResponse {
     std::vector<ErrorCode> members;  // same order as asked; empty when error is set
 };
 
+// ConsumerGroupHeartbeat. A null field of the request means that it has not changed.
+struct ConsumerHeartbeat {
+    kafka::ConsumerGroupHeartbeatRequest request;
+    bool needs_member_id = true;  // in version 0 the coordinator makes the id of a new member
+    std::string client_id = {};
+    std::string client_host = {};
+};
+
+struct ConsumerHeartbeatResponse {
+    ErrorCode error = ErrorCode::none;
+    std::string message = {};
+    std::optional<std::string> member_id = {};
+    std::int32_t member_epoch = 0;
+    Duration heartbeat_interval{};
+    std::optional<kafka::HeartbeatAssignment> assignment = {};
+};
+
+// The outcome of a change of a share group.
+struct StoredResponse {
+    ErrorCode error = ErrorCode::none;
+    std::string message = {};
+};
+
 struct OffsetCommit {
     TopicPartition at;
     std::int64_t offset = -1;
@@ -125,6 +154,8 @@ struct CommitRequest {
     std::optional<std::string> group_instance_id;
     std::optional<std::int64_t> retention_ms;  // v2 to v4, -1 is nullopt
     std::vector<OffsetCommit> offsets;
+    // OffsetCommit v9 and TxnOffsetCommit v6 and later: the client knows the errors of KIP-848.
+    bool knows_member_epochs = false;
 };
 
 // A commit inside a transaction: invisible until the transaction's marker arrives.
@@ -144,12 +175,15 @@ struct FetchedOffset {
     std::int32_t leader_epoch = -1;
     std::string metadata;
     ErrorCode error = ErrorCode::none;
+    kafka::Uuid topic_id = {};  // at the time of the commit; zero if it was not stored
 };
 
 struct FetchRequest {
     std::string group_id;
     std::optional<std::vector<TopicPartition>> partitions;  // nullopt: all
     bool require_stable = false;
+    std::optional<std::string> member_id = {};  // OffsetFetch v9 and later
+    std::int32_t member_epoch = -1;
 };
 
 struct FetchResponse {
@@ -172,12 +206,14 @@ struct DescribeResponse {
     std::string protocol_type;
     std::string protocol_name;  // only while Stable
     std::vector<DescribedMember> members;
+    std::string not_found = {};  // why the state is "Dead"
 };
 
 struct ListedGroup {
     std::string group_id;
     std::string protocol_type;
     std::string state;
+    GroupType type = GroupType::classic;
 };
 
 struct ListResponse {
@@ -199,8 +235,12 @@ struct DeleteOffsetsResponse {
     std::vector<ErrorCode> partitions;  // same order as asked; empty when error is set
 };
 
-using Response = std::variant<JoinResponse, SyncResponse, LeaveResponse, CommitResponse,
-                              DeleteGroupResponse, DeleteOffsetsResponse>;
+using Response =
+    std::variant<JoinResponse, SyncResponse, LeaveResponse, CommitResponse, DeleteGroupResponse,
+                 DeleteOffsetsResponse, ConsumerHeartbeatResponse, StoredResponse>;
+
+// A response of the same type that has nothing but the error.
+Response with_error(Response response, ErrorCode error);
 
 // One record for __consumer_offsets. No value is a tombstone.
 struct GroupRecord {
@@ -224,6 +264,8 @@ struct Append {
 };
 
 using Effect = std::variant<Respond, Append>;
+
+void append_effects(std::vector<Effect>& to, std::vector<Effect> more);
 
 // One line for logs and test transcripts.
 std::string to_string(const Effect& effect);

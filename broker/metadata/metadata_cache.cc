@@ -30,6 +30,7 @@ MetadataCache::Change MetadataCache::apply(const kafka::UpdateMetadataRequest& r
     const bool is_part = request.controller_id < 0;
     if (!is_part) {
         x_controller_id = request.controller_id;
+        x_has_all_topics = true;
     }
     if (!is_part || !x_brokers.empty()) {
         x_brokers = brokers_in(request);
@@ -70,6 +71,7 @@ bool MetadataCache::forget(const std::string& name, const kafka::Uuid& id) {
     if (entry == x_topics.end() || entry->second.id != id) {
         return false;
     }
+    ++x_topics_version;
     x_names.erase(id);
     x_topics.erase(entry);
     return true;
@@ -83,7 +85,9 @@ void MetadataCache::put(const std::string& topic, const kafka::UpdateMetadataPar
     if (known != nullptr && known->leader_epoch >= 0) {
         return;
     }
-    x_topics[topic].partitions[state.partition_index] = CachedPartition{
+    const auto [entry, is_new] = x_topics[topic].partitions.try_emplace(state.partition_index);
+    x_topics_version += is_new ? 1 : 0;
+    entry->second = CachedPartition{
         state.leader,   state.leader_epoch, state.controller_epoch, state.zk_version,
         state.replicas, state.isr,          state.offline_replicas};
 }
@@ -92,6 +96,7 @@ void MetadataCache::set_id(CachedTopic& topic, const std::string& name, const ka
     if (topic.id == id) {
         return;
     }
+    ++x_topics_version;
     x_names.erase(topic.id);
     topic.id = id;
     if (!id.is_zero()) {
@@ -104,6 +109,7 @@ void MetadataCache::remove(const std::string& topic, std::int32_t partition, Cha
     if (entry == x_topics.end() || entry->second.partitions.erase(partition) == 0) {
         return;
     }
+    ++x_topics_version;
     change.removed.push_back({topic, kafka::PartitionId(partition)});
     if (entry->second.partitions.empty()) {
         x_names.erase(entry->second.id);

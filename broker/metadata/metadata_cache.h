@@ -84,6 +84,10 @@ class MetadataCache {
     const std::map<std::int32_t, CachedBroker>& all_brokers() const { return x_brokers; }
 
     const std::map<std::string, CachedTopic, std::less<>>& topics() const { return x_topics; }
+    // False until the controller has sent all topics once.
+    bool has_all_topics() const { return x_has_all_topics; }
+    // Rises whenever a topic or a partition comes or goes, but not when a leader changes.
+    std::uint64_t topics_version() const { return x_topics_version; }
     const CachedTopic* topic(std::string_view name) const;
     // nullptr: no topic has the id.
     const std::string* topic_name(const kafka::Uuid& id) const;
@@ -111,6 +115,8 @@ class MetadataCache {
     bool reachable(std::int32_t broker_id, const std::string& listener) const;
 
     std::int32_t x_controller_id = -1;
+    bool x_has_all_topics = false;
+    std::uint64_t x_topics_version = 0;
     std::map<std::int32_t, CachedBroker> x_brokers;
     std::map<std::string, CachedTopic, std::less<>> x_topics;
     // A fetch looks up each of its topics here, and a follower may have tens of thousands.

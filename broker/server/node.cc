@@ -251,7 +251,8 @@ void Node::make_services() {
     x_tokens =
         TokenStore::make(x_runtime.loop, config(), [this] { return x_cluster->is_controller(); });
     x_scram_users.set_tokens(x_tokens.get());
-    x_groups = std::make_unique<api::GroupService>(x_runtime.loop, *x_replicas, settings().groups);
+    x_groups = std::make_unique<api::GroupService>(x_runtime.loop, *x_replicas, x_config,
+                                                   x_metadata, x_features);
     x_transactions = std::make_unique<api::TransactionService>(
         api::Peers{x_runtime, broker_id(), [this](std::int32_t id) { return address_of(id); },
                    peer_client()},

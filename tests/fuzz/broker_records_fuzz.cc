@@ -12,6 +12,7 @@
 #include "lib/base/log.h"
 #include "tests/fuzz/fuzz_input.h"
 #include "tests/fuzz/memory_meter.h"
+#include "tests/support/fixed_cluster.h"
 
 namespace millrace::broker {
 namespace {
@@ -50,7 +51,8 @@ void check_value(BytesView bytes) {
 // A log of any records is loaded to its end, and the groups in it serve.
 void check_group_log(fuzz::Input& input) {
     Random random(1);
-    group::Coordinator coordinator(group::CoordinatorConfig{}, random);
+    const group::testing::FixedCluster cluster;
+    group::Coordinator coordinator(group::CoordinatorConfig{}, random, cluster);
     const group::Moment at{Instant{}, WallTime{1'700'000'000'000}};
     CHECK(coordinator.begin_load(0, 1));
     std::int64_t offset = 0;

@@ -126,7 +126,7 @@ struct LoneBroker {
                                           .broker_epoch = [] { return std::int64_t{5}; },
                                           .endpoint = [](std::int32_t) { return std::nullopt; },
                                           .controller = [] { return std::nullopt; }});
-        groups.emplace(loop, *replicas, config.values().groups);
+        groups.emplace(loop, *replicas, config, metadata, features);
         transactions.emplace(
             api::Peers{runtime, kLoneBrokerId, [](std::int32_t) { return std::nullopt; }}, config,
             *replicas, metadata, *groups, features);

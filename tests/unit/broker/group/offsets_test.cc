@@ -1,5 +1,6 @@
 // Committed offsets: what a commit writes, when it counts, what forgets it.
 #include "broker/group/coordinator.h"
+#include "tests/support/fixed_cluster.h"
 
 namespace offsets_test {
 
@@ -12,7 +13,7 @@ const TopicPartition kFirst{"orders", kafka::PartitionId(0)};
 const TopicPartition kSecond{"orders", kafka::PartitionId(1)};
 
 struct World {
-    World() : coordinator(CoordinatorConfig{}, random) {
+    World() : coordinator(CoordinatorConfig{}, random, cluster) {
         for (std::int32_t partition = 0; partition < 50; ++partition) {
             REQUIRE(coordinator.begin_load(partition, 1));
             (void)coordinator.finish_load(partition, at);
@@ -43,6 +44,7 @@ struct World {
 
     Random random{3};
     Moment at{{Duration{std::chrono::hours(1)}}, {1'700'000'000'000}};
+    millrace::broker::group::testing::FixedCluster cluster;
     Coordinator coordinator;
     std::uint64_t token = 0;
     std::int64_t next_offset = 0;

@@ -2,13 +2,14 @@
 #pragma once
 
 #include "broker/group/coordinator.h"
+#include "tests/support/fixed_cluster.h"
 
 namespace millrace::broker::group::testing {
 
 // A coordinator that leads every partition, a clock, and what it answered last under each token.
 class World {
  public:
-    explicit World(CoordinatorConfig config = fast()) : coordinator(config, random) {
+    explicit World(CoordinatorConfig config = fast()) : coordinator(config, random, cluster) {
         for (std::int32_t partition = 0; partition < config.offsets_topic_partitions; ++partition) {
             REQUIRE(coordinator.begin_load(partition, 1));
             take(coordinator.finish_load(partition, at));
@@ -86,6 +87,7 @@ class World {
 
     Random random{7};
     Moment at{{Duration{std::chrono::hours(1)}}, {1'700'000'000'000}};
+    FixedCluster cluster;
     Coordinator coordinator;
     std::map<std::uint64_t, Response> answers;
     std::vector<Append> appends;
