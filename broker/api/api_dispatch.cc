@@ -184,6 +184,16 @@ constexpr std::array kServed{
     serve<kafka::ConsumerGroupDescribeRequest, handle_consumer_group_describe>(),
     serve<kafka::ListConfigResourcesRequest, handle_list_config_resources>(),
     serve<kafka::DescribeTopicPartitionsRequest, handle_describe_topic_partitions>(),
+    serve<kafka::ShareGroupHeartbeatRequest, handle_share_group_heartbeat>(),
+    serve<kafka::ShareGroupDescribeRequest, handle_share_group_describe>(),
+    serve<kafka::DescribeShareGroupOffsetsRequest, handle_describe_share_group_offsets>(),
+    serve<kafka::AlterShareGroupOffsetsRequest, handle_alter_share_group_offsets>(),
+    serve<kafka::DeleteShareGroupOffsetsRequest, handle_delete_share_group_offsets>(),
+    serve<kafka::InitializeShareGroupStateRequest, handle_initialize_share_state>(),
+    serve<kafka::ReadShareGroupStateRequest, handle_read_share_state>(),
+    serve<kafka::WriteShareGroupStateRequest, handle_write_share_state>(),
+    serve<kafka::DeleteShareGroupStateRequest, handle_delete_share_state>(),
+    serve<kafka::ReadShareGroupStateSummaryRequest, handle_summarize_share_state>(),
 };
 
 const Served* find_served(std::int16_t key) {

@@ -6,6 +6,7 @@
 #include "broker/api/group_service.h"
 #include "broker/api/handlers.h"
 #include "broker/api/replica_orders.h"
+#include "broker/api/share_service.h"
 #include "broker/api/transaction_service.h"
 #include "broker/metadata/zk_paths.h"
 #include "broker/replica/replication.h"
@@ -46,6 +47,13 @@ void follow_leadership(Services& services, replica::Partition& partition, bool b
             services.transactions.resign(partition.id().partition);
         }
     }
+    if (partition.id().topic == kafka::kShareTopic) {
+        if (begins) {
+            services.share.coordinator().lead(partition);
+        } else if (!partition.leads()) {
+            services.share.coordinator().resign(partition.id().partition);
+        }
+    }
     if (partition.id().topic != kafka::kGroupTopic) {
         return;
     }
@@ -60,6 +68,9 @@ void resign_coordinators(Services& services, const log::TopicPartition& id,
                          std::optional<std::int32_t> leader_epoch) {
     if (id.topic == kafka::kTransactionTopic) {
         services.transactions.resign(id.partition);
+    }
+    if (id.topic == kafka::kShareTopic) {
+        services.share.coordinator().resign(id.partition);
     }
     if (id.topic == kafka::kGroupTopic) {
         services.groups.resign(id.partition, leader_epoch);

@@ -3,6 +3,7 @@
 #include "broker/api/access.h"
 #include "broker/api/group_service.h"
 #include "broker/api/handlers.h"
+#include "broker/api/share_service.h"
 #include "broker/api/transaction_service.h"
 #include "lib/base/log.h"
 #include "lib/kafka/topic_name.h"
@@ -64,6 +65,32 @@ InternalTopic transaction_topic(const settings::BrokerSettings& settings) {
         "transaction.state.log.replication.factor"};
 }
 
+// Unless they are set, the replicas of this topic follow those of the other internal topics, so that
+// a small cluster needs no further setting for queues.
+InternalTopic share_topic(const settings::BrokerConfig& config) {
+    const settings::BrokerSettings& settings = config.values();
+    constexpr std::string_view kFactor = "share.coordinator.state.topic.replication.factor";
+    const std::int32_t factor = config.in_force().is_set(kFactor)
+                                    ? settings.share_topic_replication_factor
+                                    : settings.offsets_topic_replication_factor;
+    const std::int32_t in_sync_min =
+        config.in_force().is_set("share.coordinator.state.topic.min.isr")
+            ? settings.share_topic_in_sync_min
+            : std::min(settings.transaction_topic_in_sync_min, factor);
+    return {{.name = std::string(kafka::kShareTopic),
+             .partitions = settings.share_topic_partitions,
+             .replication_factor = static_cast<std::int16_t>(factor),
+             .configs = {{"cleanup.policy", "delete"},
+                         {"compression.type", "producer"},
+                         {"min.insync.replicas", std::to_string(in_sync_min)},
+                         // Only the coordinator knows which records it still needs.
+                         {"retention.bytes", "-1"},
+                         {"retention.ms", "-1"},
+                         {"segment.bytes", std::to_string(settings.share_topic_segment_bytes)}}},
+            "share groups",
+            kFactor};
+}
+
 // While the topic cannot be created, clients are only told to try again. So the log says why.
 void report_refusal(Services& services, const InternalTopic& topic,
                     const std::vector<TopicOutcome>& outcomes) {
@@ -115,28 +142,36 @@ Answer locate_coordinator(Services& services, const Call<FindCoordinatorRequest>
         error != ErrorCode::none) {
         return unavailable(key, error, std::string(message_of(error)));
     }
-    if (type != kGroup && type != kTransaction) {
-        // Kafka 3.9 knows share groups from version 6 on and has no coordinator for them in ZooKeeper mode.
-        const bool is_known = type == kShare && call.version() >= kShareFrom;
-        return unavailable(
-            key, is_known ? ErrorCode::coordinator_not_available : ErrorCode::invalid_request,
-            "share groups are not served");
+    const bool is_share = type == kShare && call.version() >= kShareFrom;
+    if (!is_share && type != kGroup && type != kTransaction) {
+        return unavailable(key, ErrorCode::invalid_request, "this version has no such key type");
+    }
+    if (is_share && !services.features.has(kafka::Feature::share)) {
+        return unavailable(key, ErrorCode::coordinator_not_available, "share.version is 0");
+    }
+    const auto share_key = is_share ? share_state::Key::parse(key) : std::nullopt;
+    if (is_share && !share_key) {
+        return unavailable(key, ErrorCode::invalid_request,
+                           "the key is not groupId:topicId:partition");
     }
     if (services.metadata.all_brokers().empty()) {
         return unavailable(key, ErrorCode::coordinator_not_available,
                            "this broker has not heard from the controller yet");
     }
+    constexpr std::array kTopics{kafka::kGroupTopic, kafka::kTransactionTopic, kafka::kShareTopic};
+    const std::string_view topic = kTopics.at(static_cast<std::size_t>(type));
     const bool is_group = type == kGroup;
-    const std::string_view topic = is_group ? kafka::kGroupTopic : kafka::kTransactionTopic;
     if (services.metadata.topic(topic) == nullptr) {
         const settings::BrokerSettings& settings = services.config.values();
-        create_internal_topic(services,
-                              is_group ? group_topic(settings) : transaction_topic(settings));
+        create_internal_topic(services, is_share   ? share_topic(services.config)
+                                        : is_group ? group_topic(settings)
+                                                   : transaction_topic(settings));
         return unavailable(key, ErrorCode::coordinator_not_available,
                            fmt::format("{} is being created", topic));
     }
-    const std::int32_t partition = is_group ? services.groups.core().partition_of(key)
-                                            : services.transactions.core().partition_of(key);
+    const std::int32_t partition = is_share ? services.share.coordinator().partition_of(*share_key)
+                                   : is_group ? services.groups.core().partition_of(key)
+                                              : services.transactions.core().partition_of(key);
     const controller::CachedPartition* known = services.metadata.partition(topic, partition);
     const auto broker =
         known == nullptr ? std::nullopt : services.metadata.broker(known->leader, call.listener());
@@ -153,6 +188,12 @@ Answer locate_coordinator(Services& services, const Call<FindCoordinatorRequest>
 }
 
 }  // namespace
+
+void create_share_topic(Services& services) {
+    if (services.features.has(kafka::Feature::share)) {
+        create_internal_topic(services, share_topic(services.config));
+    }
+}
 
 void handle_find_coordinator(Services& services, FindCoordinatorRequest request,
                              Call<FindCoordinatorRequest> call) {

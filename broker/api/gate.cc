@@ -54,6 +54,23 @@ Refusal<Request> answer(const Request& request, std::int16_t code) {
     return answer(request, code, [](auto&) {});
 }
 
+// The APIs of the share coordinator have an error code for each partition only.
+template <class Request>
+Refusal<Request> share_state_refusal(const Access& access, const Request& request) {
+    return answer(request, on_cluster(access, cluster_action), [&](auto& response) {
+        for (const auto& topic : request.topics) {
+            response.results.push_back({.topic_id = topic.topic_id});
+            for (const auto& asked : topic.partitions) {
+                response.results.back().partitions.push_back(
+                    {.partition = asked.partition,
+                     .error_code = kClusterRefused,
+                     .error_message =
+                         std::string(message_of(ErrorCode::cluster_authorization_failed))});
+            }
+        }
+    });
+}
+
 // OffsetCommit and TxnOffsetCommit have an error code for each partition only.
 template <class Request>
 Refusal<Request> commit_refusal(const Request& request, std::int16_t code) {
@@ -102,6 +119,32 @@ Refusal<kafka::AllocateProducerIdsRequest> refusal(const Access& access,
                                                    const kafka::AllocateProducerIdsRequest& request,
                                                    std::int16_t) {
     return answer(request, on_cluster(access, cluster_action));
+}
+
+Refusal<kafka::InitializeShareGroupStateRequest> refusal(
+    const Access& access, const kafka::InitializeShareGroupStateRequest& request, std::int16_t) {
+    return share_state_refusal(access, request);
+}
+
+Refusal<kafka::ReadShareGroupStateRequest> refusal(const Access& access,
+                                                   const kafka::ReadShareGroupStateRequest& request,
+                                                   std::int16_t) {
+    return share_state_refusal(access, request);
+}
+
+Refusal<kafka::WriteShareGroupStateRequest> refusal(
+    const Access& access, const kafka::WriteShareGroupStateRequest& request, std::int16_t) {
+    return share_state_refusal(access, request);
+}
+
+Refusal<kafka::DeleteShareGroupStateRequest> refusal(
+    const Access& access, const kafka::DeleteShareGroupStateRequest& request, std::int16_t) {
+    return share_state_refusal(access, request);
+}
+
+Refusal<kafka::ReadShareGroupStateSummaryRequest> refusal(
+    const Access& access, const kafka::ReadShareGroupStateSummaryRequest& request, std::int16_t) {
+    return share_state_refusal(access, request);
 }
 
 // Administrators write markers too, to abort a transaction that hangs.

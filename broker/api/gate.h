@@ -22,6 +22,11 @@ Gate<kafka::ControlledShutdownRequest> refusal;
 Gate<kafka::AlterPartitionRequest> refusal;
 Gate<kafka::AllocateProducerIdsRequest> refusal;
 Gate<kafka::WriteTxnMarkersRequest> refusal;
+Gate<kafka::InitializeShareGroupStateRequest> refusal;
+Gate<kafka::ReadShareGroupStateRequest> refusal;
+Gate<kafka::WriteShareGroupStateRequest> refusal;
+Gate<kafka::DeleteShareGroupStateRequest> refusal;
+Gate<kafka::ReadShareGroupStateSummaryRequest> refusal;
 Gate<kafka::FetchRequest> refusal;  // of followers; the handler checks the topics of consumers
 
 // Groups and transactions. Their handlers check the topics that a request names.
@@ -66,8 +71,11 @@ concept CheckedByHandler =
     OneOf<Request, kafka::ProduceRequest, kafka::ListOffsetsRequest, kafka::MetadataRequest,
           kafka::OffsetFetchRequest, kafka::FindCoordinatorRequest, kafka::DescribeGroupsRequest,
           kafka::ConsumerGroupHeartbeatRequest, kafka::ConsumerGroupDescribeRequest,
-          kafka::ListGroupsRequest, kafka::DeleteGroupsRequest, kafka::CreateTopicsRequest,
-          kafka::CreatePartitionsRequest, kafka::DeleteTopicsRequest, kafka::DeleteRecordsRequest,
+          kafka::ListGroupsRequest, kafka::ShareGroupHeartbeatRequest,
+          kafka::ShareGroupDescribeRequest, kafka::DescribeShareGroupOffsetsRequest,
+          kafka::AlterShareGroupOffsetsRequest, kafka::DeleteShareGroupOffsetsRequest,
+          kafka::DeleteGroupsRequest, kafka::CreateTopicsRequest, kafka::CreatePartitionsRequest,
+          kafka::DeleteTopicsRequest, kafka::DeleteRecordsRequest,
           kafka::OffsetForLeaderEpochRequest, kafka::DescribeConfigsRequest,
           kafka::AlterConfigsRequest, kafka::IncrementalAlterConfigsRequest,
           kafka::DescribeClusterRequest, kafka::DescribeTopicPartitionsRequest,

@@ -2,6 +2,7 @@
 #include "broker/api/distinct.h"
 #include "broker/api/group_service.h"
 #include "broker/api/handlers.h"
+#include "broker/api/share_service.h"
 
 namespace millrace::broker::api {
 
@@ -88,12 +89,17 @@ void handle_delete_groups(Services& services, kafka::DeleteGroupsRequest request
             continue;
         }
         ++pending->open;
-        const group::Token token = groups.expect([pending, at](const group::Response& response) {
+        const auto reply = [pending, at](const group::Response& response) {
             pending->response.results[at].error_code =
                 wire_code(std::get<group::DeleteGroupResponse>(response).error);
             pending->finish_one();
-        });
-        groups.perform(groups.core().delete_group(token, group_id, groups.moment()));
+        };
+        if (groups.core().find(group_id, group::GroupType::share).group != nullptr) {
+            services.share.delete_group(group_id, reply);
+        } else {
+            groups.perform(
+                groups.core().delete_group(groups.expect(reply), group_id, groups.moment()));
+        }
     }
     pending->finish_one();
 }

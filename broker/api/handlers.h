@@ -43,6 +43,18 @@ Handler<kafka::DeleteGroupsRequest> handle_delete_groups;
 Handler<kafka::ConsumerGroupHeartbeatRequest> handle_consumer_group_heartbeat;
 Handler<kafka::ConsumerGroupDescribeRequest> handle_consumer_group_describe;
 
+// share_groups.cc, share_offsets.cc, share_state_wire.cc
+Handler<kafka::ShareGroupHeartbeatRequest> handle_share_group_heartbeat;
+Handler<kafka::ShareGroupDescribeRequest> handle_share_group_describe;
+Handler<kafka::DescribeShareGroupOffsetsRequest> handle_describe_share_group_offsets;
+Handler<kafka::AlterShareGroupOffsetsRequest> handle_alter_share_group_offsets;
+Handler<kafka::DeleteShareGroupOffsetsRequest> handle_delete_share_group_offsets;
+Handler<kafka::InitializeShareGroupStateRequest> handle_initialize_share_state;
+Handler<kafka::ReadShareGroupStateRequest> handle_read_share_state;
+Handler<kafka::WriteShareGroupStateRequest> handle_write_share_state;
+Handler<kafka::DeleteShareGroupStateRequest> handle_delete_share_state;
+Handler<kafka::ReadShareGroupStateSummaryRequest> handle_summarize_share_state;
+
 // transactions.cc
 Handler<kafka::AddPartitionsToTxnRequest> handle_add_partitions_to_txn;
 Handler<kafka::AddOffsetsToTxnRequest> handle_add_offsets_to_txn;
@@ -101,6 +113,9 @@ Handler<kafka::UpdateMetadataRequest> handle_update_metadata;
 Handler<kafka::AlterPartitionRequest> handle_alter_partition;
 Handler<kafka::ControlledShutdownRequest> handle_controlled_shutdown;
 Handler<kafka::AllocateProducerIdsRequest> handle_allocate_producer_ids;
+
+// Asks for __share_group_state to be created, unless share.version is 0.
+void create_share_topic(Services& services);
 
 // The number that a response carries.
 constexpr std::int16_t wire_code(kafka::ErrorCode error) {

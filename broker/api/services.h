@@ -33,6 +33,7 @@ namespace millrace::broker::api {
 
 class DelegationTokens;
 class GroupService;
+class ShareService;
 class TransactionService;
 struct Authorization;
 
@@ -134,6 +135,7 @@ struct Services {
     controller::MetadataCache& metadata;
     GroupService& groups;
     TransactionService& transactions;
+    ShareService& share;
     Cluster& cluster;
     Offload& offload;
     // Null without authorizer.class.name. Handlers ask through access.h.

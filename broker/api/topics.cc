@@ -4,6 +4,7 @@
 #include "broker/api/access.h"
 #include "broker/api/config_entries.h"
 #include "broker/api/handlers.h"
+#include "lib/kafka/topic_name.h"
 
 namespace millrace::broker::api {
 namespace {
@@ -262,6 +263,14 @@ void handle_create_partitions(Services& services, kafka::CreatePartitionsRequest
         }
         if (!Access(services, call).may_on_topic(AclOperation::alter, topic.name)) {
             refused.push_back(forbidden(topic.name));
+            continue;
+        }
+        if (topic.name == kafka::kShareTopic) {
+            refused.push_back(
+                {.topic = topic.name,
+                 .error = ErrorCode::invalid_request,
+                 .message =
+                     "With more partitions in this topic, share groups would lose their offsets."});
             continue;
         }
         controller::MorePartitions more{.topic = topic.name, .count = topic.count};

@@ -1,16 +1,16 @@
 #include "broker/group/group.h"
 
 #include "broker/group/classic_members.h"
+#include "broker/group/share_group.h"
 
 namespace millrace::broker::group {
 namespace {
 
-// Null for a classic group.
 std::unique_ptr<ModernGroup> make_modern_group(GroupType type, const std::string& id) {
     if (type == GroupType::consumer) {
         return std::make_unique<ConsumerGroup>(id);
     }
-    return nullptr;
+    return std::make_unique<ShareGroup>(id);
 }
 
 }  // namespace
@@ -49,9 +49,7 @@ bool Group::restore(const LoadedGroup& loaded, Step& step) {
 
 void Group::become_share_group() {
     x_modern = make_modern_group(GroupType::share, x_id);
-    if (x_modern) {
-        x_classic.reset();
-    }
+    x_classic.reset();
 }
 
 ConsumerGroup* Group::consumer() const {

@@ -73,6 +73,7 @@ bool MetadataCache::forget(const std::string& name, const kafka::Uuid& id) {
     }
     ++x_topics_version;
     x_names.erase(id);
+    x_deleted_ids.insert(id);
     x_topics.erase(entry);
     return true;
 }
@@ -113,6 +114,7 @@ void MetadataCache::remove(const std::string& topic, std::int32_t partition, Cha
     change.removed.push_back({topic, kafka::PartitionId(partition)});
     if (entry->second.partitions.empty()) {
         x_names.erase(entry->second.id);
+        x_deleted_ids.insert(entry->second.id);
         x_topics.erase(entry);
         change.removed_topics.insert(topic);
     }

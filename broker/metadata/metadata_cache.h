@@ -9,6 +9,7 @@
 #include <string>
 #include <string_view>
 #include <unordered_map>
+#include <utility>
 #include <vector>
 
 #include "broker/metadata/zk_records.h"
@@ -71,6 +72,8 @@ class MetadataCache {
     Change apply(const kafka::UpdateMetadataRequest& request);
     // Drops a topic whose deletion this broker has missed. False when the name stands for no topic with this id.
     bool forget(const std::string& name, const kafka::Uuid& id);
+    // The ids of the topics that apply() and forget() have dropped since the previous call.
+    std::set<kafka::Uuid> take_deleted_ids() { return std::exchange(x_deleted_ids, {}); }
 
     // -1: none known.
     std::int32_t controller_id() const { return x_controller_id; }
@@ -126,6 +129,7 @@ class MetadataCache {
         }
     };
     std::unordered_map<kafka::Uuid, std::string, IdHash> x_names;
+    std::set<kafka::Uuid> x_deleted_ids;
 };
 
 }  // namespace millrace::broker::controller

@@ -4,6 +4,7 @@
 #include <set>
 
 #include "broker/api/config_entries.h"
+#include "broker/api/handlers.h"
 #include "broker/cluster/acl_store.h"
 #include "broker/cluster/stored_passwords.h"
 #include "broker/metadata/zk_paths.h"
@@ -253,10 +254,13 @@ void Node::make_services() {
     x_scram_users.set_tokens(x_tokens.get());
     x_groups = std::make_unique<api::GroupService>(x_runtime.loop, *x_replicas, x_config,
                                                    x_metadata, x_features);
-    x_transactions = std::make_unique<api::TransactionService>(
-        api::Peers{x_runtime, broker_id(), [this](std::int32_t id) { return address_of(id); },
-                   peer_client()},
-        x_config, *x_replicas, x_metadata, *x_groups, x_features);
+    const api::Peers peers{x_runtime, broker_id(),
+                           [this](std::int32_t id) { return address_of(id); }, peer_client()};
+    x_share = std::make_unique<api::ShareService>(peers, x_config, x_features, *x_replicas,
+                                                  x_metadata, *x_groups,
+                                                  [this] { api::create_share_topic(*x_services); });
+    x_transactions = std::make_unique<api::TransactionService>(peers, x_config, *x_replicas,
+                                                               x_metadata, *x_groups, x_features);
     if (!settings().authorizer.empty()) {
         x_acls = std::make_unique<AclStore>(x_runtime.loop, settings());
     }
@@ -272,6 +276,7 @@ void Node::make_services() {
                       .metadata = x_metadata,
                       .groups = *x_groups,
                       .transactions = *x_transactions,
+                      .share = *x_share,
                       .cluster = *x_cluster,
                       .offload = x_offload,
                       .authorization = x_acls == nullptr ? nullptr : &x_acls->authorization(),
@@ -392,6 +397,7 @@ void Node::metadata_changed() {
         before.first >= 0 && before != epochs) {
         x_deleted_topics.check();
     }
+    x_share->forget_topics(x_metadata.take_deleted_ids());
     learn_transaction_topic();
     if (const controller::CachedTopic* topic = x_metadata.topic(kafka::kGroupTopic)) {
         x_scram_users.set_group_topic_id(topic->id);
@@ -419,6 +425,8 @@ void Node::directory_failed() {
             x_groups->resign(partition->id().partition, std::nullopt);
         } else if (partition->id().topic == kafka::kTransactionTopic) {
             x_transactions->resign(partition->id().partition);
+        } else if (partition->id().topic == kafka::kShareTopic) {
+            x_share->coordinator().resign(partition->id().partition);
         }
     }
     x_session.notify_directory_failure();

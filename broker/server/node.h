@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "broker/api/group_service.h"
+#include "broker/api/share_service.h"
 #include "broker/api/transaction_service.h"
 #include "broker/cluster/cluster_service.h"
 #include "broker/cluster/controlled_shutdown.h"
@@ -140,6 +141,7 @@ class Node {
     std::unique_ptr<FeatureWatch> x_feature_watch;
     std::unique_ptr<api::GroupService> x_groups;
     std::unique_ptr<api::TransactionService> x_transactions;
+    std::unique_ptr<api::ShareService> x_share;
     std::unique_ptr<TokenStore> x_tokens;  // null without a secret key
     api::Offload x_offload;
     bool x_knows_group_topic = false;

@@ -114,6 +114,16 @@ struct BrokerSettings {
     std::int32_t transaction_topic_in_sync_min = 0;
     std::int32_t transaction_topic_segment_bytes = 0;
 
+    // share coordinator
+    std::int32_t share_topic_partitions = 0;
+    std::int32_t share_topic_replication_factor = 0;
+    std::int32_t share_topic_in_sync_min = 0;
+    std::int32_t share_topic_segment_bytes = 0;
+    std::int32_t share_updates_per_snapshot = 0;
+    Duration share_write_timeout{};
+    Duration share_prune_interval{};
+    Duration share_cold_snapshot_interval{};
+
     // replication
     Duration replica_lag_max{};
     Duration replica_fetch_wait_max{};

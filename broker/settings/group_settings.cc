@@ -197,6 +197,76 @@ std::vector<Setting> transaction_settings() {
     };
 }
 
+std::vector<Setting> share_coordinator_settings() {
+    std::vector<Setting> all = {
+        {.name = "share.coordinator.state.topic.num.partitions",
+         .type = T::int32,
+         .fallback = "50",
+         .min = 1,
+         .into = into<&BrokerSettings::share_topic_partitions>,
+         .doc = "The number of partitions with which __share_group_state is created"},
+        {.name = "share.coordinator.state.topic.replication.factor",
+         .type = T::int16,
+         .fallback = "3",
+         .min = 1,
+         .into = into<&BrokerSettings::share_topic_replication_factor>,
+         .doc = "The replication factor with which __share_group_state is created. If it is not"
+                " set, offsets.topic.replication.factor applies"},
+        {.name = "share.coordinator.state.topic.min.isr",
+         .type = T::int16,
+         .fallback = "2",
+         .min = 1,
+         .into = into<&BrokerSettings::share_topic_in_sync_min>,
+         .doc = "The min.insync.replicas with which __share_group_state is created. If it is not"
+                " set, transaction.state.log.min.isr applies, up to the replication factor"},
+        {.name = "share.coordinator.state.topic.segment.bytes",
+         .type = T::int32,
+         .fallback = "104857600",
+         .min = 1,
+         .into = into<&BrokerSettings::share_topic_segment_bytes>,
+         .doc = "The segment size of __share_group_state"},
+        {.name = "share.coordinator.state.topic.prune.interval.ms",
+         .type = T::int32,
+         .fallback = "300000",
+         .min = 1,
+         .into = into_millis<&BrokerSettings::share_prune_interval>,
+         .doc = "How often superseded records are deleted from __share_group_state"},
+        {.name = "share.coordinator.snapshot.update.records.per.snapshot",
+         .type = T::int32,
+         .fallback = "500",
+         .min = 0,
+         .into = into<&BrokerSettings::share_updates_per_snapshot>,
+         .doc = "The number of updates of a share partition between two of its snapshots"},
+        {.name = "share.coordinator.cold.partition.snapshot.interval.ms",
+         .type = T::int32,
+         .fallback = "300000",
+         .min = 1,
+         .into = into_millis<&BrokerSettings::share_cold_snapshot_interval>,
+         .doc = "How often idle share partitions get a snapshot, so that the log can be pruned"},
+        {.name = "share.coordinator.write.timeout.ms",
+         .type = T::int32,
+         .fallback = "5000",
+         .min = 1,
+         .into = into_millis<&BrokerSettings::share_write_timeout>,
+         .doc = "How long a write of the share coordinator waits for replication"},
+    };
+    append(
+        all,
+        without_effect(
+            "the share coordinator runs on the event loop, and writes each batch uncompressed when the previous one is committed",
+            {{"share.coordinator.threads", T::int32, "1",
+              "The number of threads of the share coordinator"},
+             {"share.coordinator.append.linger.ms", T::int32, "-1",
+              "How long the share coordinator collects writes"},
+             {"share.coordinator.load.buffer.size", T::int32, "5242880",
+              "The buffer size for loading __share_group_state"},
+             {"share.coordinator.cached.buffer.max.bytes", T::int32, "1048588",
+              "The largest buffer that the share coordinator reuses"},
+             {"share.coordinator.state.topic.compression.codec", T::int32, "0",
+              "The compression codec of __share_group_state"}}));
+    return all;
+}
+
 std::vector<Setting> unused_group_settings() {
     std::vector<Setting> all =
         without_effect("the log is loaded in slices of 1 MiB, between other work",
@@ -241,6 +311,7 @@ std::vector<Setting> group_settings() {
     append(all, offsets_settings());
     append(all, membership_settings());
     append(all, transaction_settings());
+    append(all, share_coordinator_settings());
     append(all, unused_group_settings());
     return all;
 }

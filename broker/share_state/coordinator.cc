@@ -309,6 +309,14 @@ std::int64_t Coordinator::first_needed_offset(std::int64_t high_watermark) const
     return first;
 }
 
+void Coordinator::for_each(const Visitor& visit) const {
+    for (const auto& [key, entry] : x_entries) {
+        if (entry.state) {
+            visit(key, *entry.state);
+        }
+    }
+}
+
 std::optional<std::string> Coordinator::invariants() const {
     std::size_t queued = 0;
     std::size_t appending = 0;

@@ -8,6 +8,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -68,7 +69,9 @@ class Coordinator {
     // The records below this offset may be deleted.
     std::int64_t first_needed_offset(std::int64_t high_watermark) const;
 
-    std::size_t share_partition_count() const { return x_entries.size(); }
+    using Visitor = std::function<void(const Key&, const State&)>;
+    // The states include changes that are not committed yet.
+    void for_each(const Visitor& visit) const;
     std::optional<std::string> invariants() const;
 
  private:

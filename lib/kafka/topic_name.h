@@ -23,7 +23,7 @@ Status check_topic_name(std::string_view name);
 bool topic_names_collide(std::string_view one, std::string_view other);
 
 inline bool is_internal_topic(std::string_view name) {
-    return name == kGroupTopic || name == kTransactionTopic;
+    return name == kGroupTopic || name == kTransactionTopic || name == kShareTopic;
 }
 
 }  // namespace millrace::kafka

@@ -404,6 +404,20 @@ def short(content):
     return struct.pack(">h", len(data)) + data
 
 
+def share_records():
+    topic = bytes(16)
+    key = short("g") + topic + struct.pack(">i", 0)
+    batches = b"\x03" + struct.pack(">qqbhxqqbhx", 5, 9, 0, 1, 7, 7, 2, 1)
+    snapshot = piece(b"\0\0" + key) + piece(struct.pack(">hiiiqqq", 0, 0, 2, 1, 5, 1, 1) + batches + b"\0")
+    update = piece(b"\0\1" + key) + piece(struct.pack(">hiiq", 0, 0, 3, 6) + batches + b"\x01\x00\x04" + struct.pack(">i", 1))
+    assigned = b"\x02" + topic + b"\x02" + struct.pack(">ix", 0)
+    group = [("m", b"\x00\x02c\x02h\x02\x02t"), ("", struct.pack(">iq", 3, 0)), ("", struct.pack(">i", 3)), ("m", assigned),
+             ("m", struct.pack(">iib", 3, 2, 0) + assigned), ("", b"\x01\x02" + topic + b"\x02t\x02" + struct.pack(">ix", 0) + b"\x01")]
+    records = b"".join(bytes([kind]) + piece(name.encode()) + piece(b"\0\0" + value + b"\0") for kind, (name, value) in enumerate(group))
+    return {"state": b"a" + snapshot + update, "deleted-state": b"a" + update + snapshot + piece(b"\0\0" + key) + piece(b""),
+            "group": b"b" + records, "key": b"cg:h:AAAAAAAAAAAAAAAAAAAABw:3", "pattern": rb"d(?<n>[]a[:digit:]]{1,9})\Q.\E\x{41}|\pL*"}
+
+
 def broker_records():
     offset_key = struct.pack(">h", 1) + short("g") + short("orders") + struct.pack(">i", 3)
     offset_value = struct.pack(">hqi", 3, 42, 5) + short("note") + struct.pack(">q", 1_700_000_000_000)
@@ -591,7 +605,7 @@ def main():
     from text_corpus import TEXTS
     makers = [tls_stores, kafka_records, kafka_client, kafka_frames, zk_texts, zk_logins, acl_nodes, http_request, config_files, coordinator_files, coordinator_client,
               snapshot_stream, zab_messages, coordinator_leader, coordinator_learner, observer_master, broker_client, broker_files, broker_records,
-              sasl_logins, journal_files]
+              share_records, sasl_logins, journal_files]
     corpora = {maker.__name__: maker() for maker in makers} | TEXTS
     for target, seeds in corpora.items():
         (folder / target).mkdir(parents=True, exist_ok=True)

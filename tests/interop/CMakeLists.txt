@@ -210,6 +210,7 @@ millrace_interop_test(cluster_clients.java 400 FOREIGN LONG ${BIN} console-3.9 c
 millrace_interop_test(cluster_java 400 FOREIGN LONG ${BIN} 3.9.2)
 millrace_interop_test(cluster_java.2_8 400 FOREIGN LONG ${BIN} 2.8.2)
 millrace_interop_test(cluster_kafka_4 900 FOREIGN LONG ${BIN})
+millrace_interop_test(broker_share_groups 300 FOREIGN LONG ${BIN})
 millrace_interop_test(broker_files 300 FOREIGN ${BROKER} ${COORDINATOR})
 millrace_interop_test(broker_compaction 120 FOREIGN ${BIN})
 millrace_interop_test(broker_java 180 FOREIGN ${BROKER} ${COORDINATOR})

@@ -28,6 +28,7 @@ void BrokerChecks::check_cores() const {
     }
     if (x_node.services() != nullptr) {
         holds("transactions", x_node.services()->transactions.core().invariants());
+        holds("share state", x_node.services()->share.coordinator().invariants());
     }
 }
 

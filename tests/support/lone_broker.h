@@ -10,6 +10,7 @@
 
 #include "broker/api/api_dispatch.h"
 #include "broker/api/group_service.h"
+#include "broker/api/share_service.h"
 #include "broker/api/transaction_service.h"
 #include "broker/replica/replication.h"
 #include "lib/base/check.h"
@@ -38,6 +39,7 @@ struct LoneBroker {
     void crash() {
         services.reset();
         offload.reset();
+        share.reset();
         transactions.reset();
         groups.reset();
         replication.reset();
@@ -96,6 +98,7 @@ struct LoneBroker {
     std::optional<replica::Replication> replication;
     std::optional<api::GroupService> groups;
     std::optional<api::TransactionService> transactions;
+    std::optional<api::ShareService> share;
     std::optional<api::Offload> offload;
     std::optional<api::Services> services;
 
@@ -131,6 +134,8 @@ struct LoneBroker {
             api::Peers{runtime, kLoneBrokerId, [](std::int32_t) { return std::nullopt; }}, config,
             *replicas, metadata, *groups, features);
         transactions->core().set_partition_count(1);
+        share.emplace(api::Peers{runtime, kLoneBrokerId, [](std::int32_t) { return std::nullopt; }},
+                      config, features, *replicas, metadata, *groups, [] {});
         offload.emplace(disk);
         services.emplace(
             api::Services{.loop = loop,
@@ -144,6 +149,7 @@ struct LoneBroker {
                           .metadata = metadata,
                           .groups = *groups,
                           .transactions = *transactions,
+                          .share = *share,
                           .cluster = cluster,
                           .offload = *offload,
                           .fetch_sessions = {config.values().fetch_sessions_max, loop.random()},

@@ -1,0 +1,246 @@
+#include "broker/api/share_service.h"
+
+#include <algorithm>
+
+namespace millrace::broker::api {
+
+using group::ShareStateChange;
+using kafka::ErrorCode;
+
+namespace {
+
+constexpr Duration kShareGroupBusyPause = 50ms;
+constexpr Duration kLeaderAnswerMax = 5s;
+
+Peers with_leader_timeouts(Peers peers) {
+    peers.client.connect_timeout = peers.client.request_timeout = kLeaderAnswerMax;
+    return peers;
+}
+
+}  // namespace
+
+ShareService::ShareService(const Peers& peers, const settings::BrokerConfig& config,
+                           Features& features, replica::ReplicaSet& replicas,
+                           const controller::MetadataCache& metadata, GroupService& groups,
+                           std::function<void()> create_topic)
+    : x_loop(peers.runtime.loop),
+      x_groups(groups),
+      x_coordinator(x_loop, config.values(), replicas, metadata),
+      x_client(peers, metadata, x_coordinator, std::move(create_topic)),
+      x_leaders(with_leader_timeouts(peers), "share-lag") {
+    features.add({.feature = kafka::Feature::share,
+                  .report = [this](kafka::Dependents& out) { report(out); },
+                  .clean_up = [this] { clean_up(); }});
+}
+
+void ShareService::change(const std::string& group_id, bool create,
+                          const std::function<void(group::ShareGroup&, group::Step&)>& step,
+                          Stored then) {
+    const group::Token token =
+        x_groups.expect(x_life.guard([then = std::move(then)](const group::Response& response) {
+            if (then) {
+                then(std::get<group::StoredResponse>(response));
+            }
+        }));
+    x_groups.perform(
+        x_groups.core().change_share_group(token, group_id, create, x_groups.moment(),
+                                           [&step](group::ModernGroup& found, group::Step& now) {
+                                               step(static_cast<group::ShareGroup&>(found), now);
+                                           }));
+}
+
+void ShareService::heartbeat(const kafka::ShareGroupHeartbeatRequest& request,
+                             const std::string& client_id, const std::string& client_host,
+                             std::function<void(kafka::ShareGroupHeartbeatResponse)> then) {
+    struct Outcome {
+        kafka::ShareGroupHeartbeatResponse response;
+        Change initialization;
+    };
+    const auto outcome = std::make_shared<Outcome>();
+    const auto step = [&](group::ShareGroup& found, group::Step& now) {
+        outcome->response = found.heartbeat(request, client_id, client_host, now);
+        if (outcome->response.error_code == 0 && request.member_epoch >= 0) {
+            if (auto begun = found.begin_initialization(now)) {
+                outcome->initialization = std::make_shared<ShareStateChange>(std::move(*begun));
+            }
+        }
+    };
+    change(request.group_id, request.member_epoch == 0, step,
+           [this, outcome, id = request.group_id,
+            then = std::move(then)](const group::StoredResponse& stored) {
+               if (stored.error != ErrorCode::none) {
+                   outcome->response = {.error_code = static_cast<std::int16_t>(stored.error)};
+                   if (!stored.message.empty()) {
+                       outcome->response.error_message = stored.message;
+                   }
+               }
+               if (outcome->initialization) {
+                   perform(id, outcome->initialization, stored, nullptr);
+               }
+               then(std::move(outcome->response));
+           });
+}
+
+void ShareService::administer(Administration task) {
+    struct Attempt {
+        Administration task;
+        bool is_busy = false;
+        Change begun = nullptr;
+    };
+    const auto attempt = std::make_shared<Attempt>(Attempt{std::move(task)});
+    const auto step = [&attempt](group::ShareGroup& found, group::Step& now) {
+        attempt->is_busy = found.size() == 0 && found.is_changing_state();
+        if (found.size() == 0 && !attempt->is_busy) {
+            attempt->begun = std::make_shared<ShareStateChange>(found.begin_change(
+                attempt->task.kind, attempt->task.choose(found.topics(), now.cluster), now));
+        }
+    };
+    const auto stored = [this, attempt](const group::StoredResponse& response) {
+        if (attempt->begun) {
+            perform(attempt->task.group_id, attempt->begun, response,
+                    [attempt](const group::StoredResponse& finished) {
+                        attempt->task.then(finished, *attempt->begun);
+                    });
+        } else if (response.error != ErrorCode::none) {
+            attempt->task.then(response, {});
+        } else if (attempt->is_busy) {
+            // The other change ends when the client gives up, at the latest.
+            x_loop.run_after(kShareGroupBusyPause, x_life.guard([this, attempt] {
+                administer(std::move(attempt->task));
+            }));
+        } else {
+            attempt->task.then({ErrorCode::non_empty_group}, {});
+        }
+    };
+    const bool may_create = attempt->task.kind == ShareStateChange::Kind::alter;
+    change(attempt->task.group_id, may_create, step, stored);
+}
+
+void ShareService::perform(const std::string& group_id, const Change& state_change,
+                           const group::StoredResponse& stored, Stored then) {
+    if (stored.error != ErrorCode::none || state_change->partitions.empty()) {
+        // In a later turn, since this runs among the effects of the step that began the change.
+        x_loop.post(x_life.guard([=, this] { finish(group_id, state_change, nullptr); }));
+        if (then) {
+            then(stored);
+        }
+        return;
+    }
+    const bool removes = state_change->kind == ShareStateChange::Kind::remove;
+    const auto open = std::make_shared<std::size_t>(state_change->partitions.size());
+    const auto at_end = std::make_shared<std::function<void()>>(
+        [=, this, then = std::move(then)] { finish(group_id, state_change, then); });
+    for (ShareStateChange::Partition& item : state_change->partitions) {
+        x_client.submit(
+            {removes ? share_state::Operation::remove : share_state::Operation::initialize,
+             {group_id, item.topic_id, item.partition},
+             {.state_epoch = state_change->state_epoch, .start_offset = item.start_offset}},
+            [&item, removes, open, at_end](const share_state::Outcome& outcome) {
+                // The partition of a deleted topic has no state left.
+                const bool is_gone = outcome.error == ErrorCode::unknown_topic_or_partition;
+                item.error = removes && is_gone ? ErrorCode::none : outcome.error;
+                if (--*open == 0) {
+                    (*at_end)();
+                }
+            });
+    }
+}
+
+void ShareService::finish(const std::string& group_id, const Change& state_change, Stored then) {
+    const auto has_run = std::make_shared<bool>(false);
+    const auto step = [&](group::ShareGroup& found, group::Step& now) {
+        *has_run = true;
+        found.finish_change(*state_change, now);
+    };
+    change(group_id, false, step,
+           [=, this, then = std::move(then)](const group::StoredResponse& stored) {
+               // The group accepts no change while its log fails, and it waits for this one.
+               if (!*has_run && stored.error == ErrorCode::coordinator_not_available) {
+                   x_loop.run_after(kShareGroupBusyPause, x_life.guard([=, this] {
+                       finish(group_id, state_change, nullptr);
+                   }));
+               }
+               if (then) {
+                   then(stored);
+               }
+           });
+}
+
+void ShareService::delete_group(const std::string& group_id, GroupService::Reply reply) {
+    Administration task{.group_id = group_id};
+    task.choose = [](const group::ShareTopics& topics, const group::ClusterView& cluster) {
+        return topics.all_of(topics.ids(), cluster);
+    };
+    task.then = [this, group_id, reply = std::move(reply)](const group::StoredResponse& stored,
+                                                           const ShareStateChange& removal) {
+        ErrorCode error = stored.error;
+        for (const ShareStateChange::Partition& item : removal.partitions) {
+            error = error == ErrorCode::none ? item.error : error;
+        }
+        if (error != ErrorCode::none) {
+            reply(group::DeleteGroupResponse{error});
+            return;
+        }
+        // A member may have joined, and even left, while the end of the removal was being written.
+        const auto* found = static_cast<const group::ShareGroup*>(
+            x_groups.core().find(group_id, group::GroupType::share).group);
+        if (found != nullptr && !found->topics().ids().empty()) {
+            reply(group::DeleteGroupResponse{ErrorCode::non_empty_group});
+            return;
+        }
+        x_groups.perform(
+            x_groups.core().delete_group(x_groups.expect(reply), group_id, x_groups.moment()));
+    };
+    administer(std::move(task));
+}
+
+std::vector<std::string> ShareService::group_ids() const {
+    std::vector<std::string> ids;
+    x_groups.core().for_each_group([&ids](const group::GroupSummary& summary) {
+        if (summary.type == group::GroupType::share) {
+            ids.emplace_back(summary.id);
+        }
+    });
+    return ids;
+}
+
+void ShareService::forget_topics(const std::set<kafka::Uuid>& topic_ids) {
+    if (topic_ids.empty()) {
+        return;
+    }
+    x_coordinator.forget_topics(topic_ids);
+    for (const std::string& id : group_ids()) {
+        change(
+            id, false,
+            [&](group::ShareGroup& found, group::Step& now) {
+                found.forget_topics(topic_ids, now);
+            },
+            nullptr);
+    }
+}
+
+void ShareService::report(kafka::Dependents& out) const {
+    x_groups.core().report_writes(group::GroupType::share, out);
+    x_groups.core().for_each_group([&out](const group::GroupSummary& summary) {
+        if (summary.type == group::GroupType::share && summary.members > 0) {
+            out.clients.add(fmt::format("share group {:.255} has {} member{}", summary.id,
+                                        summary.members, summary.members == 1 ? "" : "s"));
+        } else if (summary.type == group::GroupType::share) {
+            out.state.add(fmt::format("share group {:.255}", summary.id));
+        }
+    });
+}
+
+// The controller deletes __share_group_state as a whole when no share group is left.
+void ShareService::clean_up() {
+    for (const std::string& id : group_ids()) {
+        change(
+            id, false,
+            [](group::ShareGroup& found, group::Step& now) { found.dismiss_members(now); },
+            nullptr);
+        const group::Token unheard = x_groups.expect([](const group::Response&) {});
+        x_groups.perform(x_groups.core().delete_group(unheard, id, x_groups.moment()));
+    }
+}
+
+}  // namespace millrace::broker::api

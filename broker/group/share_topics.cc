@@ -1,0 +1,160 @@
+#include "broker/group/share_topics.h"
+
+#include <algorithm>
+
+#include "lib/kafka/share.h"
+#include "lib/kafka/versioned.h"
+
+namespace millrace::broker::group {
+
+Bytes ShareTopics::encode() const {
+    kafka::ShareGroupStatePartitionMetadataValue value;
+    for (const auto& [id, topic] : x_topics) {
+        if (!topic.initializing.empty()) {
+            value.initializing_topics.push_back(
+                {id, topic.name, {topic.initializing.begin(), topic.initializing.end()}});
+        }
+        if (!topic.initialized.empty()) {
+            value.initialized_topics.push_back(
+                {id, topic.name, {topic.initialized.begin(), topic.initialized.end()}});
+        }
+        if (topic.is_deleting()) {
+            value.deleting_topics.push_back({id, topic.name});
+        }
+    }
+    return kafka::encode_versioned(value, 0);
+}
+
+Result<ShareTopics> ShareTopics::decode(BytesView value) {
+    const auto read =
+        TRY(kafka::decode_versioned<kafka::ShareGroupStatePartitionMetadataValue>(value));
+    ShareTopics result;
+    for (const auto& stored : read.deleting_topics) {
+        result.x_topics[stored.topic_id].name = stored.topic_name;
+    }
+    for (const auto* list : {&read.initializing_topics, &read.initialized_topics}) {
+        for (const auto& stored : *list) {
+            Topic& topic = result.x_topics[stored.topic_id];
+            topic.name = stored.topic_name;
+            (list == &read.initialized_topics ? topic.initialized : topic.initializing)
+                .insert(stored.partitions.begin(), stored.partitions.end());
+        }
+    }
+    return result;
+}
+
+std::set<kafka::Uuid> ShareTopics::ids() const {
+    std::set<kafka::Uuid> all;
+    for (const auto& [id, topic] : x_topics) {
+        all.insert(id);
+    }
+    return all;
+}
+
+Assignment ShareTopics::initialized() const {
+    Assignment all;
+    for (const auto& [id, topic] : x_topics) {
+        if (!topic.initialized.empty()) {
+            all[id].assign(topic.initialized.begin(), topic.initialized.end());
+        }
+    }
+    return all;
+}
+
+ShareTopics::Partitions ShareTopics::missing(const PartitionCounts& counts) const {
+    Partitions result;
+    for (const auto& [id, count] : counts) {
+        const auto topic = x_topics.find(id);
+        for (std::int32_t partition = 0; partition < count; ++partition) {
+            if (topic == x_topics.end() || !topic->second.initialized.contains(partition)) {
+                result.push_back({id, partition});
+            }
+        }
+    }
+    return result;
+}
+
+ShareTopics::Partitions ShareTopics::all_of(const std::set<kafka::Uuid>& topic_ids,
+                                            const ClusterView& cluster) const {
+    Partitions result;
+    for (const kafka::Uuid& id : topic_ids) {
+        const Topic& topic = x_topics.at(id);
+        std::set<std::int32_t> numbers = topic.initialized;
+        numbers.insert(topic.initializing.begin(), topic.initializing.end());
+        // The record has no partitions for a topic whose deletion was interrupted.
+        numbers.insert(0);
+        const std::optional<TopicFacts> facts = cluster.topic(topic.name);
+        for (std::int32_t i = 1; facts && facts->id == id && i < facts->partitions; ++i) {
+            numbers.insert(i);
+        }
+        for (const std::int32_t number : numbers) {
+            result.push_back({id, number});
+        }
+    }
+    return result;
+}
+
+bool ShareTopics::begin(const ShareStateChange& change, const ClusterView& cluster) {
+    bool has_changed = false;
+    for (const ShareStateChange::Partition& item : change.partitions) {
+        Topic& topic = x_topics[item.topic_id];
+        if (const std::string* name = cluster.topic_name(item.topic_id)) {
+            topic.name = *name;
+        }
+        if (change.kind == ShareStateChange::Kind::remove) {
+            has_changed |= !topic.is_deleting();
+            topic.initializing.clear();
+            topic.initialized.clear();
+        } else if (!topic.initialized.contains(item.partition)) {
+            has_changed |= topic.initializing.insert(item.partition).second;
+        }
+    }
+    return has_changed;
+}
+
+bool ShareTopics::finish(const ShareStateChange& change) {
+    using Kind = ShareStateChange::Kind;
+    if (change.kind == Kind::remove) {
+        std::set<kafka::Uuid> removed;
+        for (const ShareStateChange::Partition& item : change.partitions) {
+            removed.insert(item.topic_id);
+        }
+        for (const ShareStateChange::Partition& item : change.partitions) {
+            if (item.error != ErrorCode::none) {
+                removed.erase(item.topic_id);
+            }
+        }
+        return forget(removed);
+    }
+    bool has_changed = false;
+    for (const ShareStateChange::Partition& item : change.partitions) {
+        // State with a higher epoch was left by an earlier group of this name, and it can be used.
+        const bool has_state =
+            item.error == ErrorCode::none || item.error == ErrorCode::fenced_state_epoch;
+        const auto topic = x_topics.find(item.topic_id);
+        if (has_state && topic != x_topics.end() &&
+            topic->second.initializing.erase(item.partition) > 0) {
+            topic->second.initialized.insert(item.partition);
+            has_changed = true;
+        }
+    }
+    return has_changed;
+}
+
+bool ShareTopics::forget(const std::set<kafka::Uuid>& topic_ids) {
+    return std::erase_if(x_topics, [&](const auto& one) { return topic_ids.contains(one.first); }) >
+           0;
+}
+
+bool ShareTopics::abandon_initialization() {
+    bool has_changed = false;
+    for (auto topic = x_topics.begin(); topic != x_topics.end();) {
+        const bool is_affected = !std::exchange(topic->second.initializing, {}).empty();
+        has_changed |= is_affected;
+        topic =
+            is_affected && topic->second.is_deleting() ? x_topics.erase(topic) : std::next(topic);
+    }
+    return has_changed;
+}
+
+}  // namespace millrace::broker::group

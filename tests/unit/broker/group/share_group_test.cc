@@ -1,0 +1,225 @@
+// The members of a share group, the initialization of its partitions, and its records.
+#include "broker/group/share_group.h"
+
+#include "broker/group/records.h"
+
+namespace share_group_test {
+
+using namespace millrace;
+using namespace millrace::broker::group;
+using Kind = ShareStateChange::Kind;
+using Names = std::vector<std::string>;
+
+namespace {
+
+// One group, the cluster around it, and the compacted log of its records.
+struct Queue final : ClusterView {
+    Queue() { add_topic("jobs", 2); }
+
+    bool knows_topics() const override { return true; }
+    std::uint64_t topics_version() const override { return version; }
+    std::optional<TopicFacts> topic(std::string_view name) const override {
+        const auto found = topics.find(std::string(name));
+        return found == topics.end() ? std::nullopt : std::optional(found->second);
+    }
+    const std::string* topic_name(const kafka::Uuid& id) const override {
+        const auto found =
+            std::ranges::find(topics, id, [](const auto& one) { return one.second.id; });
+        return found == topics.end() ? nullptr : &found->first;
+    }
+    const GroupConfigs& configs() const override { return settings; }
+    bool has_consumer_groups() const override { return false; }
+
+    void add_topic(const std::string& name, std::int32_t partitions) {
+        topics[name] = {kafka::Uuid::make(random), partitions};
+        ++version;
+    }
+    void pass(Duration time) {
+        at = {at.now + time, WallTime{at.wall.millis + to_millis(time)}};
+        if (group->next_deadline() && *group->next_deadline() <= at.now) {
+            run([this](Step& step) { group->expire(step); });
+        }
+    }
+    void run(const std::function<void(Step&)>& work) {
+        Step step{at, random, out, *this};
+        work(step);
+        for (const GroupRecord& record : step.records) {
+            const ModernKey key = std::get<ModernGroupKey>(*decode_key(record.key)).key;
+            log.erase(key);
+            if (record.value) {
+                log[key] = *record.value;
+            }
+        }
+        REQUIRE(group->invariants() == std::nullopt);
+    }
+    void reload() {
+        group.emplace("q");
+        run([this](Step& step) {
+            group->restore(log, step);
+            group->start_sessions(step);
+        });
+    }
+    // Returns the error, or the epoch with the number of partitions if the response has them.
+    std::string beat(const std::string& member, std::int32_t epoch,
+                     std::optional<Names> names = {}) {
+        kafka::ShareGroupHeartbeatResponse response;
+        run([&](Step& step) {
+            response =
+                group->heartbeat({"q", member, epoch, {}, std::move(names)}, "c", "/h", step);
+            if (auto begun =
+                    response.error_code == 0 ? group->begin_initialization(step) : std::nullopt) {
+                REQUIRE(!change);
+                change = std::move(begun);
+            }
+        });
+        if (response.error_code != 0) {
+            return std::string(name_of(kafka::error_from_wire(response.error_code)));
+        }
+        std::size_t count = 0;
+        for (const auto& one :
+             response.assignment.value_or(kafka::HeartbeatAssignment()).topic_partitions) {
+            count += one.partitions.size();
+        }
+        return fmt::format("{}{}", response.member_epoch,
+                           response.assignment ? fmt::format(" has {}", count) : "");
+    }
+    std::string join(const std::string& member) { return beat(member, 0, Names{"jobs"}); }
+    void begin(Kind kind) {
+        run([&](Step& step) {
+            change = group->begin_change(kind, group->topics().all_of(group->topics().ids(), *this),
+                                         step);
+        });
+    }
+    // The share coordinators answer, and the assignment interval passes.
+    void finish(ErrorCode first = ErrorCode::none) {
+        REQUIRE(change);
+        for (ShareStateChange::Partition& partition : change->partitions) {
+            partition.error = std::exchange(first, ErrorCode::none);
+        }
+        run([this](Step& step) { group->finish_change(*change, step); });
+        change.reset();
+        pass(1s);
+    }
+
+    Random random{1};
+    Outbox out;
+    GroupConfigs settings;
+    std::map<std::string, TopicFacts> topics;
+    std::uint64_t version = 0;
+    Moment at{Instant{}, WallTime{1'700'000'000'000}};
+    std::optional<ShareGroup> group{"q"};
+    StoredRecords log;
+    std::optional<ShareStateChange> change;
+};
+
+}  // namespace
+
+TEST_CASE("A share group assigns a partition only when its state exists") {
+    Queue queue;
+    REQUIRE(queue.join("a") == "2 has 0");
+    REQUIRE((queue.change->state_epoch == 2 && queue.change->partitions.size() == 2));
+    queue.pass(1s);
+    REQUIRE(queue.beat("a", 2) == "2");
+    queue.finish(ErrorCode::coordinator_not_available);
+    REQUIRE(queue.beat("a", 2) == "3 has 1");
+    REQUIRE(queue.change->partitions.size() == 1);
+
+    // The next coordinator initializes what is missing, and ignores the answer to its predecessor.
+    const ShareStateChange earlier = *std::exchange(queue.change, {});
+    queue.reload();
+    REQUIRE(queue.beat("a", 3) == "3");
+    queue.run([&](Step& step) { queue.group->finish_change(earlier, step); });
+    REQUIRE((queue.group->is_changing_state() && queue.change->partitions.size() == 1));
+    queue.finish();
+    queue.reload();
+    REQUIRE(queue.beat("a", 3) == "4 has 2");
+    REQUIRE(!queue.change);
+
+    // The topic grows, and is then deleted and created again.
+    ++queue.topics["jobs"].partitions;
+    ++queue.version;
+    queue.pass(1s);
+    REQUIRE(queue.beat("a", 4) == "5");
+    queue.finish();
+    REQUIRE(queue.beat("a", 5) == "6 has 3");
+    queue.add_topic("jobs", 1);
+    queue.pass(1s);
+    REQUIRE(queue.beat("a", 6) == "7 has 0");
+    queue.finish();
+    REQUIRE(queue.beat("a", 7) == "8 has 1");
+}
+
+TEST_CASE("Members of a share group share partitions, and are fenced and expired") {
+    Queue queue;
+    queue.settings.share_size_max = 4;
+    queue.join("a");
+    queue.finish();
+    REQUIRE(queue.join("b") == "3 has 1");
+    // Within the assignment interval, a new member gets the epoch of the present assignment.
+    REQUIRE(queue.join("c") == "3 has 0");
+    queue.pass(1s);
+    REQUIRE(queue.join("d") == "5 has 1");
+    REQUIRE(queue.join("e") == "GROUP_MAX_SIZE_REACHED");
+    REQUIRE(queue.beat("a", 2) == "5 has 1");
+    const auto described = queue.group->describe();
+    queue.reload();
+    REQUIRE(queue.group->describe() == described);
+
+    REQUIRE(queue.beat("a", 2) == "5");
+    REQUIRE(queue.beat("a", 2, Names{"jobs"}) == "5 has 1");
+    REQUIRE(queue.beat("a", 4) == "FENCED_MEMBER_EPOCH");
+    REQUIRE(queue.beat("a", 6) == "FENCED_MEMBER_EPOCH");
+    REQUIRE(queue.join("a") == "5 has 1");
+    REQUIRE(queue.beat("a", 5, Names{"missing"}) == "5 has 0");
+    REQUIRE(queue.beat("a", -1) == "-1");
+    REQUIRE(queue.beat("a", 5) == "UNKNOWN_MEMBER_ID");
+
+    queue.pass(44s);
+    REQUIRE(queue.beat("b", 3).starts_with("7"));
+    queue.pass(1s);
+    REQUIRE(queue.group->size() == 1);
+    REQUIRE(queue.beat("b", 7) == "9 has 2");
+    queue.run([&](Step& step) { queue.group->write_tombstones(step); });
+    REQUIRE(queue.log.empty());
+}
+
+TEST_CASE("Changing the offsets of a share group fences leaders and keeps members out") {
+    Queue queue;
+    queue.join("a");
+    queue.finish();
+    queue.beat("a", -1);
+    queue.begin(Kind::alter);
+    REQUIRE(queue.change->state_epoch == 4);
+    REQUIRE(queue.join("a") == "COORDINATOR_LOAD_IN_PROGRESS");
+    queue.finish();
+
+    // A deletion that fails can be repeated, also by the next coordinator.
+    queue.begin(Kind::remove);
+    queue.finish(ErrorCode::coordinator_not_available);
+    queue.reload();
+    REQUIRE(queue.group->topics().initialized().empty());
+    queue.begin(Kind::remove);
+    REQUIRE(queue.change->partitions.size() == 2);
+    queue.finish();
+    queue.reload();
+    REQUIRE(queue.group->topics().ids().empty());
+    REQUIRE(queue.join("a") == "5 has 0");
+    REQUIRE(queue.change->partitions.size() == 2);
+}
+
+TEST_CASE("A share group drops what the log cannot hold or cannot give back") {
+    Queue queue;
+    queue.join("a");
+    queue.run([&](Step& step) { queue.group->on_record_too_large({15}, step); });
+    queue.finish();
+    REQUIRE(queue.beat("a", 2) == "2");
+    queue.join("b");
+    queue.run([&](Step& step) { queue.group->on_record_too_large({10, "b"}, step); });
+    REQUIRE(queue.group->size() == 1);
+    queue.log[{10, "a"}].resize(3);
+    queue.reload();
+    REQUIRE(queue.group->size() == 0);
+    REQUIRE(queue.log.size() == 3);  // the epochs and the topics
+}
+
+}  // namespace share_group_test
