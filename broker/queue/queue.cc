@@ -419,7 +419,10 @@ void Queue::wake_waiters() {
         }
     }
     for (const std::shared_ptr<Waiter>& waiter : waiters) {
-        if (wakes_all || has_records()) {
+        if (!wakes_all && !has_records()) {
+            break;
+        }
+        if (std::exchange(waiter->woken_in_round, x_context.round) != x_context.round) {
             waiter->wake();
         }
     }

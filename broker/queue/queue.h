@@ -39,6 +39,7 @@ struct QueueContext {
     SubmitState submit;
     // Asks for one call of Queue::step at the end of the turn.
     std::function<void(std::shared_ptr<Queue>)> schedule;
+    std::uint64_t round = 0;                      // rises before each series of steps
     std::array<std::uint64_t, 5> acknowledged{};  // records, by AcknowledgeType
     std::uint64_t expired_locks = 0;              // records
 };
@@ -53,6 +54,9 @@ class Waiter {
     // Its session has ended or has a newer request. It must not use the session any more, and it
     // must not respond during this call.
     virtual void interrupt() = 0;
+
+    // A request looks at all its queues when it wakes, so it is woken once in a round.
+    std::uint64_t woken_in_round = 0;
 };
 
 // A share session's interest in a queue. A queue is dropped when it has no subscriptions, no locks

@@ -82,6 +82,7 @@ void Queues::run_later(std::function<void()> task) {
 }
 
 void Queues::step_due() {
+    ++x_context.round;
     const auto due = std::exchange(x_due, {});
     for (const std::function<void()>& task : std::exchange(x_tasks, {})) {
         task();
