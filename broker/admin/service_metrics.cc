@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "broker/admin/queue_metrics.h"
 #include "broker/api/group_service.h"
 #include "broker/api/transaction_service.h"
 #include "lib/kafka/api_table.h"
@@ -256,6 +257,7 @@ void write_waiting(const api::RequestStatistics& requests, runtime::MetricText& 
     const std::vector<std::pair<std::string_view, std::vector<kafka::ApiKey>>> purgatories{
         {"Produce", {produce}},
         {"Fetch", {fetch}},
+        {"ShareFetch", {share_fetch}},
         {"Rebalance", {join_group, sync_group}},
         {"topic", {create_topics, create_partitions, delete_topics}},
         {"ElectLeader", {elect_leaders}}};
@@ -338,6 +340,7 @@ void write_groups(const group::Coordinator& groups, runtime::MetricText& out) {
 LongSeries write_service_metrics(const api::Services& services, runtime::MetricText& out) {
     write_requests(services.requests, services.loop.now(), out);
     write_waiting(services.requests, out);
+    write_queue_metrics(services.queues, out);
     write_groups(services.groups.core(), out);
     write_transactions(services.transactions.core(), services.loop.wall_now(), out);
     out.single("kafka_server_fetchsessioncache_numincrementalfetchsessions", "Fetch sessions.",

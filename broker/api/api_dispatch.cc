@@ -179,6 +179,8 @@ constexpr std::array kServed{
     serve<kafka::DescribeProducersRequest, handle_describe_producers>(),
     serve<kafka::AlterPartitionRequest, handle_alter_partition>(),
     serve<kafka::UpdateFeaturesRequest, handle_update_features>(2),
+    serve<kafka::ShareFetchRequest, handle_share_fetch>(),
+    serve<kafka::ShareAcknowledgeRequest, handle_share_acknowledge>(),
     serve<kafka::AllocateProducerIdsRequest, handle_allocate_producer_ids>(),
     serve<kafka::ConsumerGroupHeartbeatRequest, handle_consumer_group_heartbeat>(),
     serve<kafka::ConsumerGroupDescribeRequest, handle_consumer_group_describe>(),

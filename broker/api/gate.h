@@ -81,6 +81,7 @@ concept CheckedByHandler =
           kafka::DescribeClusterRequest, kafka::DescribeTopicPartitionsRequest,
           kafka::DescribeProducersRequest, kafka::DescribeTransactionsRequest,
           kafka::ListTransactionsRequest, kafka::AlterUserScramCredentialsRequest,
+          kafka::ShareFetchRequest, kafka::ShareAcknowledgeRequest,
           kafka::CreateDelegationTokenRequest, kafka::DescribeDelegationTokenRequest>;
 
 // No ACL is needed for them. Only the owner and the renewers of a token can renew it or let it expire.

@@ -55,6 +55,10 @@ Handler<kafka::WriteShareGroupStateRequest> handle_write_share_state;
 Handler<kafka::DeleteShareGroupStateRequest> handle_delete_share_state;
 Handler<kafka::ReadShareGroupStateSummaryRequest> handle_summarize_share_state;
 
+// share_fetch.cc, share_acknowledge.cc
+Handler<kafka::ShareFetchRequest> handle_share_fetch;
+Handler<kafka::ShareAcknowledgeRequest> handle_share_acknowledge;
+
 // transactions.cc
 Handler<kafka::AddPartitionsToTxnRequest> handle_add_partitions_to_txn;
 Handler<kafka::AddOffsetsToTxnRequest> handle_add_offsets_to_txn;

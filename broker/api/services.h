@@ -25,6 +25,10 @@
 #include "lib/kafka/response_of.h"
 #include "lib/runtime/loop.h"
 
+namespace millrace::broker::queue {
+class Queues;
+}  // namespace millrace::broker::queue
+
 namespace millrace::broker::replica {
 class Replication;
 }  // namespace millrace::broker::replica
@@ -136,6 +140,7 @@ struct Services {
     GroupService& groups;
     TransactionService& transactions;
     ShareService& share;
+    queue::Queues& queues;
     Cluster& cluster;
     Offload& offload;
     // Null without authorizer.class.name. Handlers ask through access.h.

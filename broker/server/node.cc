@@ -261,6 +261,11 @@ void Node::make_services() {
                                                   [this] { api::create_share_topic(*x_services); });
     x_transactions = std::make_unique<api::TransactionService>(peers, x_config, *x_replicas,
                                                                x_metadata, *x_groups, x_features);
+    x_queues = std::make_unique<queue::Queues>(
+        x_runtime.loop, *x_replicas, x_config.groups(),
+        std::bind_front(&api::ShareStateClient::submit, &x_share->client()));
+    x_features.add(
+        {.feature = kafka::Feature::share, .on_level = [this] { x_queues->close_all(); }});
     if (!settings().authorizer.empty()) {
         x_acls = std::make_unique<AclStore>(x_runtime.loop, settings());
     }
@@ -277,6 +282,7 @@ void Node::make_services() {
                       .groups = *x_groups,
                       .transactions = *x_transactions,
                       .share = *x_share,
+                      .queues = *x_queues,
                       .cluster = *x_cluster,
                       .offload = x_offload,
                       .authorization = x_acls == nullptr ? nullptr : &x_acls->authorization(),

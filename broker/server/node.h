@@ -16,6 +16,7 @@
 #include "broker/cluster/dynamic_configs.h"
 #include "broker/cluster/feature_watch.h"
 #include "broker/cluster/scram_users.h"
+#include "broker/queue/queues.h"
 #include "broker/replica/replication.h"
 #include "broker/server/deleted_topics.h"
 #include "broker/server/listener_set.h"
@@ -150,6 +151,7 @@ class Node {
     // Declared after the services, which waiting fetches need when their partition is destroyed.
     std::unique_ptr<replica::ReplicaSet> x_replicas;
     std::unique_ptr<replica::Replication> x_replication;
+    std::unique_ptr<queue::Queues> x_queues;
     std::unique_ptr<ControlledShutdown> x_shutdown;
     std::int32_t x_shutdown_epoch = 0;  // of the controller that x_shutdown has last asked
     bool x_stopping = false;

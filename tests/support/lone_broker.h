@@ -12,6 +12,7 @@
 #include "broker/api/group_service.h"
 #include "broker/api/share_service.h"
 #include "broker/api/transaction_service.h"
+#include "broker/queue/queues.h"
 #include "broker/replica/replication.h"
 #include "lib/base/check.h"
 #include "tests/support/agreeable_cluster.h"
@@ -37,6 +38,7 @@ struct LoneBroker {
 
     // What is open is of no use afterwards; whoever holds on to the services lets go before.
     void crash() {
+        queues.reset();
         services.reset();
         offload.reset();
         share.reset();
@@ -84,7 +86,7 @@ struct LoneBroker {
     template <class Request>
     static std::optional<kafka::ResponseOf<Request>> answer_of(const KeptExchange& exchange);
 
-    const settings::BrokerConfig config;
+    settings::BrokerConfig config;
     millrace::testing::ManualLoop loop;
     millrace::testing::ManualDiskPool disk{loop};
     millrace::testing::MemoryFileSystem files;
@@ -101,6 +103,12 @@ struct LoneBroker {
     std::optional<api::ShareService> share;
     std::optional<api::Offload> offload;
     std::optional<api::Services> services;
+    std::optional<queue::Queues> queues;
+    // How the queues reach the share coordinator. A test may put its own in its place.
+    queue::SubmitState submit_share_state = [this](auto request, auto done) {
+        share->client().submit(std::move(request), std::move(done));
+    };
+    api::ConnectionEnd* connection_end = nullptr;  // of the next requests
 
  private:
     static Config lone_config(std::vector<Property> settings) {
@@ -136,6 +144,7 @@ struct LoneBroker {
         transactions->core().set_partition_count(1);
         share.emplace(api::Peers{runtime, kLoneBrokerId, [](std::int32_t) { return std::nullopt; }},
                       config, features, *replicas, metadata, *groups, [] {});
+        queues.emplace(loop, *replicas, config.groups(), std::ref(submit_share_state));
         offload.emplace(disk);
         services.emplace(
             api::Services{.loop = loop,
@@ -150,6 +159,7 @@ struct LoneBroker {
                           .groups = *groups,
                           .transactions = *transactions,
                           .share = *share,
+                          .queues = *queues,
                           .cluster = cluster,
                           .offload = *offload,
                           .fetch_sessions = {config.values().fetch_sessions_max, loop.random()},
@@ -165,6 +175,7 @@ std::shared_ptr<KeptExchange> LoneBroker::begin(const Request& request, std::int
     exchange->header.key = static_cast<kafka::ApiKey>(Request::kApiKey);
     exchange->header.version = version;
     exchange->listener = "PLAINTEXT";
+    exchange->connection_end = connection_end;
     const Bytes bytes = body.take();
     api::dispatch(*services, exchange, wire::Reader(bytes));
     disk.run_until_idle();

@@ -1,0 +1,43 @@
+#include "broker/admin/queue_metrics.h"
+
+#include <array>
+
+namespace millrace::broker::server {
+
+void write_queue_metrics(const queue::Queues& queues, runtime::MetricText& out) {
+    out.single("kafka_server_sharesessioncache_sharesessionscount", "Share sessions.",
+               queues.sessions().size());
+    out.single("kafka_server_sharesessioncache_sharepartitionscount",
+               "Partitions of all share sessions.", queues.sessions().partitions());
+    out.single("kafka_server_sharesessioncache_sharesessionevictions_total",
+               "Share sessions that have ended with their connection.", queues.evictions());
+    out.family("kafka_server_sharegroupmetrics_recordacknowledgements_total",
+               "Records that share consumers have acknowledged.");
+    constexpr std::array kTypes{"Gap", "Accept", "Release", "Reject", "Renew"};
+    for (std::size_t type = 1; type < kTypes.size(); ++type) {
+        out.sample(runtime::label("ackType", kTypes.at(type)),
+                   queues.context().acknowledged.at(type));
+    }
+    out.single("kafka_server_sharepartitionmetrics_acquisitionlocktimeout_total",
+               "Records whose acquisition lock has expired.", queues.context().expired_locks);
+    std::size_t loaded = 0;
+    std::size_t at_limit = 0;
+    std::int64_t in_flight = 0;
+    queues.for_each([&](const queue::Queue& queue) {
+        if (const queue::SharePartition* state = queue.state()) {
+            ++loaded;
+            at_limit += state->can_acquire() ? 0U : 1U;
+            in_flight += state->in_flight();
+        }
+    });
+    out.single("millrace_broker_share_partitions",
+               "Partitions led here that a share group is reading, once for each group.", loaded);
+    out.single("millrace_broker_share_partitions_at_limit",
+               "Share partitions that deliver nothing because of share.partition.max.record.locks.",
+               at_limit);
+    out.single("millrace_broker_share_records_in_flight",
+               "Records from the start offsets of share partitions to the last ones delivered.",
+               in_flight);
+}
+
+}  // namespace millrace::broker::server
