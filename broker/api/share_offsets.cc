@@ -18,6 +18,16 @@ void set_share_error(auto& answer, ErrorCode error, std::string_view message = {
     }
 }
 
+// Moves some topics of a response behind the others, and keeps the order within both parts.
+template <class Topic>
+void move_behind(std::vector<Topic>& topics, const auto& is_later) {
+    std::vector<Topic> later;
+    for (Topic& topic : std::exchange(topics, {})) {
+        (is_later(topic) ? later : topics).push_back(std::move(topic));
+    }
+    std::ranges::move(later, std::back_inserter(topics));
+}
+
 ErrorCode check_share_group(const Services& services, const Access& access, AclOperation operation,
                             const std::string& group_id) {
     if (!services.features.has(kafka::Feature::share)) {
@@ -104,10 +114,9 @@ class ShareOffsetListing : public std::enable_shared_from_this<ShareOffsetListin
                 topic.partitions, may ? ErrorCode::none : ErrorCode::topic_authorization_failed));
         }
         // As in Kafka: the known topics, then the unknown ones, then the forbidden ones.
-        std::ranges::stable_sort(group.topics, {}, [](const Topic& topic) {
-            const bool is_refused =
-                !topic.partitions.empty() && topic.partitions[0].error_code != 0;
-            return (topic.topic_id.is_zero() ? 1 : 0) + (is_refused ? 1 : 0);
+        move_behind(group.topics, [](const Topic& topic) { return topic.topic_id.is_zero(); });
+        move_behind(group.topics, [](const Topic& topic) {
+            return !topic.partitions.empty() && topic.partitions[0].error_code != 0;
         });
         return group;
     }
@@ -251,8 +260,7 @@ void conclude_alteration(kafka::AlterShareGroupOffsetsResponse& response,
         }
     }
     // Kafka lists the topics that it has refused first.
-    std::ranges::stable_partition(response.responses,
-                                  [](const auto& topic) { return topic.topic_id.is_zero(); });
+    move_behind(response.responses, [](const auto& topic) { return !topic.topic_id.is_zero(); });
 }
 
 void conclude_deletion(kafka::DeleteShareGroupOffsetsResponse& response,
@@ -271,8 +279,7 @@ void conclude_deletion(kafka::DeleteShareGroupOffsetsResponse& response,
                             "There is no offset information to delete.");
         }
     }
-    std::ranges::stable_partition(response.responses,
-                                  [](const auto& topic) { return topic.error_code == 0; });
+    move_behind(response.responses, [](const auto& topic) { return topic.error_code != 0; });
 }
 
 // Answers the call when the task has ended.

@@ -7,7 +7,6 @@ namespace millrace::broker::api {
 namespace {
 
 using kafka::ErrorCode;
-using share_state::Operation;
 
 // Copies the fields that both sides have. The partitions of all five APIs name them as State does.
 void copy_state(const auto& from, auto& to) {
@@ -75,11 +74,11 @@ std::string state_error_message(ErrorCode error, const share_state::Request& req
         return "A state batch has an impossible range of offsets.";
     }
     return fmt::format("{} operation on uninitialized share partition not allowed.",
-                       request.operation == Operation::read ? "Read" : "Write");
+                       request.operation == share_state::Operation::read ? "Read" : "Write");
 }
 
 template <class Request>
-void serve_share_state(Services& services, Operation operation, const Request& request,
+void serve_share_state(Services& services, share_state::Operation operation, const Request& request,
                        const Call<Request>& call) {
     struct Pending {
         Call<Request> call;
@@ -142,28 +141,28 @@ void send_share_state(kafka::Client& client, std::span<const share_state::Reques
 void handle_initialize_share_state(Services& services,
                                    kafka::InitializeShareGroupStateRequest request,
                                    Call<kafka::InitializeShareGroupStateRequest> call) {
-    serve_share_state(services, Operation::initialize, request, call);
+    serve_share_state(services, share_state::Operation::initialize, request, call);
 }
 
 void handle_read_share_state(Services& services, kafka::ReadShareGroupStateRequest request,
                              Call<kafka::ReadShareGroupStateRequest> call) {
-    serve_share_state(services, Operation::read, request, call);
+    serve_share_state(services, share_state::Operation::read, request, call);
 }
 
 void handle_write_share_state(Services& services, kafka::WriteShareGroupStateRequest request,
                               Call<kafka::WriteShareGroupStateRequest> call) {
-    serve_share_state(services, Operation::write, request, call);
+    serve_share_state(services, share_state::Operation::write, request, call);
 }
 
 void handle_delete_share_state(Services& services, kafka::DeleteShareGroupStateRequest request,
                                Call<kafka::DeleteShareGroupStateRequest> call) {
-    serve_share_state(services, Operation::remove, request, call);
+    serve_share_state(services, share_state::Operation::remove, request, call);
 }
 
 void handle_summarize_share_state(Services& services,
                                   kafka::ReadShareGroupStateSummaryRequest request,
                                   Call<kafka::ReadShareGroupStateSummaryRequest> call) {
-    serve_share_state(services, Operation::summarize, request, call);
+    serve_share_state(services, share_state::Operation::summarize, request, call);
 }
 
 }  // namespace millrace::broker::api
