@@ -29,7 +29,8 @@ TEST_BYTES = 8 << 30
 QUICKLY = ["-w", "-O0", "-g0", "-Xclang", "-fno-validate-pch"]
 SIMULATOR = "sim_test"
 WORLDS = {"coordinator": ["--ensemble"], "broker": ["--brokers", "3", "--replicas", "3"]}
-ALSO_TESTED_BY = {"broker/journal": "broker/log"}  # its unit tests run and replay a journal
+# The unit tests of the log run and replay a journal, and those of the handlers drive queues.
+ALSO_TESTED_BY = {"broker/journal": "broker/log", "broker/queue": "broker/api"}
 SEEDS = ["--first", "1", "--seeds", "60"]
 
 

@@ -284,6 +284,27 @@ TEST_CASE_METHOD(Queueing, "Groups can start at a time, and leave out aborted tr
     REQUIRE(shown(poll(a)) == "0:3-3x2 0:4-6x1 ");
 }
 
+TEST_CASE_METHOD(Queueing, "A slow disk holds up other partitions of a share fetch only briefly") {
+    append(10, 0);
+    pass(60s);
+    append(1, 1);
+    disk.hold(partition().log().threads().reads);
+    const auto waiting = poll(a, 5);
+    REQUIRE(shown(waiting) == "waits");
+    pass(100ms);
+    REQUIRE(shown(waiting) == "1:0-0x1 ");
+    disk.release(partition().log().threads().reads);
+    REQUIRE(shown(poll(a, 5)) == "0:0-9x1 ");
+}
+
+TEST_CASE_METHOD(Queueing, "A share fetch over its quota gets its records, and is throttled") {
+    services->quotas.set({.user = "ANONYMOUS"}, {{"consumer_byte_rate", "1"}});
+    append(10);
+    const auto exchange = poll(a);
+    REQUIRE(shown(exchange) == "0:0-9x1 ");
+    REQUIRE(exchange->throttle > 0s);
+}
+
 TEST_CASE("Share sessions are bounded, and count the requests of both APIs") {
     Queueing world({{"group.share.max.share.sessions", "1", 0}});
     world.poll(world.a);
