@@ -26,7 +26,7 @@ struct Windowed : World {
     Bytes cut(std::int64_t first, std::int64_t last) {
         const Records records = window.cut(*log, first, last);
         Bytes bytes(records.file_bytes);
-        REQUIRE((bytes.empty() || records.file->read_at(records.position, bytes) == bytes.size()));
+        REQUIRE((bytes.empty() || *records.file->read_at(records.position, bytes) == bytes.size()));
         for (const SharedBytes& piece : records.memory) {
             bytes.insert(bytes.end(), piece.view().begin(), piece.view().end());
         }
