@@ -215,6 +215,9 @@ BROKERS = [
 
 BEHIND = "kafka_cluster_partition_underreplicated" + TOPIC
 GROUPS = or_zero(f"count(count by (consumergroup) (kafka_consumergroup_current_offset{GROUP}))")
+COORDINATED = "kafka_server_group_coordinator_metrics_"
+GROUP_TYPES = "max by (consumergroup, type) (millrace_broker_group_info{@})"
+REBALANCING = "kafka_coordinator_group_groupmetadatamanager_numgroups"
 TOPICS_AND_GROUPS = [
     qualified(stat("Topics", "The selected topics, including internal ones." + LAST_KNOWN.format("the controller"),
                    from_controller("count", TOPIC)), HAS_CONTROLLER, "last known"),
@@ -227,7 +230,7 @@ TOPICS_AND_GROUPS = [
                    f"sum(kafka_log_log_size{TOPIC}) or 0 * {HEALTHY}", unit="bytes"), ALL_SERVE, "at least"),
     qualified(stat("Groups", "The selected groups that have committed offsets." + LAST_KNOWN.format("the controller or a leader"),
                    last_known(f"({GROUPS} and {ALL_LEADERS_REPORT})")), ALL_LEADERS_REPORT, "last known"),
-    qualified(stat("Lag", "The records that the selected groups have not committed yet." + AT_LEAST,
+    qualified(stat("Lag", "The records that the selected groups have not committed or acknowledged yet." + AT_LEAST,
                    f"sum(kafka_consumergroup_lag{GROUP}) or 0 * {ALL_LEADERS_REPORT}"), ALL_LEADERS_REPORT, "at least"),
     graph("Records in", "The 20 topics that receive the most records.", "recps",
           lines(rate(TOPICS + "messagesin_total", TOPIC), "topic", top=20)),
@@ -235,7 +238,7 @@ TOPICS_AND_GROUPS = [
           lines(rate(TOPICS + "bytesin_total", TOPIC), "topic", top=20)),
     graph("Bytes out", "The 20 topics that send the most bytes to consumers.", "Bps",
           lines(rate(TOPICS + "bytesout_total", TOPIC), "topic", top=20)),
-    graph("Lag by group", "The 20 groups and topics with the most records that are not committed yet.", "short",
+    graph("Lag by group", "The 20 groups and topics with the most records that are not committed or acknowledged yet.", "short",
           lines("kafka_consumergroup_lag" + GROUP, "consumergroup,topic", top=20)),
     graph("Lag by partition", "The ten partitions with the highest lag. A single one that grows points to one stuck consumer.", "short",
           lines("kafka_consumergroup_lag" + GROUP, "consumergroup,topic,partition", top=10)),
@@ -248,6 +251,19 @@ TOPICS_AND_GROUPS = [
           lines("kafka_log_log_size" + TOPIC, "topic", top=20)),
     graph("Refused appends", "The 20 topics with the most refused writes. The panel Errors of the brokers shows the reasons.", "ops",
           lines(rate_from_zero(TOPICS + "failedproducerequests_total", TOPIC), "topic", top=20)),
+    graph("Lag by type of group", "The lag of the selected classic, consumer and share groups.", "short",
+          lines(f"kafka_consumergroup_lag{GROUP} * on (consumergroup) group_left (type) topk by (consumergroup) (1, {GROUP_TYPES})",
+                "type")),
+    graph("Groups by type", "The classic, consumer and share groups of the whole cluster.", "short",
+          lines(COORDINATED + "group_count{@}", "protocol")),
+    graph("Groups that are rebalancing", "Groups of the whole cluster that are moving partitions between their members.", "short",
+          line(f"sum({REBALANCING}preparingrebalance{{@}} + {REBALANCING}completingrebalance{{@}})", "classic"),
+          line(f'sum({COORDINATED}consumer_group_count{{@,state=~"Assigning|Reconciling"}})', "consumer")),
+    graph("Queue acknowledgements", "What becomes of the records of all share groups. Released and expired ones are delivered again.",
+          "recps", lines(rate("kafka_server_sharegroupmetrics_recordacknowledgements_total"), "ackType"),
+          line(f"sum({rate('kafka_server_sharepartitionmetrics_acquisitionlocktimeout_total')})", "Lock expired")),
+    graph("Queue records in flight", "The records of all share groups from their start offsets to the last ones delivered.", "short",
+          lines("millrace_broker_share_records_in_flight{@}")),
 ]
 
 # A ClusterNode that has left and a Rebalance that waits for approval are not ready, and nothing is wrong with them.

@@ -1,5 +1,6 @@
 #include "broker/admin/group_lag.h"
 
+#include "broker/api/share_service.h"
 #include "lib/base/unicode.h"
 
 namespace millrace::broker::server {
@@ -14,13 +15,12 @@ constexpr std::int64_t kLatest = -1;
 
 }  // namespace
 
-void GroupLag::collect(const group::Coordinator& groups, const controller::MetadataCache& metadata,
-                       std::function<void()> then) {
-    groups.for_each_group([this](const group::GroupSummary& group) { note(group); });
+void GroupLag::collect(const api::Services& services, std::function<void()> then) {
+    note_groups(services);
     std::map<std::int32_t, kafka::ListOffsetsRequest> by_leader;
     for (const auto& [at, high_watermark] : x_collected.high_watermarks) {
         const controller::CachedPartition* known =
-            metadata.partition(at.topic, at.partition.value());
+            services.metadata.partition(at.topic, at.partition.value());
         if (known == nullptr) {
             continue;
         }
@@ -43,12 +43,42 @@ void GroupLag::collect(const group::Coordinator& groups, const controller::Metad
     finish_one();
 }
 
-void GroupLag::note(const group::GroupSummary& summary) {
-    const std::string& id = summary.id;
-    const group::Offsets& offsets = summary.offsets;
+// The position of a share partition is its start offset plus the finished records above it, so
+// that the lag is the distance to the high watermark, as for a committed offset.
+void GroupLag::note_groups(const api::Services& services) {
+    std::map<std::string, Positions> queues;
+    services.share.coordinator().for_each(
+        [&](const share_state::Key& key, const share_state::State& state) {
+            const std::string* const topic = services.metadata.topic_name(key.topic_id);
+            if (topic != nullptr && state.start_offset >= 0) {
+                const std::int64_t finished = std::clamp<std::int64_t>(
+                    state.delivery_complete_count, 0, INT64_MAX - state.start_offset);
+                queues[key.group_id].emplace_back(
+                    kafka::TopicPartition{*topic, kafka::PartitionId(key.partition)},
+                    state.start_offset + finished);
+            }
+        });
+    services.groups.core().for_each_group([&](const group::GroupSummary& summary) {
+        Positions positions;
+        if (auto queue = queues.extract(summary.id);
+            queue && summary.type == group::GroupType::share) {
+            positions = std::move(queue.mapped());
+        }
+        for (const auto& [at, committed] : summary.offsets.committed()) {
+            positions.emplace_back(at, committed.value.offset);
+        }
+        note(summary.id, &summary, positions);
+    });
+    for (const auto& [id, positions] : queues) {
+        note(id, nullptr, positions);
+    }
+}
+
+void GroupLag::note(const std::string& id, const group::GroupSummary* summary,
+                    const Positions& positions) {
     const std::string group = runtime::label("consumergroup", id.substr(0, kGroupIdBytesMax));
-    std::size_t bytes = x_collected.text_bytes + kLineBytes + group.size();
-    for (const auto& [at, committed] : offsets.committed()) {
+    std::size_t bytes = x_collected.text_bytes + 2 * (kLineBytes + group.size());
+    for (const auto& [at, position] : positions) {
         bytes += 2 * (kLineBytes + group.size() + at.topic.size());
     }
     if (bytes > kTextBytesMax || id.size() > kGroupIdBytesMax || !unicode::is_utf8(id)) {
@@ -56,11 +86,12 @@ void GroupLag::note(const group::GroupSummary& summary) {
         return;
     }
     x_collected.text_bytes = bytes;
-    x_collected.members.emplace_back(group, summary.members);
-    for (const auto& [at, committed] : offsets.committed()) {
+    if (summary != nullptr) {
+        x_collected.members.push_back({group, summary->type, summary->members});
+    }
+    for (const auto& [at, position] : positions) {
         x_collected.offsets.push_back(
-            {group + "," + runtime::partition_labels(at.topic, at.partition.value()),
-             committed.value.offset,
+            {group + "," + runtime::partition_labels(at.topic, at.partition.value()), position,
              &x_collected.high_watermarks.try_emplace(at, -1).first->second});
     }
 }
@@ -107,14 +138,20 @@ void GroupLag::finish_one() {
 
 void GroupLag::write(runtime::MetricText& out) {
     out.family("kafka_consumergroup_members", "Members of a group.");
-    for (const auto& [labels, members] : x_collected.members) {
-        out.sample(labels, members);
+    for (const Members& members : x_collected.members) {
+        out.sample(members.label, members.count);
     }
-    out.family("kafka_consumergroup_current_offset", "The offset that a group has committed.");
+    out.family("millrace_broker_group_info", "Always 1; the type is classic, consumer or share.");
+    for (const Members& members : x_collected.members) {
+        out.sample(members.label + "," + runtime::label("type", name_of(members.type)), 1);
+    }
+    out.family(
+        "kafka_consumergroup_current_offset",
+        "The offset that a group has committed. For a share group, the start offset plus the finished records above it.");
     for (const Offset& offset : x_collected.offsets) {
         out.sample(offset.labels, offset.committed);
     }
-    out.family("kafka_consumergroup_lag", "The high watermark less the committed offset.");
+    out.family("kafka_consumergroup_lag", "The high watermark less the current offset.");
     for (const Offset& offset : x_collected.offsets) {
         if (*offset.high_watermark >= 0 && offset.committed >= 0) {
             out.sample(offset.labels,

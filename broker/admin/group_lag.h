@@ -9,8 +9,8 @@
 #include <string>
 #include <vector>
 
+#include "broker/api/services.h"
 #include "broker/group/coordinator.h"
-#include "broker/metadata/metadata_cache.h"
 #include "lib/kafka/client/client.h"
 #include "lib/metrics/metric_text.h"
 
@@ -29,8 +29,7 @@ class GroupLag {
 
     // Notes the committed offsets and asks their leaders; one collection at a time. then runs when all have answered or timed out, at
     // once when there is nobody to ask.
-    void collect(const group::Coordinator& groups, const controller::MetadataCache& metadata,
-                 std::function<void()> then);
+    void collect(const api::Services& services, std::function<void()> then);
     // Writes and forgets what was collected. A partition whose leader has not answered has no lag.
     void write(runtime::MetricText& out);
 
@@ -40,15 +39,24 @@ class GroupLag {
         std::int64_t committed = 0;
         const std::int64_t* high_watermark = nullptr;
     };
+    struct Members {
+        std::string label;  // of the group
+        group::GroupType type{};
+        std::size_t count = 0;
+    };
+    using Positions = std::vector<std::pair<kafka::TopicPartition, std::int64_t>>;
     struct Collected {
-        std::vector<std::pair<std::string, std::size_t>> members;  // by the label of their group
+        std::vector<Members> members;
         std::vector<Offset> offsets;
         std::map<kafka::TopicPartition, std::int64_t> high_watermarks;  // -1: not known
         std::size_t text_bytes = 0;  // an estimate of what write() will add
         std::size_t omitted_groups = 0;
     };
 
-    void note(const group::GroupSummary& summary);
+    void note_groups(const api::Services& services);
+    // summary is null for a share group whose members another broker coordinates.
+    void note(const std::string& id, const group::GroupSummary* summary,
+              const Positions& positions);
     void ask(std::int32_t leader, kafka::ListOffsetsRequest request);
     void take(const kafka::ListOffsetsResponse& response);
     void finish_one();

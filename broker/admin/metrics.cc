@@ -258,10 +258,10 @@ void MetricsPage::scrape(std::shared_ptr<runtime::AdminReply> reply) {
         return;
     }
     log::refresh_space(x_node.directories(), x_life.guard([this] {
-        if (x_node.groups() == nullptr) {
+        if (x_node.services() == nullptr) {
             collect();
         } else {
-            x_lag.collect(x_node.groups()->core(), x_node.metadata(), [this] { collect(); });
+            x_lag.collect(*x_node.services(), [this] { collect(); });
         }
     }));
 }

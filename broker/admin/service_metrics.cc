@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "broker/admin/group_metrics.h"
 #include "broker/admin/queue_metrics.h"
 #include "broker/api/group_service.h"
 #include "broker/api/transaction_service.h"
@@ -320,28 +321,13 @@ std::vector<Row> read_rows(const api::Services& services) {
     return rows;
 }
 
-void write_groups(const group::Coordinator& groups, runtime::MetricText& out) {
-    using enum group::GroupState;
-    const std::string prefix = "kafka_coordinator_group_groupmetadatamanager_";
-    std::size_t committed = 0;
-    groups.for_each_group([&](const auto& group) { committed += group.offsets.size(); });
-    out.single(prefix + "numoffsets", "Committed offsets kept here.", committed);
-    out.single(prefix + "numgroups", "Groups served here.", groups.group_count());
-    out.single(prefix + "numgroupsempty", "Groups without members.", groups.count_in(empty));
-    out.single(prefix + "numgroupsstable", "Groups with an assignment.", groups.count_in(stable));
-    out.single(prefix + "numgroupspreparingrebalance", "Groups that wait for members to join.",
-               groups.count_in(preparing_rebalance));
-    out.single(prefix + "numgroupscompletingrebalance", "Groups that wait for an assignment.",
-               groups.count_in(completing_rebalance));
-}
-
 }  // namespace
 
 LongSeries write_service_metrics(const api::Services& services, runtime::MetricText& out) {
     write_requests(services.requests, services.loop.now(), out);
     write_waiting(services.requests, out);
     write_queue_metrics(services.queues, out);
-    write_groups(services.groups.core(), out);
+    write_group_metrics(services.groups.core(), out);
     write_transactions(services.transactions.core(), services.loop.wall_now(), out);
     out.single("kafka_server_fetchsessioncache_numincrementalfetchsessions", "Fetch sessions.",
                services.fetch_sessions.size());

@@ -530,12 +530,6 @@ std::vector<Effect> Coordinator::expire(Moment at) {
     return effects;
 }
 
-std::size_t Coordinator::count_in(GroupState state) const {
-    return static_cast<std::size_t>(std::ranges::count_if(x_groups, [state](const auto& group) {
-        return group.second.classic() != nullptr && group.second.classic()->state() == state;
-    }));
-}
-
 std::optional<std::string> Coordinator::invariants() const {
     for (const auto& [id, group] : x_groups) {
         if (const std::optional<std::string> broken = group.invariants()) {

@@ -148,8 +148,6 @@ class Coordinator {
     std::size_t group_count() const { return x_groups.size(); }
     // In the order of the ids.
     void for_each_group(const std::function<void(const GroupSummary&)>& visit) const;
-    // Classic groups in the state, for metrics.
-    std::size_t count_in(GroupState state) const;
     std::optional<std::string> invariants() const;
 
  private:

@@ -19,7 +19,8 @@ REPLICAS = "kafka_server_replicamanager_"
 PARTITION = 'topic="t",partition="0"'
 # Sessions outlast every pause of the test: it is the leader that drops a follower, not the controller.
 SETTINGS = ["zookeeper.session.timeout.ms=120000", "replica.lag.time.max.ms=2000", "auto.leader.rebalance.enable=false",
-            "controlled.shutdown.enable=false"]
+            "controlled.shutdown.enable=false", "millrace.new.cluster.features=true", "share.coordinator.state.topic.min.isr=1",
+            *(f"group.{kind}.{bound}heartbeat.interval.ms=100" for kind in ("consumer", "share") for bound in ("", "min."))]
 
 
 def total(series, brokers):
@@ -27,6 +28,22 @@ def total(series, brokers):
     values = [float(line.split()[-1]) for broker in brokers for line in (broker.admin("/metrics") or "").splitlines()
               if line.startswith(series + " ")]
     return sum(values) if values else None
+
+
+def new_groups(cluster, expect):
+    """The lag of a queue outlasts its consumers. It comes from the share coordinator, which here is not the group's coordinator."""
+    controller, leader, _ = cluster.brokers
+    cluster.topics("--create", "--topic", "__share_group_state", "--replica-assignment", "1").check_returncode()
+    cluster.tool("kafka-share-groups.sh", "--group", "q", "--topic", "t", "--reset-offsets", "--to-offset", "10",
+                 "--execute").check_returncode()
+    expect(f'kafka_consumergroup_lag{{consumergroup="q",{PARTITION}}}', 100, [leader])
+    cluster.tool("kafka-console-share-consumer.sh", "--group", "q", "--topic", "t", "--max-messages", "7").check_returncode()
+    cluster.tool("kafka-console-consumer.sh", "--group", "c", "--topic", "t", "--max-messages", "5", "--from-beginning",
+                 "--command-property", "group.protocol=consumer").check_returncode()
+    for group, kind, lag, reporter in (("q", "share", 93, leader), ("c", "consumer", 105, controller)):
+        expect(f'kafka_consumergroup_lag{{consumergroup="{group}",{PARTITION}}}', lag, [reporter])
+        expect(f'millrace_broker_group_info{{consumergroup="{group}",type="{kind}"}}', 1, [controller])
+        expect(f'kafka_server_group_coordinator_metrics_{kind}_group_count{{state="Empty"}}', 1)
 
 
 def walk(cluster, checks):
@@ -76,6 +93,7 @@ def walk(cluster, checks):
                  "--execute").check_returncode()
     lag = f'kafka_consumergroup_lag{{consumergroup="g",{PARTITION}}}'
     expect(lag, 80, [controller])
+    new_groups(cluster, expect)
 
     offline = "kafka_controller_kafkacontroller_offlinepartitionscount"
     unclean = "kafka_controller_controllerstats_uncleanleaderelections_total"

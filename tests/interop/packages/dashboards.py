@@ -115,6 +115,20 @@ def bursts():
                                       query(find_panel("topics", "Records in", "timeseries"), {'{topic="busy"}': 2})])
 
 
+def types():
+    """The lag of a share group comes from other brokers than its type. A group that moves is on two brokers for a moment."""
+    def of(metric, number, group, labels):
+        return series(metric, number, f'consumergroup="{group}",{labels}')
+
+    inputs = {of("millrace_broker_group_info", 0, "q", 'type="share"'): "1+0x40",
+              of("millrace_broker_group_info", 0, "g", 'type="consumer"'): "1+0x40",
+              of("millrace_broker_group_info", 1, "g", 'type="consumer"'): "1+0x40",
+              of("kafka_consumergroup_lag", 0, "g", 'topic="t",partition="0"'): "7+0x40",
+              **{of("kafka_consumergroup_lag", number, "q", f'topic="t",partition="{number}"'): "5+0x40" for number in (1, 2)}}
+    panel = find_panel("topics", "Lag by type of group", "timeseries")
+    return test_of("types", inputs, [query(panel, {'{type="share"}': 10, '{type="consumer"}': 7})])
+
+
 def main():
     for name, board in BOARDS.items():
         for panel in board["panels"]:
@@ -122,7 +136,7 @@ def main():
             assert panel["type"] != "stat" or colour_of(panel, None) == "red", f"{name}: {panel['title']} is not red without data"
     with tempfile.TemporaryDirectory(prefix="dashboards-") as folder:
         tests = pathlib.Path(folder) / "tests.yaml"
-        groups = [bursts(), *(outage(name, *scenario) for name, scenario in SCENARIOS.items())]
+        groups = [bursts(), types(), *(outage(name, *scenario) for name, scenario in SCENARIOS.items())]
         tests.write_text(json.dumps({"evaluation_interval": "15s", "tests": groups}))
         run("promtool", "test", "rules", tests)
     print(f"dashboards: right in {len(SCENARIOS)} scenarios")

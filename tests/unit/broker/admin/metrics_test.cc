@@ -75,7 +75,7 @@ struct Lagging : Measured {
     }
     std::string scrape() {
         runtime::MetricText out;
-        lag.collect(groups->core(), metadata, [&] { lag.write(out); });
+        lag.collect(*services, [&] { lag.write(out); });
         for (int i = 0; i < 50; ++i) {
             loop.advance(100ms);
         }
@@ -180,6 +180,15 @@ TEST_CASE("lag is absent, not stale, while a leader does not tell its high water
     REQUIRE(value_in(page, "_lag" + labels) == kAbsent);
     world.answer = good;
     REQUIRE(value_in(world.scrape(), "_lag" + labels) == 7);
+}
+
+TEST_CASE("groups are counted by type, under the names of Kafka 3.9 and of Kafka 4") {
+    Lagging world({"g", "h"});
+    REQUIRE(value_in(world.scrape(), R"(_group_info{consumergroup="g",type="classic"})") == 1);
+    REQUIRE(world.value("_numgroups") == 2);
+    REQUIRE(world.value("_numgroupsempty") == 2);
+    REQUIRE(world.value(R"(_group_count{protocol="classic"})") == 2);
+    REQUIRE(world.value(R"(_consumer_group_count{state="Empty"})") == 0);
 }
 
 TEST_CASE("no group id spoils the page") {
