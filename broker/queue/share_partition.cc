@@ -41,7 +41,7 @@ struct SharePartition::Acquisition {
 
 SharePartition::SharePartition(std::int64_t start_offset,
                                std::span<const share_state::StateBatch> stored)
-    : x_start(start_offset), x_end(start_offset) {
+    : x_start(start_offset), x_end(start_offset), x_stored_start(start_offset) {
     for (const share_state::StateBatch& batch : stored) {
         const std::int64_t first = std::max(batch.first_offset, x_end);
         if (first > batch.last_offset || batch.last_offset == kNoOffsetLimit) {
@@ -263,6 +263,10 @@ Refusal SharePartition::check_ownership(const std::string& member,
 
 SharePartition::Acknowledged SharePartition::acknowledge(
     const std::string& member, std::span<const Acknowledgement> acknowledgements, Instant now) {
+    // Offsets below the start are ignored, but success promises that they do not come again.
+    bool needs_write = !acknowledgements.empty() &&
+                       acknowledgements.front().first_offset < x_start &&
+                       x_stored_start < std::min(x_unconfirmed_end, x_start);
     while (!acknowledgements.empty() && acknowledgements.front().last_offset < x_start) {
         acknowledgements = acknowledgements.subspan(1);
     }
@@ -276,7 +280,6 @@ SharePartition::Acknowledged SharePartition::acknowledge(
             return {{ErrorCode::invalid_record_state, "A record is acknowledged twice."}};
         }
     }
-    bool needs_write = false;
     for (const auto& [first, last, types] : acknowledgements) {
         for (auto run = types.begin(); run != types.end();) {
             const auto next = std::find_if(run, types.end(), [&](auto t) { return t != *run; });
@@ -330,6 +333,9 @@ std::int64_t SharePartition::expire_locks(Instant now) {
             facts.lock_end = {};
             facts.is_unwritten = true;
             unlocked += range.end - first;
+            if (facts.state == State::archived) {
+                x_unconfirmed_end = std::max(x_unconfirmed_end, range.end);
+            }
         }
     }
     x_wants_write = true;
@@ -355,6 +361,7 @@ void SharePartition::advance_start(std::int64_t log_start_offset) {
     const auto kept = split(log_start_offset);
     x_ranges.erase(x_ranges.begin(), kept);
     x_start = log_start_offset;
+    x_unconfirmed_end = std::max(x_unconfirmed_end, x_start);
     x_wants_write = true;
     settle();
 }
@@ -365,6 +372,7 @@ std::optional<SharePartition::Write> SharePartition::begin_write() {
         return std::nullopt;
     }
     x_is_writing = true;
+    x_writing_start = x_start;
     Write write{.number = x_next_write++, .state = {.start_offset = x_start, .batches = {}}};
     std::vector<share_state::StateBatch>& batches = write.state.batches;
     std::int64_t finished = 0;
@@ -396,6 +404,7 @@ std::optional<SharePartition::Write> SharePartition::begin_write() {
 void SharePartition::end_write(bool is_stored) {
     CHECK(x_is_writing, "a write ends that has not begun");
     x_is_writing = false;
+    x_stored_start = is_stored ? x_writing_start : x_stored_start;
     for (auto& [first, range] : x_ranges) {
         Facts& facts = range.facts;
         if (facts.write != x_next_write - 1) {

@@ -164,6 +164,11 @@ class SharePartition {
     std::int64_t x_available = 0;  // the number of available offsets below x_end
     std::int64_t x_absent = 0;     // the number of absent offsets
     std::optional<Instant> x_next_expiry;
+    // Records below x_unconfirmed_end may have been archived without a confirmed write. That is
+    // settled when x_stored_start, the start offset of the last successful write, has passed them.
+    std::int64_t x_unconfirmed_end = 0;
+    std::int64_t x_stored_start = 0;
+    std::int64_t x_writing_start = 0;  // of the write that is under way
     std::uint64_t x_next_write = 1;
     bool x_wants_write = false;
     bool x_is_writing = false;

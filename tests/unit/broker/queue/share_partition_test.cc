@@ -137,6 +137,10 @@ struct Model {
         const Acknowledgement one{first, last, types};
         const auto [refusal, write] = core->acknowledge(who, {&one, 1}, now);
         REQUIRE(!refusal == is_owner);
+        for (auto offset = std::max<std::int64_t>(first, 0); offset < from && offset <= last;
+             ++offset) {
+            at(offset).is_confirmed |= is_owner && write == 0;
+        }
         for (std::int64_t offset = from; is_owner && offset <= last; ++offset) {
             ModelRecord& record = at(offset);
             record.type = types.at(static_cast<std::size_t>(offset - first) % types.size());
@@ -316,6 +320,21 @@ TEST_CASE("Acknowledgements of records that the member does not hold change noth
     REQUIRE(tens.say(0, 1, {kAccept, kRenew}) == ErrorCode::invalid_record_state);
     REQUIRE(tens.say(0, 9, {kAccept}) == ErrorCode::none);
     REQUIRE(tens.partition.is_idle());
+}
+
+TEST_CASE("A late acknowledgement of an archived record waits until the archiving is stored") {
+    Tens tens;
+    tens.partition.set_rules({.deliveries_max = 1});
+    tens.take(10);
+    tens.partition.expire_locks(tens.now + 30s);
+    const Types accept{kAccept};
+    const Acknowledgement late{0, 9, accept};
+    for (const bool is_stored : {false, true}) {
+        REQUIRE(tens.partition.acknowledge("a", {&late, 1}, tens.now).write != 0);
+        REQUIRE(tens.partition.begin_write().value().state.start_offset == 10);
+        tens.partition.end_write(is_stored);
+    }
+    REQUIRE(tens.partition.acknowledge("a", {&late, 1}, tens.now).write == 0);
 }
 
 TEST_CASE("A write has the changes since the last one, and counts the finished records") {
