@@ -119,12 +119,17 @@ Result<Json> value_json(InternalRecords kind, BytesView value) {
                                              : versioned_json<kafka::TransactionLogValue>(value);
 }
 
-// The version of a key in __consumer_offsets tells offsets, classic groups and the records of
-// Kafka 4's groups apart. The formatters of Kafka 4 skip the last kind.
+// The versions of the keys of consumer groups, share groups and streams groups. 9 was withdrawn.
+bool is_of_new_group(std::int16_t version) {
+    return version > kGroupKeyVersion && version <= 23 && version != 9;
+}
+
+// The version of a key in __consumer_offsets tells its kind.
 Result<bool> is_of_other_kind(InternalRecords kind, BytesView key) {
     const std::int16_t version = TRY(kafka::peek_version(key));
-    return (kind == InternalRecords::offsets && version >= kGroupKeyVersion) ||
-           (kind == InternalRecords::groups && version >= 0 && version != kGroupKeyVersion);
+    return (kind != InternalRecords::transactions && is_of_new_group(version)) ||
+           (kind == InternalRecords::offsets && version == kGroupKeyVersion) ||
+           (kind == InternalRecords::groups && version >= 0 && version < kGroupKeyVersion);
 }
 
 // Option.toString of Scala.
@@ -269,6 +274,18 @@ Result<Json> decoded_group_value(BytesView bytes) {
 Result<std::string> decoded_offsets(const std::optional<BytesView>& key,
                                     const std::optional<BytesView>& value) {
     const std::int16_t version = TRY(kafka::peek_version(key.value_or(BytesView())));
+    if (is_of_new_group(version)) {
+        // These keys all begin with the group's id.
+        wire::Reader fields(key->subspan(sizeof version));
+        const std::int16_t length = fields.int16();
+        const BytesView group = fields.bytes(static_cast<std::size_t>(std::max<int>(length, 0)));
+        const Json shown{
+            {"type", std::to_string(version)},
+            {"data", fields.ok() ? Json{{"groupId", as_text(group)}} : Json("unknown")}};
+        return fmt::format(
+            " key: {} payload: {}", dumped(shown),
+            value ? fmt::format("<{} bytes, not decoded>", value->size()) : "<DELETE>");
+    }
     const bool is_group = version == kGroupKeyVersion;
     const Json of =
         TRY(key_json(is_group ? InternalRecords::groups : InternalRecords::offsets, *key));

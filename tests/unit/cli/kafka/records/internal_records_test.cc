@@ -117,6 +117,17 @@ TEST_CASE("a transaction in both forms") {
             "txnStartTimestamp=100, txnLastUpdateTimestamp=123)\n");
 }
 
+TEST_CASE("the formatters skip the records of consumer groups, and a dump names their group") {
+    const Bytes key = to_bytes(std::string_view("\0\x05\0\x01g\0\x01m", 8));
+    const Bytes value = to_bytes("abc");
+    std::string out;
+    REQUIRE(append_internal_json(out, InternalRecords::offsets, key, value));
+    REQUIRE(append_internal_json(out, InternalRecords::groups, key, value));
+    REQUIRE(out.empty());
+    REQUIRE(decoded_contents(InternalRecords::offsets, key, value) ==
+            R"( key: {"type":"5","data":{"groupId":"g"}} payload: <3 bytes, not decoded>)");
+}
+
 TEST_CASE("a key of an unknown version is unknown, and damaged bytes are an error") {
     const Bytes key = to_bytes(std::string_view("\0\x09\x01", 3));
     std::string out;
