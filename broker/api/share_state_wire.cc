@@ -67,11 +67,8 @@ std::string state_error_message(ErrorCode error, const share_state::Request& req
     if (error != ErrorCode::invalid_request) {
         return std::string(message_of(error));
     }
-    if (request.key.partition < 0) {
-        return "The partition id cannot be a negative number.";
-    }
-    if (!share_state::are_valid(request.state.batches)) {
-        return "A state batch has an impossible range of offsets.";
+    if (const std::string_view wrong = share_state::Coordinator::check(request); !wrong.empty()) {
+        return std::string(wrong);
     }
     return fmt::format("{} operation on uninitialized share partition not allowed.",
                        request.operation == share_state::Operation::read ? "Read" : "Write");

@@ -206,8 +206,12 @@ void ShareGroup::compute_target(Step& step) {
         }
         ++target;
     }
+    set_target_epoch(step.at.wall, step);
+}
+
+void ShareGroup::set_target_epoch(WallTime time, Step& step) {
     x_target_epoch = x_epoch;
-    x_target_time = step.at.wall;
+    x_target_time = time;
     const kafka::ConsumerGroupTargetAssignmentMetadataValue value{x_epoch, x_target_time.millis};
     write({kShareTargetEpochRecord}, kafka::encode_versioned(value, 0), step);
 }
@@ -257,6 +261,9 @@ ShareGroup::Members::iterator ShareGroup::remove_member(Members::iterator member
     }
     x_subscriptions.release(member->second.subscription);
     raise_epoch(step);
+    if (x_members.size() == 1) {
+        set_target_epoch({}, step);  // the next member need not wait for the assignment interval
+    }
     return x_members.erase(member);
 }
 
@@ -300,10 +307,11 @@ std::optional<ShareStateChange> ShareGroup::begin_initialization(Step& step) {
 
 ShareStateChange ShareGroup::begin_change(ShareStateChange::Kind kind,
                                           ShareTopics::Partitions partitions, Step& step) {
-    // A higher state epoch fences the leaders that still have the previous start offsets.
-    if (kind == ShareStateChange::Kind::alter && !partitions.empty()) {
+    // Only a higher state epoch fences the leaders that still have the previous start offsets.
+    if (kind == ShareStateChange::Kind::alter && x_epoch == x_last_state_epoch) {
         raise_epoch(step);
     }
+    x_last_state_epoch = x_epoch;
     x_change = {.kind = kind, .id = step.random.next(), .state_epoch = x_epoch};
     ShareStateChange change = *x_change;
     change.partitions = std::move(partitions);
@@ -390,7 +398,7 @@ void ShareGroup::restore(const StoredRecords& records, Step& step) {
     for (const auto& [id, member] : x_members) {
         x_target_epoch = std::max(x_target_epoch, member.epoch);
     }
-    x_epoch = std::max(x_epoch, x_target_epoch);
+    x_last_state_epoch = x_epoch = std::max(x_epoch, x_target_epoch);
 }
 
 Status ShareGroup::restore_record(const ModernKey& key, BytesView value, Step& step) {

@@ -73,6 +73,7 @@ class ShareGroup final : public ModernGroup {
     void refresh(bool has_new_subscription, Step& step);
     Assignment assignable(const ClusterView& cluster);
     void compute_target(Step& step);
+    void set_target_epoch(WallTime time, Step& step);
     bool reconcile(Members::iterator member, Step& step);
     void extend_session(Member& member, const Step& step);
     Members::iterator remove_member(Members::iterator member, Step& step);
@@ -90,7 +91,8 @@ class ShareGroup final : public ModernGroup {
     Subscriptions x_subscriptions;
     std::optional<Instant> x_deadline;  // no member expires before it
     ShareTopics x_topics;
-    bool x_must_check_target = true;  // whether it has all assignable partitions
+    std::int32_t x_last_state_epoch = 0;  // no share coordinator has been sent a higher one
+    bool x_must_check_target = true;      // whether it has all assignable partitions
     // When a heartbeat is to look for partitions without state; nullopt: all have state.
     std::optional<Instant> x_initialize_at = Instant();
     std::optional<ShareStateChange> x_change;  // without its partitions

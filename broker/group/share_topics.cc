@@ -65,9 +65,10 @@ ShareTopics::Partitions ShareTopics::missing(const PartitionCounts& counts) cons
     Partitions result;
     for (const auto& [id, count] : counts) {
         const auto topic = x_topics.find(id);
+        const bool has_started = topic != x_topics.end() && !topic->second.initialized.empty();
         for (std::int32_t partition = 0; partition < count; ++partition) {
-            if (topic == x_topics.end() || !topic->second.initialized.contains(partition)) {
-                result.push_back({id, partition});
+            if (!has_started || !topic->second.initialized.contains(partition)) {
+                result.push_back({id, partition, has_started ? 0 : -1});
             }
         }
     }
@@ -114,25 +115,26 @@ bool ShareTopics::begin(const ShareStateChange& change, const ClusterView& clust
 
 bool ShareTopics::finish(const ShareStateChange& change) {
     using Kind = ShareStateChange::Kind;
+    std::set<kafka::Uuid> complete;
+    for (const ShareStateChange::Partition& item : change.partitions) {
+        complete.insert(item.topic_id);
+    }
+    for (const ShareStateChange::Partition& item : change.partitions) {
+        // State with a higher epoch was left by an earlier group of this name, and it can be used.
+        if (item.error != ErrorCode::none && item.error != ErrorCode::fenced_state_epoch) {
+            complete.erase(item.topic_id);
+        }
+    }
     if (change.kind == Kind::remove) {
-        std::set<kafka::Uuid> removed;
-        for (const ShareStateChange::Partition& item : change.partitions) {
-            removed.insert(item.topic_id);
-        }
-        for (const ShareStateChange::Partition& item : change.partitions) {
-            if (item.error != ErrorCode::none) {
-                removed.erase(item.topic_id);
-            }
-        }
-        return forget(removed);
+        return forget(complete);
     }
     bool has_changed = false;
     for (const ShareStateChange::Partition& item : change.partitions) {
-        // State with a higher epoch was left by an earlier group of this name, and it can be used.
-        const bool has_state =
-            item.error == ErrorCode::none || item.error == ErrorCode::fenced_state_epoch;
+        // A topic starts as a whole, or its other partitions would count as added later.
+        const bool is_done = complete.contains(item.topic_id) ||
+                             (change.kind == Kind::alter && item.error == ErrorCode::none);
         const auto topic = x_topics.find(item.topic_id);
-        if (has_state && topic != x_topics.end() &&
+        if (is_done && topic != x_topics.end() &&
             topic->second.initializing.erase(item.partition) > 0) {
             topic->second.initialized.insert(item.partition);
             has_changed = true;

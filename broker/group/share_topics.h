@@ -47,7 +47,8 @@ class ShareTopics {
     bool contains(const kafka::Uuid& topic_id) const { return x_topics.contains(topic_id); }
     std::set<kafka::Uuid> ids() const;
     Assignment initialized() const;
-    // The partitions of these topics that are not initialized.
+    // The partitions of these topics that are not initialized. Those that were added to a topic start
+    // at offset 0, so that the group does not skip their first records.
     Partitions missing(const PartitionCounts& counts) const;
     // Every partition of these topics that may have state.
     Partitions all_of(const std::set<kafka::Uuid>& topic_ids, const ClusterView& cluster) const;

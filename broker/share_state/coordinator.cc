@@ -13,18 +13,15 @@ namespace {
 constexpr std::int16_t kSnapshotKind = 0;
 constexpr std::int16_t kUpdateKind = 1;
 
-bool is_fenced(std::int32_t sent, std::int32_t stored) {
-    return sent != -1 && sent < stored;
-}
-
-// A write that arrives late or twice never takes the start offset back.
+// A write that arrives late or twice takes neither the start offset nor the count back.
 State updated(const State& stored, const State& update) {
-    const bool is_late = update.start_offset != -1 && update.start_offset < stored.start_offset;
-    const std::int64_t start = std::max(stored.start_offset, update.start_offset);
+    const auto [start, finished] =
+        std::max(std::pair(stored.start_offset, stored.delivery_complete_count),
+                 std::pair(update.start_offset, update.delivery_complete_count));
     return {.state_epoch = stored.state_epoch,
             .leader_epoch = stored.leader_epoch,
             .start_offset = start,
-            .delivery_complete_count = (is_late ? stored : update).delivery_complete_count,
+            .delivery_complete_count = finished,
             .batches = merge(stored.batches, update.batches, start)};
 }
 
@@ -36,6 +33,23 @@ ErrorCode append_error(ErrorCode error) {
 }
 
 }  // namespace
+
+std::string_view Coordinator::check(const Request& request) {
+    const bool writes = request.operation == Operation::write;
+    if (request.key.partition < 0) {
+        return "The partition id cannot be a negative number.";
+    }
+    if (request.state.leader_epoch < 0 && (writes || request.operation == Operation::read)) {
+        return "The leader epoch cannot be a negative number.";
+    }
+    if (request.state.state_epoch < 0 && (writes || request.operation == Operation::initialize)) {
+        return "The state epoch cannot be a negative number.";
+    }
+    if (request.state.batches.size() > kBatchesMax || !are_valid(request.state.batches)) {
+        return "There are too many state batches, or one has an impossible range of offsets.";
+    }
+    return "";
+}
 
 Status Coordinator::replay(std::int64_t offset, BytesView key, std::optional<BytesView> value) {
     x_cold_before = x_log_end = offset + 1;
@@ -88,7 +102,7 @@ void Coordinator::submit(Token token, const Request& request, bool is_known) {
     const bool is_stored = entry != x_entries.end() && entry->second.state;
     const bool needs_state = operation == Operation::read || operation == Operation::write;
     Outcome outcome;
-    if (request.key.partition < 0 || (needs_state && !is_stored)) {
+    if (!check(request).empty() || (needs_state && !is_stored)) {
         outcome.error = ErrorCode::invalid_request;
     } else if (!is_known && !(operation == Operation::remove && is_stored)) {
         outcome.error = ErrorCode::unknown_topic_or_partition;
@@ -126,7 +140,7 @@ Outcome Coordinator::perform(const Request& request, Entries::iterator entry) {
         change(entry, Unwritten::snapshot);
         return {};
     }
-    if (is_fenced(request.state.leader_epoch, state.leader_epoch)) {
+    if (request.state.leader_epoch < state.leader_epoch) {
         return {ErrorCode::fenced_leader_epoch};
     }
     if (request.operation == Operation::write) {
@@ -141,7 +155,7 @@ Outcome Coordinator::perform(const Request& request, Entries::iterator entry) {
 
 ErrorCode Coordinator::initialize(Entries::iterator entry, const State& wanted) {
     std::optional<State>& state = entry->second.state;
-    if (state && is_fenced(wanted.state_epoch, state->state_epoch)) {
+    if (state && wanted.state_epoch < state->state_epoch) {
         return ErrorCode::fenced_state_epoch;
     }
     // A request that arrives a second time must not undo what the group has consumed since.
@@ -149,7 +163,7 @@ ErrorCode Coordinator::initialize(Entries::iterator entry, const State& wanted) 
         wanted.start_offset <= state->start_offset) {
         return ErrorCode::none;
     }
-    state = State{.state_epoch = std::max(wanted.state_epoch, state ? state->state_epoch : -1),
+    state = State{.state_epoch = wanted.state_epoch,
                   .leader_epoch = 0,
                   .start_offset = std::max<std::int64_t>(wanted.start_offset, -1),
                   .delivery_complete_count = wanted.start_offset < 0 ? -1 : 0};
@@ -160,11 +174,8 @@ ErrorCode Coordinator::initialize(Entries::iterator entry, const State& wanted) 
 
 ErrorCode Coordinator::write(Entries::iterator entry, const State& written) {
     State& state = *entry->second.state;
-    if (is_fenced(written.state_epoch, state.state_epoch)) {
+    if (written.state_epoch < state.state_epoch) {
         return ErrorCode::fenced_state_epoch;
-    }
-    if (written.batches.size() > kBatchesMax || !are_valid(written.batches)) {
-        return ErrorCode::invalid_request;
     }
     State next = updated(state, written);
     if (next.batches.size() > kBatchesMax) {

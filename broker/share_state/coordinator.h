@@ -46,6 +46,9 @@ class Coordinator {
     Coordinator(const Coordinator&) = delete;
     Coordinator& operator=(const Coordinator&) = delete;
 
+    // Why a request is invalid whatever the state; empty if it is valid.
+    static std::string_view check(const Request& request);
+
     // Records of unknown kinds are skipped. Errors: malformed, unsupported; nothing changes then.
     Status replay(std::int64_t offset, BytesView key, std::optional<BytesView> value);
 

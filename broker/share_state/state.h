@@ -31,7 +31,6 @@ struct Key {
 using StateBatch = kafka::ShareStateBatch;
 
 struct State {
-    // In a request, an epoch of -1 is not checked.
     std::int32_t state_epoch = -1;
     std::int32_t leader_epoch = -1;
     // -1: the leader has not chosen it yet. In a write, -1 leaves it unchanged.

@@ -23,7 +23,7 @@ void check_state_log(fuzz::Input& input) {
     std::map<share_state::Key, share_state::State> states;
     loaded.for_each([&](const auto& key, const auto& state) { states[key] = state; });
     for (const auto& [key, state] : states) {
-        loaded.submit(0, {share_state::Operation::write, key}, true);
+        loaded.submit(0, {share_state::Operation::write, key, {INT32_MAX, INT32_MAX}}, true);
     }
     share_state::Coordinator copy(0);
     for (const share_state::Record& record : loaded.next_append(WallTime{1})) {

@@ -121,32 +121,34 @@ TEST_CASE("A share group assigns a partition only when its state exists") {
     queue.pass(1s);
     REQUIRE(queue.beat("a", 2) == "2");
     queue.finish(ErrorCode::coordinator_not_available);
-    REQUIRE(queue.beat("a", 2) == "3 has 1");
-    REQUIRE(queue.change->partitions.size() == 1);
+    REQUIRE(queue.beat("a", 2) == "2");
+    REQUIRE(queue.change->partitions.at(1).start_offset == -1);
 
     // The next coordinator initializes what is missing, and ignores the answer to its predecessor.
     const ShareStateChange earlier = *std::exchange(queue.change, {});
     queue.reload();
-    REQUIRE(queue.beat("a", 3) == "3");
+    REQUIRE(queue.beat("a", 2) == "2");
     queue.run([&](Step& step) { queue.group->finish_change(earlier, step); });
-    REQUIRE((queue.group->is_changing_state() && queue.change->partitions.size() == 1));
+    REQUIRE(queue.group->is_changing_state());
     queue.finish();
     queue.reload();
-    REQUIRE(queue.beat("a", 3) == "4 has 2");
+    REQUIRE(queue.beat("a", 2) == "3 has 2");
     REQUIRE(!queue.change);
 
     // The topic grows, and is then deleted and created again.
     ++queue.topics["jobs"].partitions;
     ++queue.version;
     queue.pass(1s);
-    REQUIRE(queue.beat("a", 4) == "5");
+    REQUIRE(queue.beat("a", 3) == "4");
+    REQUIRE(
+        (queue.change->partitions.size() == 1 && queue.change->partitions[0].start_offset == 0));
     queue.finish();
-    REQUIRE(queue.beat("a", 5) == "6 has 3");
+    REQUIRE(queue.beat("a", 4) == "5 has 3");
     queue.add_topic("jobs", 1);
     queue.pass(1s);
-    REQUIRE(queue.beat("a", 6) == "7 has 0");
+    REQUIRE(queue.beat("a", 5) == "6 has 0");
     queue.finish();
-    REQUIRE(queue.beat("a", 7) == "8 has 1");
+    REQUIRE(queue.beat("a", 6) == "7 has 1");
 }
 
 TEST_CASE("Members of a share group share partitions, and are fenced and expired") {
@@ -189,7 +191,14 @@ TEST_CASE("Changing the offsets of a share group fences leaders and keeps member
     queue.finish();
     queue.beat("a", -1);
     queue.begin(Kind::alter);
+    REQUIRE(queue.change->state_epoch == 3);
+    queue.finish();
+    queue.begin(Kind::alter);
     REQUIRE(queue.change->state_epoch == 4);
+    queue.finish();
+    queue.reload();
+    queue.begin(Kind::alter);
+    REQUIRE(queue.change->state_epoch == 5);
     REQUIRE(queue.join("a") == "COORDINATOR_LOAD_IN_PROGRESS");
     queue.finish();
 
@@ -203,7 +212,7 @@ TEST_CASE("Changing the offsets of a share group fences leaders and keeps member
     queue.finish();
     queue.reload();
     REQUIRE(queue.group->topics().ids().empty());
-    REQUIRE(queue.join("a") == "5 has 0");
+    REQUIRE(queue.join("a") == "6 has 0");
     REQUIRE(queue.change->partitions.size() == 2);
 }
 

@@ -56,7 +56,7 @@ struct Shard {
         core->appended(error, base);
         REQUIRE(core->invariants() == std::nullopt);
     }
-    Outcome ask(Operation operation, State state = {}, std::int32_t partition = 0,
+    Outcome ask(Operation operation, State state = {0, 0}, std::int32_t partition = 0,
                 bool is_known = true) {
         core->submit(1, {operation, key_of(partition), std::move(state)}, is_known);
         begin_append();
@@ -83,7 +83,7 @@ struct Workload {
             const std::int64_t offset = random.between(0, 300);
             writes.emplace_back(partition, offset);
             shard.core->submit(writes.size() - 1,
-                               {write, key_of(partition), {.batches = {{offset, offset, 2, 1}}}},
+                               {write, key_of(partition), {6, 0, 0, 0, {{offset, offset, 2, 1}}}},
                                true);
         } else if (choice < 15) {
             const bool fails = random.chance(0.25);
@@ -159,8 +159,9 @@ TEST_CASE("The share coordinator fences old leaders and old state, also after a 
     REQUIRE(shard.ask(read).error == ErrorCode::invalid_request);
     REQUIRE(shard.ask(write).error == ErrorCode::invalid_request);
     REQUIRE(shard.ask(summarize).state.start_offset == -1);
-    REQUIRE(shard.ask(initialize, {}, 0, false).error == ErrorCode::unknown_topic_or_partition);
-    REQUIRE(shard.ask(initialize, {}, -1).error == ErrorCode::invalid_request);
+    REQUIRE(shard.ask(initialize, {0}, 0, false).error == ErrorCode::unknown_topic_or_partition);
+    REQUIRE(shard.ask(initialize, {0}, -1).error == ErrorCode::invalid_request);
+    REQUIRE(shard.ask(initialize, {-1}).error == ErrorCode::invalid_request);
     REQUIRE(shard.log.empty());
 
     shard.ask(initialize, {.state_epoch = 4});
@@ -174,6 +175,7 @@ TEST_CASE("The share coordinator fences old leaders and old state, also after a 
 
     // Neither a late write nor a repeated initialization takes the start offset back.
     shard.ask(write, {4, 3, 8, 5});
+    shard.ask(write, {4, 3, 10, 1});
     REQUIRE(shard.ask(initialize, {.state_epoch = 4}).error == ErrorCode::none);
     REQUIRE(shard.ask(initialize, {.state_epoch = 3}).error == ErrorCode::fenced_state_epoch);
     const State summary = shard.ask(summarize).state;
@@ -193,11 +195,11 @@ TEST_CASE("The share coordinator fences old leaders and old state, also after a 
 TEST_CASE("The share coordinator answers nothing that is not committed") {
     Shard shard;
     shard.ask(initialize);
-    shard.core->submit(1, {write, key_of(0), {.start_offset = 5}}, true);
+    shard.core->submit(1, {write, key_of(0), {0, 0, 5}}, true);
     shard.begin_append();
-    shard.core->submit(2, {read, key_of(0)}, true);
-    shard.core->submit(3, {write, key_of(0), {.start_offset = 6}}, true);
-    shard.core->submit(4, {write, key_of(0), {.start_offset = 7}}, true);
+    shard.core->submit(2, {read, key_of(0), {0, 0}}, true);
+    shard.core->submit(3, {write, key_of(0), {0, 0, 6}}, true);
+    shard.core->submit(4, {write, key_of(0), {0, 0, 7}}, true);
     shard.begin_append();
     REQUIRE((shard.appending.size() == 1 && shard.core->take_answers().empty()));
     shard.end_append();
@@ -217,13 +219,13 @@ TEST_CASE("The share coordinator answers nothing that is not committed") {
 
 TEST_CASE("Pruning passes an idle share partition only after its new snapshot is committed") {
     Shard shard;
-    shard.ask(initialize, {.start_offset = 42}, 1);
+    shard.ask(initialize, {0, 0, 42}, 1);
     shard.ask(initialize);
     for (std::int64_t offset = 1; offset <= 8; ++offset) {
-        shard.ask(write, {.start_offset = offset});
+        shard.ask(write, {0, 0, offset});
     }
     shard.core->snapshot_cold_partitions();
-    shard.ask(write, {.start_offset = 9});
+    shard.ask(write, {0, 0, 9});
     shard.core->snapshot_cold_partitions();
     shard.begin_append();
     REQUIRE(shard.core->first_needed_offset(shard.end()) == 0);
@@ -234,7 +236,7 @@ TEST_CASE("Pruning passes an idle share partition only after its new snapshot is
     REQUIRE(shard.core->first_needed_offset(snapshots) == 0);
     shard.prune();
     shard.load();
-    REQUIRE(shard.ask(read, {}, 1).state.start_offset == 42);
+    REQUIRE(shard.ask(read, {0, 0}, 1).state.start_offset == 42);
     // An idle log does not grow.
     const std::int64_t end = shard.end();
     shard.core->snapshot_cold_partitions();
@@ -255,7 +257,7 @@ TEST_CASE("No confirmed write is lost to failed appends, pruning and reloads") {
         work.shard.load();
         REQUIRE(work.shard.start > 0);
         for (const auto& [partition, offset] : work.confirmed) {
-            const State state = work.shard.ask(read, {}, partition).state;
+            const State state = work.shard.ask(read, {0, 0}, partition).state;
             REQUIRE((state.state_epoch == 6 &&
                      merge(state.batches, Batches{{offset, offset, 2, 1}}, 0) == state.batches));
         }
