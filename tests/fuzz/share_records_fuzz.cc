@@ -7,6 +7,7 @@
 #include "lib/base/log.h"
 #include "lib/kafka/re2_pattern.h"
 #include "tests/fuzz/fuzz_input.h"
+#include "tests/support/fixed_cluster.h"
 
 namespace millrace::broker {
 namespace {
@@ -37,21 +38,6 @@ void check_state_log(fuzz::Input& input) {
     });
 }
 
-// Every topic name stands for the topic with id zero.
-struct OneTopic final : group::ClusterView {
-    bool knows_topics() const override { return true; }
-    std::uint64_t topics_version() const override { return 1; }
-    std::optional<group::TopicFacts> topic(std::string_view) const override {
-        return group::TopicFacts{{}, 3};
-    }
-    const std::string* topic_name(const kafka::Uuid&) const override { return &name; }
-    const group::GroupConfigs& configs() const override { return settings; }
-    bool has_consumer_groups() const override { return false; }
-
-    std::string name = "t";
-    group::GroupConfigs settings;
-};
-
 // A group is restored from any records, and it serves.
 void check_share_group(fuzz::Input& input) {
     group::StoredRecords records;
@@ -63,7 +49,8 @@ void check_share_group(fuzz::Input& input) {
     }
     Random random(1);
     group::Outbox out;
-    const OneTopic cluster;
+    group::testing::FixedCluster cluster;
+    cluster.set_topic("t", 3);
     group::Step step{{Instant{}, WallTime{1'700'000'000'000}}, random, out, cluster};
     group::ShareGroup share("g");
     share.restore(records, step);

@@ -405,7 +405,7 @@ def short(content):
 
 
 def share_records():
-    topic = bytes(16)
+    topic = bytes(15) + b"\x01"
     key = short("g") + topic + struct.pack(">i", 0)
     batches = b"\x03" + struct.pack(">qqbhxqqbhx", 5, 9, 0, 1, 7, 7, 2, 1)
     snapshot = piece(b"\0\0" + key) + piece(struct.pack(">hiiiqqq", 0, 0, 2, 1, 5, 1, 1) + batches + b"\0")

@@ -2,6 +2,7 @@
 #include "broker/group/share_group.h"
 
 #include "broker/group/records.h"
+#include "tests/support/fixed_cluster.h"
 
 namespace share_group_test {
 
@@ -13,27 +14,9 @@ using Names = std::vector<std::string>;
 namespace {
 
 // One group, the cluster around it, and the compacted log of its records.
-struct Queue final : ClusterView {
-    Queue() { add_topic("jobs", 2); }
+struct Queue {
+    Queue() { cluster.set_topic("jobs", 2); }
 
-    bool knows_topics() const override { return true; }
-    std::uint64_t topics_version() const override { return version; }
-    std::optional<TopicFacts> topic(std::string_view name) const override {
-        const auto found = topics.find(std::string(name));
-        return found == topics.end() ? std::nullopt : std::optional(found->second);
-    }
-    const std::string* topic_name(const kafka::Uuid& id) const override {
-        const auto found =
-            std::ranges::find(topics, id, [](const auto& one) { return one.second.id; });
-        return found == topics.end() ? nullptr : &found->first;
-    }
-    const GroupConfigs& configs() const override { return settings; }
-    bool has_consumer_groups() const override { return false; }
-
-    void add_topic(const std::string& name, std::int32_t partitions) {
-        topics[name] = {kafka::Uuid::make(random), partitions};
-        ++version;
-    }
     void pass(Duration time) {
         at = {at.now + time, WallTime{at.wall.millis + to_millis(time)}};
         if (group->next_deadline() && *group->next_deadline() <= at.now) {
@@ -41,7 +24,7 @@ struct Queue final : ClusterView {
         }
     }
     void run(const std::function<void(Step&)>& work) {
-        Step step{at, random, out, *this};
+        Step step{at, random, out, cluster};
         work(step);
         for (const GroupRecord& record : step.records) {
             const ModernKey key = std::get<ModernGroupKey>(*decode_key(record.key)).key;
@@ -86,8 +69,8 @@ struct Queue final : ClusterView {
     std::string join(const std::string& member) { return beat(member, 0, Names{"jobs"}); }
     void begin(Kind kind) {
         run([&](Step& step) {
-            change = group->begin_change(kind, group->topics().all_of(group->topics().ids(), *this),
-                                         step);
+            change = group->begin_change(
+                kind, group->topics().all_of(group->topics().ids(), cluster), step);
         });
     }
     // The share coordinators answer, and the assignment interval passes.
@@ -103,9 +86,7 @@ struct Queue final : ClusterView {
 
     Random random{1};
     Outbox out;
-    GroupConfigs settings;
-    std::map<std::string, TopicFacts> topics;
-    std::uint64_t version = 0;
+    testing::FixedCluster cluster;
     Moment at{Instant{}, WallTime{1'700'000'000'000}};
     std::optional<ShareGroup> group{"q"};
     StoredRecords log;
@@ -136,15 +117,15 @@ TEST_CASE("A share group assigns a partition only when its state exists") {
     REQUIRE(!queue.change);
 
     // The topic grows, and is then deleted and created again.
-    ++queue.topics["jobs"].partitions;
-    ++queue.version;
+    queue.cluster.set_topic("jobs", 3);
     queue.pass(1s);
     REQUIRE(queue.beat("a", 3) == "4");
     REQUIRE(
         (queue.change->partitions.size() == 1 && queue.change->partitions[0].start_offset == 0));
     queue.finish();
     REQUIRE(queue.beat("a", 4) == "5 has 3");
-    queue.add_topic("jobs", 1);
+    queue.cluster.delete_topic("jobs");
+    queue.cluster.set_topic("jobs", 1);
     queue.pass(1s);
     REQUIRE(queue.beat("a", 5) == "6 has 0");
     queue.finish();
@@ -153,7 +134,7 @@ TEST_CASE("A share group assigns a partition only when its state exists") {
 
 TEST_CASE("Members of a share group share partitions, and are fenced and expired") {
     Queue queue;
-    queue.settings.share_size_max = 4;
+    queue.cluster.settings.share_size_max = 4;
     queue.join("a");
     queue.finish();
     REQUIRE(queue.join("b") == "3 has 1");
