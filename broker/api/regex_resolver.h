@@ -1,6 +1,6 @@
 // Matches the regular expressions of consumer groups against the names of all topics. A worker
-// thread takes one expression at a time and the groups take turns, so a group with many
-// expressions delays neither the loop nor other groups.
+// thread takes one expression and a slice of the names at a time, and the groups take turns, so
+// many or slow expressions delay neither the loop nor other groups.
 #pragma once
 
 #include <map>
@@ -26,20 +26,22 @@ class RegexResolver {
  private:
     using Names = std::vector<std::string>;
     struct Job {
-        std::vector<std::string> remaining;
+        std::vector<std::string> regexes;  // those that are not finished; the last is being matched
         kafka::Principal principal;
         std::string client_host;
+        std::shared_ptr<const Names> names;
+        std::size_t next_name = 0;
         group::RegexMatches matches = {};
         std::size_t match_count = 0;
     };
 
     void run_next(Services& services);
-    void take_matches(Services& services, const std::string& regex, Names topics);
+    void take_matches(Services& services, Job& job, Names topics);
 
-    std::map<std::string, Job> x_jobs;  // by group id
-    std::string x_turn;                 // the group that was served last
+    std::map<std::string, std::shared_ptr<Job>> x_jobs;  // by group id
+    std::string x_turn;                                  // the group that was served last
     bool x_is_running = false;
-    std::shared_ptr<const Names> x_names;  // of all topics at x_names_version; null while idle
+    std::weak_ptr<const Names> x_names;  // of all topics at x_names_version; jobs share them
     std::uint64_t x_names_version = 0;
     runtime::Life x_life;
 };

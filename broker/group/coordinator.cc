@@ -98,7 +98,7 @@ ErrorCode Coordinator::check_change(const std::string& group_id, bool is_modern)
         return ErrorCode::coordinator_load_in_progress;
     }
     const auto queue = x_queues.find(group_id);
-    return queue == x_queues.end() ? ErrorCode::none : queue->second.failure();
+    return queue == x_queues.end() ? ErrorCode::none : queue->second.refusal();
 }
 
 bool Coordinator::is_modern(const std::string& group_id) const {

@@ -83,6 +83,7 @@ void Group::join(Token token, const JoinRequest& request, Step& step) {
     }
     if (joined.has_replaced_last) {
         downgrade(!consumer()->is_stable(), step);
+        joined.response.protocol_name = x_classic->protocol_name();
     }
     step.out.respond(token, std::move(joined.response));
 }

@@ -8,6 +8,8 @@
 namespace millrace::broker::group {
 namespace {
 
+constexpr std::size_t kQueuedBytesMax = 16 << 20;
+
 std::size_t bytes_in_batch(const GroupRecord& record) {
     constexpr std::size_t kFramingMax = 16;
     return kFramingMax + record.key.size() + (record.value ? record.value->size() : 0);
@@ -16,7 +18,16 @@ std::size_t bytes_in_batch(const GroupRecord& record) {
 }  // namespace
 
 void WriteQueue::add(std::vector<GroupRecord> records) {
-    std::ranges::move(records, std::back_inserter(x_records));
+    for (GroupRecord& record : records) {
+        x_bytes += bytes_in_batch(record);
+        x_records.push_back(std::move(record));
+    }
+}
+
+ErrorCode WriteQueue::refusal() const {
+    // Clients repeat a request after this error without looking for another coordinator.
+    return !is_failing() && x_bytes > kQueuedBytesMax ? ErrorCode::coordinator_load_in_progress
+                                                      : x_failure;
 }
 
 void WriteQueue::hold(Waiter waiter) {
@@ -44,11 +55,11 @@ WriteQueue::Outcome WriteQueue::appended(ErrorCode error) {
     using enum ErrorCode;
     const std::size_t count = std::exchange(x_in_flight, 0);
     const bool is_too_large = error == message_too_large || error == record_list_too_large;
+    std::size_t bytes = 0;
+    for (std::size_t i = 0; i < count; ++i) {
+        bytes += bytes_in_batch(x_records[i]);
+    }
     if (is_too_large && count > 1) {
-        std::size_t bytes = 0;
-        for (std::size_t i = 0; i < count; ++i) {
-            bytes += bytes_in_batch(x_records[i]);
-        }
         x_batch_bytes_max = bytes / 2;
         return {};
     }
@@ -63,6 +74,7 @@ WriteQueue::Outcome WriteQueue::appended(ErrorCode error) {
         outcome = {take_waiters(), coordinator_not_available, std::move(x_records.front().key)};
     }
     x_records.erase(x_records.begin(), x_records.begin() + static_cast<std::ptrdiff_t>(count));
+    x_bytes -= bytes;
     x_finished += count;
     x_failure = none;
     while (!x_waiters.empty() && x_waiters.front().first <= x_finished) {

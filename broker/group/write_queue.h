@@ -40,14 +40,15 @@ class WriteQueue {
     bool is_empty() const { return x_records.empty(); }
     // True from a failed append until the next one that succeeds.
     bool is_failing() const { return x_failure != ErrorCode::none; }
-    // The error for the group's requests while the queue is failing.
-    ErrorCode failure() const { return x_failure; }
+    // The error for requests that could add records, while the queue is failing or full.
+    ErrorCode refusal() const;
     bool has_records_of(GroupType type) const;
 
     Ticket ticket;  // of the append in flight; the coordinator keeps it here
 
  private:
     std::deque<GroupRecord> x_records;
+    std::size_t x_bytes = 0;       // of x_records
     std::size_t x_in_flight = 0;   // the first of x_records
     std::uint64_t x_finished = 0;  // the number of records that have left the queue
     std::deque<std::pair<std::uint64_t, Waiter>> x_waiters;  // each with the x_finished it needs
