@@ -1,6 +1,7 @@
 // What a broker reads of its internal topic and of ZooKeeper. The first byte chooses: records of __consumer_offsets (pieces: key,
 // then value), a subscription, a JSON node (a second byte says of which kind), a setting of a topic ("name=value"), a name
 // in a path, records of __transaction_state.
+#include "broker/group/consumer_records.h"
 #include "broker/group/coordinator.h"
 #include "broker/group/records.h"
 #include "broker/metadata/feature_records.h"
@@ -26,9 +27,39 @@ void check_key(BytesView bytes) {
         const auto copy = group::decode_key(group::encode_offset_key(*offset));
         CHECK(copy && std::get<group::OffsetKey>(*copy) == *offset);
     }
+    if (const auto* modern = std::get_if<group::ModernGroupKey>(&*key)) {
+        const auto copy =
+            group::decode_key(group::encode_modern_key(modern->group_id, modern->key));
+        CHECK(copy && std::get<group::ModernGroupKey>(*copy).key == modern->key);
+    }
     if (const auto* named = std::get_if<group::GroupKey>(&*key)) {
         const auto copy = group::decode_key(group::encode_group_key(named->group_id));
         CHECK(copy && std::get<group::GroupKey>(*copy).group_id == named->group_id);
+    }
+}
+
+// What was read is written so that it reads the same.
+void check_consumer_value(BytesView bytes) {
+    const fuzz::MemoryMeter meter;
+    const auto member = group::decode_member_metadata(bytes);
+    const auto target = group::decode_target_assignment(bytes);
+    const auto current = group::decode_current_assignment(bytes);
+    // An empty name of one byte is a string of 32, in a list that grows by doubling.
+    meter.check(bytes.size(), 128);
+    if (member) {
+        const auto copy = group::decode_member_metadata(
+            group::encode_member_metadata(member->profile, member->subscription));
+        CHECK(copy && copy->profile == member->profile &&
+              copy->subscription == member->subscription);
+    }
+    if (target) {
+        const auto copy = group::decode_target_assignment(group::encode_target_assignment(*target));
+        CHECK(copy && *copy == *target);
+    }
+    if (current) {
+        const auto copy =
+            group::decode_current_assignment(group::encode_current_assignment(*current));
+        CHECK(copy && *copy == *current);
     }
 }
 
@@ -51,8 +82,9 @@ void check_value(BytesView bytes) {
 // A log of any records is loaded to its end, and the groups in it serve.
 void check_group_log(fuzz::Input& input) {
     Random random(1);
-    const group::testing::FixedCluster cluster;
-    group::Coordinator coordinator(group::CoordinatorConfig{}, random, cluster);
+    group::testing::FixedCluster cluster;
+    cluster.set_topic("orders", 4);
+    group::Coordinator coordinator({.offsets_topic_partitions = 1}, random, cluster);
     const group::Moment at{Instant{}, WallTime{1'700'000'000'000}};
     CHECK(coordinator.begin_load(0, 1));
     std::int64_t offset = 0;
@@ -62,6 +94,7 @@ void check_group_log(fuzz::Input& input) {
         const BytesView value = input.piece();
         check_key(key);
         check_value(value);
+        check_consumer_value(value);
         group::LoadedRecord record{.batch_offset = offset++, .key = key, .value = value};
         record.transactional = (flags & 1) != 0;
         record.producer_id = record.transactional ? 5 : -1;
@@ -77,6 +110,15 @@ void check_group_log(fuzz::Input& input) {
     CHECK(!coordinator.invariants());
     for (const auto& one : coordinator.list({}, {}).groups) {
         (void)coordinator.describe(one.group_id);
+        const kafka::ConsumerGroupHeartbeatRequest join{
+            .group_id = one.group_id,
+            .member_id = "m-2",
+            .rebalance_timeout_ms = 1000,
+            .subscribed_topic_names = std::vector<std::string>{"orders"},
+            .topic_partitions = std::vector<kafka::TopicIdPartitions>()};
+        (void)coordinator.consumer_heartbeat(group::Token(1), {join}, at);
+        CHECK(!coordinator.invariants());
+        (void)coordinator.leave(group::Token(2), {one.group_id, {{"m-2", std::nullopt}}}, at);
     }
     (void)coordinator.expire(
         {Instant{} + std::chrono::hours(24 * 30), WallTime{1'800'000'000'000}});

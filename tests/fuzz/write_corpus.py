@@ -433,6 +433,20 @@ def broker_records():
     def record(flags, key, value):
         return bytes([flags]) + piece(key) + piece(value)
 
+    topic = b"\x02" + bytes(15) + b"\x01" + b"\x03" + struct.pack(">ii", 0, 1)
+    classic = struct.pack(">i", 10_000) + b"\x02\x06range" + bytes([len(subscription) + 1]) + subscription + b"\0\0"
+    profile = b"\x02i\0\x02c\x03/h\x02\x07orders\x04o.*" + struct.pack(">i", 300_000) + b"\0\x01\0"
+
+    def consumer_group(tag):
+        return b"".join(record(0, struct.pack(">h", kind) + short("g") + (short(name) if name else b""), b"\0\0" + value)
+                        for kind, name, value in [
+            (5, "m-1", profile + bytes([len(tag)]) + tag),
+            (3, "", struct.pack(">i", 2) + b"\0"),
+            (16, "o.*", b"\x02\x07orders" + bytes(17)),
+            (7, "m-1", topic + b"\0\0"),
+            (6, "", struct.pack(">i", 2) + b"\0"),
+            (8, "m-1", struct.pack(">iib", 2, 0, 0) + topic + b"\x01\0\x09\x03" + struct.pack(">ii", 2, 2) + b"\x01\0")])
+
     nodes = [
         (0, '{"listener_security_protocol_map":{"PLAINTEXT":"PLAINTEXT"},"endpoints":["PLAINTEXT://h:9092"],"jmx_port":-1,'
             '"features":{},"host":"h","timestamp":"1700000000000","port":9092,"version":5}'),
@@ -453,6 +467,9 @@ def broker_records():
                             short("orders") + struct.pack(">iiqq", 1, 0, 5, 4)) for state in range(8))
     return {"transactions": choose(5, transactions)} | ({
         "group": choose(0, record(0, group_key, group_value) + record(0, offset_key, offset_value)),
+        "consumer-group": choose(0, consumer_group(b"\0")),
+        "consumer-group-classic": choose(0, consumer_group(b"\x01" + classic)),
+        "consumer-group-left-behind": choose(0, consumer_group(b"\0") + record(0, group_key, group_value)),
         "group-gone": choose(0, record(0, group_key, empty_group) + record(0, offset_key, offset_value) +
                              record(2, offset_key, b"") + record(2, group_key, b"")),
         "transaction": choose(0, record(1, offset_key, offset_value) + record(12, offset_key, offset_value)),
