@@ -6,8 +6,6 @@ namespace millrace::broker::api {
 namespace {
 
 using kafka::ErrorCode;
-using queue::PartitionId;
-using queue::Refusal;
 
 constexpr std::int64_t kShareMemberIdLengthMax = 36;
 
@@ -23,14 +21,15 @@ bool is_share_member_id(std::string_view id) {
 }
 
 // Returns the refusal of one partition's acknowledgements before its queue has seen them.
-Refusal check_acknowledgements(Services& services, const Access& access, const PartitionId& id,
-                               std::span<const queue::Acknowledgement> acknowledgements,
-                               bool is_renew_request) {
+queue::Refusal check_acknowledgements(Services& services, const Access& access,
+                                      const queue::PartitionId& id,
+                                      std::span<const queue::Acknowledgement> acknowledgements,
+                                      bool is_renew_request) {
     const std::string* topic = services.metadata.topic_name(id.topic_id);
     if (topic == nullptr) {
         return {ErrorCode::unknown_topic_id};
     }
-    if (const Refusal refusal = queue::check_form(acknowledgements, is_renew_request)) {
+    if (const queue::Refusal refusal = queue::check_form(acknowledgements, is_renew_request)) {
         return refusal;
     }
     if (!access.may_on_topic(AclOperation::read, *topic)) {
@@ -66,9 +65,9 @@ struct ShareAcknowledge {
 
 }  // namespace
 
-Refusal check_share_request(const Services& services, const Access& access,
-                            const std::optional<std::string>& group,
-                            const std::optional<std::string>& member) {
+queue::Refusal check_share_request(const Services& services, const Access& access,
+                                   const std::optional<std::string>& group,
+                                   const std::optional<std::string>& member) {
     if (!services.features.has(kafka::Feature::share)) {
         return {ErrorCode::unsupported_version,
                 "Share groups are switched off; raise share.version with kafka-features.sh."};
@@ -86,7 +85,7 @@ Refusal check_share_request(const Services& services, const Access& access,
 }
 
 // The metadata can still name a deleted topic when the replica already belongs to its successor.
-ServedPartition find_led(Services& services, const PartitionId& id) {
+ServedPartition find_led(Services& services, const queue::PartitionId& id) {
     const std::string* topic = services.metadata.topic_name(id.topic_id);
     if (topic == nullptr) {
         return {nullptr, ErrorCode::unknown_topic_id};
@@ -99,7 +98,8 @@ ServedPartition find_led(Services& services, const PartitionId& id) {
     return served;
 }
 
-void put_refusal(const Refusal& refusal, std::int16_t& code, std::optional<std::string>& message) {
+void put_refusal(const queue::Refusal& refusal, std::int16_t& code,
+                 std::optional<std::string>& message) {
     code = wire_code(refusal.error);
     if (!refusal.message.empty()) {
         message = refusal.message;
@@ -107,7 +107,7 @@ void put_refusal(const Refusal& refusal, std::int16_t& code, std::optional<std::
 }
 
 kafka::ShareLeader leader_hint(const Services& services, const std::string& listener,
-                               const PartitionId& id, std::int16_t error_code,
+                               const queue::PartitionId& id, std::int16_t error_code,
                                std::vector<kafka::ShareNodeEndpoint>& endpoints) {
     if (error_code != wire_code(ErrorCode::not_leader_or_follower)) {
         return {};
@@ -139,8 +139,8 @@ void ShareAcknowledgements::apply(Services& services, const Access& access, cons
     std::vector<queue::Acknowledgement> batches;
     for (const kafka::ShareRequestTopic& topic : source.topics) {
         for (const auto& partition : topic.partitions) {
-            const PartitionId id{topic.topic_id, partition.partition_index};
-            Refusal& outcome = x_outcomes[id];
+            const queue::PartitionId id{topic.topic_id, partition.partition_index};
+            queue::Refusal& outcome = x_outcomes[id];
             batches.clear();
             for (const kafka::AcknowledgementBatch& batch : partition.acknowledgement_batches) {
                 batches.push_back({batch.first_offset, batch.last_offset, batch.acknowledge_types});
@@ -152,20 +152,21 @@ void ShareAcknowledgements::apply(Services& services, const Access& access, cons
             if (outcome || batches.empty()) {
                 continue;
             }
-            queue::Queue* queue = services.queues.find(*source.session.group, id);
-            if (queue == nullptr) {
+            queue::Queue* held = services.queues.find(*source.session.group, id);
+            if (held == nullptr) {
                 outcome = {ErrorCode::unknown_topic_or_partition,
                            "The group has acquired no records of the partition on this broker."};
                 continue;
             }
-            const auto known = queue->acknowledge(*source.session.member, batches,
-                                                  [this, &outcome, on_written](Refusal written) {
-                                                      outcome = written;
-                                                      if (--x_unwritten == 0) {
-                                                          on_written();
-                                                      }
-                                                  });
-            outcome = known.value_or(Refusal{});
+            const auto known =
+                held->acknowledge(*source.session.member, batches,
+                                  [this, &outcome, on_written](queue::Refusal written) {
+                                      outcome = written;
+                                      if (--x_unwritten == 0) {
+                                          on_written();
+                                      }
+                                  });
+            outcome = known.value_or(queue::Refusal{});
             x_unwritten += known ? 0U : 1U;
         }
     }

@@ -9,8 +9,6 @@ namespace {
 using kafka::ErrorCode;
 using kafka::ShareFetchRequest;
 using kafka::ShareFetchResponse;
-using queue::PartitionId;
-using queue::Refusal;
 using queue::ShareSessions;
 
 constexpr std::int8_t kRecordLimitMode = 1;
@@ -35,7 +33,7 @@ class ShareFetch final : public queue::Waiter, public std::enable_shared_from_th
 
  private:
     using Answer = ShareFetchResponse::Topic::Partition;
-    using Entry = std::pair<const PartitionId, queue::SessionPartition>;
+    using Entry = std::pair<const queue::PartitionId, queue::SessionPartition>;
 
     // A partition of the session that has had no error in this request.
     struct Candidate {
@@ -51,7 +49,7 @@ class ShareFetch final : public queue::Waiter, public std::enable_shared_from_th
     };
 
     void list_candidates(const Access& access);
-    void refuse(Entry& entry, const Refusal& refusal);
+    void refuse(Entry& entry, const queue::Refusal& refusal);
     replica::Partition* subscribe(Entry& entry);
     bool has_min_bytes();
     Survey survey(bool may_read);
@@ -77,7 +75,7 @@ class ShareFetch final : public queue::Waiter, public std::enable_shared_from_th
     runtime::TimerId x_timer = runtime::TimerId::none;
     std::vector<Candidate> x_candidates;
     ShareAcknowledgements x_acknowledgements;
-    std::map<PartitionId, Answer> x_answers;
+    std::map<queue::PartitionId, Answer> x_answers;
     std::vector<FilePiece> x_pieces;
     bool x_has_responded = false;
 };
@@ -164,7 +162,7 @@ void ShareFetch::list_candidates(const Access& access) {
 }
 
 // An error that the client knows already does not end the wait for the other partitions.
-void ShareFetch::refuse(Entry& entry, const Refusal& refusal) {
+void ShareFetch::refuse(Entry& entry, const queue::Refusal& refusal) {
     Answer& answer = x_answers[entry.first];
     put_refusal(refusal, answer.error_code, answer.error_message);
     entry.second.must_answer = true;
@@ -174,7 +172,7 @@ void ShareFetch::refuse(Entry& entry, const Refusal& refusal) {
 // Gives the entry an open queue and returns its partition, or refuses it and returns null.
 replica::Partition* ShareFetch::subscribe(Entry& entry) {
     std::optional<queue::Subscription>& subscription = entry.second.subscription;
-    Refusal refusal;
+    queue::Refusal refusal;
     if (subscription) {
         if (replica::Partition* partition = subscription->queue().partition()) {
             return partition;
@@ -184,7 +182,7 @@ replica::Partition* ShareFetch::subscribe(Entry& entry) {
     }
     const ServedPartition served = find_led(x_services, entry.first);
     if (served.partition == nullptr || refusal) {
-        refuse(entry, served.partition == nullptr ? Refusal{served.error} : refusal);
+        refuse(entry, served.partition == nullptr ? queue::Refusal{served.error} : refusal);
         return nullptr;
     }
     subscription.emplace(x_services.queues.obtain(*x_session, entry.first, *served.partition),
@@ -366,7 +364,7 @@ void ShareFetch::respond_if_complete() {
     x_call.respond(response, std::move(x_pieces));
 }
 
-Refusal check_share_fetch(const ShareFetchRequest& request) {
+queue::Refusal check_share_fetch(const ShareFetchRequest& request) {
     if (request.is_renew_ack && (request.max_wait_ms != 0 || request.min_bytes != 0 ||
                                  request.max_bytes != 0 || request.max_records != 0)) {
         return {ErrorCode::invalid_request,
@@ -398,8 +396,8 @@ ShareSessions::Found enter_share_session(Services& services, const ShareFetchReq
     if (opens && connection != nullptr) {
         connection->then = services.queues.closer_of(connection);
     }
-    std::vector<PartitionId> added;
-    std::vector<PartitionId> forgotten;
+    std::vector<queue::PartitionId> added;
+    std::vector<queue::PartitionId> forgotten;
     for (const kafka::ShareRequestTopic& topic : request.topics) {
         for (const auto& partition : topic.partitions) {
             added.push_back({topic.topic_id, partition.partition_index});
@@ -410,7 +408,8 @@ ShareSessions::Found enter_share_session(Services& services, const ShareFetchReq
             forgotten.push_back({topic.topic_id, index});
         }
     }
-    if (!sessions.update(*found.session, added, opens ? std::vector<PartitionId>() : forgotten)) {
+    if (!sessions.update(*found.session, added,
+                         opens ? std::vector<queue::PartitionId>() : forgotten)) {
         services.queues.close(*found.session);
         return {.refusal = {ErrorCode::share_session_limit_reached,
                             "A share session can have 20,000 partitions, and all share sessions "
@@ -421,7 +420,7 @@ ShareSessions::Found enter_share_session(Services& services, const ShareFetchReq
 
 // A client for which there is no room would ask again at once, so it is answered after MaxWaitMs.
 void refuse_share_fetch(runtime::Loop& loop, const Call<ShareFetchRequest>& call,
-                        const Refusal& refusal, std::int32_t max_wait_ms) {
+                        const queue::Refusal& refusal, std::int32_t max_wait_ms) {
     const auto respond = [call, refusal] {
         ShareFetchResponse response;
         put_refusal(refusal, response.error_code, response.error_message);
