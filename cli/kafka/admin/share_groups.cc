@@ -311,6 +311,7 @@ Status delete_share_offsets(AdminSession& session, const Options& options) {
 }
 
 Status run_share_action(AdminSession& session, const Options& options) {
+    TRY(session.brokers());  // so that a cluster which does not answer is waited for only once
     if (auto advice = feature_advice(session.runner(), session.cluster(), kafka::Feature::share)) {
         if (!options.has("list")) {
             return fail(Errc::unsupported, "a missing feature. " + *advice);
