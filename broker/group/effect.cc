@@ -1,8 +1,7 @@
-// The functions of requests.h.
+#include "broker/group/effect.h"
+
 #include <algorithm>
 #include <array>
-
-#include "broker/group/requests.h"
 
 namespace millrace::broker::group {
 namespace {

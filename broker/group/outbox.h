@@ -4,7 +4,7 @@
 #include <utility>
 #include <vector>
 
-#include "broker/group/requests.h"
+#include "broker/group/effect.h"
 
 namespace millrace::broker::group {
 

@@ -6,7 +6,6 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <variant>
 #include <vector>
 
 #include "lib/base/bytes.h"
@@ -234,40 +233,5 @@ struct DeleteOffsetsResponse {
     ErrorCode error = ErrorCode::none;
     std::vector<ErrorCode> partitions;  // same order as asked; empty when error is set
 };
-
-using Response =
-    std::variant<JoinResponse, SyncResponse, LeaveResponse, CommitResponse, DeleteGroupResponse,
-                 DeleteOffsetsResponse, ConsumerHeartbeatResponse, StoredResponse>;
-
-// A response of the same type that has nothing but the error.
-Response with_error(Response response, ErrorCode error);
-
-// One record for __consumer_offsets. No value is a tombstone.
-struct GroupRecord {
-    Bytes key;
-    std::optional<Bytes> value;
-};
-
-struct Respond {
-    Token token;
-    Response response;
-};
-
-// Append one batch to a partition of __consumer_offsets with acks=all, then call Coordinator::appended with the outcome.
-struct Append {
-    Ticket ticket;
-    std::int32_t partition = 0;
-    WallTime timestamp;  // of every record of the batch
-    std::vector<GroupRecord> records;
-    std::int64_t producer_id = -1;  // set for a transactional batch
-    std::int16_t producer_epoch = -1;
-};
-
-using Effect = std::variant<Respond, Append>;
-
-void append_effects(std::vector<Effect>& to, std::vector<Effect> more);
-
-// One line for logs and test transcripts.
-std::string to_string(const Effect& effect);
 
 }  // namespace millrace::broker::group

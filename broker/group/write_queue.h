@@ -12,7 +12,7 @@
 #include <variant>
 #include <vector>
 
-#include "broker/group/requests.h"
+#include "broker/group/effect.h"
 
 namespace millrace::broker::group {
 

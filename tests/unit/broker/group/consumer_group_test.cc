@@ -2,6 +2,8 @@
 #include "broker/group/consumer_checks.h"
 #include "tests/unit/broker/group/consumer_world.h"
 
+namespace consumer_group_test {
+
 using namespace millrace;
 using namespace millrace::broker::group;
 using namespace millrace::broker::group::testing;
@@ -530,3 +532,5 @@ TEST_CASE("In a group of 10,000 members an idle heartbeat writes and looks up no
     REQUIRE(world.summary() == "consumer Empty 0");
     REQUIRE_FALSE(world.core->invariants());
 }
+
+}  // namespace consumer_group_test

@@ -3,6 +3,8 @@
 // settle when the faults end.
 #include "tests/unit/broker/group/consumer_world.h"
 
+namespace consumer_random_test {
+
 using namespace millrace;
 using namespace millrace::broker::group;
 using namespace millrace::broker::group::testing;
@@ -247,3 +249,5 @@ TEST_CASE("A consumer group under faults never has two owners of a partition, an
         run.settle();
     }
 }
+
+}  // namespace consumer_random_test
