@@ -237,6 +237,8 @@ def main():
         (root_folder / "etc/hosts").write_text(HOSTS)
         shown = root.run("sh", "-c", "whoami; chown zookeeper /conf && touch /conf/zoo.cfg && rm /conf/zoo.cfg", user="1000:0")
         checks.equal("the user of the official image writes /conf", (shown.returncode, shown.stdout), (0, "zookeeper\n"))
+        programs = ["millrace", "millrace-broker", "millrace-coordinator", "millrace-operator"]
+        checks.equal("each name runs its own program", [root.run(name, "--version").stdout.split()[0] for name in programs], programs)
         check_kerberos(checks, root, folder / "kerberos")
         for number, (what, services) in enumerate(CASES.items()):
             case = Case(root, configs, services, folder / f"case{number}")
