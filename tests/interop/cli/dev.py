@@ -62,9 +62,13 @@ class Dev(unittest.TestCase):
                       "--max-messages", "1", "--group", "g")
         self.assertEqual(grouped.stdout, "hello\n")
         self.assertIn("[0]", run("zkCli.sh", "-server", "localhost:2181", "ls", "/brokers/ids").stdout)
+        features = ("kafka-features.sh", "--bootstrap-server", "localhost:9092")
+        self.assertEqual(re.findall(r"FinalizedVersionLevel: (\d)", run(*features, "describe").stdout), ["1", "1", "2"])
+        self.assertEqual(run(*features, "disable", "--feature", "share.version").stdout, "share.version was disabled.\n")
         self.assertIn("Ended. The data stays", self.end(process))
 
         process, _ = self.start()
+        self.assertEqual(re.findall(r"FinalizedVersionLevel: (\d)", run(*features, "describe").stdout), ["1", "0", "2"])
         self.assertEqual(self.messages(), "hello\n", "the data is kept")
         self.end(process, signal.SIGTERM)
         process, _ = self.start("--fresh")
