@@ -16,7 +16,6 @@ using Run = void (*)(Services&, std::shared_ptr<Exchange>, wire::Reader&);
 
 struct Served {
     std::int16_t key = 0;
-    std::int16_t max_version = 0;
     Run run = nullptr;
 };
 
@@ -96,12 +95,12 @@ bool is_refused(const Services& services, const Request& request, const Call<Req
     return false;
 }
 
-// A version that Kafka 4 added is served only where max_version says so.
+// The handler must implement every version of the schema, since all of them are listed.
 template <class Request, Handler<Request>* handle>
-constexpr Served serve(std::int16_t max_version = kafka::kDefaultMaxVersion<Request>) {
+constexpr Served serve() {
     static_assert(HasGate<Request> || CheckedByHandler<Request> || OpenToAll<Request>,
                   "gate.h must say who may make this request");
-    return {Request::kApiKey, max_version,
+    return {Request::kApiKey,
             [](Services& services, std::shared_ptr<Exchange> exchange, wire::Reader& body) {
                 auto request = decode_within_budget<Request>(services, exchange->header, body);
                 if (!request) {
@@ -121,25 +120,25 @@ constexpr Served serve(std::int16_t max_version = kafka::kDefaultMaxVersion<Requ
 }
 
 constexpr std::array kServed{
-    serve<kafka::ProduceRequest, handle_produce>(13),
-    serve<kafka::FetchRequest, handle_fetch>(18),
-    serve<kafka::ListOffsetsRequest, handle_list_offsets>(11),
-    serve<kafka::MetadataRequest, handle_metadata>(13),
+    serve<kafka::ProduceRequest, handle_produce>(),
+    serve<kafka::FetchRequest, handle_fetch>(),
+    serve<kafka::ListOffsetsRequest, handle_list_offsets>(),
+    serve<kafka::MetadataRequest, handle_metadata>(),
     serve<kafka::LeaderAndIsrRequest, handle_leader_and_isr>(),
     serve<kafka::StopReplicaRequest, handle_stop_replica>(),
     serve<kafka::UpdateMetadataRequest, handle_update_metadata>(),
     serve<kafka::ControlledShutdownRequest, handle_controlled_shutdown>(),
-    serve<kafka::OffsetCommitRequest, handle_offset_commit>(10),
-    serve<kafka::OffsetFetchRequest, handle_offset_fetch>(10),
+    serve<kafka::OffsetCommitRequest, handle_offset_commit>(),
+    serve<kafka::OffsetFetchRequest, handle_offset_fetch>(),
     serve<kafka::FindCoordinatorRequest, handle_find_coordinator>(),
     serve<kafka::JoinGroupRequest, handle_join_group>(),
     serve<kafka::HeartbeatRequest, handle_heartbeat>(),
     serve<kafka::LeaveGroupRequest, handle_leave_group>(),
     serve<kafka::SyncGroupRequest, handle_sync_group>(),
-    serve<kafka::DescribeGroupsRequest, handle_describe_groups>(6),
+    serve<kafka::DescribeGroupsRequest, handle_describe_groups>(),
     serve<kafka::ListGroupsRequest, handle_list_groups>(),
     serve<kafka::SaslHandshakeRequest, handle_sasl_handshake>(),
-    serve<kafka::ApiVersionsRequest, handle_api_versions>(5),
+    serve<kafka::ApiVersionsRequest, handle_api_versions>(),
     serve<kafka::CreateTopicsRequest, handle_create_topics>(),
     serve<kafka::DeleteTopicsRequest, handle_delete_topics>(),
     serve<kafka::DeleteRecordsRequest, handle_delete_records>(),
@@ -147,38 +146,38 @@ constexpr std::array kServed{
     serve<kafka::OffsetForLeaderEpochRequest, handle_offset_for_leader_epoch>(),
     serve<kafka::AddPartitionsToTxnRequest, handle_add_partitions_to_txn>(),
     serve<kafka::AddOffsetsToTxnRequest, handle_add_offsets_to_txn>(),
-    serve<kafka::EndTxnRequest, handle_end_txn>(5),
-    serve<kafka::WriteTxnMarkersRequest, handle_write_txn_markers>(2),
+    serve<kafka::EndTxnRequest, handle_end_txn>(),
+    serve<kafka::WriteTxnMarkersRequest, handle_write_txn_markers>(),
     serve<kafka::DescribeTransactionsRequest, handle_describe_transactions>(),
-    serve<kafka::ListTransactionsRequest, handle_list_transactions>(2),
-    serve<kafka::TxnOffsetCommitRequest, handle_txn_offset_commit>(6),
+    serve<kafka::ListTransactionsRequest, handle_list_transactions>(),
+    serve<kafka::TxnOffsetCommitRequest, handle_txn_offset_commit>(),
     serve<kafka::DescribeAclsRequest, handle_describe_acls>(),
     serve<kafka::CreateAclsRequest, handle_create_acls>(),
     serve<kafka::DeleteAclsRequest, handle_delete_acls>(),
     serve<kafka::DescribeConfigsRequest, handle_describe_configs>(),
     serve<kafka::AlterConfigsRequest, handle_alter_configs>(),
     serve<kafka::AlterReplicaLogDirsRequest, handle_alter_replica_log_dirs>(),
-    serve<kafka::DescribeLogDirsRequest, handle_describe_log_dirs>(5),
+    serve<kafka::DescribeLogDirsRequest, handle_describe_log_dirs>(),
     serve<kafka::SaslAuthenticateRequest, handle_sasl_authenticate>(),
     serve<kafka::CreatePartitionsRequest, handle_create_partitions>(),
     serve<kafka::CreateDelegationTokenRequest, handle_create_delegation_token>(),
     serve<kafka::RenewDelegationTokenRequest, handle_renew_delegation_token>(),
     serve<kafka::ExpireDelegationTokenRequest, handle_expire_delegation_token>(),
     serve<kafka::DescribeDelegationTokenRequest, handle_describe_delegation_token>(),
-    serve<kafka::DeleteGroupsRequest, handle_delete_groups>(3),
+    serve<kafka::DeleteGroupsRequest, handle_delete_groups>(),
     serve<kafka::ElectLeadersRequest, handle_elect_leaders>(),
     serve<kafka::IncrementalAlterConfigsRequest, handle_incremental_alter_configs>(),
-    serve<kafka::AlterPartitionReassignmentsRequest, handle_alter_partition_reassignments>(1),
+    serve<kafka::AlterPartitionReassignmentsRequest, handle_alter_partition_reassignments>(),
     serve<kafka::ListPartitionReassignmentsRequest, handle_list_partition_reassignments>(),
     serve<kafka::OffsetDeleteRequest, handle_offset_delete>(),
     serve<kafka::DescribeClientQuotasRequest, handle_describe_client_quotas>(),
     serve<kafka::AlterClientQuotasRequest, handle_alter_client_quotas>(),
     serve<kafka::DescribeUserScramCredentialsRequest, handle_describe_user_scram_credentials>(),
     serve<kafka::AlterUserScramCredentialsRequest, handle_alter_user_scram_credentials>(),
-    serve<kafka::DescribeClusterRequest, handle_describe_cluster>(2),
+    serve<kafka::DescribeClusterRequest, handle_describe_cluster>(),
     serve<kafka::DescribeProducersRequest, handle_describe_producers>(),
     serve<kafka::AlterPartitionRequest, handle_alter_partition>(),
-    serve<kafka::UpdateFeaturesRequest, handle_update_features>(2),
+    serve<kafka::UpdateFeaturesRequest, handle_update_features>(),
     serve<kafka::ShareFetchRequest, handle_share_fetch>(),
     serve<kafka::ShareAcknowledgeRequest, handle_share_acknowledge>(),
     serve<kafka::AllocateProducerIdsRequest, handle_allocate_producer_ids>(),
@@ -221,9 +220,8 @@ void run_with_quota(const Served& served, Services& services,
 std::vector<kafka::ApiInfo> served_apis() {
     std::vector<kafka::ApiInfo> apis;
     for (const kafka::ApiInfo& api : kafka::all_apis()) {
-        if (const Served* served = find_served(api.key)) {
+        if (find_served(api.key) != nullptr) {
             apis.push_back(api);
-            apis.back().max_version = served->max_version;
         }
     }
     return apis;
@@ -234,14 +232,13 @@ void dispatch(Services& services, std::shared_ptr<Exchange> exchange, wire::Read
     const std::int16_t version = exchange->header.version;
     const kafka::ApiInfo* api = kafka::find_api(key);
     const Served* served = find_served(key);
-    const bool is_served =
-        served != nullptr && version >= api->min_version && version <= served->max_version;
+    const bool is_served = served != nullptr && api->serves(version);
     if (!is_served && key == kafka::ApiVersionsRequest::kApiKey) {
         // The client cannot know which versions there are: it learns them from an answer in version 0.
         exchange->header.version = 0;
         kafka::ApiVersionsResponse response;
         response.error_code = wire_code(kafka::ErrorCode::unsupported_version);
-        response.api_keys.push_back({key, api->min_version, served->max_version});
+        response.api_keys.push_back({key, api->min_version, api->max_version});
         Call<kafka::ApiVersionsRequest>(std::move(exchange)).respond(response);
         return;
     }

@@ -95,8 +95,8 @@ class World {
         auto& broker = metadata.live_brokers.emplace_back();
         broker.id = testing::kLoneBrokerId;
         broker.endpoints.push_back({9092, "broker", "PLAINTEXT", 0});
-        for (const char* name :
-             {"orders", "codec-lz4", "__consumer_offsets", "__transaction_state"}) {
+        for (const char* name : {"orders", "codec-lz4", "__consumer_offsets", "__transaction_state",
+                                 "__share_group_state"}) {
             kafka::Uuid id = *kafka::Uuid::parse("lMt-darETGKkGf4HgNLXcg");
             id.bytes[15] ^= std::byte{name[0] == 'o' ? std::uint8_t{0} : std::uint8_t(name[2])};
             auto& led = leaders.topic_states.emplace_back();
@@ -112,7 +112,7 @@ class World {
         send(client, 4, 7, tests::encode_value(leaders, 7));
         send(client, 6, 8, tests::encode_value(metadata, 8));
         settle();
-        CHECK(x_broker.replicas->size() == 4 && x_broker.metadata.topics().size() == 4);
+        CHECK(x_broker.replicas->size() == 5 && x_broker.metadata.topics().size() == 5);
     }
 
     void step(fuzz::Input& input) {
@@ -218,6 +218,8 @@ class World {
         CHECK(!x_broker.metadata.invariants(), "topics and their ids agree");
         CHECK(!x_broker.groups->core().invariants(), "groups are consistent");
         CHECK(!x_broker.transactions->core().invariants(), "transactions are consistent");
+        CHECK(!x_broker.share->coordinator().invariants(),
+              "the state of share groups is consistent");
         for (const runtime::DirectoryEntry& entry :
              *x_broker.files.list(testing::LoneBroker::kLogs)) {
             CHECK(!entry.is_directory || log::parse_partition_folder(entry.name) ||
@@ -267,7 +269,8 @@ class World {
         CHECK(again && again->size() == bytes.size(), "the body is that of the version");
     }
 
-    testing::LoneBroker x_broker;
+    // The one partition of __consumer_offsets coordinates every group.
+    testing::LoneBroker x_broker{std::vector<Property>{{"offsets.topic.num.partitions", "1", 0}}};
     TrafficCounters x_counters;
     std::int32_t x_correlation = 0;
     std::string x_client_id = "fuzz";
