@@ -77,7 +77,7 @@ TEST_CASE("tagged fields of a header are skipped") {
 TEST_CASE("unknown keys and versions are unsupported") {
     REQUIRE(parse_request_frame(from_hex("0034 0000 00000001 ffff")).error().code ==
             Errc::unsupported);
-    REQUIRE(parse_request_frame(from_hex("0003 000d 00000001 ffff 00")).error().code ==
+    REQUIRE(parse_request_frame(from_hex("0003 000e 00000001 ffff 00")).error().code ==
             Errc::unsupported);
     REQUIRE(parse_request_frame(from_hex("0003 ffff 00000001 ffff")).error().code ==
             Errc::unsupported);
