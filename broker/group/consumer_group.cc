@@ -4,7 +4,7 @@
 #include <limits>
 
 #include "broker/group/consumer_checks.h"
-#include "lib/base/log.h"
+#include "lib/base/limited_log.h"
 #include "lib/kafka/versioned.h"
 
 namespace millrace::broker::group {
@@ -371,9 +371,10 @@ void ConsumerGroup::expire(Step& step) {
     }
     if (!expired.empty()) {
         const bool is_silent = expired[0]->session_deadline <= step.at.now;
-        log_info("group", "group {:.200}: member {:.200} is removed after its {} timeout{}",
-                 x_roster.group_id(), expired[0]->id, is_silent ? "session" : "rebalance",
-                 expired.size() > 1 ? fmt::format(", and {} more", expired.size() - 1) : "");
+        log_limited(LogLevel::info, "group", step.at.now,
+                    "group {:.200}: member {:.200} is removed after its {} timeout{}",
+                    x_roster.group_id(), expired[0]->id, is_silent ? "session" : "rebalance",
+                    expired.size() > 1 ? fmt::format(", and {} more", expired.size() - 1) : "");
     }
     for (ConsumerMember* member : expired) {
         remove_member(*member, step);

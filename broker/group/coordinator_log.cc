@@ -1,7 +1,7 @@
 // What the coordinator reads from, writes to and forgets in __consumer_offsets.
 #include "broker/group/coordinator.h"
 #include "lib/base/check.h"
-#include "lib/base/log.h"
+#include "lib/base/limited_log.h"
 
 namespace millrace::broker::group {
 namespace {
@@ -232,7 +232,7 @@ std::vector<Effect> Coordinator::queue_appended(const std::string& group_id, Tic
         group->modern()->start_sessions(now);
     }
     if (outcome.refused_key) {
-        log_warning("group",
+        log_limited(LogLevel::warning, "group", at.now,
                     "group {:.200}: a record is larger than max.message.bytes or "
                     "segment.bytes of __consumer_offsets, and is not stored",
                     group_id);
