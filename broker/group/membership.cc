@@ -37,6 +37,11 @@ Membership::Membership(std::string group_id, std::int32_t partition, const Membe
       x_state(value.members.empty() ? GroupState::empty : GroupState::stable),
       x_generation(value.generation),
       x_protocol_name(value.protocol) {
+    if (!value.members.empty()) {
+        // No coordinator writes members without these, but the rounds rely on both.
+        x_generation = std::max(x_generation, 1);
+        x_protocol_name = value.protocol.value_or("");
+    }
     if (value.current_state_timestamp != -1) {
         x_state_timestamp = value.current_state_timestamp;
     }

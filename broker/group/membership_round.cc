@@ -87,7 +87,7 @@ void Membership::complete_join(Step& step) {
 
 void Membership::next_generation(Step& step) {
     x_join_deadline.reset();
-    ++x_generation;
+    x_generation = x_generation == INT32_MAX ? 1 : x_generation + 1;
     x_pending_sync.clear();
     if (x_roster.empty()) {
         x_protocol_name.reset();

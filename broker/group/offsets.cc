@@ -195,7 +195,7 @@ std::vector<TopicPartition> Offsets::remove_expired(const ExpiryRule& rule, Wall
         const std::int64_t since = rule.since.value_or(offset.value.commit_timestamp);
         const bool over = offset.value.expire_timestamp != -1
                               ? now.millis >= offset.value.expire_timestamp
-                              : now.millis - since >= retention_ms;
+                              : since <= now.millis - retention_ms;
         if (over) {
             expired.push_back(at);
         }

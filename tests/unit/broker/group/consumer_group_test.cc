@@ -401,6 +401,11 @@ TEST_CASE("A load repairs what compaction, a torn write or Kafka 3.9 has left") 
         REQUIRE(world.beat("a", 3) == "FENCED_MEMBER_EPOCH");
         REQUIRE(world.join("a") == "4 [0, 1]");
     }
+    SECTION("classic members without a generation or a protocol") {
+        world.log.push_back({encode_group_key("g"), encode_group_value({.members = {{"m"}}})});
+        world.load();
+        REQUIRE(world.summary() == "classic Stable 1");
+    }
     SECTION("a classic group that Kafka 3.9 wrote afterwards") {
         world.log.push_back({encode_group_key("g"), encode_group_value({.generation = 1})});
         world.load();
