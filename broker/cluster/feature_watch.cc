@@ -89,6 +89,13 @@ void FeatureWatch::read_levels(std::function<void()> then) {
 }
 
 bool FeatureWatch::take_levels(const zk::Answer<zk::NodeData>& answer) {
+    if (!answer.ok() && x_record.required().is_any_raised()) {
+        log_error("features",
+                  "{} was deleted; the levels stay as they are until this broker restarts; raise "
+                  "all of them again with kafka-features.sh",
+                  paths::kLevels);
+        return true;
+    }
     const Result<controller::LevelsRecord> record =
         answer.ok() ? controller::decode_levels(answer.value.data) : controller::LevelsRecord();
     if (!record) {

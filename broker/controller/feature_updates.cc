@@ -16,7 +16,8 @@ using kafka::ErrorCode;
 namespace {
 
 constexpr std::size_t kFeatureTasksMax = 32;
-constexpr std::size_t kRepeatsOfSilence = 5;  // until a broker without a report is named
+constexpr std::size_t kRepeatsOfSilence = 5;       // until a broker without a report is named
+constexpr std::int64_t kEpochAfterLoss = 1 << 20;  // above any that a client may have seen
 constexpr Duration kFeatureWaitMin = std::chrono::seconds(1);
 constexpr Duration kFeatureWaitMax = std::chrono::seconds(60);
 constexpr Duration kPauseWithRequest = std::chrono::milliseconds(100);
@@ -34,9 +35,12 @@ void FeatureUpdates::levels_read(const Result<LevelsRecord>& record) {
         return;
     }
     x_is_loaded = true;
-    x_damage = record ? "" : record.error().message;
-    if (record) {
-        x_record = *record;
+    x_is_lost = record && record->epoch == 0 && x_context.is_epoch_marked;
+    x_damage = !record     ? record.error().message
+               : x_is_lost ? "it was deleted while levels were raised; raise all levels again"
+                           : "";
+    x_record = record.value_or(x_record);
+    if (x_damage.empty()) {
         x_context.required_levels = record->required();
     } else if (x_context.is_epoch_marked) {
         x_context.required_levels = kafka::FeatureLevels::highest();
@@ -77,7 +81,7 @@ void FeatureUpdates::progress() {
     std::erase_if(x_tasks, [](const Task& task) { return task.stage == Stage::answered; });
     const bool is_usable = !x_is_writing && x_damage.empty();
     if (is_usable && x_context.is_epoch_marked != x_record.required().is_any_raised()) {
-        write(x_record);  // one of the two znodes was changed by hand
+        write(x_record);  // the mark was added or removed by hand
     }
     const bool is_lowering = is_usable && x_record.lowered_from.is_any_raised();
     if (!x_awaits_reports && (is_lowering || !x_tasks.empty())) {
@@ -88,11 +92,13 @@ void FeatureUpdates::progress() {
 }
 
 Result<LevelsRecord> FeatureUpdates::plan(const Task& task) const {
-    if (!x_damage.empty()) {
-        return fail(Errc::malformed, fmt::format("The znode {} cannot be read: {}. Fix it first.",
-                                                 paths::kLevels, x_damage));
+    LevelsRecord next = TRY(with_changes(x_record, task.changes));
+    if (x_is_lost && next.levels == kafka::FeatureLevels::highest()) {
+        next.epoch = kEpochAfterLoss;
+    } else if (!x_damage.empty()) {
+        return fail(Errc::malformed,
+                    fmt::format("The znode {} cannot be read: {}.", paths::kLevels, x_damage));
     }
-    const LevelsRecord next = TRY(with_changes(x_record, task.changes));
     if (x_record.levels.covers(next.levels)) {
         return next;
     }
@@ -177,6 +183,8 @@ void FeatureUpdates::finished(const PendingLevels& pending, zk::ErrorCode error)
     }
     if (error == zk::ErrorCode::ok) {
         x_record = pending.record;
+        x_is_lost = false;
+        x_damage.clear();
         x_context.required_levels = x_record.required();
         open_survey();
     }
@@ -341,9 +349,12 @@ void FeatureUpdates::expire(Task& task) {
         if (x_record.lowered_from.of(change.feature) > 0) {
             answer(task, ErrorCode::feature_update_failed,
                    fmt::format("{} is lowered, but the cluster still waits: {}. Until that has "
-                               "ended, brokers without the feature get no partitions. Repeat the "
+                               "ended, brokers without the feature get no partitions. {}Repeat the "
                                "request until it succeeds.",
-                               kafka::info_of(change.feature).name, task.obstacle));
+                               kafka::info_of(change.feature).name, task.obstacle,
+                               change.feature == kafka::Feature::transaction
+                                   ? "Restart the producers that keep using version 2. "
+                                   : ""));
             return;
         }
     }

@@ -77,7 +77,8 @@ class FeatureUpdates {
     const TopicDeletions& x_deletions;
     bool x_is_loaded = false;
     LevelsRecord x_record;
-    std::string x_damage;  // why the znode cannot be read; empty if it can
+    std::string x_damage;    // why the znode cannot be read; empty if it can
+    bool x_is_lost = false;  // the znode is gone, although the controller epoch is marked
     bool x_is_writing = false;
     std::deque<Task> x_tasks;
     std::int64_t x_survey = 0;  // the number of the open survey; 0 without one

@@ -37,9 +37,9 @@ std::string_view other_protocol(BytesView bytes) {
     return {};
 }
 
-bool is_of_reader_or_controller(kafka::ApiKey key) {
+bool is_of_consumer_or_broker(kafka::ApiKey key) {
     using enum kafka::ApiKey;
-    return key == fetch || key == share_fetch || key == update_metadata;
+    return key == fetch || key == share_fetch || key == join_group || key == update_metadata;
 }
 
 }  // namespace
@@ -55,7 +55,12 @@ class Connection::Slot : public api::Exchange {
         x_pieces = std::move(pieces);
         finish(true);
     }
-    void send_nothing() override { finish(false); }
+    void send_nothing() override {
+        if (*x_alive) {
+            x_owner.x_is_kept_open = true;  // a producer with acks=0 would not notice a loss
+        }
+        finish(false);
+    }
     void when_gone(std::function<void()> then) override { x_when_gone = std::move(then); }
     void hold_requests(bool hold) override {
         if (*x_alive) {
@@ -238,7 +243,7 @@ void Connection::handle_frame(BytesView frame, runtime::FrameOrigin origin) {
     slot->request_bytes = frame.size();
     slot->queued = x_last_active - x_queued_since.value_or(x_last_active);
     x_slots.push_back(slot);
-    x_is_kept_open = x_is_kept_open || is_of_reader_or_controller(slot->header.key);
+    x_is_kept_open = x_is_kept_open || is_of_consumer_or_broker(slot->header.key);
     if (slot->header.key == kafka::ApiKey::produce) {
         slot->origin = std::move(origin);
         slot->produce_queue = produce_queue();

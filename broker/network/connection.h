@@ -63,7 +63,8 @@ class Connection : public runtime::HalfCloseHandler {
     // Drops the requests under way, sends what is queued, and closes.
     void close();
     // Answers the requests under way and closes, so that the client connects again and reads the
-    // feature levels. The connections of consumers, followers and the controller stay open.
+    // feature levels. The connections of consumers, of followers, of the controller and of
+    // producers with acks=0 stay open.
     void renew_if_producer();
     // No request is read for so long, or until an earlier mute ends.
     void mute(Duration time);

@@ -242,6 +242,21 @@ TEST_CASE("a controller that loses the outcome of raising is replaced") {
     REQUIRE(cluster.stored().epoch == 1);
 }
 
+TEST_CASE("deleting the znode of the levels admits nobody, and raising them restores it") {
+    FeatureCluster cluster;
+    REQUIRE(cluster.ask(kAllOn, kUp) == "NONE ");
+    cluster.zk.nodes.erase(std::string(paths::kSurvey));
+    cluster.zk.nodes.erase(std::string(paths::kLevels));
+    cluster.fire(Watched::levels);
+    cluster.run();
+    REQUIRE(cluster.is_marked());
+    REQUIRE_THAT(cluster.ask(kAllOff, kDown), Contains("it was deleted"));
+    REQUIRE(cluster.ask(kAllOn, kUp) == "NONE ");
+    REQUIRE(cluster.stored().epoch > 1);
+    REQUIRE(cluster.ask(kAllOff, kDown) == "NONE ");
+    REQUIRE_FALSE(cluster.is_marked());
+}
+
 TEST_CASE("the znode of the levels is refused when it is damaged or from a later release") {
     const auto code_of = [](std::string_view version, std::string_view levels) {
         const auto record = decode_levels(to_bytes(fmt::format(
