@@ -261,6 +261,7 @@ millrace_interop_test(page_walk.load_tools 70 ${CMAKE_SOURCE_DIR}/docs/operation
 millrace_interop_test(cli_local 400 ${BIN})
 millrace_interop_test(cli_differential 200 FOREIGN ${BIN})
 millrace_interop_test(page_walk.queues 70 ${CMAKE_SOURCE_DIR}/docs/operations/queues.md ${BIN} Delivery:2)
+millrace_interop_test(page_walk.consumer_groups 70 ${CMAKE_SOURCE_DIR}/docs/operations/consumer-groups.md ${BIN} GROUP-EPOCH)
 millrace_interop_test(cli_kafka_4 900 FOREIGN LONG ${BIN})
 millrace_interop_test(saved_files 120 ${BIN})
 millrace_interop_test(cli_file_tools 90 FOREIGN ${BIN} $<TARGET_FILE:zk_sample>)
