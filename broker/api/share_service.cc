@@ -130,8 +130,13 @@ void ShareService::perform(const std::string& group_id, const Change& state_chan
     const auto open = std::make_shared<std::size_t>(state_change->partitions.size());
     const auto at_end = std::make_shared<std::function<void()>>(
         [=, this, then = std::move(then)] { finish(group_id, state_change, then); });
+    // A late removal could delete the state that the group's next coordinator has created.
+    const auto is_wanted = [this, group_id, state_change] {
+        return is_performing(group_id, *state_change);
+    };
     for (ShareStateChange::Partition& item : state_change->partitions) {
-        x_client.submit(
+        x_client.submit_while(
+            is_wanted,
             {removes ? share_state::Operation::remove : share_state::Operation::initialize,
              {group_id, item.topic_id, item.partition},
              {.state_epoch = state_change->state_epoch, .start_offset = item.start_offset}},
@@ -147,15 +152,13 @@ void ShareService::perform(const std::string& group_id, const Change& state_chan
 }
 
 void ShareService::finish(const std::string& group_id, const Change& state_change, Stored then) {
-    const auto has_run = std::make_shared<bool>(false);
     const auto step = [&](group::ShareGroup& found, group::Step& now) {
-        *has_run = true;
         found.finish_change(*state_change, now);
     };
     change(group_id, false, step,
            [=, this, then = std::move(then)](const group::StoredResponse& stored) {
                // The group accepts no change while its log fails, and it waits for this one.
-               if (!*has_run && stored.error == ErrorCode::coordinator_not_available) {
+               if (is_performing(group_id, *state_change)) {
                    x_loop.run_after(kShareGroupBusyPause, x_life.guard([=, this] {
                        finish(group_id, state_change, nullptr);
                    }));
@@ -182,8 +185,7 @@ void ShareService::delete_group(const std::string& group_id, GroupService::Reply
             return;
         }
         // A member may have joined, and even left, while the end of the removal was being written.
-        const auto* found = static_cast<const group::ShareGroup*>(
-            x_groups.core().find(group_id, group::GroupType::share).group);
+        const group::ShareGroup* found = find(group_id);
         if (found != nullptr && !found->topics().ids().empty()) {
             reply(group::DeleteGroupResponse{ErrorCode::non_empty_group});
             return;
@@ -192,6 +194,17 @@ void ShareService::delete_group(const std::string& group_id, GroupService::Reply
             x_groups.core().delete_group(x_groups.expect(reply), group_id, x_groups.moment()));
     };
     administer(std::move(task));
+}
+
+const group::ShareGroup* ShareService::find(const std::string& group_id) const {
+    return static_cast<const group::ShareGroup*>(
+        x_groups.core().find(group_id, group::GroupType::share).group);
+}
+
+bool ShareService::is_performing(const std::string& group_id,
+                                 const ShareStateChange& change) const {
+    const group::ShareGroup* found = find(group_id);
+    return found != nullptr && found->awaits(change);
 }
 
 std::vector<std::string> ShareService::group_ids() const {

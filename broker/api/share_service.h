@@ -59,6 +59,9 @@ class ShareService {
     void perform(const std::string& group_id, const Change& state_change,
                  const group::StoredResponse& stored, Stored then);
     void finish(const std::string& group_id, const Change& state_change, Stored then);
+    // Null unless this broker coordinates such a share group.
+    const group::ShareGroup* find(const std::string& group_id) const;
+    bool is_performing(const std::string& group_id, const group::ShareStateChange& change) const;
     std::vector<std::string> group_ids() const;
     void report(kafka::Dependents& out) const;
     void clean_up();

@@ -36,7 +36,8 @@ ShareStateClient::ShareStateClient(const Peers& peers, const controller::Metadat
       x_create_topic(std::move(create_topic)),
       x_clients(with_state_timeouts(peers), "share-state") {}
 
-void ShareStateClient::submit(share_state::Request request, Done done) {
+void ShareStateClient::submit_while(std::function<bool()> is_wanted, share_state::Request request,
+                                    Done done) {
     // Administration of many partitions leaves room for the reads and writes of consumers.
     const bool is_for_consumer = request.operation == share_state::Operation::read ||
                                  request.operation == share_state::Operation::write;
@@ -46,7 +47,8 @@ void ShareStateClient::submit(share_state::Request request, Done done) {
         return;
     }
     ++x_open;
-    enqueue(std::make_shared<Job>(Job{std::move(request), std::move(done), x_loop.now()}));
+    enqueue(std::make_shared<Job>(
+        Job{std::move(request), std::move(done), x_loop.now(), std::move(is_wanted)}));
 }
 
 void ShareStateClient::enqueue(std::shared_ptr<Job> job) {
@@ -57,8 +59,16 @@ void ShareStateClient::enqueue(std::shared_ptr<Job> job) {
 }
 
 void ShareStateClient::dispatch() {
-    const Jobs due = std::exchange(x_due, {});
-    if (x_metadata.topic(kafka::kShareTopic) == nullptr) {
+    Jobs due;
+    for (std::shared_ptr<Job>& job : std::exchange(x_due, {})) {
+        if (!job->is_wanted || job->is_wanted()) {
+            due.push_back(std::move(job));
+        } else {
+            --x_open;
+            job->done({ErrorCode::not_coordinator});
+        }
+    }
+    if (!due.empty() && x_metadata.topic(kafka::kShareTopic) == nullptr) {
         wait_for_topic(due);
         return;
     }

@@ -25,13 +25,19 @@ class ShareStateClient {
     // done runs once, in a later turn, and never after the destructor. Requests are repeated while
     // the coordinator moves or is unreachable. If that takes too long, or too many requests wait,
     // the error is coordinator_not_available, and the request may or may not have been applied.
-    void submit(share_state::Request request, Done done);
+    void submit(share_state::Request request, Done done) {
+        submit_while(nullptr, std::move(request), std::move(done));
+    }
+    // The same, but the request is neither sent nor repeated once is_wanted returns false. The
+    // error is not_coordinator then.
+    void submit_while(std::function<bool()> is_wanted, share_state::Request request, Done done);
 
  private:
     struct Job {
         share_state::Request request;
         Done done;
         Instant submitted_at;
+        std::function<bool()> is_wanted;
     };
     using Jobs = std::vector<std::shared_ptr<Job>>;
 

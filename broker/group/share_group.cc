@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "broker/group/consumer_checks.h"
 #include "broker/group/consumer_records.h"
 #include "lib/base/limited_log.h"
 #include "lib/base/log.h"
@@ -46,6 +47,14 @@ std::string_view ShareGroup::check(const kafka::ShareGroupHeartbeatRequest& requ
     if (request.member_epoch == 0 &&
         (!request.subscribed_topic_names || request.subscribed_topic_names->empty())) {
         return "SubscribedTopicNames must be set in first request.";
+    }
+    std::size_t bytes = 0;
+    for (std::size_t i = 0;
+         request.subscribed_topic_names && i < request.subscribed_topic_names->size(); ++i) {
+        bytes += (*request.subscribed_topic_names)[i].size() + 2;
+    }
+    if (bytes > kSubscriptionBytesMax) {
+        return "SubscribedTopicNames is too large to be stored. Subscribe to fewer topics.";
     }
     return request.member_epoch < kShareLeaveEpoch ? "MemberEpoch is invalid." : "";
 }
@@ -322,7 +331,7 @@ ShareStateChange ShareGroup::begin_change(ShareStateChange::Kind kind,
 }
 
 void ShareGroup::finish_change(const ShareStateChange& change, Step& step) {
-    if (!x_change || x_change->id != change.id) {
+    if (!awaits(change)) {
         return;  // the group was deleted or loaded again in the meantime
     }
     x_change.reset();

@@ -33,6 +33,9 @@ class ShareGroup final : public ModernGroup {
     // One change of the state at the share coordinators runs at a time, and each that has begun
     // must be finished, also after an error.
     bool is_changing_state() const { return x_change.has_value(); }
+    bool awaits(const ShareStateChange& change) const {
+        return x_change && x_change->id == change.id;
+    }
     // Begins to initialize the subscribed partitions that have no state, if there are any.
     std::optional<ShareStateChange> begin_initialization(Step& step);
     // For a group without members. No member can join until the change is finished.

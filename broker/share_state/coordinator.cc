@@ -111,6 +111,10 @@ void Coordinator::submit(Token token, const Request& request, bool is_known) {
             entry = x_entries.try_emplace(request.key).first;
         }
         outcome = perform(request, entry);
+        // What was replayed may not be committed. It is, once a record behind it is.
+        if (!x_has_committed && is_stored && outcome.error == ErrorCode::none) {
+            change(entry, Unwritten::update);
+        }
     }
     if (outcome.error != ErrorCode::none || entry == x_entries.end()) {
         x_answers.push_back({token, std::move(outcome)});
@@ -271,6 +275,8 @@ std::vector<Record> Coordinator::next_append(WallTime now) {
 void Coordinator::appended(ErrorCode error, std::int64_t base_offset) {
     if (error == ErrorCode::message_too_large || error == ErrorCode::record_list_too_large) {
         x_append_bytes = x_append_bytes / 2 + 1;
+    } else if (error == ErrorCode::none) {
+        x_append_bytes = std::min(x_append_bytes + x_append_bytes / 64 + 1, kAppendBytesMax);
     }
     for (const Entries::iterator at : std::exchange(x_appending, {})) {
         Entry& entry = at->second;
@@ -285,6 +291,7 @@ void Coordinator::appended(ErrorCode error, std::int64_t base_offset) {
             entry.first_offset = base_offset;
         }
         x_log_end = ++base_offset;
+        x_has_committed = true;
         if (!entry.state && entry.unwritten == Unwritten::nothing) {
             x_entries.erase(at);
         }

@@ -78,6 +78,8 @@ class Coordinator {
     std::optional<std::string> invariants() const;
 
  private:
+    static constexpr std::size_t kAppendBytesMax = 256 << 10;
+
     // What the log lacks of an entry, not counting the append under way.
     enum class Unwritten : std::uint8_t { nothing, update, snapshot };
     struct Entry {
@@ -106,10 +108,11 @@ class Coordinator {
 
     std::int32_t x_updates_per_snapshot;
     Entries x_entries;
-    std::deque<Entries::iterator> x_queue;       // each entry at most once
-    std::vector<Entries::iterator> x_appending;  // in the order of their records
-    std::size_t x_append_bytes = 256 << 10;      // an append ends with the record that reaches it
-    std::int64_t x_log_end = 0;                  // after the last replayed or committed record
+    std::deque<Entries::iterator> x_queue;         // each entry at most once
+    std::vector<Entries::iterator> x_appending;    // in the order of their records
+    std::size_t x_append_bytes = kAppendBytesMax;  // an append ends with the record that reaches it
+    std::int64_t x_log_end = 0;                    // after the last replayed or committed record
+    bool x_has_committed = false;
     std::int64_t x_cold_before = 0;
     std::vector<Answer> x_answers;
 };

@@ -108,4 +108,12 @@ bool Re2Pattern::matches(std::string_view text) const {
                           *static_cast<const RE2*>(x_code.get()));
 }
 
+bool Re2Pattern::is_too_slow_for(std::size_t bytes) const {
+    constexpr std::size_t kOrdinaryInstructions = 200;
+    constexpr std::size_t kMatchStepsMax = 20'000'000;  // each byte may visit each instruction
+    const auto size =
+        static_cast<std::size_t>(static_cast<const RE2*>(x_code.get())->ProgramSize());
+    return size > kOrdinaryInstructions && bytes > kMatchStepsMax / size;
+}
+
 }  // namespace millrace::kafka

@@ -18,6 +18,9 @@ class Re2Pattern {
 
     // Whether the whole text matches.
     bool matches(std::string_view text) const;
+    // Whether matching so many bytes in all could delay an event loop much longer than an ordinary
+    // expression does.
+    bool is_too_slow_for(std::size_t bytes) const;
 
  private:
     explicit Re2Pattern(std::shared_ptr<const void> code) : x_code(std::move(code)) {}

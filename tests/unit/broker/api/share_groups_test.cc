@@ -163,6 +163,21 @@ TEST_CASE("The deletion of a share group waits for an initialization that is und
     REQUIRE((!broker.has_group() && broker.stored() == 0));
 }
 
+TEST_CASE("A former group coordinator does not go on deleting state") {
+    Sharing broker;
+    REQUIRE(broker.alter(3) == ErrorCode::none);
+    broker.share->coordinator().resign(0);
+    const auto deletion = broker.begin(kafka::DeleteGroupsRequest{{"q"}}, 2);
+    broker.groups->resign(0, 1);
+    broker.share->coordinator().lead(broker.state_log());
+    for (int round = 0; round < 3; ++round) {
+        broker.pass(100ms);
+    }
+    const auto response = Sharing::answer_of<kafka::DeleteGroupsRequest>(*deletion);
+    REQUIRE(error_from_wire(response->results.at(0).error_code) == ErrorCode::not_coordinator);
+    REQUIRE(broker.stored() == 1);
+}
+
 TEST_CASE("Lowering share.version reports share groups, and then removes them") {
     Sharing broker;
     const auto survey = [&broker] { return broker.features.survey(kafka::Feature::share); };

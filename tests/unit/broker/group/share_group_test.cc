@@ -198,6 +198,8 @@ TEST_CASE("Changing the offsets of a share group fences leaders and keeps member
 }
 
 TEST_CASE("A share group drops what the log cannot hold or cannot give back") {
+    REQUIRE(ShareGroup::check({"q", "a", 0, {}, Names(3000, std::string(249, 't'))}).empty());
+    REQUIRE(!ShareGroup::check({"q", "a", 0, {}, Names(4000, std::string(249, 't'))}).empty());
     Queue queue;
     queue.join("a");
     queue.run([&](Step& step) { queue.group->on_record_too_large({15}, step); });

@@ -212,6 +212,13 @@ TEST_CASE("The share coordinator answers nothing that is not committed") {
     REQUIRE(shard.ask(read).state.start_offset == 7);
     shard.load();
     REQUIRE(shard.ask(read).state.start_offset == 7);
+    // After a load, even a request that changes nothing waits for an append.
+    shard.load();
+    shard.core->submit(6, {initialize, key_of(0), {0}}, true);
+    REQUIRE(shard.core->take_answers().empty());
+    shard.begin_append();
+    shard.end_append();
+    REQUIRE(shard.core->take_answers().size() == 1);
     shard.core->submit(5, {Operation::remove, key_of(0)}, true);
     shard.core->resign();
     REQUIRE(shard.core->take_answers().at(0).outcome.error == ErrorCode::not_coordinator);

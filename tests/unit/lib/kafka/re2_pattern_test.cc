@@ -68,4 +68,10 @@ TEST_CASE("An RE2 pattern is refused for other dialects and for its cost") {
     }
 }
 
+TEST_CASE("Only a large RE2 pattern is too slow for many bytes") {
+    REQUIRE(!Re2Pattern::compile("orders-.*")->is_too_slow_for(100'000'000));
+    REQUIRE(!Re2Pattern::compile("(.?){500}")->is_too_slow_for(500));
+    REQUIRE(Re2Pattern::compile("(.?){500}")->is_too_slow_for(500'000));
+}
+
 }  // namespace re2_pattern_test
