@@ -42,7 +42,8 @@ constexpr std::array kMissingTools{
                 "metrics, or /metrics on port 9404 of a broker."},
     MissingTool{
         "kafka-streams-groups", "StreamsGroupCommand",
-        "The brokers have no streams groups. Kafka Streams applications use consumer groups here: see kafka-consumer-groups.sh."},
+        "The brokers have no streams groups, so Kafka Streams uses consumer groups. Use "
+                "kafka-consumer-groups.sh instead."},
     MissingTool{"kafka-share-consumer-perf-test", "ShareConsumerPerformance", kShareTools},
     MissingTool{"kafka-verifiable-share-consumer", "VerifiableShareConsumer", kShareTools},
     MissingTool{"trogdor", "Trogdor",

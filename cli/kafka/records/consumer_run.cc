@@ -139,9 +139,11 @@ void ConsumerRun::make_member() {
             [this](const std::set<kafka::TopicPartition>& lost) {
                 x_fetcher.remove(lost);
                 end_records();
+                std::erase_if(x_delivered,
+                              [&](const auto& entry) { return lost.contains(entry.first); });
                 x_listener.on_revoked(lost);
             },
-        .positions = [this] { return x_fetcher.positions(); },
+        .positions = [this] { return positions_to_commit(); },
         .on_failure = [this](const Error& error) { finish(fail(error)); },
         .on_committed = [this](
                             const kafka::PartitionFetcher::Positions& positions,
@@ -353,13 +355,22 @@ bool ConsumerRun::end_records() {
         return true;
     }
     if (Status ended = x_listener.on_records_end(); !ended) {
+        x_has_undelivered = true;
         finish(std::move(ended));
         return false;
+    }
+    if (x_member != nullptr) {
+        x_delivered = x_fetcher.positions();
     }
     if (x_member != nullptr && !x_plan.group->commit_interval) {
         x_member->commit_soon();
     }
     return true;
+}
+
+kafka::PartitionFetcher::Positions ConsumerRun::positions_to_commit() {
+    end_records();
+    return x_has_undelivered ? x_delivered : x_fetcher.positions();
 }
 
 void ConsumerRun::watch_timeout() {

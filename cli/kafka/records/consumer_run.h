@@ -91,6 +91,7 @@ class ConsumerRun {
               const kafka::Record& record);
     bool count(Status taken);
     bool end_records();
+    kafka::PartitionFetcher::Positions positions_to_commit();
     void watch_timeout();
     void finish(Status why);
     bool over() const { return x_end.has_value() || x_runner.interrupted() != 0; }
@@ -107,6 +108,9 @@ class ConsumerRun {
     std::unique_ptr<kafka::ShareConsumer> x_share;
     std::vector<std::string> x_topics;  // of the last subscription
     std::optional<Status> x_end;
+    // The positions when the listener last dealt with all records. They count once it has failed to.
+    kafka::PartitionFetcher::Positions x_delivered;
+    bool x_has_undelivered = false;
     bool x_turn_has_records = false;
     bool x_warned_of_topic = false;
     bool x_timed_out = false;

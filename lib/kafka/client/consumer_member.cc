@@ -70,6 +70,8 @@ void ConsumerMember::heartbeat() {
                        x_is_in_flight = false;
                        if (x_state != State::left) {
                            take_heartbeat(response);
+                       } else if (response && response->error_code == 0) {
+                           x_generation = response->member_epoch;  // for the last commit
                        }
                    },
                    {.versions = kConsumerHeartbeatVersions});

@@ -21,6 +21,17 @@ ErrorCode commit_error(const OffsetCommitResponse& response) {
     return ErrorCode::none;
 }
 
+ErrorCode fetch_error(const OffsetFetchResponse& response) {
+    for (const auto& topic : response.topics) {
+        for (const auto& partition : topic.partitions) {
+            if (top_error(partition) == ErrorCode::unstable_offset_commit) {
+                return ErrorCode::unstable_offset_commit;
+            }
+        }
+    }
+    return top_error(response);
+}
+
 Status commit_status(const Result<OffsetCommitResponse>& response) {
     if (!response) {
         return fail(response.error());
@@ -57,6 +68,10 @@ void GroupMember::take_over(const Assignment& gained) {
     }
     ClusterClient::Plan<OffsetFetchRequest> plan;
     plan.versions = kOffsetFetchVersions;
+    plan.error_of = fetch_error;
+    // The coordinator then refuses while a transaction has pending offsets, and the request is repeated.
+    // Brokers that have only the classic protocol may be too old for it.
+    request.require_stable = x_options.protocol == GroupProtocol::consumer;
     x_cluster.call<OffsetFetchRequest>(
         coordinator(), std::move(request),
         [this, round = x_round](const Result<OffsetFetchResponse>& response) {
@@ -130,6 +145,10 @@ void GroupMember::commit(Task then) {
         then();
         return;
     }
+    send_commit(positions, std::move(then));
+}
+
+void GroupMember::send_commit(const PartitionFetcher::Positions& positions, Task then) {
     OffsetCommitRequest request;
     request.group_id = x_options.group;
     request.generation_id_or_member_epoch = x_generation;
@@ -150,8 +169,14 @@ void GroupMember::commit(Task then) {
     // A commit that fails is made up for by the next one.
     x_cluster.call<OffsetCommitRequest>(
         coordinator(), std::move(request),
-        [this, positions,
+        [this, positions, round = x_round, epoch = x_generation,
          then = std::move(then)](const Result<OffsetCommitResponse>& response) mutable {
+            // Before Kafka 4.3, a heartbeat that was in flight makes the epoch of a commit stale.
+            if (response && commit_error(*response) == ErrorCode::stale_member_epoch &&
+                round == x_round && epoch != x_generation) {
+                send_commit(positions, std::move(then));
+                return;
+            }
             x_events.on_committed(positions, commit_status(response));
             then();
         },

@@ -90,6 +90,7 @@ class GroupMember {
     std::set<TopicPartition> x_reading;  // passed to on_assigned and not revoked since
 
  private:
+    void send_commit(const PartitionFetcher::Positions& positions, Task then);
     void offsets_fetched(const Result<OffsetFetchResponse>& response);
 
     bool x_committing = false;  // for commit_soon()

@@ -367,6 +367,15 @@ class Groups(unittest.TestCase):
         self.assertEqual(consume("goes-on", *group, "4").stdout.split(), list("0123"))
         self.assertEqual(consume("goes-on", *group, "6").stdout.split(), list("456789"))
 
+    def test_messages_that_could_not_be_written_are_not_committed(self):
+        produce("unwritten", "a\nb\n")
+        reading = ("--topic", "unwritten", "--group", "unwritten", "--from-beginning", "--max-messages", "2")
+        with open("/dev/full", "wb") as full:
+            failed = subprocess.run([BIN / "kafka-console-consumer.sh", "--bootstrap-server", SERVERS.kafka, *reading], stdout=full,
+                                    stderr=subprocess.PIPE, timeout=PATIENCE, check=False)
+        self.assertIn(b"Unable to write", failed.stderr)
+        self.assertEqual(ask("kafka-console-consumer.sh", *reading, "--timeout-ms", "5000").stdout, "a\nb\n")
+
     def test_two_members_share_the_partitions_and_the_rest_takes_over(self):
         topics("--create", "--topic", "shared", "--partitions", "4")
         lines = "".join(f"key{i}:{i}\n" for i in range(200))

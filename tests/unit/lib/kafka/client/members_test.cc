@@ -96,7 +96,13 @@ struct ConsumerWorld : World {
         brokers.on<OffsetCommitRequest>([this](const OffsetCommitRequest& request, const auto&) {
             seen.push_back(fmt::format("commit {} at epoch {}", request.topics[0].partitions.size(),
                                        request.generation_id_or_member_epoch));
-            return OffsetCommitResponse{};
+            OffsetCommitResponse response;
+            if (request.generation_id_or_member_epoch != epoch) {
+                response.topics.push_back(
+                    {.name = "t",
+                     .partitions = {{0, std::to_underlying(ErrorCode::stale_member_epoch)}}});
+            }
+            return response;
         });
         member.subscribe({"t"});
         REQUIRE(after(500ms) == Lines{"epoch 0 owns []", "gain t-0", "gain t-1"});
@@ -230,6 +236,18 @@ TEST_CASE("a member stops after an error that no retry can fix") {
     ConsumerWorld world;
     world.next_error = ErrorCode::unsupported_version;
     REQUIRE(world.after(5s) == Lines{"epoch 1 owns [0, 1]", "unsupported"});
+}
+
+TEST_CASE("a commit that a heartbeat in flight has made stale is repeated") {
+    ConsumerWorld world;
+    world.brokers.on<ConsumerGroupHeartbeatRequest>([&world](const auto& request, const auto&) {
+        if (request.member_epoch == 1) {
+            world.epoch = 2;
+            world.member.leave([] {});
+        }
+        return world.heartbeat_response<ConsumerGroupHeartbeatResponse>();
+    });
+    REQUIRE(world.after(1s) == Lines{"commit 2 at epoch 1", "commit 2 at epoch 2"});
 }
 
 TEST_CASE("a static member says that it will return") {
