@@ -266,6 +266,21 @@ void check_group(const Services& services, bool replace, Planned& plan) {
     if (const Status valid = settings::check_group_values(own, services.config.in_force());
         !valid) {
         plan = refused_plan(ErrorCode::invalid_config, valid.error().message);
+        return;
+    }
+    // Every broker lists the znodes of all groups when it starts, in one response.
+    constexpr std::size_t kNameBytesMax = 255;
+    constexpr std::size_t kGroupsMax = 50'000;
+    const std::string group_id = group_of_entity(plan.entity).value_or("");
+    const auto& configured = services.config.group_overrides();
+    if (!own.empty() && !configured.contains(group_id) &&
+        (group_id.size() > kNameBytesMax || configured.size() >= kGroupsMax)) {
+        plan = refused_plan(
+            ErrorCode::invalid_config,
+            fmt::format(
+                "At most {} groups can have settings, and their names can have at most {} bytes. "
+                "Use a shorter name, or delete the settings of groups that are gone.",
+                kGroupsMax, kNameBytesMax));
     }
 }
 

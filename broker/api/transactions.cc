@@ -185,6 +185,32 @@ void write_markers(Services& services, const txn::Marker& marker,
     }
 }
 
+// Keeps the transactions whose id matches, on a worker thread. A complex pattern is refused if it
+// could keep that thread for seconds.
+void respond_with_matches(Services& services, const Call<kafka::ListTransactionsRequest>& call,
+                          const kafka::Re2Pattern& pattern, kafka::ListTransactionsResponse all) {
+    std::size_t bytes = 0;
+    for (const auto& transaction : all.transaction_states) {
+        bytes += transaction.transactional_id.size();
+    }
+    if (pattern.is_too_slow_for(bytes)) {
+        call.respond({.error_code = wire_code(ErrorCode::invalid_regular_expression)});
+        return;
+    }
+    const auto response = std::make_shared<kafka::ListTransactionsResponse>(std::move(all));
+    call.hold_requests(true);
+    services.offload.run(
+        [response, pattern] {
+            std::erase_if(response->transaction_states, [&](const auto& transaction) {
+                return !pattern.matches(transaction.transactional_id);
+            });
+        },
+        [response, call] {
+            call.respond(*response);
+            call.hold_requests(false);
+        });
+}
+
 }  // namespace
 
 void handle_add_partitions_to_txn(Services& services, AddPartitionsToTxnRequest request,
@@ -320,13 +346,16 @@ void handle_list_transactions(Services& services, kafka::ListTransactionsRequest
             (producers.empty() || producers.contains(transaction.producer.id)) &&
             (request.duration_filter < 0 ||
              transaction.started_ms < now - request.duration_filter) &&
-            access.has(AclOperation::describe, ResourceType::transactional_id, id) &&
-            (expression.empty() || pattern->matches(id))) {
+            access.has(AclOperation::describe, ResourceType::transactional_id, id)) {
             response.transaction_states.push_back(
                 {id, transaction.producer.id, std::string(name_of(transaction.state))});
         }
     });
-    call.respond(response);
+    if (expression.empty()) {
+        call.respond(response);
+    } else {
+        respond_with_matches(services, call, *pattern, std::move(response));
+    }
 }
 
 }  // namespace millrace::broker::api

@@ -59,6 +59,8 @@ TEST_CASE("the settings of groups are described up to a limit, and altered only 
     REQUIRE(alter() == kafka::ErrorCode::invalid_config);
     broker.features.set(kafka::FeatureLevels::highest(), {}, 1);
     REQUIRE(alter() == kafka::ErrorCode::none);
+    change.resources[0].resource_name.assign(256, 'g');
+    REQUIRE(alter() == kafka::ErrorCode::invalid_config);
 }
 
 TEST_CASE("every group id has a znode of its own") {

@@ -468,4 +468,19 @@ TEST_CASE_METHOD(WithPeers, "markers travel together and follow the leader") {
     REQUIRE(written == 2);
 }
 
+TEST_CASE("ListTransactions refuses a pattern that could take seconds on the ids that exist") {
+    Transacting broker;
+    const auto list = [&](const std::string& pattern) {
+        return broker.ask(kafka::ListTransactionsRequest{.transactional_id_pattern = pattern}, 2)
+            .value();
+    };
+    const std::string complex = "(?:a?){1000}";
+    REQUIRE(list(complex).transaction_states.size() == 1);
+    REQUIRE(
+        broker.ask(kafka::InitProducerIdRequest{std::string(30'000, 'b'), 60'000}, 5)->error_code ==
+        0);
+    REQUIRE(error_from_wire(list(complex).error_code) == ErrorCode::invalid_regular_expression);
+    REQUIRE(list("b+").transaction_states.size() == 1);
+}
+
 }  // namespace transactions_test
