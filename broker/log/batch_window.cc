@@ -23,6 +23,24 @@ bool BatchWindow::holds(const Wanted& wanted) const {
            rest > 0 && !is_outdated;
 }
 
+// A window has room for two fetches, and grows while consumers that are behind use all of it.
+std::uint32_t BatchWindow::next_size(const Wanted& wanted) const {
+    if (x_records && ends_before_bound() && wanted.offset >= x_records->end_offset &&
+        x_records->size >= x_request.range.max_bytes / 2) {
+        return std::min(x_request.range.max_bytes * 2, kBytesMax);
+    }
+    const std::int64_t records = std::min<std::int64_t>(wanted.records, kBytesUsual);
+    return static_cast<std::uint32_t>(
+        std::clamp<std::int64_t>(2 * records * x_record_bytes, kBytesMin, kBytesUsual));
+}
+
+void BatchWindow::keep(Records records) {
+    if (!records.batches.empty()) {
+        x_record_bytes = records.size / (records.end_offset - records.batches.front().base_offset);
+    }
+    x_records = std::move(records);
+}
+
 Result<bool> BatchWindow::cover(PartitionLog& log, const Wanted& wanted, Instant now) {
     if (reading_since()) {
         return false;
@@ -30,7 +48,7 @@ Result<bool> BatchWindow::cover(PartitionLog& log, const Wanted& wanted, Instant
     if (const auto read = std::exchange(x_read, nullptr)) {
         Result<Records>& outcome = *read->x_outcome;
         if (outcome) {
-            x_records = std::move(*outcome);
+            keep(std::move(*outcome));
             x_cached_at = read->x_done_at;
         } else if (outcome.error().code != Errc::conflict &&
                    x_request.range.offset == wanted.offset) {
@@ -40,15 +58,12 @@ Result<bool> BatchWindow::cover(PartitionLog& log, const Wanted& wanted, Instant
     if (holds(wanted)) {
         return true;
     }
-    // The window grows while consumers that are behind use all of it.
-    const bool is_used_up = x_records && ends_before_bound() && x_records->size >= kBytesMin / 2 &&
-                            wanted.offset >= x_records->end_offset;
-    const std::uint32_t bytes = is_used_up ? std::min(x_records->size, kBytesMax / 2) * 2 : 0;
+    const std::uint32_t bytes = next_size(wanted);
     x_records.reset();
     x_started_at = x_cached_at = now;
     x_request = {.range = {.offset = wanted.offset,
                            .upper_bound = wanted.upper_bound,
-                           .max_bytes = std::max(bytes, kBytesMin),
+                           .max_bytes = bytes,
                            .whole_batch_min = true},
                  .with_aborted = wanted.with_aborted,
                  .prefers_memory = true,
@@ -61,7 +76,7 @@ Result<bool> BatchWindow::cover(PartitionLog& log, const Wanted& wanted, Instant
         x_read->when_done(x_on_read);
         return false;
     }
-    x_records = TRY(std::move(fresh));
+    keep(TRY(std::move(fresh)));
     return true;
 }
 

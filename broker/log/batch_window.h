@@ -14,7 +14,8 @@ namespace millrace::broker::log {
 // It must be cleared when the log may be truncated, and it keeps a file open until it is cleared.
 class BatchWindow {
  public:
-    static constexpr std::uint32_t kBytesMin = 1 << 20;
+    static constexpr std::uint32_t kBytesMin = 128 << 10;
+    static constexpr std::uint32_t kBytesUsual = 1 << 20;  // the most that a window starts with
     static constexpr std::uint32_t kBytesMax = 8 << 20;
 
     struct Wanted {
@@ -47,6 +48,8 @@ class BatchWindow {
 
  private:
     bool holds(const Wanted& wanted) const;
+    std::uint32_t next_size(const Wanted& wanted) const;
+    void keep(Records records);
     bool ends_before_bound() const { return x_records->end_offset < x_request.range.upper_bound; }
     std::span<const ListedBatch>::iterator find(std::int64_t offset) const;
 
@@ -54,6 +57,7 @@ class BatchWindow {
     RecordRequest x_request;  // of the records, or of the read that is under way
     Instant x_started_at{};
     Instant x_cached_at{};
+    std::int64_t x_record_bytes = kBytesUsual;  // the mean of the latest read
     std::optional<Records> x_records;
     std::shared_ptr<BackgroundRead> x_read;
 };

@@ -11,7 +11,7 @@ using kafka::ErrorCode;
 using share_state::Operation;
 using share_state::Outcome;
 
-constexpr Duration kLoadRetry = 200ms;
+constexpr Duration kRetryPause = 200ms;
 constexpr Duration kWindowIdleMax = 5s;
 
 constexpr Refusal kNotLeader{ErrorCode::not_leader_or_follower,
@@ -73,7 +73,7 @@ Queue::Queue(QueueContext& context, std::shared_ptr<const std::string> group, co
       x_name(partition.id()),
       x_leader_epoch(partition.leadership().leader_epoch),
       x_created_at(context.loop.now()),
-      x_load_at(x_created_at),
+      x_retry_at(x_created_at),
       x_window([this] {
           x_wakes_all = true;
           x_window_used_at = x_context.loop.now();
@@ -112,7 +112,7 @@ void Queue::close(Refusal why) {
     x_closed_by = why;
     x_state.reset();
     x_window.clear();
-    x_load_at.reset();
+    x_retry_at.reset();
     for (PendingAcknowledgement& pending : x_pending) {
         pending.outcome = pending.outcome.value_or(why);
     }
@@ -149,7 +149,7 @@ void Queue::submit(Operation operation, share_state::State state,
 }
 
 void Queue::load() {
-    x_load_at.reset();
+    x_retry_at.reset();
     submit(Operation::read, {}, [this](const Outcome& outcome) {
         if (outcome.error != ErrorCode::none) {
             fail_load(outcome.error);
@@ -170,7 +170,7 @@ void Queue::fail_load(ErrorCode error) {
                 "cannot load the state of share group {:.200} for {}: {}", *x_group,
                 x_name.to_string(), name_of(error));
     if (error == ErrorCode::coordinator_not_available) {
-        x_load_at = x_context.loop.now() + kLoadRetry;
+        x_retry_at = x_context.loop.now() + kRetryPause;
     } else {
         close(refusal_of_coordinator(error));
     }
@@ -187,7 +187,7 @@ void Queue::choose_start() {
     } else if (config.share_start == group::ShareStart::earliest) {
         store_start(led->log().log_start_offset());
     } else if (!led->knows_end()) {
-        x_load_at = x_context.loop.now() + kLoadRetry;
+        x_retry_at = x_context.loop.now() + kRetryPause;
     } else if (config.share_start == group::ShareStart::latest) {
         store_start(led->high_watermark());
     } else {
@@ -270,6 +270,9 @@ Queue::Offer Queue::prepare(replica::Partition& partition, const group::GroupCon
         x_state->advance_start(start);
         schedule();
     }
+    if (is_stalled()) {
+        return {};
+    }
     const std::int64_t bound = bound_of(partition);
     Offer offer{.has_room = x_state->can_acquire(),
                 .records = std::min(records_max, x_state->acquirable_below(bound))};
@@ -289,8 +292,8 @@ Queue::Offer Queue::prepare(replica::Partition& partition, const group::GroupCon
     }
     if (!*is_covered) {
         offer.busy_since = x_window.reading_since();
-        offer.bytes =
-            log::RecordReader(partition.log()).estimate({next, bound, log::BatchWindow::kBytesMin});
+        offer.bytes = log::RecordReader(partition.log())
+                          .estimate({next, bound, log::BatchWindow::kBytesUsual});
         return offer;
     }
     const auto batches = x_window.batches(next, log::BatchWindow::kBytesMax, 1);
@@ -335,15 +338,21 @@ std::optional<Refusal> Queue::acknowledge(const std::string& member,
                        "No record is acquired, because the share partition is loaded anew."};
     }
     configure(x_context.configs.of(*x_group));
+    const std::int64_t start = x_state->start_offset();
     const auto [refusal, write] =
         x_state->acknowledge(member, acknowledgements, x_context.loop.now());
     if (refusal) {
         return refusal;
     }
     for (const auto& [first, last, types] : acknowledgements) {
-        const auto size = static_cast<std::uint64_t>(last) - static_cast<std::uint64_t>(first) + 1;
+        std::int64_t from = first;
         for (const std::int8_t type : types) {
-            x_context.acknowledged.at(static_cast<std::uint8_t>(type)) += size / types.size();
+            const std::int64_t to = types.size() == 1 ? last : from;
+            if (to >= start) {
+                x_context.acknowledged.at(static_cast<std::uint8_t>(type)) +=
+                    static_cast<std::uint64_t>(to - std::max(from, start) + 1);
+            }
+            from = to + 1;
         }
     }
     schedule();
@@ -360,11 +369,20 @@ void Queue::release_all(const std::string& member) {
     }
 }
 
+// While writes fail or hang, deliveries would only use up the delivery limit of their records. So
+// they pause, and a write is repeated until the share coordinator is back.
 void Queue::write() {
+    const Instant now = x_context.loop.now();
+    if (x_retry_at && *x_retry_at <= now && !x_subscribers.empty()) {
+        x_state->request_write();
+    }
     auto next = x_state->begin_write();
     if (!next) {
         return;
     }
+    x_retry_at.reset();
+    const Duration lock = x_context.configs.of(*x_group).share_record_lock_duration;
+    x_stalled_from = x_stalled_from.value_or(now + lock / 4);
     submit(Operation::write, std::move(next->state),
            [this, number = next->number](const Outcome& outcome) {
                const Refusal refusal = refusal_of_coordinator(outcome.error);
@@ -374,7 +392,12 @@ void Queue::write() {
                        pending.outcome = refusal;
                    }
                }
-               if (refusal && refusal.error != ErrorCode::coordinator_not_available) {
+               if (!refusal) {
+                   x_stalled_from.reset();
+               } else if (refusal.error == ErrorCode::coordinator_not_available) {
+                   x_stalled_from = x_context.loop.now();
+                   x_retry_at = x_context.loop.now() + kRetryPause;
+               } else {
                    close(refusal);
                }
            });
@@ -385,7 +408,7 @@ bool Queue::step() {
     if (partition() != nullptr) {
         if (x_state) {
             write();
-        } else if (x_load_at && *x_load_at <= x_context.loop.now() && !x_subscribers.empty()) {
+        } else if (x_retry_at && *x_retry_at <= x_context.loop.now() && !x_subscribers.empty()) {
             load();
         }
         arm_timer();
@@ -405,7 +428,7 @@ bool Queue::step() {
 void Queue::wake_waiters() {
     const auto has_records = [this] {
         const replica::Partition* led = partition();
-        return led != nullptr && x_state && !x_window.reading_since() &&
+        return led != nullptr && x_state && !is_stalled() && !x_window.reading_since() &&
                x_state->acquirable_below(bound_of(*led)) > 0;
     };
     const bool wakes_all = x_wakes_all;
@@ -431,7 +454,10 @@ void Queue::wake_waiters() {
 
 // The timer is set again only for an earlier time, so a busy queue sets it once for many locks.
 void Queue::arm_timer() {
-    std::optional<Instant> due = x_state ? x_state->next_expiry() : x_load_at;
+    std::optional<Instant> due = x_state ? x_state->next_expiry() : std::nullopt;
+    if (x_retry_at && !x_subscribers.empty()) {
+        due = std::min(*x_retry_at, due.value_or(*x_retry_at));
+    }
     if (!x_window.is_clear() && !x_window.reading_since()) {
         const Instant idle = x_window_used_at + kWindowIdleMax;
         due = std::min(idle, due.value_or(idle));

@@ -155,6 +155,7 @@ class Queue : public std::enable_shared_from_this<Queue> {
     void open(const share_state::State& stored);
     void verify_state_epoch();
 
+    bool is_stalled() const { return x_stalled_from && *x_stalled_from <= x_context.loop.now(); }
     void write();
     void arm_timer();
     void on_timer();
@@ -172,10 +173,12 @@ class Queue : public std::enable_shared_from_this<Queue> {
     Refusal x_closed_by;
 
     Instant x_created_at;
-    std::optional<Instant> x_load_at;            // of the next attempt to load
+    std::optional<Instant> x_retry_at;  // of the next attempt to load, or to write after a failure
     std::optional<std::int64_t> x_chosen_start;  // by share.auto.offset.reset
     std::size_t x_submitted = 0;                 // requests to the coordinator under way
     bool x_is_verifying = false;
+    // From this time on no records go out, because their acknowledgements could not be stored.
+    std::optional<Instant> x_stalled_from;
 
     log::BatchWindow x_window;
     Instant x_window_used_at{};

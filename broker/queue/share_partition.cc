@@ -146,7 +146,10 @@ std::vector<AcquiredRange> SharePartition::acquire(const Demand& demand,
             at = take_portion(at, acquisition);
         }
     }
+    const std::int64_t start = x_start;
     settle();
+    // No acknowledgement will follow that stores how far the start has come.
+    x_wants_write |= x_start > start && acquisition.acquired.empty();
     return std::move(acquisition.acquired);
 }
 

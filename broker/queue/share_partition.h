@@ -94,6 +94,8 @@ class SharePartition {
         std::uint64_t number = 0;
         share_state::State state;  // without the epochs
     };
+    // Makes begin_write return a write even if nothing has changed.
+    void request_write() { x_wants_write = true; }
     // Returns all changes since the last write. One write is under way at a time.
     std::optional<Write> begin_write();
     // After a failure, the records of the write's acknowledgements are acquired as before.

@@ -211,6 +211,21 @@ TEST_CASE_METHOD(Queueing, "An acknowledgement is undone if it cannot be stored"
     REQUIRE(shown(send(a, closing)).empty());
     REQUIRE(queues->find("g", {kTopicId, 0}) == nullptr);
     REQUIRE(shown(poll(b)) == "0:1-1x2 ");
+    const std::uint64_t accepted = queues->context().acknowledged[kAccept];
+    REQUIRE(say(b, 0, 1, kAccept) == ErrorCode::none);
+    REQUIRE(queues->context().acknowledged[kAccept] == accepted + 1);
+}
+
+TEST_CASE_METHOD(Queueing, "An outage of the share coordinator uses up no deliveries") {
+    append(1);
+    REQUIRE(shown(poll(a)) == "0:0-0x1 ");
+    coordinator_error = ErrorCode::coordinator_not_available;
+    pass(30s);
+    const auto waiting = poll(a);
+    REQUIRE(shown(waiting) == "waits");
+    coordinator_error = ErrorCode::none;
+    pass(200ms);
+    REQUIRE(shown(waiting) == "0:0-0x2 ");
 }
 
 TEST_CASE_METHOD(Queueing, "Locks last only while no other broker can have led") {

@@ -18,7 +18,7 @@ struct Windowed : World {
     BatchWindow window{[this] { ++reads; }};
 
     std::span<const ListedBatch> cover(std::int64_t offset) {
-        while (!window.cover(*log, {offset, log->log_end_offset()}, loop.now()).value()) {
+        while (!window.cover(*log, {offset, log->log_end_offset(), false, 2}, loop.now()).value()) {
             settle();
         }
         return window.batches(offset, BatchWindow::kBytesMax, 1);

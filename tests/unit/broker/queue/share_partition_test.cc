@@ -337,6 +337,13 @@ TEST_CASE("A late acknowledgement of an archived record waits until the archivin
     REQUIRE(tens.partition.acknowledge("a", {&late, 1}, tens.now).write == 0);
 }
 
+TEST_CASE("A start offset that passes aborted records is written") {
+    Tens tens;
+    tens.log = {{.base_offset = 5, .end_offset = 10, .is_aborted = true}};
+    REQUIRE(tens.take(1).empty());
+    REQUIRE(tens.partition.begin_write().value().state.start_offset == 10);
+}
+
 TEST_CASE("A write has the changes since the last one, and counts the finished records") {
     Tens tens;
     tens.take(20);
