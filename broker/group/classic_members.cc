@@ -55,11 +55,7 @@ std::optional<std::string> rack_of(const kafka::ConsumerProtocolSubscription& su
 }
 
 ErrorCode check_classic_join(ConsumerRoster& roster, const JoinRequest& request,
-                             const MembershipConfig& config, const GroupConfigs& configs) {
-    if (request.session_timeout < config.session_timeout_min ||
-        request.session_timeout > config.session_timeout_max) {
-        return ErrorCode::invalid_session_timeout;
-    }
+                             const GroupConfigs& configs) {
     if (!configs.may_upgrade && !configs.may_downgrade) {
         return ErrorCode::inconsistent_group_protocol;
     }
@@ -157,7 +153,7 @@ ClassicJoin join_as_classic(ConsumerGroup& group, const JoinRequest& request,
     const GroupConfigs& configs = step.cluster.configs();
     ClassicJoin result;
     JoinResponse& response = result.response;
-    response.error = check_classic_join(roster, request, config, configs);
+    response.error = check_classic_join(roster, request, configs);
     if (response.error != ErrorCode::none) {
         return result;
     }

@@ -113,12 +113,7 @@ Coordinator::Groups::iterator Coordinator::find_or_create(const std::string& gro
 }
 
 void Coordinator::file_deadline(Groups::iterator group) {
-    // While its heartbeats are refused, no member of a group may expire.
-    const auto queue = x_queues.find(group->first);
-    const bool is_frozen =
-        group->second.modern() != nullptr && queue != x_queues.end() && queue->second.is_failing();
-    const std::optional<Instant> deadline =
-        is_frozen ? std::nullopt : group->second.next_deadline();
+    const std::optional<Instant> deadline = group->second.next_deadline();
     if (group->second.filed == deadline) {
         return;
     }
@@ -141,12 +136,12 @@ void Coordinator::erase_group(Groups::iterator group) {
 std::vector<Effect> Coordinator::join(Token token, const JoinRequest& request, Moment at) {
     ErrorCode error = check_change(request.group_id, is_modern(request.group_id));
     auto group = x_groups.find(request.group_id);
-    if (error == ErrorCode::none && group == x_groups.end()) {
+    if (error == ErrorCode::none && (group == x_groups.end() || is_modern(request.group_id))) {
         const bool valid = request.session_timeout >= x_config.membership.session_timeout_min &&
                            request.session_timeout <= x_config.membership.session_timeout_max;
         if (!valid) {
             error = ErrorCode::invalid_session_timeout;
-        } else if (!request.member_id.empty()) {
+        } else if (group == x_groups.end() && !request.member_id.empty()) {
             error = ErrorCode::unknown_member_id;
         }
     }
@@ -513,6 +508,10 @@ std::vector<Effect> Coordinator::expire(Moment at) {
         const auto group = x_groups.find(x_deadlines.begin()->second);
         CHECK(group != x_groups.end(), "a deadline goes with its group");
         Step now = step(at);
+        // While its heartbeats are refused, no member of a group may expire.
+        if (is_modern(group->first) && check_change(group->first, true) != ErrorCode::none) {
+            group->second.modern()->start_sessions(now);
+        }
         group->second.expire(now);
         append_effects(effects, finish(group->first, now));
     }

@@ -158,9 +158,15 @@ TEST_CASE("A member is removed after its session timeout or its rebalance timeou
     world.pass(1s);
     REQUIRE(world.beat("a", 2) == "UNKNOWN_MEMBER_ID");
     REQUIRE(world.beat("b", 3) == "4 [0, 1, 2, 3]");
+    world.cluster.has_topics = false;  // heartbeats are refused, so no session may end
+    world.pass(50s);
+    world.cluster.has_topics = true;
     world.pass(49s);
     REQUIRE(world.summary() == "consumer Stable 1");
     world.pass(1s);
+    JoinRequest invalid = ConsumerWorld::classic("");
+    invalid.session_timeout = 1ms;
+    REQUIRE(join_classic(world, invalid).error == ErrorCode::invalid_session_timeout);
     REQUIRE(world.summary() == "consumer Empty 0");
 }
 
