@@ -58,6 +58,19 @@ Result<std::string> read_meta_text(runtime::FileSystem& files, const std::string
     return bytes ? to_text(*bytes) : std::string();
 }
 
+bool is_later_file(std::string_view name) {
+    return name.starts_with(kJournalName) && name != kJournalName;
+}
+
+Status remove_later_files(runtime::FileSystem& files, const std::string& folder) {
+    for (const runtime::DirectoryEntry& entry : TRY(files.list(folder))) {
+        if (is_later_file(entry.name)) {
+            TRY(files.remove(runtime::join_path(folder, entry.name)));
+        }
+    }
+    return files.sync_directory(folder);
+}
+
 Status remove_mark(runtime::FileSystem& files, const std::string& directory) {
     const std::string text = TRY(read_meta_text(files, directory));
     const std::string rest = without_mark(text);
@@ -118,6 +131,7 @@ Result<JournalTraces> find_journal(runtime::FileSystem& files, const std::string
     for (const runtime::DirectoryEntry& entry : *entries) {
         traces.has_journal |= entry.name == kJournalName;
         traces.has_unused |= entry.name == kUnusedName;
+        traces.has_later_files |= is_later_file(entry.name);
     }
     return traces;
 }
@@ -153,6 +167,9 @@ Status remove_journal(runtime::FileSystem& files, const std::string& directory) 
         TRY(files.sync_directory(folder_path(directory)));
         // A full disk needs this room for the new meta.properties.
         TRY(files.open(unused_path(directory), runtime::OpenMode::truncate));
+    }
+    if (traces.has_later_files) {
+        TRY(remove_later_files(files, folder_path(directory)));
     }
     TRY(remove_mark(files, directory));
     if (traces.has_folder) {

@@ -2,7 +2,8 @@
 // keeps Apache Kafka and older releases from starting there. All functions block.
 //
 // The folder is made before the mark and removed after it, and always holds `unused` or `journal`.
-// So a mark without one of these files, or `journal` without a mark, is never the result of a crash.
+// So a mark or a later file of the journal without one of these two, or `journal` without a mark, is
+// never the result of a crash.
 #pragma once
 
 #include <cstdint>
@@ -32,6 +33,7 @@ struct JournalTraces {
     bool has_folder = false;
     bool has_journal = false;
     bool has_unused = false;
+    bool has_later_files = false;  // journal.1 and so on
 
     bool any() const { return has_mark || has_folder; }
 };

@@ -305,7 +305,8 @@ Result<JournalReplay> replay_and_remove(runtime::FileSystem& files, const std::s
     JournalReplay result;
     result.has_journal = traces.any();
     const bool is_dry = mode == ReplayMode::dry_run;
-    if (!traces.has_journal && (traces.has_unused || !traces.has_mark)) {
+    const bool has_remains = traces.has_mark || traces.has_later_files;
+    if (!traces.has_journal && (traces.has_unused || !has_remains)) {
         // There is none, or the crash came before it was in use or after it was retired.
         TRY(is_dry ? Status{} : journal::remove_journal(files, directory));
         return result;

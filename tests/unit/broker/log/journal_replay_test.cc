@@ -221,6 +221,12 @@ TEST_CASE("A journal that is missing, cut or foreign makes every log suspect") {
     SECTION("no first file") {
         REQUIRE(files.remove(path));
     }
+    SECTION("neither the first file nor the mark") {
+        crashed.written.add_file(1, 1);
+        REQUIRE(files.remove(path));
+        const std::string meta = journal::without_mark(crashed.text("/logs/meta.properties"));
+        files.put("/logs/meta.properties", as_bytes(meta));
+    }
     SECTION("no last file") {
         crashed.written.add_file(1, 1);
         REQUIRE(files.remove(crashed.written.path(1)));
@@ -330,6 +336,7 @@ TEST_CASE("A replay may be interrupted twice at any step, and the result is the 
             MemoryFileSystem files;
             Crashed crashed(files);
             crashed.written.write({bytes_at(0, 0, "one"), bytes_at(1, 9, "misfit")});
+            crashed.written.add_file(1, 2);
             if (is_damaged) {
                 crashed.written.flip_byte(crashed.written.write({}));
             }
