@@ -94,19 +94,15 @@ void ProduceOutcome::append(const ProducedBatch& batch) {
     }
     ++x_open;
     const bool waits_for_all = x_acks == kAllInSync;
-    const log::AppendResult appended =
-        batch.partition->append({.records = batch.records,
-                                 .leader_epoch = batch.partition->leadership().leader_epoch,
-                                 .validated = &*batch.valid,
-                                 .owner = batch.owner},
-                                waits_for_all ? replica::Acks::all : replica::Acks::leader,
-                                [self = shared_from_this(), index](ErrorCode error) {
-                                    std::erase(self->x_unreplicated, index);
-                                    if (error != ErrorCode::none && self->x_open > 0) {
-                                        self->refuse(index, error, "");
-                                    }
-                                    self->finish_one();
-                                });
+    const std::size_t number = x_unacknowledged.size();
+    x_unacknowledged.emplace_back(index);
+    const log::AppendResult appended = batch.partition->append(
+        {.records = batch.records,
+         .leader_epoch = batch.partition->leadership().leader_epoch,
+         .validated = &*batch.valid,
+         .owner = batch.owner},
+        waits_for_all ? replica::Acks::all : replica::Acks::leader,
+        [self = shared_from_this(), number](ErrorCode error) { self->acknowledge(number, error); });
     auto& result = at(index);
     result.log_start_offset = appended.log_start_offset;
     if (!appended.ok()) {
@@ -114,15 +110,20 @@ void ProduceOutcome::append(const ProducedBatch& batch) {
         for (const log::RecordError& error : appended.record_errors) {
             result.record_errors.push_back({error.index, error.message});
         }
-        finish_one();
+        acknowledge(number, ErrorCode::none);
         return;
     }
-    if (waits_for_all) {
-        x_unreplicated.push_back(index);
-        x_needs_followers |= batch.partition->leadership().replicas.size() > 1;
-    }
+    x_needs_followers |= waits_for_all && batch.partition->leadership().replicas.size() > 1;
     result.base_offset = appended.first_offset;
     result.log_append_time_ms = appended.log_append_time;
+}
+
+void ProduceOutcome::acknowledge(std::size_t number, ErrorCode error) {
+    const auto index = std::exchange(x_unacknowledged[number], std::nullopt);
+    if (index && error != ErrorCode::none && x_open > 0) {
+        refuse(*index, error, "");
+    }
+    finish_one();
 }
 
 void ProduceOutcome::finish_appending() {
@@ -131,9 +132,11 @@ void ProduceOutcome::finish_appending() {
         return;
     }
     x_timer = x_loop.run_after(x_timeout, [self = shared_from_this()] {
-        for (const ResponseIndex& index : self->x_unreplicated) {
-            self->refuse(index, ErrorCode::request_timed_out,
-                         "the records were not stored everywhere in time");
+        for (const auto& index : self->x_unacknowledged) {
+            if (index) {
+                self->refuse(*index, ErrorCode::request_timed_out,
+                             "the records were not stored everywhere in time");
+            }
         }
         self->x_open = 1;
         self->finish_one();

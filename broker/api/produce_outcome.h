@@ -58,6 +58,7 @@ class ProduceOutcome : public std::enable_shared_from_this<ProduceOutcome> {
     }
     // Refuses a transactional batch that its coordinator has not confirmed, and returns false then.
     bool admit(ResponseIndex index, const TransactionalWrite& write);
+    void acknowledge(std::size_t number, kafka::ErrorCode error);
     void finish_one();
 
     Services& x_services;  // may be gone after finish_appending
@@ -68,7 +69,8 @@ class ProduceOutcome : public std::enable_shared_from_this<ProduceOutcome> {
     kafka::ProduceResponse x_response;
     std::size_t x_open = 1;  // unacknowledged appends, and one until finish_appending
     kafka::ErrorCode x_first_error = kafka::ErrorCode::none;
-    std::vector<ResponseIndex> x_unreplicated;  // unacknowledged appends with acks=all
+    // One element for each append. It is emptied when the append is acknowledged.
+    std::vector<std::optional<ResponseIndex>> x_unacknowledged;
     bool x_needs_followers = false;
     runtime::TimerId x_timer = runtime::TimerId::none;
 };

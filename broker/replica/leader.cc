@@ -72,7 +72,12 @@ std::vector<Leader::Done> Leader::resign(ErrorCode why) {
 void Leader::await(std::int64_t end, Acks acks, Answer answer) {
     std::deque<Waiting>& queue = acks == Acks::all ? x_for_all : x_for_leader;
     const auto behind = std::ranges::upper_bound(queue, end, {}, &Waiting::end);
-    queue.insert(behind, {end, std::move(answer)});
+    // An empty deque would insert at its front, which allocates a block each time.
+    if (behind == queue.end()) {
+        queue.push_back({end, std::move(answer)});
+    } else {
+        queue.insert(behind, {end, std::move(answer)});
+    }
 }
 
 void Leader::stored(std::int64_t end) {
