@@ -7,6 +7,7 @@
 #include "broker/journal/journal_directory.h"
 #include "lib/runtime/descriptors.h"
 #include "lib/runtime/direct_files.h"
+#include "lib/runtime/page_advice.h"
 
 namespace millrace::broker::journal {
 
@@ -16,6 +17,8 @@ static_assert(kBlockBytes % runtime::kDirectAlignment == 0);
 
 // A frame that is written meanwhile waits for at most so many zeros.
 constexpr std::uint64_t kFillPieceBytes = 256 << 10;
+// A device takes only so many pieces of memory in one request, so a larger frame needs a huge page.
+constexpr std::size_t kScatteredBytesMax = 256 << 10;
 
 Status fill(runtime::File& file, const FileHeader& header) {
     AlignedBuffer buffer;
@@ -54,13 +57,21 @@ Result<bool> fill_unused(runtime::FileSystem& files, const std::string& path,
 }  // namespace
 
 std::span<std::byte> AlignedBuffer::first(std::size_t size) {
-    if (x_bytes.size() < size + runtime::kDirectAlignment) {
-        x_bytes = Bytes(std::bit_ceil(size) + runtime::kDirectAlignment);
+    if (x_aligned.size() < size) {
+        const bool is_huge = size > kScatteredBytesMax;
+        const std::size_t alignment = is_huge ? runtime::kHugePageBytes : runtime::kDirectAlignment;
+        const std::size_t capacity = std::max(std::bit_ceil(size), alignment);
+        std::size_t space = capacity + alignment;
+        x_memory = SharedBuffer(space);
+        void* start = x_memory.data();
+        x_aligned = {static_cast<std::byte*>(std::align(alignment, capacity, start, space)),
+                     capacity};
+        if (is_huge) {
+            runtime::prefer_huge_pages(x_aligned);
+        }
+        std::ranges::fill(x_aligned, std::byte{});
     }
-    void* start = x_bytes.data();
-    std::size_t space = x_bytes.size();
-    return {static_cast<std::byte*>(std::align(runtime::kDirectAlignment, size, start, space)),
-            size};
+    return x_aligned.first(size);
 }
 
 Result<JournalFile> JournalFile::create(runtime::FileSystem& files, const std::string& directory,

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "broker/journal/format.h"
+#include "lib/base/shared_bytes.h"
 #include "lib/runtime/file_system.h"
 
 namespace millrace::broker::journal {
@@ -16,7 +17,8 @@ class AlignedBuffer {
     std::span<std::byte> first(std::size_t size);
 
  private:
-    Bytes x_bytes;
+    SharedBuffer x_memory;
+    std::span<std::byte> x_aligned;
 };
 
 class JournalFile {

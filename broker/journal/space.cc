@@ -13,7 +13,7 @@ namespace {
 constexpr std::uint64_t kFirstFileBytesMax = 1 << 20;
 // No file is larger than this part of the journal, which is the unit in which room is reused.
 constexpr std::uint64_t kParts = 8;
-constexpr std::size_t kRelaxedSyncs = 16;
+constexpr std::size_t kRelaxedSyncs = 24;
 constexpr std::size_t kHurriedSyncs = 32;
 
 std::uint64_t largest_file_bytes(std::uint64_t bytes_max) {
