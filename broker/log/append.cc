@@ -202,6 +202,7 @@ Status store(LogState& state, std::span<Incoming> batches, const SharedBytes& ow
                       is_leader));
     journal_append(state, pieces, position);
     state.flushing.has_appended = true;
+    state.flushing.is_following = !is_leader;
     if (durable_end(state) >= state.log_end) {
         state.unsynced_since = state.context.loop.now();
     }

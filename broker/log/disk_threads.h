@@ -11,7 +11,7 @@ struct DiskThreads {
     static DiskThreads make(runtime::DiskPool& pool) {
         return {.writes = pool.new_group("disk-write", 4),
                 .syncs = pool.new_group("disk-sync", 8),
-                .reads = pool.new_group("disk-read", 8),
+                .reads = pool.new_group("disk-read", 12),
                 .background = pool.new_group("disk-upkeep", 4)};
     }
 

@@ -21,6 +21,7 @@ constexpr std::int64_t kDescriptorPauseMaxMs = 100;
 // Followers get this many unwritten bytes from memory. For more they wait for the write, so that
 // sendfile saves the copy.
 constexpr std::size_t kReadableUnwrittenBytesMax = 48 << 10;
+constexpr Duration kUnreadTime = 600s;
 
 // What one sync covers.
 struct SyncJob {
@@ -63,6 +64,13 @@ SyncWork take_epochs(LogState& state) {
     return work;
 }
 
+// The records of a follower that nobody reads would push those of the leaders out of the page cache.
+// Compaction reads a log again, and a coordinator loads its compacted log when it becomes the leader.
+bool is_unread(const LogState& state) {
+    return state.flushing.is_following && !state.config.cleanup_compact &&
+           (!state.fetched_at || state.context.loop.now() - *state.fetched_at >= kUnreadTime);
+}
+
 SyncWork take_work(LogState& state, const SyncJob& job) {
     SyncWork work = take_epochs(state);
     for (const auto& segment : job.closed) {
@@ -76,6 +84,7 @@ SyncWork take_work(LogState& state, const SyncJob& job) {
     if (std::exchange(state.flushing.topic_id_dirty, false)) {
         work.small_files.emplace_back(kPartitionMetadataFile);
     }
+    work.releases_pages = is_unread(state);
     work.syncs_folder = std::exchange(state.flushing.folder_dirty, false);
     work.syncs_parent = std::exchange(state.flushing.parent_dirty, false);
     return work;

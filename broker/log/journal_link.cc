@@ -2,6 +2,7 @@
 
 #include "broker/journal/journal.h"
 #include "broker/log/log_file.h"
+#include "broker/log/read_queue.h"
 
 namespace millrace::broker::log {
 
@@ -57,6 +58,7 @@ void journal_append(LogState& state, std::span<const BatchPieces> batches, std::
 }
 
 void want_durable(LogState& state) {
+    state.context.reads.note_durable_write();
     const auto& log = journaled(state);
     if (!log) {
         want_sync(state);

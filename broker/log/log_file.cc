@@ -6,6 +6,7 @@
 #include "broker/log/no_wait.h"
 #include "lib/base/check.h"
 #include "lib/runtime/block_reservation.h"
+#include "lib/runtime/page_advice.h"
 
 namespace millrace::broker::log {
 
@@ -16,6 +17,9 @@ constexpr std::size_t kCopyBufferBytesMax = 32 << 10;
 constexpr std::uint64_t kWriteBackBytes = 8 << 20;
 // A write waits for a page that is being written back, and a page may be this large.
 constexpr std::uint64_t kWriteBackAlignment = 2 << 20;
+// A follower that becomes the leader has this much in memory for consumers that are a little behind.
+constexpr std::uint64_t kKeptPageBytes = 16 << 20;
+constexpr std::uint64_t kReleasedBytesMax = 16 << 20;  // by one call
 
 }  // namespace
 
@@ -126,6 +130,7 @@ std::uint64_t LogFile::cut_memory(std::uint64_t size) {
     x_size = size;
     x_written = std::min(x_written, size);
     x_written_back = std::min(x_written_back, size);
+    x_released = std::min(x_released, size);
     return ++x_cuts;
 }
 
@@ -387,6 +392,26 @@ std::optional<LogFile::Range> LogFile::take_write_back() {
     }
     const std::uint64_t end = x_written - x_written % kWriteBackAlignment;
     return Range{std::exchange(x_written_back, end), end};
+}
+
+void LogFile::release_old_pages() {
+    std::unique_lock lock(x_mutex);
+    const std::uint64_t old = x_written_back - std::min(x_written_back, kKeptPageBytes);
+    const std::uint64_t end = old - old % kWriteBackAlignment;
+    if (end <= x_released) {
+        return;
+    }
+    const std::uint64_t size = std::min(end - std::exchange(x_released, end), kReleasedBytesMax);
+    lock.unlock();
+    if (const auto file = opened()) {
+        runtime::release_pages(*file, end - size, size);
+    }
+}
+
+void LogFile::read_ahead(std::uint64_t position, std::uint64_t size) const {
+    if (const auto file = opened()) {
+        runtime::start_reading(*file, position, size);
+    }
 }
 
 }  // namespace millrace::broker::log

@@ -82,6 +82,10 @@ class LogFile final : public runtime::File, public std::enable_shared_from_this<
     };
     // Returns the written bytes that no sync or earlier call has covered, once they are many.
     std::optional<Range> take_write_back();
+    // Takes synced bytes far behind the end out of the page cache, once they are many. Blocks.
+    void release_old_pages();
+    // Starts to read a range into the page cache, if the file is open. Blocks.
+    void read_ahead(std::uint64_t position, std::uint64_t size) const;
 
  private:
     friend class FileQueue;
@@ -115,6 +119,7 @@ class LogFile final : public runtime::File, public std::enable_shared_from_this<
     std::uint64_t x_size;
     std::uint64_t x_written;       // below this, the file on the disk has the right bytes
     std::uint64_t x_written_back;  // below this, a sync or a write-back has begun
+    std::uint64_t x_released = 0;  // release_old_pages has dealt with the pages below this
     std::uint64_t x_cuts = 0;      // writes from before a cut do not raise x_written
     std::vector<Piece> x_memory;   // contiguous, from x_written or lower up to x_size
     SharedBuffer x_buffer;         // that of the last piece, while it may grow

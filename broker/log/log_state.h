@@ -40,6 +40,7 @@ struct FlushState {
     std::vector<Mark> marks;
     bool write_wanted = false;  // somebody waits for the written end
     bool is_journaled = false;  // the journal has the appends, so small ones may be gathered
+    bool is_following = false;  // the last append was a follower's
     bool has_appended = false;  // since the last sweep of the cache
     bool has_cache = false;     // at the last sweep
     bool sync_running = false;
@@ -86,6 +87,7 @@ struct LogState {
     LeaderEpochs epochs;
     RecentPositions positions;
     FreshOffsets fresh;
+    std::optional<Instant> fetched_at;  // the last time that a fetch has read this replica
     std::vector<std::shared_ptr<BackgroundRead>> parked_reads;  // record_reader.h
     std::optional<ViewFacts> view;
     FlushState flushing;

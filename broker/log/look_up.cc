@@ -154,9 +154,10 @@ Status ensure_indexes_of(LogState& state, Segment& segment) {
 }
 
 void look_up(LogState& log, LookUpRange range, LookUpWork work, LookUpDone then) {
-    const bool is_urgent = range.is_urgent;
+    using Kind = ReadQueue::Kind;
+    const Kind kind = range.is_urgent ? Kind::urgent : range.is_large ? Kind::large : Kind::small;
     ReadQueue& queue = log.context.reads;
-    if (queue.is_full(is_urgent)) {
+    if (queue.is_full(kind)) {
         log.context.loop.post([alive = queue.weak_from_this(), then = std::move(then)]() mutable {
             if (!alive.expired()) {
                 then(fail(Errc::busy, "too many reads are waiting for the disk"));
@@ -165,7 +166,7 @@ void look_up(LogState& log, LookUpRange range, LookUpWork work, LookUpDone then)
         return;
     }
     queue.add(std::make_shared<LookUp>(log, std::move(range), std::move(work), std::move(then)),
-              is_urgent);
+              kind);
 }
 
 void load_indexes(LogState& log, LookUpRange range, LookUpDone then) {

@@ -18,7 +18,9 @@ struct LookUpRange {
     // last of them ends.
     std::int64_t first_offset = 0;
     std::int64_t last_offset = kNoLimit;
-    bool is_urgent = false;  // see ReadQueue::add
+    // See ReadQueue::Kind. The size of an urgent read does not matter.
+    bool is_urgent = false;
+    bool is_large = false;
     // The view also knows the aborted transactions of the segments behind the range.
     bool with_aborted = false;
     // If it is set and returns false when a thread is free, the work is skipped.

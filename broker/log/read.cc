@@ -15,6 +15,9 @@ namespace {
 constexpr std::int64_t kTailMillis = 1000;
 constexpr std::uint64_t kTailBytes = 8 << 20;
 constexpr std::int64_t kTailTimestampMillis = 60'000;  // allows for the producer's queue and clock
+// A larger read of old records asks the disk for all its bytes at once. The kernel's own read-ahead
+// would begin with several small requests, and the syncs of producers would wait behind them.
+constexpr std::uint64_t kReadAheadBytesMin = 128 << 10;
 
 struct Start {
     SegmentMap::iterator segment;
@@ -267,6 +270,9 @@ Result<ReadResult> read_batches(LogState& state, const ReadRequest& request) {
         return nothing_at(request.offset);
     }
     Segment& segment = *start->segment->second;
+    if (state.view && request.always_check && request.max_bytes >= kReadAheadBytesMin) {
+        segment.log_file()->read_ahead(start->position, request.max_bytes + kBatchHeaderBytes);
+    }
     Stop stop = TRY(stop_at_bound(state, start->segment, bound));
     const bool is_limited = stop.position > start->position + request.max_bytes;
     if (is_limited) {

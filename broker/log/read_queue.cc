@@ -1,6 +1,7 @@
 #include "broker/log/read_queue.h"
 
 #include <algorithm>
+#include <utility>
 #include <vector>
 
 namespace millrace::broker::log {
@@ -9,12 +10,23 @@ namespace {
 
 // When many reads wait, a thread takes several at once, which saves wake-ups.
 constexpr std::size_t kReadGroupMax = 32;
+// Producers count as active for this long after they last waited for the disk.
+constexpr Duration kProducerPause = 1s;
 
 }  // namespace
 
-void ReadQueue::add(std::shared_ptr<QueuedRead> read, bool is_urgent) {
-    x_lines.at(is_urgent ? 1 : 0).waiting.push_back(std::move(read));
+void ReadQueue::add(std::shared_ptr<QueuedRead> read, Kind kind) {
+    x_lines.at(std::to_underlying(kind)).waiting.push_back(std::move(read));
     start_soon();
+}
+
+void ReadQueue::note_durable_write() {
+    x_producers_active_until = x_loop.now() + kProducerPause;
+}
+
+// One large read is several requests to the disk, and a sync waits behind all that are queued.
+std::size_t ReadQueue::threads_for(const Line& asked) const {
+    return &asked == &line(Kind::large) && x_loop.now() < x_producers_active_until ? 1 : kThreads;
 }
 
 void ReadQueue::start_soon() {
@@ -28,7 +40,7 @@ void ReadQueue::start_soon() {
         }
         queue->x_is_start_scheduled = false;
         for (Line& line : queue->x_lines) {
-            while (!line.waiting.empty() && line.busy_threads < kThreads) {
+            while (!line.waiting.empty() && line.busy_threads < queue->threads_for(line)) {
                 queue->start_group(line);
             }
         }

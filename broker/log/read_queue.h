@@ -4,8 +4,10 @@
 
 #include <array>
 #include <cstddef>
+#include <cstdint>
 #include <deque>
 #include <memory>
+#include <utility>
 
 #include "lib/runtime/disk_pool.h"
 
@@ -25,16 +27,23 @@ class QueuedRead {
 
 class ReadQueue : public std::enable_shared_from_this<ReadQueue> {
  public:
-    static constexpr std::size_t kThreads = 4;  // for each of the two kinds of reads
+    // A read never waits behind those of another kind.
+    enum class Kind : std::uint8_t {
+        small,
+        large,   // runs alone while producers wait for syncs of the directory
+        urgent,  // what replication waits for, which is normally in the page cache
+    };
+    static constexpr std::size_t kThreads = 4;  // for each kind
     static constexpr std::size_t kWaitingMax = 1 << 16;
 
     ReadQueue(runtime::Loop& loop, runtime::DiskPool& disk, runtime::ThreadGroup threads)
         : x_loop(loop), x_disk(disk), x_threads(threads) {}
 
-    // Urgent reads never wait behind the others. They are for what replication waits for, which is
-    // normally in the page cache. The caller checks is_full first.
-    void add(std::shared_ptr<QueuedRead> read, bool is_urgent);
-    bool is_full(bool is_urgent) const { return line(is_urgent).waiting.size() >= kWaitingMax; }
+    // The caller checks is_full first.
+    void add(std::shared_ptr<QueuedRead> read, Kind kind);
+    bool is_full(Kind kind) const { return line(kind).waiting.size() >= kWaitingMax; }
+    // An append to a log of the directory has to become durable.
+    void note_durable_write();
 
  private:
     struct Line {
@@ -42,14 +51,16 @@ class ReadQueue : public std::enable_shared_from_this<ReadQueue> {
         std::size_t busy_threads = 0;
     };
 
-    const Line& line(bool is_urgent) const { return x_lines.at(is_urgent ? 1 : 0); }
+    const Line& line(Kind kind) const { return x_lines.at(std::to_underlying(kind)); }
+    std::size_t threads_for(const Line& asked) const;
     void start_soon();
     void start_group(Line& line);
 
     runtime::Loop& x_loop;
     runtime::DiskPool& x_disk;
     runtime::ThreadGroup x_threads;
-    std::array<Line, 2> x_lines;
+    std::array<Line, 3> x_lines;
+    Instant x_producers_active_until{};
     bool x_is_start_scheduled = false;
 };
 

@@ -19,6 +19,7 @@ constexpr std::size_t kParkedReadsMax = 8;              // for each log
 constexpr Duration kParkedFor = 5s;
 constexpr std::size_t kListedBatchesMax = 8192;
 constexpr std::size_t kListingWindow = 4096;
+constexpr std::uint64_t kLargeReadBytes = 256 << 10;
 
 // A batch without records is only a header, so nearly all other stretches are told by their size.
 bool may_have_no_records(std::uint64_t bytes) {
@@ -175,7 +176,9 @@ void BackgroundRead::expire_later(LogState& log) {
     });
 }
 
-RecordReader::RecordReader(PartitionLog& log) : x_log(*log.x_state) {}
+RecordReader::RecordReader(PartitionLog& log) : x_log(*log.x_state) {
+    x_log.fetched_at = x_log.context.loop.now();
+}
 
 Result<Records> RecordReader::read_fresh(const RecordRequest& request) {
     return lend(find_fresh(request), x_log.context.loop.now());
@@ -236,6 +239,7 @@ std::shared_ptr<BackgroundRead> RecordReader::start(const RecordRequest& request
         {.first_offset = offset,
          .last_offset = last_segment_needed(x_log, offset),
          .is_urgent = request.is_urgent || is_fresh,
+         .is_large = estimate(request.range) >= kLargeReadBytes,
          .with_aborted = request.with_aborted,
          .is_wanted = [weak] { return !weak.expired(); }},
         [loading, found](LogState& view) -> Status {

@@ -50,6 +50,9 @@ Status SyncWork::sync_each(runtime::FileSystem& file_system) const {
     }
     for (const auto& file : files) {
         TRY(file->sync_written());
+        if (releases_pages) {
+            file->release_old_pages();
+        }
     }
     return queue->in_folder([&](const std::string& folder) -> Status {
         for (const std::string& name : small_files) {

@@ -29,6 +29,7 @@ struct SyncWork {
     std::vector<std::string> small_files;  // the log may have removed them meanwhile
     bool syncs_folder = false;
     bool syncs_parent = false;
+    bool releases_pages = false;  // of the files, after a sync file by file
 
     // Both block. Errors: io_error, disk_full, not_found, busy (nothing is lost; try again).
     Status write() const;

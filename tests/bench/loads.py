@@ -14,6 +14,7 @@ PARTITIONS = 12
 LINGER_SECONDS = 0.005  # the default of the Java producer since Kafka 4.0
 PROBE_RATE = 200
 READERS = 2
+COLD_AGE_SECONDS = 10  # a broker may expect younger records in the page cache
 TURN_WINDOW_SECONDS = 5
 LONGEST_TURN = re.compile(r'^millrace_broker_loop_longest_turn_seconds\{window="5s"\} (\S+)', re.MULTILINE)
 
@@ -142,7 +143,9 @@ def cold_readers(bed):
     """Two consumers read 50 partitions of 2 MiB each, again and again, as fast as they can. Their files are evicted before each pass."""
     (cold,), probed = bed.create("cold", 1, [[0]] * WIDTH), bed.create("probe", 1, [[0]])
     produce([(port, frames * 128) for port, frames in bed.streams([cold], 16, WIDTH)], in_flight=2)
+    written = time.monotonic()
     warm_up_requests(bed, 1)
+    time.sleep(max(written + COLD_AGE_SECONDS - time.monotonic(), 0))
 
     def read(partitions, probe):
         files, total = bed.files_of(cold, partitions), 0

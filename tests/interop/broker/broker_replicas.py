@@ -5,6 +5,9 @@ on, whoever comes back is in sync again, and everything that was acknowledged is
 Usage: broker_replicas.py BIN RDKAFKA_LOAD [--network-threads N]. Prints one line per check.
 """
 import argparse
+import ctypes
+import mmap
+import os
 import re
 import shutil
 import signal
@@ -158,6 +161,39 @@ def delete_while_a_broker_stands_still(cluster, checks):
     checks.check("it lists the topic no more when it is back", eventually(lambda: not is_listed(), 40, 0.1))
 
 
+def is_cached(path, position):
+    """Asks mincore(2), because a read would load the page."""
+    with open(path, "rb") as file, mmap.mmap(file.fileno(), mmap.PAGESIZE, access=mmap.ACCESS_COPY, offset=position) as page:
+        address, flags = ctypes.addressof(ctypes.c_char.from_buffer(page)), ctypes.c_ubyte()
+        assert ctypes.CDLL(None).mincore(ctypes.c_void_p(address), ctypes.c_size_t(1), ctypes.byref(flags)) == 0
+    return bool(flags.value & 1)
+
+
+def can_leave_the_cache(path):
+    """False on file systems that keep their pages, such as tmpfs."""
+    with open(path, "wb", buffering=0) as file:
+        file.write(bytes(mmap.PAGESIZE))
+        os.fsync(file.fileno())
+        was_cached = is_cached(path, 0)
+        os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+    return was_cached and not is_cached(path, 0)
+
+
+def spare_the_page_cache(cluster, checks):
+    if not can_leave_the_cache(cluster.brokers[0].data.parent / "probe"):
+        print("not checked on this file system: a follower releases old pages")
+        return
+    cluster.topics("--create", "--topic", "bulk", "--replica-assignment", "1:2")
+    checks.check("two replicas are in sync", shows(cluster, "bulk", 1, {1, 2}), cluster.partitions("bulk"))
+    written = cluster.tool("kafka-console-producer.sh", "--topic", "bulk", "--request-required-acks", "all",
+                           lines=("x" * 500_000 + "\n") * 44)
+    checks.equal("22 MB are acknowledged", written.returncode, 0)
+    leader, follower = (cluster.brokers[number].data / "bulk-0" / f"{0:020}.log" for number in (1, 2))
+    checks.check("the leader keeps its old records in the page cache, and the follower its new ones",
+                 is_cached(leader, 1 << 20) and is_cached(follower, 10 << 20))
+    checks.check("the follower releases its old ones", not is_cached(follower, 1 << 20))
+
+
 def run(binaries, rdkafka_load, threads):
     checks = Checks("broker_replicas")
     settings = [f"num.network.threads={threads}"] if threads else []
@@ -168,6 +204,7 @@ def run(binaries, rdkafka_load, threads):
             if threads:
                 checks.check("every broker has network threads", all(broker.network_threads() > 0 for broker in cluster.brokers))
             restart_a_follower(cluster, checks)
+            spare_the_page_cache(cluster, checks)
             change_unclean_elections(cluster, checks)
             lose_the_last_replica_standing(cluster, checks, "last", first=2)
             lose_the_last_replica_standing(cluster, checks, "alone", first=1)

@@ -152,6 +152,26 @@ TEST_CASE("Urgent reads do not wait behind the others", "[look_up]") {
     REQUIRE(world.disk.waiting() == ReadQueue::kThreads + 1);
 }
 
+TEST_CASE("Large reads run one at a time while producers wait for syncs", "[look_up]") {
+    LogWorld world;
+    const auto add = [&](bool is_large) {
+        world.log->look_up(
+            {.is_large = is_large}, [](PartitionLog&) { return Status(); }, [](const Status&) {});
+        world.loop.run_until_idle();
+    };
+    world.log->make_durable_soon();
+    world.settle();
+    for (int i = 0; i < 20; ++i) {
+        add(true);
+    }
+    REQUIRE(world.disk.waiting() == 1);
+    add(false);
+    REQUIRE(world.disk.waiting() == 2);
+    world.loop.advance(1s);
+    add(true);
+    REQUIRE(world.disk.waiting() == ReadQueue::kThreads + 1);
+}
+
 TEST_CASE("A search of an index reads one page in each step", "[look_up]") {
     World world;
     REQUIRE(world.files.make_directories("/logs"));
