@@ -279,6 +279,7 @@ std::optional<log::RecordRequest> FetchReader::request_for(replica::Partition& p
                   .whole_batch_min = whole_batch},
         .with_aborted = x_request.isolation_level == kReadCommitted && !is_follower(),
         .skips_empty_batches = !is_follower() && !is_repair(),
+        .is_for_follower = is_follower(),
         .is_urgent = is_in_sync,
         // A tool that compares replicas must see what their files hold.
         .prefers_memory = bytes_so_far < kCachedBytesMax && !is_repair(),

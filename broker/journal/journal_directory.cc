@@ -59,7 +59,9 @@ Result<std::string> read_meta_text(runtime::FileSystem& files, const std::string
 }
 
 bool is_later_file(std::string_view name) {
-    return name.starts_with(kJournalName) && name != kJournalName;
+    const std::string_view prefix = "journal.";
+    return name.starts_with(prefix) && name.size() > prefix.size() &&
+           name.find_first_not_of("0123456789", prefix.size()) == std::string_view::npos;
 }
 
 Status remove_later_files(runtime::FileSystem& files, const std::string& folder) {

@@ -48,8 +48,9 @@ void ReadQueue::start_soon() {
 }
 
 void ReadQueue::start_group(Line& line) {
-    const std::size_t count =
-        std::clamp<std::size_t>(line.waiting.size() / kThreads, 1, kReadGroupMax);
+    // The results of a group arrive together, so large reads are not grouped.
+    const std::size_t count_max = &line == &this->line(Kind::large) ? 1 : kReadGroupMax;
+    const std::size_t count = std::clamp<std::size_t>(line.waiting.size() / kThreads, 1, count_max);
     std::vector<std::shared_ptr<QueuedRead>> group;
     std::vector<std::shared_ptr<QueuedRead>> to_run;
     while (group.size() < count) {

@@ -239,7 +239,7 @@ std::shared_ptr<BackgroundRead> RecordReader::start(const RecordRequest& request
         {.first_offset = offset,
          .last_offset = last_segment_needed(x_log, offset),
          .is_urgent = request.is_urgent || is_fresh,
-         .is_large = estimate(request.range) >= kLargeReadBytes,
+         .is_large = !request.is_for_follower && estimate(request.range) >= kLargeReadBytes,
          .with_aborted = request.with_aborted,
          .is_wanted = [weak] { return !weak.expired(); }},
         [loading, found](LogState& view) -> Status {

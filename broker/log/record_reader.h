@@ -19,7 +19,8 @@ struct RecordRequest {
     // Compaction leaves an empty batch at the end of a segment. librdkafka takes an answer of
     // nothing else for a record that is too large, so a consumer gets what follows instead.
     bool skips_empty_batches = false;
-    bool is_urgent = false;  // acknowledgements wait for this reader
+    bool is_for_follower = false;  // its reads do not wait behind the large reads of consumers
+    bool is_urgent = false;        // acknowledgements wait for this reader
     // Takes written bytes from the cache of recent batches, and holds them until they are sent.
     bool prefers_memory = false;
     // A short, fresh stretch is verified on the loop, which costs less than waking a thread.
