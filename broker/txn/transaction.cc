@@ -46,7 +46,7 @@ Bytes encode_value(const Transaction& transaction, std::int16_t level) {
     if (transaction.state != State::empty) {
         group_by_topic(transaction.partitions, value.transaction_partitions.emplace());
     }
-    const bool needs_tags = transaction.version == kVersion2 && transaction.state != State::ongoing;
+    const bool needs_tags = transaction.version == kVersion2;
     return kafka::encode_versioned(value, level > 0 || needs_tags ? 1 : 0);
 }
 

@@ -84,7 +84,7 @@ struct Transaction {
 
 // The id has at most 32,767 bytes.
 Bytes encode_key(const std::string& transactional_id);
-// `level` is that of transaction.version. The record has version 1 from level 1 on. The end of a
+// `level` is that of transaction.version. The record has version 1 from level 1 on. That of a
 // transaction of version 2 has it at any level, because the next coordinator needs its tags.
 // Kafka 3.9 reads both versions and skips the tags.
 Bytes encode_value(const Transaction& transaction, std::int16_t level = 0);

@@ -241,18 +241,18 @@ TEST_CASE_METHOD(Ongoing, "transactions time out and idle ids expire") {
     REQUIRE(answer.producer == Producer{8, 0});
 }
 
-TEST_CASE("records have tags from level 1 on, and at the end of a transaction of version 2") {
+TEST_CASE("records have tags from level 1 on, and always for a transaction of version 2") {
     Transaction value{.producer = {7, 2},
                       .timeout_ms = 1000,
                       .state = State::ongoing,
                       .updated_ms = 5,
                       .started_ms = 4,
-                      .previous_producer_id = 7,
-                      .version = kVersion2};
+                      .previous_producer_id = 7};
     REQUIRE(encode_value(value, 0).at(1) == std::byte{0});
     REQUIRE(decode_value(encode_value(value, 1)).value() == value);
     value.state = State::prepare_commit;
     value.next_producer_id = 9;
+    value.version = kVersion2;
     REQUIRE(encode_value(value, 0) ==
             from_hex("0001 0000000000000007 0002 000003e8 02 01 0000000000000005 0000000000000004"
                      "03 00 08 0000000000000007 01 08 0000000000000009 02 02 0002"));
@@ -348,6 +348,7 @@ TEST_CASE_METHOD(Ongoing, "lowering the level waits for the producers of version
     REQUIRE(dependents().leftovers.count == 0);
     run(core.add_partitions({}, {"a", {7, 0}}, {kSecond}, now, kVersion2));
     now.millis += 60'000;
+    load(1);
     REQUIRE(dependents().leftovers.count == 1);
     bump({7, 0}, true);
     write_markers();
