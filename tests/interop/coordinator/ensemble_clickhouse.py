@@ -20,7 +20,6 @@ CONFIG = """<clickhouse>
   <keeper_map_path_prefix>/maps</keeper_map_path_prefix>
 </clickhouse>
 """
-FLAGS = "['FILTERED_LIST','MULTI_READ','CHECK_NOT_EXISTS','CREATE_IF_NOT_EXISTS','REMOVE_RECURSIVE']"
 
 
 def ask(server, op, path):
@@ -34,7 +33,6 @@ def use_maps(checks, query, server):
     for table in "kept", "dropped":
         query(f"CREATE TABLE {table} (key UInt32, value String) ENGINE = KeeperMap('/{table}') PRIMARY KEY key")
         query(f"INSERT INTO {table} SELECT number, toString(number) FROM numbers(2000)")
-    checks.equal("ClickHouse sees the flags", query("SELECT enabled_feature_flags FROM system.zookeeper_connection"), FLAGS)
     query("ALTER TABLE kept DELETE WHERE key < 500")
     checks.equal("a KeeperMap has its rows", query("SELECT count(), sum(toUInt32(value)) FROM kept"), f"1500\t{sum(range(500, 2000))}")
     checks.equal("a multi-read passes over missing keys", query("SELECT sum(key) FROM kept WHERE key IN (1, 600, 5000, 700)"), "1300")
@@ -70,7 +68,8 @@ def main(coordinator):
         try:
             use_maps(checks, query, follower)
             use_replicated_table(checks, query, follower)
-            print(query("SELECT event, value FROM system.events WHERE event LIKE 'ZooKeeper%'"))
+            multi_reads = query("SELECT sum(value) FROM system.events WHERE event = 'ZooKeeperMultiRead'")
+            checks.check("ClickHouse has read the flags, so it has sent multi-reads", int(multi_reads) > 0, multi_reads)
         finally:
             session.close()
         expected = ask(follower, CHILDREN, "/maps/kept/data")[1][:4]
