@@ -118,6 +118,8 @@ millrace_interop_test(ensemble_kafka.java 400 FOREIGN LONG ${COORDINATOR} ${BROK
 
 millrace_interop_test(broker_answers 60 ${BROKER} ${COORDINATOR})
 millrace_interop_test(broker_admin 60 ${BIN})
+millrace_interop_test(broker_kafka4 120 ${BIN})
+millrace_interop_test(broker_kafka4.kafka 400 FOREIGN LONG ${BIN} kafka)
 millrace_interop_test(broker_sweep 180 ${BROKER} ${COORDINATOR} $<TARGET_FILE:api_sweep>)
 millrace_interop_test(broker_connections 180 ${BROKER} ${COORDINATOR})
 millrace_interop_test(broker_budgets 60 ${BIN})

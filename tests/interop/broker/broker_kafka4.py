@@ -1,0 +1,62 @@
+#!/usr/bin/env python3
+"""Sends the streams of kafka4_streams.py to a broker, and compares its responses with those of Kafka 4.4 in tests/golden/kafka4.
+
+Usage: broker_kafka4.py BIN_DIRECTORY [kafka|record]. With `kafka` the streams also go to Kafka itself, which must still respond as
+recorded; `record` writes its responses instead. Both exit with status 77 (skipped) without Kafka.
+"""
+import sys
+
+from harness.kafka_servers import WITH_FEATURES, Checks
+from harness.kraft import kafka_4_jars, kraft_broker
+from harness.paths import ROOT
+from harness.plain_cluster import plain_cluster
+from harness.transcript import Transcript
+from harness.zk_servers import SKIPPED
+from kafka4_streams import STREAMS
+
+GOLDEN = ROOT / "tests/golden/kafka4"
+# Every heartbeat sees the assignment of the one before.
+SETTINGS = [*WITH_FEATURES, "auto.create.topics.enable=false", "offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1",
+            "transaction.state.log.replication.factor=1", "transaction.state.log.min.isr=1",
+            "group.consumer.assignment.interval.ms=0", "group.share.assignment.interval.ms=0"]
+OF_KAFKA = ["group.consumer.assignor.offload.enable=false", "group.share.assignor.offload.enable=false"]
+
+
+def read_golden(name):
+    """A file has a line for each response: its title, a tab, and the response."""
+    file = GOLDEN / f"{name}.tsv"
+    return dict(line.split("\t") for line in file.read_text().splitlines()) if file.exists() else {}
+
+
+def transcripts(port):
+    """Yields the name and the responses of each stream."""
+    for stream in STREAMS:
+        with Transcript(port) as transcript:
+            stream(transcript)
+            yield stream.__name__, transcript.lines
+
+
+def compare(checks, who, found, wanted):
+    for title in found | wanted:
+        checks.check(f"{who}, {title}", found.get(title) == wanted.get(title),
+                     f"\n  found  {found.get(title)}\n  wanted {wanted.get(title)}")
+
+
+def main():
+    checks = Checks("broker_kafka4")
+    if mode := sys.argv[2:]:
+        if (jars := kafka_4_jars()) is None:
+            return SKIPPED
+        with kraft_broker(jars, SETTINGS + OF_KAFKA) as kafka:
+            for name, lines in transcripts(kafka.port):
+                if mode == ["record"]:
+                    (GOLDEN / f"{name}.tsv").write_text("".join(f"{title}\t{line}\n" for title, line in lines.items()))
+                compare(checks, f"Kafka, {name}", lines, read_golden(name))
+    with plain_cluster(sys.argv[1], 1, SETTINGS) as (_, [broker]):
+        for name, lines in transcripts(broker.start().port):
+            compare(checks, name, lines, read_golden(name) | read_golden(f"{name}.millrace"))
+    return checks.exit_code()
+
+
+if __name__ == "__main__":
+    sys.exit(main())
