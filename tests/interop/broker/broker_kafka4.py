@@ -6,11 +6,13 @@ recorded; `record` writes its responses instead. Both exit with status 77 (skipp
 """
 import sys
 
+from harness.kafka_messages import values_of
 from harness.kafka_servers import WITH_FEATURES, Checks
 from harness.kraft import kafka_4_jars, kraft_broker
 from harness.paths import ROOT
-from harness.plain_cluster import plain_cluster
+from harness.plain_cluster import call, plain_cluster
 from harness.transcript import Transcript
+from harness.waiting import eventually
 from harness.zk_servers import SKIPPED
 from kafka4_streams import STREAMS
 
@@ -42,6 +44,19 @@ def compare(checks, who, found, wanted):
                      f"\n  found  {found.get(title)}\n  wanted {wanted.get(title)}")
 
 
+def check_group_settings_travel(checks, first, second):
+    """ListConfigResources shows what a broker has in force. Unlike DescribeConfigs, it does not ask the coordinator."""
+    def listed():
+        return values_of(call(second, "ListConfigResources", 1, resource_types=[32]), "resource_name")
+
+    second.start()
+    checks.equal("a broker that starts reads the settings of groups", listed(), ["..", "a/b c", "tuned", "workers"])
+    changes = [dict(resource_type=32, resource_name=group, configs=configs)
+               for group, configs in (("..", []), ("late", [dict(name="share.isolation.level", value="read_committed")]))]
+    call(first, "AlterConfigs", 2, resources=changes)
+    checks.check("changes reach another broker", eventually(lambda: listed() == ["a/b c", "late", "tuned", "workers"]), listed())
+
+
 def main():
     checks = Checks("broker_kafka4")
     if mode := sys.argv[2:]:
@@ -52,9 +67,10 @@ def main():
                 if mode == ["record"]:
                     (GOLDEN / f"{name}.tsv").write_text("".join(f"{title}\t{line}\n" for title, line in lines.items()))
                 compare(checks, f"Kafka, {name}", lines, read_golden(name))
-    with plain_cluster(sys.argv[1], 1, SETTINGS) as (_, [broker]):
+    with plain_cluster(sys.argv[1], 2, SETTINGS) as (_, [broker, second]):
         for name, lines in transcripts(broker.start().port):
             compare(checks, name, lines, read_golden(name) | read_golden(f"{name}.millrace"))
+        check_group_settings_travel(checks, broker, second)
     return checks.exit_code()
 
 

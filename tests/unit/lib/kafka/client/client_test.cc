@@ -59,7 +59,7 @@ TEST_CASE("a request is sent after the handshake, in the newest common version")
     REQUIRE(world.brokers.seen()[0].header.key == ApiKey::api_versions);
     REQUIRE(world.brokers.seen()[1].header.version == 4);
     REQUIRE(world.brokers.seen()[1].header.client_id == "millrace");
-    REQUIRE(world.client->offered(ApiKey::fetch)->greatest == 17);
+    REQUIRE(world.client->offered(ApiKey::fetch)->greatest == 18);
 }
 
 TEST_CASE("without negotiation the greatest version of the range is sent blindly") {
