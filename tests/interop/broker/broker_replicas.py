@@ -183,11 +183,11 @@ def spare_the_page_cache(cluster, checks):
     if not can_leave_the_cache(cluster.brokers[0].data.parent / "probe"):
         print("not checked on this file system: a follower releases old pages")
         return
-    cluster.topics("--create", "--topic", "bulk", "--replica-assignment", "1:2")
+    cluster.topics("--create", "--topic", "bulk", "--replica-assignment", "1:2", "--config", f"segment.bytes={1 << 30}")
     checks.check("two replicas are in sync", shows(cluster, "bulk", 1, {1, 2}), cluster.partitions("bulk"))
     written = cluster.tool("kafka-console-producer.sh", "--topic", "bulk", "--request-required-acks", "all",
                            lines=("x" * 500_000 + "\n") * 44)
-    checks.equal("22 MB are acknowledged", written.returncode, 0)
+    checks.check("22 MB are acknowledged", written.returncode == 0, written.stderr[:1000])
     leader, follower = (cluster.brokers[number].data / "bulk-0" / f"{0:020}.log" for number in (1, 2))
     checks.check("the leader keeps its old records in the page cache, and the follower its new ones",
                  is_cached(leader, 1 << 20) and is_cached(follower, 10 << 20))
