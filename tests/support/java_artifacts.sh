@@ -60,8 +60,9 @@ artifacts_of() {
       ;;
     kafka-streams)
       echo "org.apache.kafka:kafka-streams:$version"
-      echo "org.apache.kafka:connect-file:$version"
       echo "org.apache.kafka:connect-runtime:$version"
+      # The connectors run in a later worker too. They come second, so that the worker's connect-api is chosen.
+      echo "org.apache.kafka:connect-file:3.9.2"
       echo "org.slf4j:slf4j-reload4j:1.7.36"
       ;;
     solr)
