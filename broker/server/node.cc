@@ -220,8 +220,7 @@ void Node::make_replicas() {
         std::make_unique<replica::Replication>(x_runtime, *x_replicas, std::move(options));
 }
 
-void Node::make_services() {
-    make_replicas();
+void Node::make_controller() {
     ControllerDriverOptions options;
     options.core = {.broker_id = broker_id(),
                     .listener = x_listeners.listeners().inter_broker,
@@ -247,6 +246,11 @@ void Node::make_services() {
         }
     };
     x_controller = std::make_unique<ControllerDriver>(x_runtime, std::move(options));
+}
+
+void Node::make_services() {
+    make_replicas();
+    make_controller();
     x_cluster = std::make_unique<ClusterService>(x_runtime.loop, broker_id(), x_config, x_metadata,
                                                  *x_controller, x_configs);
     x_tokens =

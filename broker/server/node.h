@@ -104,6 +104,7 @@ class Node {
     void load_tokens(std::function<void()> then);
     void make_services();
     void make_replicas();
+    void make_controller();
     void make_feature_watch();
     // then runs when the ACLs are known, if the broker has an authorizer.
     void load_acls(std::function<void()> then);

@@ -43,7 +43,7 @@ struct FeatureCluster : Cluster {
     }
     // The brokers answer the present survey, and the controller reads their reports.
     void tick() {
-        now += std::chrono::milliseconds(100);
+        now = now + std::chrono::milliseconds(100);
         std::map<std::int32_t, FeatureReport> answers;
         if (const auto asked = zk.nodes.find(std::string(paths::kSurvey));
             asked != zk.nodes.end()) {

@@ -408,7 +408,9 @@ TEST_CASE("A load repairs what compaction, a torn write or Kafka 3.9 has left") 
         REQUIRE(world.join("a") == "4 [0, 1]");
     }
     SECTION("classic members without a generation or a protocol") {
-        world.log.push_back({encode_group_key("g"), encode_group_value({.members = {{"m"}}})});
+        GroupValue value;
+        value.members.emplace_back().member_id = "m";
+        world.log.push_back({encode_group_key("g"), encode_group_value(value)});
         world.load();
         REQUIRE(world.summary() == "classic Stable 1");
     }
