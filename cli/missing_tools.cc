@@ -40,9 +40,8 @@ constexpr std::array kMissingTools{
     MissingTool{"kafka-client-metrics", "ClientMetricsCommand",
                 "Brokers in ZooKeeper mode collect no metrics from clients. Use the clients' own "
                 "metrics, or /metrics on port 9404 of a broker."},
-    MissingTool{
-        "kafka-streams-groups", "StreamsGroupCommand",
-        "The brokers have no streams groups, so Kafka Streams uses consumer groups. Use "
+    MissingTool{"kafka-streams-groups", "StreamsGroupCommand",
+                "The brokers have no streams groups, so Kafka Streams uses consumer groups. Use "
                 "kafka-consumer-groups.sh instead."},
     MissingTool{"kafka-share-consumer-perf-test", "ShareConsumerPerformance", kShareTools},
     MissingTool{"kafka-verifiable-share-consumer", "VerifiableShareConsumer", kShareTools},
