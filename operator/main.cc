@@ -1,5 +1,6 @@
 // millrace-operator: looks after coordinators, brokers and topics in Kubernetes, or on one machine with --local.
 #include <fmt/format.h>
+#include <jemalloc/jemalloc.h>
 #include <unistd.h>
 
 #include <CLI/CLI.hpp>
@@ -25,10 +26,8 @@
 
 // Read by jemalloc at start. The operator allocates little and seldom, from a dozen threads that mostly wait: caches for each of them
 // would take more memory than everything they hold.
-extern "C" {
-extern const char* malloc_conf;
 const char* malloc_conf = "narenas:1,tcache:false,dirty_decay_ms:1000";
-}
+#pragma weak mallctl  // Only the release build links jemalloc.
 
 namespace millrace::kube_operator {
 namespace {
@@ -554,5 +553,10 @@ int parse_and_run(int argc, char** argv) {
 
 int main(int argc, char** argv) {
     using namespace millrace::kube_operator;
+    // This thread runs the event loop, which makes most allocations, so it gets a cache after all.
+    bool has_cache = true;
+    if (&mallctl != nullptr) {
+        mallctl("thread.tcache.enabled", nullptr, nullptr, &has_cache, sizeof has_cache);
+    }
     return kProgram.run(parse_and_run, argc, argv);
 }

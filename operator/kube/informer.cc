@@ -43,11 +43,14 @@ JsonPtr Informer::find(const ObjectName& name) const {
     return found == x_objects.end() ? nullptr : found->second.object();
 }
 
-std::vector<JsonPtr> Informer::all() const {
+std::vector<JsonPtr> Informer::all(const std::string& name_space, std::string_view group) const {
     std::vector<JsonPtr> out;
-    out.reserve(x_objects.size());
-    for (const auto& [name, entry] : x_objects) {
-        out.push_back(entry.object());
+    for (auto at = x_objects.lower_bound({name_space, ""});
+         at != x_objects.end() && (name_space.empty() || at->first.name_space == name_space);
+         ++at) {
+        if (group.empty() || at->second.group == group) {
+            out.push_back(at->second.object());
+        }
     }
     return out;
 }
@@ -125,6 +128,7 @@ void Informer::store(const ObjectName& name, JsonPtr object) {
     }
     const JsonPtr before = is_new ? nullptr : entry.object();
     entry.version = std::move(version);
+    entry.group = text_at(*object, {"metadata", "labels", x_limits.group_label});
     if (x_limits.keeps_text) {
         entry.text = to_text(*object);
         entry.text.shrink_to_fit();

@@ -17,6 +17,7 @@ struct InformerLimits {
     std::size_t objects_max = 100'000;  // a list above it is refused with too_large and tried again
     // For kinds that come in thousands: objects are kept as text, in a sixth of the memory, and parsed whenever they are asked for.
     bool keeps_text = false;
+    std::string_view group_label{};  // the label by which all() can select; static text
 };
 
 class Informer {
@@ -41,8 +42,9 @@ class Informer {
     const std::string& problem() const { return x_problem; }
     // Null when absent.
     JsonPtr find(const ObjectName& name) const;
-    // Ordered by namespace and name.
-    std::vector<JsonPtr> all() const;
+    // The objects of a namespace whose group_label has the value `group`, ordered by namespace and
+    // name. An empty argument selects all. Objects that are not selected are not read.
+    std::vector<JsonPtr> all(const std::string& name_space = {}, std::string_view group = {}) const;
     std::size_t size() const { return x_objects.size(); }
 
     // How often the list was read; above 1 after a 410 or a malformed stream.
@@ -51,6 +53,7 @@ class Informer {
  private:
     struct Entry {
         std::string version;
+        std::string group;
         JsonPtr parsed;  // null: the text holds it
         std::string text;
 

@@ -14,10 +14,9 @@ using resources::Role;
 // The Secrets of the nodes of a role, by name.
 Secrets node_secrets(const Caches& caches, const kube::ObjectName& cluster, Role role) {
     Secrets secrets;
-    for (const kube::JsonPtr& object : caches.all("Secret", cluster.name_space)) {
+    for (const kube::JsonPtr& object : caches.all("Secret", cluster.name_space, cluster.name)) {
         const nlohmann::json& labels = kube::value_at(*object, {"metadata", "labels"});
-        if (kube::text_at(labels, {resources::kLabelCluster}) == cluster.name &&
-            kube::text_at(labels, {resources::kLabelRole}) == name_of(role) &&
+        if (kube::text_at(labels, {resources::kLabelRole}) == name_of(role) &&
             labels.contains(resources::kLabelNodeId)) {
             secrets[kube::name_of(*object).name] = read_secret(*object);
         }

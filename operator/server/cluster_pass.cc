@@ -85,11 +85,9 @@ std::vector<api::BrokerPool> settle_pools(World& world, const ObjectName& cluste
 std::map<std::string, reconcile::ServiceView> listener_services(const Caches& caches,
                                                                 const ObjectName& cluster) {
     std::map<std::string, reconcile::ServiceView> services;
-    for (const kube::JsonPtr& object : caches.all("Service", cluster.name_space)) {
+    for (const kube::JsonPtr& object : caches.all("Service", cluster.name_space, cluster.name)) {
         reconcile::ServiceView view = read_service(*object);
-        if (!view.listener.empty() &&
-            kube::text_at(*object, {"metadata", "labels", resources::kLabelCluster}) ==
-                cluster.name) {
+        if (!view.listener.empty()) {
             services[kube::name_of(*object).name] = std::move(view);
         }
     }

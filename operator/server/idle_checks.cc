@@ -102,7 +102,8 @@ bool IdleChecks::is_unchanged(const WorkKey& key, const NodeProbe::Answers& answ
     }
     const auto& [host, answer] = *answers.begin();
     const auto before = found->second.answers.find(host);
-    return before != found->second.answers.end() && is_same_but_for_zxids(*before->second, *answer);
+    return before != found->second.answers.end() &&
+           (before->second == answer || is_same_but_for_zxids(*before->second, *answer));
 }
 
 }  // namespace millrace::kube_operator::server

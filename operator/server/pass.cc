@@ -93,10 +93,10 @@ std::map<std::string, reconcile::ClaimView> claims_of(const Caches& caches,
                                                       const kube::ObjectName& cluster,
                                                       resources::Role role) {
     std::map<std::string, reconcile::ClaimView> claims;
-    for (const kube::JsonPtr& object : caches.all("PersistentVolumeClaim", cluster.name_space)) {
+    for (const kube::JsonPtr& object :
+         caches.all("PersistentVolumeClaim", cluster.name_space, cluster.name)) {
         const json& labels = kube::value_at(*object, {"metadata", "labels"});
-        const bool is_own = kube::text_at(labels, {resources::kLabelCluster}) == cluster.name &&
-                            kube::text_at(labels, {resources::kLabelRole}) == name_of(role);
+        const bool is_own = kube::text_at(labels, {resources::kLabelRole}) == name_of(role);
         const bool goes = !kube::text_at(*object, {"metadata", "deletionTimestamp"}).empty() ||
                           caches.is_left_behind(*object);
         if (is_own && !goes) {
@@ -181,11 +181,11 @@ void look_again(const Caches& caches, const kube::ObjectName& cluster, resources
 
 std::string budget_blocker(const Caches& caches, const kube::ObjectName& cluster,
                            resources::Role role) {
-    for (const kube::JsonPtr& object : caches.all("PodDisruptionBudget", cluster.name_space)) {
+    for (const kube::JsonPtr& object :
+         caches.all("PodDisruptionBudget", cluster.name_space, cluster.name)) {
         const json& labels = kube::value_at(*object, {"metadata", "labels"});
         const json& allowed = kube::value_at(*object, {"status", "disruptionsAllowed"});
-        const bool concerned = kube::text_at(labels, {resources::kLabelCluster}) == cluster.name &&
-                               kube::text_at(labels, {resources::kLabelRole}) == name_of(role);
+        const bool concerned = kube::text_at(labels, {resources::kLabelRole}) == name_of(role);
         if (concerned && allowed == json(0)) {
             return fmt::format("PodDisruptionBudget {} to allow a disruption",
                                kube::name_of(*object).name);

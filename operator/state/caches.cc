@@ -38,7 +38,8 @@ Caches::Caches(runtime::Loop& loop, kube::Client& client, std::set<std::string> 
                 kind, std::make_unique<kube::Informer>(
                           loop, client, type_of(kind),
                           kube::ListScope{name_space, std::string(selector), std::string()},
-                          kube::InformerLimits{.keeps_text = kind == kTopicKind}));
+                          kube::InformerLimits{.keeps_text = kind == kTopicKind,
+                                               .group_label = resources::kLabelCluster}));
             x_by_namespace[name_space][added->first] = added->second.get();
         }
     };
@@ -149,20 +150,20 @@ const Caches::Assumed* Caches::assumed(const kube::ObjectName& name) const {
                                                                           : &found->second;
 }
 
-std::vector<kube::JsonPtr> Caches::all(std::string_view kind, const std::string& name_space) const {
+std::vector<kube::JsonPtr> Caches::all(std::string_view kind, const std::string& name_space,
+                                       std::string_view cluster) const {
     std::vector<kube::JsonPtr> objects;
     for (auto [at, end] = x_informers.equal_range(kind); at != end; ++at) {
-        std::ranges::move(at->second->all(), std::back_inserter(objects));
+        std::ranges::move(at->second->all(name_space, cluster), std::back_inserter(objects));
     }
     for (const auto& [name, made] : x_assumed) {
-        if (kind == kNodeKind && assumed(name) != nullptr) {
+        if (kind == kNodeKind && assumed(name) != nullptr &&
+            (name_space.empty() || name.name_space == name_space) &&
+            (cluster.empty() ||
+             kube::text_at(*made.object, {"metadata", "labels", resources::kLabelCluster}) ==
+                 cluster)) {
             objects.push_back(made.object);
         }
-    }
-    if (!name_space.empty()) {
-        std::erase_if(objects, [&](const kube::JsonPtr& object) {
-            return kube::text_at(*object, {"metadata", "namespace"}) != name_space;
-        });
     }
     return objects;
 }
@@ -188,11 +189,7 @@ bool Caches::is_left_behind(const nlohmann::json& object) const {
 std::vector<reconcile::PodView> Caches::pods(const kube::ObjectName& cluster,
                                              resources::Role role) const {
     std::vector<reconcile::PodView> pods;
-    for (const kube::JsonPtr& object : all("Pod", cluster.name_space)) {
-        if (kube::text_at(*object, {"metadata", "labels", resources::kLabelCluster}) !=
-            cluster.name) {
-            continue;
-        }
+    for (const kube::JsonPtr& object : all("Pod", cluster.name_space, cluster.name)) {
         reconcile::PodView pod = read_pod(*object);
         if (pod.role == role) {
             pod.deleting =

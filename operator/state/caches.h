@@ -44,8 +44,9 @@ class Caches {
 
     // Null when absent or when the kind is not cached.
     kube::JsonPtr find(std::string_view kind, const kube::ObjectName& name) const;
-    // Of one namespace (empty: all), by name.
-    std::vector<kube::JsonPtr> all(std::string_view kind, const std::string& name_space) const;
+    // The objects of a namespace that have the label of a cluster, by name. An empty text selects all.
+    std::vector<kube::JsonPtr> all(std::string_view kind, const std::string& name_space,
+                                   std::string_view cluster = {}) const;
     // The resources of a kind, in the target's namespace, whose spec.clusterRef or spec.ensembleRef names the target.
     std::vector<kube::JsonPtr> referring(std::string_view kind,
                                          const kube::ObjectName& target) const;

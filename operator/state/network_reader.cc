@@ -92,7 +92,7 @@ reconcile::NetworkObjects network_objects(const Caches& caches, const kube::Obje
                label(object, resources::kLabelRole) == name_of(role);
     };
     reconcile::NetworkObjects objects;
-    for (const kube::JsonPtr& service : caches.all("Service", cluster.name_space)) {
+    for (const kube::JsonPtr& service : caches.all("Service", cluster.name_space, cluster.name)) {
         if (is_of_nodes(service) && !label(service, resources::kLabelAlias).empty()) {
             objects.aliases[kube::name_of(*service).name] =
                 kube::text_at(*service, {"metadata", "uid"});

@@ -37,6 +37,17 @@ std::string key_of(const NodeProbe::Question& question) {
 
 }  // namespace
 
+kube::JsonPtr NodeProbe::Node::read(const Result<runtime::HttpResponse>& response) {
+    if (!response || !response->ok()) {
+        return nullptr;
+    }
+    if (response->body != latest_body) {
+        latest_body = response->body;
+        latest_parsed = read_answer(response);
+    }
+    return latest_parsed;
+}
+
 NodeProbe::Node& NodeProbe::node_at(const Question& question) {
     Node& node = x_nodes[key_of(question)];
     if (!node.http) {
@@ -104,13 +115,14 @@ void NodeProbe::ask(const std::vector<Question>& questions, Done done) {
         node.http->request(std::move(request),
                            [this, round, finish, host = question.host, key = key_of(question),
                             asked = x_outdated](const auto& response) {
-                               const kube::JsonPtr answer = read_answer(response);
+                               Node& asked_node = x_nodes[key];
+                               const kube::JsonPtr answer = asked_node.read(response);
                                if (answer) {
                                    round->answers[host] = answer;
                                }
                                if (answer && asked == x_outdated) {
-                                   x_nodes[key].answer = answer;
-                                   x_nodes[key].answered = x_loop.now();
+                                   asked_node.answer = answer;
+                                   asked_node.answered = x_loop.now();
                                }
                                finish(round);
                            });

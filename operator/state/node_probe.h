@@ -41,6 +41,11 @@ class NodeProbe {
         kube::JsonPtr answer;
         Instant answered;
         Instant asked;
+        std::string latest_body;
+        kube::JsonPtr latest_parsed;
+
+        // Returns null for anything but an object. A repeated response is not parsed again.
+        kube::JsonPtr read(const Result<runtime::HttpResponse>& response);
     };
     struct Round {
         Answers answers;

@@ -85,12 +85,11 @@ std::vector<reconcile::UnownedObject> unowned_objects(const Caches& caches,
     std::vector<reconcile::UnownedObject> unowned;
     for (const char* kind :
          {"Pod", "ClusterNode", "ConfigMap", "PersistentVolumeClaim", "Secret"}) {
-        for (const kube::JsonPtr& object : caches.all(kind, cluster.name_space)) {
+        for (const kube::JsonPtr& object : caches.all(kind, cluster.name_space, cluster.name)) {
             const json& metadata = value_at(*object, {"metadata"});
             const json& labels = value_at(metadata, {"labels"});
             if (!value_at(metadata, {"ownerReferences"}).empty() ||
                 metadata.contains("deletionTimestamp") ||
-                text_at(labels, {resources::kLabelCluster}) != cluster.name ||
                 text_at(labels, {resources::kLabelRole}) != name_of(role)) {
                 continue;
             }

@@ -78,7 +78,7 @@ struct Fixture {
     Fixture()
         : client(loop),
           informer(loop, client, {"", "v1", "pods", "Pod", true}, {},
-                   {.keeps_text = GENERATE(false, true)}) {}
+                   {.keeps_text = GENERATE(false, true), .group_label = "team"}) {}
 
     void start() {
         informer.start([this](const ObjectName& name, const JsonPtr& before, const JsonPtr& after) {
@@ -103,6 +103,35 @@ TEST_CASE("The list is reported and the watch begins where it ended") {
     REQUIRE(f.told == std::vector<std::string>{"+a", "+b"});
     REQUIRE(f.client.watched_from == std::vector<std::string>{"10"});
     REQUIRE(f.informer.find({"n", "a"})->at("kind") == "Pod");
+}
+
+TEST_CASE("Objects are selected by namespace and by the current value of one label") {
+    const auto labelled = [](const char* name_space, const char* name, const char* team,
+                             const char* version) {
+        Json object = *pod(name, version);
+        object["metadata"]["namespace"] = name_space;
+        object["metadata"]["labels"]["team"] = team;
+        return shared(std::move(object));
+    };
+    Fixture f;
+    const auto names = [&f](const std::string& name_space, std::string_view group) {
+        std::string text;
+        for (const JsonPtr& object : f.informer.all(name_space, group)) {
+            text += object->at("metadata").at("name").get<std::string>();
+        }
+        return text;
+    };
+    f.client.lists = {list_of(
+        "10", {labelled("m", "a", "x", "1"), labelled("n", "b", "x", "2"),
+               labelled("n", "c", "y", "3"), pod("d", "4"), labelled("nn", "e", "x", "5")})};
+    f.start();
+    REQUIRE(names("", "") == "abcde");
+    REQUIRE(names("n", "") == "bcd");
+    REQUIRE(names("n", "x") == "b");
+    REQUIRE(names("", "x") == "abe");
+    f.client.open.on_event(WatchEventKind::modified, labelled("n", "c", "x", "11"));
+    f.client.open.on_event(WatchEventKind::modified, pod("b", "12"));
+    REQUIRE(names("n", "x") == "c");
 }
 
 TEST_CASE("Events change the cache and bookmarks move the position only") {
