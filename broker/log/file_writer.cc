@@ -154,16 +154,18 @@ void FileWriter::retry_later(const QueuePointer& queue, const Error& error) {
     });
 }
 
-void FileWriter::write_back(std::shared_ptr<LogFile> file, std::uint64_t begin, std::uint64_t end) {
-    if (x_write_backs == kWriteBacksMax) {
+void FileWriter::write_back(std::shared_ptr<LogFile> file, bool is_journaled) {
+    const auto due =
+        x_write_backs < kWriteBacksMax ? file->take_write_back(is_journaled) : std::nullopt;
+    if (!due) {
         return;
     }
     ++x_write_backs;
     x_disk.submit_to(
         x_threads.background,
-        [file = std::move(file), begin, end] {
+        [file = std::move(file), range = *due] {
             if (const auto opened = file->opened()) {
-                runtime::start_write_back(*opened, begin, end - begin);
+                runtime::start_write_back(*opened, range.begin, range.end - range.begin);
             }
         },
         [weak = weak_from_this()] {

@@ -39,8 +39,8 @@ class FileWriter : public std::enable_shared_from_this<FileWriter> {
     void write_soon(FileQueue& queue);
     // Drains the queue within kGatherTime.
     void write_later(FileQueue& queue);
-    // Starts the write-back of written bytes in the background. It may be skipped on a busy disk.
-    void write_back(std::shared_ptr<LogFile> file, std::uint64_t begin, std::uint64_t end);
+    // Starts the write-back that is due in the background. On a busy disk it is left to a later call.
+    void write_back(std::shared_ptr<LogFile> file, bool is_journaled);
     // Closes idle descriptors in the background. To be called every kIdleTime.
     void close_idle_files();
 

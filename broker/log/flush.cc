@@ -272,10 +272,8 @@ void on_queue_progress(LogState& state, const Status& status) {
         return;
     }
     if (note_written(state)) {
-        const std::shared_ptr<LogFile> file = state.active().log_file();
-        const bool is_syncing = state.flushing.sync_running || state.flushing.sync_wanted;
-        if (const auto range = is_syncing ? std::nullopt : file->take_write_back()) {
-            state.context.writer.write_back(file, range->begin, range->end);
+        if (!state.flushing.sync_running && !state.flushing.sync_wanted) {
+            state.context.writer.write_back(state.active().log_file(), state.flushing.is_journaled);
         }
         tell_progress(state);
     }

@@ -15,6 +15,7 @@ namespace {
 constexpr std::size_t kCopyBufferBytesMin = 256;
 constexpr std::size_t kCopyBufferBytesMax = 32 << 10;
 constexpr std::uint64_t kWriteBackBytes = 8 << 20;
+constexpr std::uint64_t kJournaledWriteBackBytes = 512 << 10;
 // A write waits for a page that is being written back, and a page may be this large.
 constexpr std::uint64_t kWriteBackAlignment = 2 << 20;
 // A follower that becomes the leader has this much in memory for consumers that are a little behind.
@@ -385,12 +386,15 @@ void LogFile::note_sync() {
     x_written_back = x_written;
 }
 
-std::optional<LogFile::Range> LogFile::take_write_back() {
+std::optional<LogFile::Range> LogFile::take_write_back(bool is_journaled) {
+    const std::uint64_t due = is_journaled ? kJournaledWriteBackBytes : kWriteBackBytes;
+    // Journaled appends are small, and so are the pages that hold them.
+    const std::uint64_t alignment = is_journaled ? due / 4 : kWriteBackAlignment;
     const std::lock_guard lock(x_mutex);
-    if (x_written < x_written_back + kWriteBackBytes) {
+    if (x_written < x_written_back + due) {
         return std::nullopt;
     }
-    const std::uint64_t end = x_written - x_written % kWriteBackAlignment;
+    const std::uint64_t end = x_written - x_written % alignment;
     return Range{std::exchange(x_written_back, end), end};
 }
 

@@ -81,7 +81,8 @@ class LogFile final : public runtime::File, public std::enable_shared_from_this<
         std::uint64_t end = 0;
     };
     // Returns the written bytes that no sync or earlier call has covered, once they are many.
-    std::optional<Range> take_write_back();
+    // Beside a journal far fewer count as many, because its writes wait behind each burst.
+    std::optional<Range> take_write_back(bool is_journaled);
     // Takes synced bytes far behind the end out of the page cache, once they are many. Blocks.
     void release_old_pages();
     // Starts to read a range into the page cache, if the file is open. Blocks.

@@ -232,13 +232,15 @@ TEST_CASE("Write-back is due for bytes that no sync has covered") {
     const auto append_and_ask = [&] {
         add(*file, bytes.view(), bytes);
         REQUIRE(world.queue->drain());
-        return file->take_write_back();
+        return file->take_write_back(false);
     };
     REQUIRE_FALSE(append_and_ask());
     REQUIRE(append_and_ask().value().end == 10 << 20);
     REQUIRE_FALSE(append_and_ask());
     file->note_sync();
     REQUIRE_FALSE(append_and_ask());
+    REQUIRE(file->take_write_back(true).value().begin == 15 << 20);
+    REQUIRE_FALSE(file->take_write_back(true));
 }
 
 TEST_CASE("Other threads read and drain while a file is appended to and renamed") {
