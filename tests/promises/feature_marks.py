@@ -9,10 +9,9 @@ import pathlib
 import sys
 import tempfile
 
-from journal_marks import RELEASES, build_release
-
 from harness.kafka_cluster import Cluster
 from harness.kafka_servers import START_SECONDS, Broker, Checks, JavaBroker, kafka_jars, kafka_logging
+from harness.old_releases import RELEASES, build_release
 from harness.waiting import eventually
 from harness.zk_servers import SKIPPED
 

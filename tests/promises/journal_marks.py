@@ -13,26 +13,9 @@ import sys
 
 from harness.journals import USE_JOURNAL, has_journal, journal_figure
 from harness.kafka_servers import START_SECONDS, Broker, Checks, JavaBroker, kafka_jars, kafka_logging, pair
+from harness.old_releases import RELEASES, build_release
 from harness.waiting import eventually
 from harness.zk_servers import SKIPPED
-
-SOURCE = pathlib.Path(__file__).resolve().parents[2]
-RELEASES = ("6c4c805", "0343848")
-
-
-def build_release(commit, folder):
-    """Returns the broker of the commit, or None if the checkout does not have it."""
-    broker = folder / "build/release/bin/millrace-broker"
-    if not broker.exists():
-        archive = subprocess.run(["git", "-C", SOURCE, "archive", commit], capture_output=True, check=False)
-        if archive.returncode != 0:
-            return None
-        folder.mkdir(parents=True, exist_ok=True)
-        subprocess.run(["tar", "-x", "-C", folder], input=archive.stdout, check=True)
-        subprocess.run(["cmake", "--preset", "release", "-DMILLRACE_TESTS=OFF"], cwd=folder, check=True, stdout=subprocess.DEVNULL)
-        jobs = str(len(os.sched_getaffinity(0)))
-        subprocess.run(["ninja", "-C", folder / "build/release", "-j", jobs, "millrace-broker"], check=True, stdout=subprocess.DEVNULL)
-    return broker
 
 
 def contents(directory):

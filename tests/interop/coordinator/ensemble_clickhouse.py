@@ -5,6 +5,7 @@ Usage: ensemble_clickhouse.py COORDINATOR. Exits with status 77 (skipped) if chD
 """
 import importlib
 import os
+import site
 import subprocess
 import sys
 
@@ -53,7 +54,7 @@ def main(coordinator):
     if fetched.returncode == SKIPPED or jars is None:
         return SKIPPED
     fetched.check_returncode()
-    sys.path.insert(0, fetched.stdout.strip())
+    site.addsitedir(fetched.stdout.strip())
     checks = Checks("ensemble_clickhouse")
     with Ensemble(["ours"] * 3, os.path.abspath(coordinator), ["keeperExtensions=true"]) as ensemble:
         leader = ensemble.start()
