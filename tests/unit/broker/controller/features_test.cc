@@ -142,7 +142,9 @@ TEST_CASE("feature levels are raised only while every broker runs and supports t
         why = "broker 2 is down and holds a replica of __consumer_offsets-0";
     }
     cluster.run();
-    REQUIRE_THAT(cluster.ask(kAllOn, kUp, GENERATE(false, true)), Contains(why));
+    for (const bool validate_only : {false, true}) {
+        REQUIRE_THAT(cluster.ask(kAllOn, kUp, validate_only), Contains(why));
+    }
     REQUIRE(cluster.stored().epoch == 0);
     REQUIRE_FALSE(cluster.is_marked());
 }

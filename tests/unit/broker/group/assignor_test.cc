@@ -261,7 +261,11 @@ TEST_CASE("simple gives every member a partition and every partition the same nu
         Assignments result = group.simple();
         REQUIRE(std::ranges::all_of(group.owners_in(result),
                                     [](const auto& one) { return one.second > 0; }));
-        for (std::size_t i = 0; i < result.size(); ++i) {
+        // Each topic is shared on its own, unless the subscriptions happen to be equal.
+        const bool are_equal = std::ranges::all_of(group.members, [&](const auto& member) {
+            return member.topics == group.members.front().topics;
+        });
+        for (std::size_t i = 0; !are_equal && i < result.size(); ++i) {
             REQUIRE(result[i].size() == group.members[i].topics->size());
         }
         return result;

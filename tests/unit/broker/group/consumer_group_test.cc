@@ -159,8 +159,9 @@ TEST_CASE("A member is removed after its session timeout or its rebalance timeou
     REQUIRE(world.beat("a", 2) == "UNKNOWN_MEMBER_ID");
     REQUIRE(world.beat("b", 3) == "4 [0, 1, 2, 3]");
     world.cluster.has_topics = false;  // heartbeats are refused, so no session may end
-    world.pass(50s);
+    world.pass(120s);
     world.cluster.has_topics = true;
+    REQUIRE(world.beat("b", 4) == "4");
     world.pass(49s);
     REQUIRE(world.summary() == "consumer Stable 1");
     world.pass(1s);
@@ -349,7 +350,9 @@ TEST_CASE("Batches shrink to what the log takes, and the queue of records is bou
     world.batch_bytes_max = 100;
     join_two(world);
     HeartbeatFields large = ConsumerWorld::joining("c");
-    large.subscribed_topic_names->emplace_back(700'000, 'x');
+    for (char letter = 'a'; letter < 'z'; ++letter) {
+        large.subscribed_topic_names->emplace_back(28'000, letter);
+    }
     REQUIRE(world.ask(large) == "COORDINATOR_NOT_AVAILABLE");
     world.load();
     REQUIRE(world.summary() == "consumer Assigning 2");
