@@ -365,12 +365,7 @@ void Coordinator::store_commit(Token token, const CommitRequest& request, Append
         x_out.respond(token, CommitResponse{std::move(pending.errors)});
         return;
     }
-    if (append.producer_id >= 0) {
-        group.offsets().stage_transactional(append.producer_id, pending.staged);
-        x_in_transaction[{append.partition, append.producer_id}].insert(group.id());
-    } else {
-        group.offsets().stage(pending.staged);
-    }
+    group.offsets().stage(append.producer_id, pending.staged);
     const Ticket ticket = x_out.append(std::move(append));
     x_pending.emplace(ticket, Pending{group.id(), std::move(pending)});
 }
@@ -472,17 +467,12 @@ std::vector<Effect> Coordinator::appended(Ticket ticket, ErrorCode error, std::i
 void Coordinator::commit_appended(const std::string& group_id, PendingCommit commit,
                                   ErrorCode error, std::int64_t base_offset) {
     const auto group = x_groups.find(group_id);
-    if (group != x_groups.end()) {
-        Offsets& offsets = group->second.offsets();
-        const bool transactional = commit.producer_id >= 0;
-        if (error == ErrorCode::none && transactional) {
-            offsets.appended_transactional(commit.producer_id, commit.staged, base_offset);
-        } else if (error == ErrorCode::none) {
-            offsets.appended(commit.staged, base_offset);
-        } else if (transactional) {
-            offsets.failed_transactional(commit.producer_id, commit.staged);
-        } else {
-            offsets.failed(commit.staged);
+    if (group != x_groups.end() && error != ErrorCode::none) {
+        group->second.offsets().failed(commit.producer_id, commit.staged);
+    } else if (group != x_groups.end()) {
+        group->second.offsets().appended(commit.producer_id, commit.staged, base_offset);
+        if (commit.producer_id >= 0) {
+            x_in_transaction[{partition_of(group_id), commit.producer_id}].insert(group_id);
         }
     }
     for (ErrorCode& each : commit.errors) {

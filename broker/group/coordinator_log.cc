@@ -389,10 +389,8 @@ void Coordinator::end_transaction(std::int32_t partition, std::int64_t producer_
         return;
     }
     for (const std::string& id : concerned.mapped()) {
-        const auto group = x_groups.find(id);
-        if (group != x_groups.end() &&
-            group->second.offsets().end_transaction(producer_id, commit)) {
-            x_in_transaction[{partition, producer_id}].insert(id);
+        if (const auto group = x_groups.find(id); group != x_groups.end()) {
+            group->second.offsets().end_transaction(producer_id, commit);
         }
     }
 }

@@ -4,92 +4,61 @@
 
 namespace millrace::broker::group {
 
-void Offsets::stage(const Staged& offsets) {
-    for (const auto& [at, value] : offsets) {
-        x_staged.insert_or_assign(at, value);
+namespace {
+
+void keep_latest(std::map<TopicPartition, CommittedOffset>& offsets, const TopicPartition& at,
+                 const CommittedOffset& offset) {
+    const auto [entry, fresh] = offsets.try_emplace(at, offset);
+    if (!fresh && entry->second.log_offset <= offset.log_offset) {
+        entry->second = offset;
     }
 }
 
-void Offsets::stage_transactional(std::int64_t producer_id, const Staged& offsets) {
-    auto& pending = x_transactional[producer_id];
+}  // namespace
+
+void Offsets::stage(std::int64_t producer_id, const Staged& offsets) {
     for (const auto& [at, value] : offsets) {
-        pending.insert_or_assign(at, Pending{value, std::nullopt});
+        x_staged.emplace(at, Pending{producer_id, value});
     }
 }
 
-void Offsets::put(const TopicPartition& at, const OffsetValue& value, std::int64_t log_offset) {
-    const auto [entry, fresh] = x_committed.try_emplace(at, CommittedOffset{value, log_offset});
-    if (!fresh && entry->second.log_offset < log_offset) {
-        entry->second = CommittedOffset{value, log_offset};
-    }
-}
-
-void Offsets::appended(const Staged& offsets, std::int64_t log_offset) {
-    for (const auto& [at, value] : offsets) {
-        const auto staged = x_staged.find(at);
-        if (staged == x_staged.end()) {
-            continue;  // removed meanwhile, with its topic for instance
-        }
-        put(at, value, log_offset);
-        if (staged->second == value) {
-            x_staged.erase(staged);
+// Returns false if the offset was removed meanwhile, for example with its topic.
+bool Offsets::unstage(std::int64_t producer_id, const TopicPartition& at,
+                      const OffsetValue& value) {
+    for (auto entry = x_staged.lower_bound(at); entry != x_staged.end() && entry->first == at;
+         ++entry) {
+        if (entry->second.producer_id == producer_id && entry->second.value == value) {
+            x_staged.erase(entry);
+            return true;
         }
     }
+    return false;
 }
 
-void Offsets::failed(const Staged& offsets) {
+void Offsets::appended(std::int64_t producer_id, const Staged& offsets, std::int64_t log_offset) {
     for (const auto& [at, value] : offsets) {
-        const auto staged = x_staged.find(at);
-        if (staged != x_staged.end() && staged->second == value) {
-            x_staged.erase(staged);
+        if (unstage(producer_id, at, value)) {
+            keep_latest(producer_id < 0 ? x_committed : x_transactional[producer_id], at,
+                        {value, log_offset});
         }
     }
 }
 
-void Offsets::appended_transactional(std::int64_t producer_id, const Staged& offsets,
-                                     std::int64_t log_offset) {
-    const auto producer = x_transactional.find(producer_id);
-    if (producer == x_transactional.end()) {
+void Offsets::failed(std::int64_t producer_id, const Staged& offsets) {
+    for (const auto& [at, value] : offsets) {
+        unstage(producer_id, at, value);
+    }
+}
+
+// Offsets that are still staged are behind the marker, so they belong to the next transaction.
+void Offsets::end_transaction(std::int64_t producer_id, bool commit) {
+    const auto node = x_transactional.extract(producer_id);
+    if (node.empty() || !commit) {
         return;
     }
-    for (const auto& [at, value] : offsets) {
-        const auto pending = producer->second.find(at);
-        if (pending != producer->second.end() && pending->second.value == value) {
-            pending->second.log_offset = log_offset;
-        }
+    for (const auto& [at, offset] : node.mapped()) {
+        keep_latest(x_committed, at, offset);
     }
-}
-
-void Offsets::failed_transactional(std::int64_t producer_id, const Staged& offsets) {
-    const auto producer = x_transactional.find(producer_id);
-    if (producer == x_transactional.end()) {
-        return;
-    }
-    for (const auto& [at, value] : offsets) {
-        const auto pending = producer->second.find(at);
-        if (pending != producer->second.end() && pending->second.value == value) {
-            producer->second.erase(pending);
-        }
-    }
-    if (producer->second.empty()) {
-        x_transactional.erase(producer);
-    }
-}
-
-bool Offsets::end_transaction(std::int64_t producer_id, bool commit) {
-    auto node = x_transactional.extract(producer_id);
-    if (node.empty()) {
-        return false;
-    }
-    for (auto& [at, pending] : node.mapped()) {
-        // A commit without a place in the log is behind a repeated marker, in the next transaction.
-        if (!pending.log_offset) {
-            x_transactional[producer_id].emplace(at, std::move(pending));
-        } else if (commit) {
-            put(at, pending.value, *pending.log_offset);
-        }
-    }
-    return x_transactional.contains(producer_id);
 }
 
 void Offsets::restore(const TopicPartition& at, CommittedOffset offset) {
@@ -98,8 +67,7 @@ void Offsets::restore(const TopicPartition& at, CommittedOffset offset) {
 
 void Offsets::restore_transactional(std::int64_t producer_id, const TopicPartition& at,
                                     CommittedOffset offset) {
-    x_transactional[producer_id].insert_or_assign(
-        at, Pending{std::move(offset.value), offset.log_offset});
+    x_transactional[producer_id].insert_or_assign(at, std::move(offset));
 }
 
 bool Offsets::unstable(const TopicPartition& at) const {

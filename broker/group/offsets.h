@@ -30,16 +30,14 @@ class Offsets {
  public:
     using Staged = std::vector<std::pair<TopicPartition, OffsetValue>>;
 
-    void stage(const Staged& offsets);
-    void stage_transactional(std::int64_t producer_id, const Staged& offsets);
-    // The append of staged offsets is in the log at log_offset, or has failed.
-    void appended(const Staged& offsets, std::int64_t log_offset);
-    void failed(const Staged& offsets);
-    void appended_transactional(std::int64_t producer_id, const Staged& offsets,
-                                std::int64_t log_offset);
-    void failed_transactional(std::int64_t producer_id, const Staged& offsets);
-    // A marker of the producer is in the log. Returns whether offsets behind it are still pending.
-    bool end_transaction(std::int64_t producer_id, bool commit);
+    // The producer id is -1 for a commit outside a transaction.
+    void stage(std::int64_t producer_id, const Staged& offsets);
+    // The append of staged offsets is in the log at log_offset, or has failed. Neither affects other
+    // commits for the same partitions.
+    void appended(std::int64_t producer_id, const Staged& offsets, std::int64_t log_offset);
+    void failed(std::int64_t producer_id, const Staged& offsets);
+    // A marker of the producer is in the log.
+    void end_transaction(std::int64_t producer_id, bool commit);
 
     // From the log while loading.
     void restore(const TopicPartition& at, CommittedOffset offset);
@@ -66,15 +64,16 @@ class Offsets {
 
  private:
     struct Pending {
+        std::int64_t producer_id = -1;
         OffsetValue value;
-        std::optional<std::int64_t> log_offset;
     };
     bool unstable(const TopicPartition& at) const;
-    void put(const TopicPartition& at, const OffsetValue& value, std::int64_t log_offset);
+    bool unstage(std::int64_t producer_id, const TopicPartition& at, const OffsetValue& value);
 
     std::map<TopicPartition, CommittedOffset> x_committed;
-    std::map<TopicPartition, OffsetValue> x_staged;  // the last one staged for each partition
-    std::map<std::int64_t, std::map<TopicPartition, Pending>> x_transactional;  // by producer id
+    std::multimap<TopicPartition, Pending> x_staged;  // every commit whose append is under way
+    // By producer id: what is in the log and waits for a marker.
+    std::map<std::int64_t, std::map<TopicPartition, CommittedOffset>> x_transactional;
 };
 
 }  // namespace millrace::broker::group

@@ -185,6 +185,43 @@ TEST_CASE("a transactional commit counts from its commit marker") {
     }
 }
 
+TEST_CASE("a commit that fails does not undo another one for the same partition") {
+    const bool is_transactional = GENERATE(false, true);
+    const bool fails_first = GENERATE(false, true);
+    World world;
+    const auto send = [&] {
+        return is_transactional ? world.coordinator.commit_transactional(
+                                      Token(++world.token), {world.request(9), 77, 0}, world.at)[0]
+                                : world.commit(world.request(9))[0];
+    };
+    const Effect stored = send();
+    if (!fails_first) {
+        world.persist(stored);
+    }
+    world.persist(send(), ErrorCode::not_enough_replicas);
+    if (fails_first) {
+        REQUIRE(first_error(world.persist(stored)[0]) == ErrorCode::none);
+    }
+    world.coordinator.end_transaction(world.coordinator.partition_of("g"), 77, true);
+    REQUIRE(world.fetch(true).offset == 9);
+}
+
+TEST_CASE("a repeated marker leaves the offsets behind it to the next transaction") {
+    World world;
+    const std::int32_t partition = world.coordinator.partition_of("g");
+    const auto send = [&](std::int64_t offset) {
+        return world.coordinator.commit_transactional(Token(++world.token),
+                                                      {world.request(offset), 77, 0}, world.at)[0];
+    };
+    world.persist(send(8));
+    const Effect behind = send(9);
+    world.coordinator.end_transaction(partition, 77, true);
+    world.persist(behind);
+    REQUIRE(world.fetch().offset == 8);
+    world.coordinator.end_transaction(partition, 77, true);
+    REQUIRE(world.fetch(true).offset == 9);
+}
+
 TEST_CASE("a simple group expires by the time of each commit") {
     World world;
     world.committed(1);
