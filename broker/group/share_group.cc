@@ -123,6 +123,7 @@ kafka::ShareGroupHeartbeatResponse ShareGroup::heartbeat(
     const bool has_new_partitions =
         (member->second.epoch != x_target_epoch || has_new_subscription) && reconcile(member, step);
     extend_session(member->second, step);
+    confirm_load(step);
     response.member_epoch = member->second.epoch;
     response.heartbeat_interval_ms =
         static_cast<std::int32_t>(to_millis(config.share_heartbeat_interval));
@@ -254,8 +255,21 @@ void ShareGroup::raise_epoch(Step& step) {
     if (std::exchange(x_metadata_hash, hash) != hash && !x_initialize_at) {
         x_initialize_at = step.at.now;
     }
-    const kafka::ShareGroupMetadataValue value{x_epoch, static_cast<std::int64_t>(hash)};
+    write_epoch(step);
+}
+
+void ShareGroup::write_epoch(Step& step) {
+    const kafka::ShareGroupMetadataValue value{x_epoch, static_cast<std::int64_t>(x_metadata_hash)};
     write({kShareEpochRecord}, kafka::encode_versioned(value, 0), step);
+    x_is_load_unconfirmed = false;
+}
+
+// A load also reads records that are not committed. If members consumed a partition that only such
+// a record calls initialized, the next coordinator could initialize it again and lose its position.
+void ShareGroup::confirm_load(Step& step) {
+    if (x_is_load_unconfirmed) {
+        write_epoch(step);
+    }
 }
 
 void ShareGroup::extend_session(Member& member, const Step& step) {
@@ -320,6 +334,7 @@ ShareStateChange ShareGroup::begin_change(ShareStateChange::Kind kind,
     if (kind == ShareStateChange::Kind::alter && x_epoch == x_last_state_epoch) {
         raise_epoch(step);
     }
+    confirm_load(step);
     x_last_state_epoch = x_epoch;
     x_change = {.kind = kind, .id = step.random.next(), .state_epoch = x_epoch};
     ShareStateChange change = *x_change;
@@ -408,6 +423,7 @@ void ShareGroup::restore(const StoredRecords& records, Step& step) {
         x_target_epoch = std::max(x_target_epoch, member.epoch);
     }
     x_last_state_epoch = x_epoch = std::max(x_epoch, x_target_epoch);
+    x_is_load_unconfirmed = true;
 }
 
 Status ShareGroup::restore_record(const ModernKey& key, BytesView value, Step& step) {

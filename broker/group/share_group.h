@@ -81,6 +81,8 @@ class ShareGroup final : public ModernGroup {
     void extend_session(Member& member, const Step& step);
     Members::iterator remove_member(Members::iterator member, Step& step);
     void raise_epoch(Step& step);
+    void write_epoch(Step& step);
+    void confirm_load(Step& step);
     Status restore_record(const ModernKey& key, BytesView value, Step& step);
     void write(const ModernKey& key, std::optional<Bytes> value, Step& step) const;
     void write_topics(Step& step);
@@ -96,6 +98,7 @@ class ShareGroup final : public ModernGroup {
     ShareTopics x_topics;
     std::int32_t x_last_state_epoch = 0;  // no share coordinator has been sent a higher one
     bool x_must_check_target = true;      // whether it has all assignable partitions
+    bool x_is_load_unconfirmed = false;
     // When a heartbeat is to look for partitions without state; nullopt: all have state.
     std::optional<Instant> x_initialize_at = Instant();
     std::optional<ShareStateChange> x_change;  // without its partitions

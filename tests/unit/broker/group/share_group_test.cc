@@ -26,6 +26,7 @@ struct Queue {
     void run(const std::function<void(Step&)>& work) {
         Step step{at, random, out, cluster};
         work(step);
+        written = step.records.size();
         for (const GroupRecord& record : step.records) {
             const ModernKey key = std::get<ModernGroupKey>(*decode_key(record.key)).key;
             log.erase(key);
@@ -90,6 +91,7 @@ struct Queue {
     Moment at{Instant{}, WallTime{1'700'000'000'000}};
     std::optional<ShareGroup> group{"q"};
     StoredRecords log;
+    std::size_t written = 0;  // by the latest step
     std::optional<ShareStateChange> change;
 };
 
@@ -148,8 +150,11 @@ TEST_CASE("Members of a share group share partitions, and are fenced and expired
     queue.reload();
     REQUIRE(queue.group->describe() == described);
 
+    // The first answer after a load waits for a record, because the loaded ones may be uncommitted.
     REQUIRE(queue.beat("a", 2) == "5");
+    REQUIRE(queue.written == 1);
     REQUIRE(queue.beat("a", 2, Names{"jobs"}) == "5 has 1");
+    REQUIRE(queue.written == 0);
     REQUIRE(queue.beat("a", 4) == "FENCED_MEMBER_EPOCH");
     REQUIRE(queue.beat("a", 6) == "FENCED_MEMBER_EPOCH");
     REQUIRE(queue.join("a") == "5 has 1");
@@ -161,7 +166,7 @@ TEST_CASE("Members of a share group share partitions, and are fenced and expired
     REQUIRE(queue.beat("b", 3).starts_with("7"));
     queue.pass(1s);
     REQUIRE(queue.group->size() == 1);
-    REQUIRE(queue.beat("b", 7) == "9 has 2");
+    REQUIRE(queue.beat("b", 7, Names{"jobs"}) == "9 has 2");
     queue.run([&](Step& step) { queue.group->write_tombstones(step); });
     REQUIRE(queue.log.empty());
 }
@@ -189,7 +194,7 @@ TEST_CASE("Changing the offsets of a share group fences leaders and keeps member
     queue.reload();
     REQUIRE(queue.group->topics().initialized().empty());
     queue.begin(Kind::remove);
-    REQUIRE(queue.change->partitions.size() == 2);
+    REQUIRE((queue.change->partitions.size() == 2 && queue.written == 1));
     queue.finish();
     queue.reload();
     REQUIRE(queue.group->topics().ids().empty());
