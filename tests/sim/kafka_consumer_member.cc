@@ -107,6 +107,7 @@ class ConsumerMemberProgram : public CallerProgram {
         std::erase_if(x_me.owned, [&](const auto& item) { return !is_kept(item.first); });
         if (!outdated.topics[0].partitions.empty()) {
             x_me.outdated = std::move(outdated);
+            ++x_workload.counts["revocations"];
         }
     }
 
@@ -171,6 +172,7 @@ class ConsumerMemberProgram : public CallerProgram {
         if (!is_expelled && error != kUnanswered && error != unreleased_instance_id) {
             report_fatal(api, error);
         }
+        x_workload.counts["expulsions"] += is_expelled ? 1 : 0;
         begin();
     }
 
@@ -261,11 +263,14 @@ class ConsumerMemberProgram : public CallerProgram {
                                            kafka::encode_versioned(share, 1)});
         }
         ask(coordinator(), request, 3,
-            [this](ErrorCode error, const kafka::SyncGroupResponse& synced) {
+            [this, is_converted = joined.leader.empty()](ErrorCode error,
+                                                         const kafka::SyncGroupResponse& synced) {
                 if (error != ErrorCode::none) {
                     rejoin_classic("SyncGroup", error);
                     return;
                 }
+                x_workload.counts["classic assignments in a consumer group"] +=
+                    is_converted ? 1 : 0;
                 const auto share = kafka::decode_newest_known<kafka::ConsumerProtocolAssignment>(
                     synced.assignment);
                 if (share && !share->assigned_partitions.empty()) {
@@ -397,6 +402,7 @@ class ConsumerMemberProgram : public CallerProgram {
 
     void expect_refusal(const kafka::OffsetCommitRequest& request, const Step& then) {
         ask(coordinator(), request, 9, [this, request, then](ErrorCode error, const auto&) {
+            x_workload.counts["outdated commits"] += error != kUnanswered ? 1 : 0;
             if (error == ErrorCode::none) {
                 x_world.violation(fmt::format(
                     "{} has committed partition {} in epoch {} after it had given it up",

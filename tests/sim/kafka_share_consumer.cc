@@ -197,6 +197,7 @@ class ShareConsumerProgram : public CallerProgram {
                     continue;
                 }
                 x_workload.queue.delivered(place, values[offset], range.delivery_count);
+                x_workload.counts["redeliveries"] += range.delivery_count > 1 ? 1 : 0;
                 check_not_accepted(fetch, place);
                 const bool releases = range.delivery_count < 3 && x_random.chance(0.1);
                 next[place] = releases ? kRelease : x_random.chance(0.05) ? kReject : kAccept;
@@ -281,6 +282,7 @@ class ShareConsumerProgram : public CallerProgram {
                 x_workload.answered(partition_progress(partition), x_loop.now());
             } else if (error == ErrorCode::invalid_record_state) {
                 x_workload.queue.acceptance_refused(place);
+                ++x_workload.counts["acceptances refused"];
             }
         }
     }

@@ -108,6 +108,7 @@ MakeProgram kafka_feature_switcher(World& world, const std::string& name, KafkaW
                 const bool is_done = response && response->error_code == 0;
                 world.note(name, raises ? "raise" : "lower",
                            !response ? "no answer" : response->error_message.value_or("done"));
+                workload.counts[raises ? "raisings" : "lowerings"] += is_done ? 1 : 0;
                 if (is_done && !raises) {
                     workload.answered(name, begun);
                 }

@@ -117,7 +117,7 @@ class TransactionalProducerProgram : public Program {
     template <class Request>
     void send_late(const kafka::Target& target, const Request& request,
                    const std::shared_ptr<const Bytes>& kept = {}) {
-        ++x_workload.late_requests;
+        ++x_workload.counts["late requests"];
         x_loop.run_after(up_to(300), [=, this, range = versions<Request>()] {
             x_late.call<Request>(
                 target, request,
@@ -156,7 +156,7 @@ class TransactionalProducerProgram : public Program {
             for (const auto& known : response->topics.at(0).partitions.at(0).active_producers) {
                 if (known.producer_id == request.markers[0].producer_id &&
                     known.coordinator_epoch >= 0) {
-                    ++x_workload.late_requests;
+                    ++x_workload.counts["late requests"];
                     request.markers[0].coordinator_epoch = known.coordinator_epoch;
                     x_late.call(leader, request,
                                 [](const Result<kafka::WriteTxnMarkersResponse>&) {},
@@ -399,7 +399,7 @@ class TransactionalProducerProgram : public Program {
                 fmt::format("producer {} has ended epoch {} and got id {} with epoch {}",
                             x_producer_id, x_epoch, response.producer_id, response.producer_epoch));
         }
-        x_workload.overflows += overflows ? 1 : 0;
+        x_workload.counts["overflows"] += overflows ? 1 : 0;
         x_producer_id = response.producer_id;
         x_epoch = response.producer_epoch;
         x_sequences.clear();

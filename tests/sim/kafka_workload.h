@@ -50,9 +50,9 @@ struct KafkaWorkload {
     bool expects_damage = false;     // a consumer may be sent a batch whose checksum is wrong
     bool uses_version_2 = false;     // most transactions use version 2 of the protocol
     bool has_late_requests = false;  // transactional requests are also delayed and repeated
-    std::size_t late_requests = 0;
-    std::size_t overflows = 0;  // EndTxn has replaced a producer id
-    double classic_share = 0;   // of the joins of a consumer group
+    double classic_share = 0;        // of the joins of a consumer group
+    // How often clients have met the cases that a world exists for. The report prints them.
+    std::map<std::string, std::size_t> counts;
     std::set<kafka::BrokerId> knows_queue_settings;
     // By partition: retention or DeleteRecords has ordered the deletion of the records below it.
     std::map<std::int32_t, std::int64_t> deletable_end;

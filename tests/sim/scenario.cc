@@ -131,9 +131,8 @@ class Scenario {
 
     std::string details() const {
         std::string text;
-        if (x_options.transactions_v2 || x_options.late_requests) {
-            text += fmt::format(", {} late requests, {} overflows", x_kafka.late_requests,
-                                x_kafka.overflows);
+        for (const auto& [what, count] : x_kafka.counts) {
+            text += fmt::format(", {} {}", count, what);
         }
         if (x_options.consumer_groups) {
             text += fmt::format(", {} owners", x_kafka.owners.confirmed_count());
