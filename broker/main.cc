@@ -16,7 +16,7 @@
 #include "broker/server/exit_code.h"
 #include "broker/server/ignored_settings.h"
 #include "broker/server/node.h"
-#include "broker/settings/group_values.h"
+#include "broker/settings/broker_config.h"
 #include "broker/settings/listener_limits.h"
 #include "broker/settings/variables.h"
 #include "lib/base/java_encoding.h"
@@ -210,10 +210,6 @@ Status check_settings(const runtime::Runtime& runtime, const Config& config,
     }
     TRY(load_admin_stores(runtime.files, config));
     TRY(settings::check_retention(config));
-    const std::vector<std::string> group_warnings = TRY(settings::check_group_defaults(config));
-    for (const std::string& warning : group_warnings) {
-        log_warning("config", "{}", warning);
-    }
     TRY(settings::read_listener_limits(config));
     const server::Listeners listeners =
         TRY(server::read_listeners(config, runtime::canonical_host_name));
@@ -359,7 +355,7 @@ int run(const Arguments& arguments) {
     } else if (const Status asked = ask_providers(posix->get().files, *sources); !asked) {
         return kProgram.report(asked.error(), server::kExitConfig);
     }
-    const Result<Config> config = Config::build(settings::schema(), *sources);
+    const Result<Config> config = settings::read_config(*sources);
     if (!config) {
         return kProgram.report(config.error(), server::kExitConfig);
     }

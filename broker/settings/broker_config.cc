@@ -4,6 +4,7 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "broker/settings/group_values.h"
@@ -55,7 +56,37 @@ bool is_reloaded(std::string_view name) {
            name == "advertised.listeners" || name == "listener.security.protocol.map";
 }
 
+// Whether earlier releases, which had no protocols of Kafka 4, did not check the value of a setting.
+bool was_unchecked(std::string_view name) {
+    constexpr std::array<std::string_view, 5> kPrefixes{
+        "group.consumer.", "group.share.", "share.coordinator.", "add.partitions.to.txn.",
+        "max.request.partition.size.limit"};
+    return std::ranges::any_of(kPrefixes, [&](auto prefix) { return name.starts_with(prefix); });
+}
+
 }  // namespace
+
+Result<Config> read_config(std::vector<ConfigSource> sources) {
+    std::vector<std::string> warnings;
+    for (ConfigSource& source : sources) {
+        std::erase_if(source.entries, [&](const Property& entry) {
+            const Result<Config> alone =
+                was_unchecked(entry.key)
+                    ? Config().with(schema(), {source.name, {entry}, source.origin})
+                    : Config();
+            if (!alone) {
+                warnings.push_back(alone.error().message + "; the setting is ignored");
+            }
+            return !alone;
+        });
+    }
+    Config config = TRY(Config::build(schema(), sources));
+    std::ranges::move(group_default_warnings(config), std::back_inserter(warnings));
+    for (std::string& warning : warnings) {
+        config.add_warning(std::move(warning));
+    }
+    return config;
+}
 
 std::string listener_prefix(std::string_view listener) {
     return lower_case(fmt::format("listener.name.{}.", listener));
@@ -163,7 +194,7 @@ void BrokerConfig::set_group(const std::string& group_id, const ConfigMap& own) 
         if (const Status valid = check_group_values(own, x_in_force); !valid) {
             log_warning(
                 "config",
-                "settings of group {:.200}: {}; a value outside its bounds counts as the bound, an unreadable one as the default",
+                "settings of group {:.200}: {}; kafka-configs.sh --describe --all shows the values in force",
                 group_id, valid.error().message);
         }
     }

@@ -23,6 +23,11 @@ enum class ConfigLayer : std::int8_t {
     group = 8,  // /config/groups/NAME; as strong as a topic's own value
 };
 
+// Checks the layers of a broker's own configuration. An invalid value of a setting that earlier
+// releases accepted and ignored is left out with a warning, so that their files still start.
+// Errors: invalid_argument, as Config::build().
+Result<Config> read_config(std::vector<ConfigSource> sources);
+
 // Refuses log.retention.ms=0, under any of its names: every record would be deleted at once, and Kafka does not start with it. A
 // topic may have it. Errors: invalid_argument.
 Status check_retention(const Config& config);

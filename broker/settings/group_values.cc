@@ -19,7 +19,6 @@ constexpr double kIntLimit = 2147483647;
 constexpr std::string_view kByDuration = "by_duration:";
 constexpr std::string_view kAssignors = "group.consumer.assignors";
 constexpr std::string_view kMigrationPolicy = "group.consumer.migration.policy";
-constexpr std::array<std::string_view, 2> kGroupKinds{"consumer", "share"};
 
 template <auto Member>
 void into_group(GroupConfig& config, std::string_view text) {
@@ -143,19 +142,36 @@ Status check_bounds(const GroupSetting& setting, std::string_view shown, std::in
                             is_below ? "greater" : "less", bound, broker_number(broker, bound)));
 }
 
-Status check_heartbeats(const GroupConfig& config, std::string_view prefix) {
-    const std::array is_too_slow{
-        config.consumer_heartbeat_interval >= config.consumer_session_timeout,
-        config.share_heartbeat_interval >= config.share_session_timeout};
-    for (std::size_t kind = 0; kind < kGroupKinds.size(); ++kind) {
-        if (is_too_slow.at(kind)) {
-            return fail(Errc::invalid_argument,
-                        fmt::format("{0}{1}.session.timeout.ms must be greater than "
-                                    "{0}{1}.heartbeat.interval.ms",
-                                    prefix, kGroupKinds.at(kind)));
-        }
+// The group's own value, moved into the broker's bounds, or the default if it has none that can be read.
+std::string chosen_value(const GroupSetting& setting, const ConfigMap& own, const Config& broker) {
+    const auto found = own.find(std::string(setting.key.name));
+    const std::string value =
+        found == own.end() ? "" : read_client_value(setting.key, found->second).value_or("");
+    if (setting.broker_name.empty()) {
+        return value.empty() ? std::string(setting.key.default_value.value_or("")) : value;
     }
-    return {};
+    const std::optional<std::int64_t> number = java::parse_int64(value);
+    if (!number) {
+        return broker_text(broker, setting.broker_name);
+    }
+    return java::to_text(std::min(std::max(*number, broker_number(broker, setting.min_name)),
+                                  broker_number(broker, setting.max_name)));
+}
+
+// The session timeout that belongs to a heartbeat interval, if members would time out between two
+// heartbeats. Null otherwise, and for any other setting.
+const GroupSetting* too_short_session(const GroupSetting& heartbeat, const ConfigMap& own,
+                                      const Config& broker) {
+    const std::string_view name = heartbeat.key.name;
+    if (!name.ends_with(".heartbeat.interval.ms")) {
+        return nullptr;
+    }
+    const GroupSetting* session =
+        *find_group_setting(fmt::format("{}.session.timeout.ms", name.substr(0, name.find('.'))));
+    return java::parse_int64(chosen_value(*session, own, broker)) <=
+                   java::parse_int64(chosen_value(heartbeat, own, broker))
+               ? session
+               : nullptr;
 }
 
 // Kafka takes the name of an assignor or that of its class. Empty for any other class.
@@ -256,22 +272,23 @@ Status check_group_values(const ConfigMap& own, const Config& broker) {
             TRY(check_bounds(setting, found->first, java::parse_int64(value).value_or(0), broker));
         }
     }
-    return check_heartbeats(fill_group(own, broker), "");
+    for (const GroupSetting& setting : settings_of_groups()) {
+        const GroupSetting* session = too_short_session(setting, own, broker);
+        if (session != nullptr && (own.contains(std::string(setting.key.name)) ||
+                                   own.contains(std::string(session->key.name)))) {
+            return fail(Errc::invalid_argument, fmt::format("{} must be greater than {}",
+                                                            session->key.name, setting.key.name));
+        }
+    }
+    return {};
 }
 
 std::string group_value(const GroupSetting& setting, const ConfigMap& own, const Config& broker) {
-    const auto found = own.find(std::string(setting.key.name));
-    const std::string value =
-        found == own.end() ? "" : read_client_value(setting.key, found->second).value_or("");
-    if (setting.broker_name.empty()) {
-        return value.empty() ? std::string(setting.key.default_value.value_or("")) : value;
+    if (const GroupSetting* session = too_short_session(setting, own, broker)) {
+        const auto timeout = java::parse_int64(chosen_value(*session, own, broker));
+        return java::to_text(std::max<std::int64_t>(timeout.value_or(0) / 3, 1));
     }
-    const std::optional<std::int64_t> number = java::parse_int64(value);
-    if (!number) {
-        return broker_text(broker, setting.broker_name);
-    }
-    return java::to_text(std::min(std::max(*number, broker_number(broker, setting.min_name)),
-                                  broker_number(broker, setting.max_name)));
+    return chosen_value(setting, own, broker);
 }
 
 GroupConfig fill_group(const ConfigMap& own, const Config& broker) {
@@ -309,12 +326,16 @@ group::GroupConfigs fill_group_defaults(const Config& broker) {
     return configs;
 }
 
-Result<std::vector<std::string>> check_group_defaults(const Config& broker) {
-    TRY(check_heartbeats(fill_group({}, broker), "group."));
+std::vector<std::string> group_default_warnings(const Config& broker) {
     std::vector<std::string> warnings;
     for (const GroupSetting& setting : settings_of_groups().first(kBoundedNumbers.size())) {
         const std::int64_t number = broker_number(broker, setting.broker_name);
-        if (const Status fits = check_bounds(setting, setting.broker_name, number, broker); !fits) {
+        const Status fits = check_bounds(setting, setting.broker_name, number, broker);
+        if (const GroupSetting* session = too_short_session(setting, {}, broker)) {
+            warnings.push_back(fmt::format(
+                "{} must be greater than {}; members send a heartbeat every {} ms",
+                session->broker_name, setting.broker_name, group_value(setting, {}, broker)));
+        } else if (!fits) {
             warnings.push_back(fmt::format(
                 "{}; it is used anyway, but Kafka would not start with it", fits.error().message));
         }

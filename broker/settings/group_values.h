@@ -31,15 +31,15 @@ Result<const GroupSetting*> find_group_setting(std::string_view name);
 Status check_group_values(const ConfigMap& own, const Config& broker);
 
 // The value in force: the group's own, moved into the broker's bounds, or the default if the group
-// has none that can be read.
+// has none that can be read. A heartbeat interval that is not below the session timeout becomes a
+// third of it: two changes that are valid on their own can lead to that.
 std::string group_value(const GroupSetting& setting, const ConfigMap& own, const Config& broker);
 
 group::GroupConfig fill_group(const ConfigMap& own, const Config& broker);
 // Everything but by_group.
 group::GroupConfigs fill_group_defaults(const Config& broker);
 
-// Returns warnings about the broker's settings of groups.
-// Errors: invalid_argument, if members would time out between two heartbeats.
-Result<std::vector<std::string>> check_group_defaults(const Config& broker);
+// Warnings about the broker's settings of groups. None of them prevents a start.
+std::vector<std::string> group_default_warnings(const Config& broker);
 
 }  // namespace millrace::broker::settings

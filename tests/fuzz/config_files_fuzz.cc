@@ -1,4 +1,5 @@
 // Files of settings. The first byte chooses: server.properties, zoo.cfg.
+#include "broker/settings/broker_config.h"
 #include "broker/settings/table.h"
 #include "coordinator/settings/config.h"
 #include "lib/base/check.h"
@@ -44,7 +45,7 @@ void check_broker(std::string_view text) {
     }
     const std::vector<ConfigSource> sources = {
         {.name = "server.properties", .entries = std::move(*entries), .origin = ""}};
-    const auto config = Config::build(broker::settings::schema(), sources);
+    const auto config = broker::settings::read_config(sources);
     if (!config) {
         CHECK(config.error().code == Errc::invalid_argument);
         return;

@@ -7,15 +7,14 @@ namespace millrace::broker::settings::group_values_test {
 namespace {
 
 Config broker_with(std::vector<Property> file) {
-    const ConfigSource source{.name = "s", .entries = std::move(file), .origin = ""};
-    return Config::build(schema(), std::span(&source, 1)).value();
+    return read_config({{.name = "s", .entries = std::move(file), .origin = ""}}).value();
 }
 
 }  // namespace
 
 TEST_CASE("the cores of groups begin with the declared defaults") {
     REQUIRE(fill_group_defaults(broker_with({})) == group::GroupConfigs{});
-    REQUIRE(check_group_defaults(broker_with({})).value().empty());
+    REQUIRE(broker_with({}).warnings().empty());
 }
 
 TEST_CASE("every honoured broker setting of groups changes what the cores read") {
@@ -87,14 +86,42 @@ TEST_CASE("stored settings of a group are clamped, and follow the broker's defau
     REQUIRE(groups.of("g") == groups.defaults);
 }
 
-TEST_CASE("a broker refuses heartbeats that come too late, and warns of what it leaves out") {
-    REQUIRE_FALSE(
-        check_group_defaults(broker_with({{"group.consumer.session.timeout.ms", "5000", 1}})));
+TEST_CASE("values that earlier releases ignored do not prevent a start") {
+    for (const auto& [name, value] : ConfigMap{{"group.consumer.max.size", "0"},
+                                               {"group.consumer.migration.policy", "never"},
+                                               {"group.share.delivery.count.limit", "100"},
+                                               {"group.share.min.session.timeout.ms", "-1"},
+                                               {"share.coordinator.state.topic.min.isr", "two"},
+                                               {"add.partitions.to.txn.retry.backoff.ms", ""},
+                                               {"max.request.partition.size.limit", "0"}}) {
+        INFO(name);
+        const Config broker = broker_with({{name, value, 7}});
+        REQUIRE_FALSE(broker.is_set(name));
+        REQUIRE(broker.warnings().size() == 1);
+        REQUIRE(broker.warnings().front().starts_with("s:7: " + name));
+    }
+    REQUIRE_FALSE(read_config({{.name = "s", .entries = {{"group.max.size", "0", 1}}}}));
+}
+
+TEST_CASE("heartbeats come before the session timeout, whatever is set") {
+    const Config hasty = broker_with({{"group.consumer.session.timeout.ms", "3000", 1}});
+    REQUIRE(hasty.warnings().front().ends_with("a heartbeat every 1000 ms"));
+    REQUIRE(fill_group({}, hasty).consumer_heartbeat_interval == 1s);
+    REQUIRE(check_group_values({{"share.auto.offset.reset", "earliest"}}, hasty));
+
+    // Two clients have changed one of these each, at the same time.
+    const Config broker = broker_with({{"group.share.min.session.timeout.ms", "9000", 1}});
+    const ConfigMap both{{"share.heartbeat.interval.ms", "10000"},
+                         {"share.session.timeout.ms", "9000"}};
+    REQUIRE(fill_group(both, broker).share_heartbeat_interval == 3s);
+}
+
+TEST_CASE("a broker warns of the settings of groups that Kafka would refuse") {
     const Config odd =
         broker_with({{"group.consumer.session.timeout.ms", "6000", 1},
                      {"group.consumer.assignors",
                       "a.B,org.apache.kafka.coordinator.group.assignor.RangeAssignor", 2}});
-    REQUIRE(check_group_defaults(odd).value().size() == 2);
+    REQUIRE(odd.warnings().size() == 2);
     REQUIRE(fill_group_defaults(odd).defaults.consumer_session_timeout == 6s);
     REQUIRE(fill_group_defaults(odd).consumer_assignors == std::vector<std::string>{"range"});
 }
