@@ -1248,6 +1248,13 @@ spec:
                 required:
                 - name
                 type: object
+              features:
+                description: "Whether the protocols of Kafka 4 are switched on: consumer groups, share groups and version 2 of transactions. All raises their feature levels. None lowers them once no client uses them, which must precede a return to Apache Kafka 3.9. If unset, a new cluster starts with all of them and an existing cluster keeps its levels."
+                enum:
+                - All
+                - None
+                maxLength: 253
+                type: string
               image:
                 description: "The container image. If unset, an existing resource keeps its current image, a new one uses the image that existing claims record, or else the operator's default image."
                 maxLength: 512
@@ -1889,6 +1896,25 @@ spec:
                 description: "The ID of the broker that is the active controller."
                 format: int64
                 type: integer
+              features:
+                description: "The finalized feature levels of the cluster."
+                properties:
+                  groupVersion:
+                    description: "The level of group.version. Level 1 offers the consumer group protocol."
+                    format: int64
+                    type: integer
+                  lowering:
+                    description: "Whether a level was lowered and the brokers have not finished cleaning up."
+                    type: boolean
+                  shareVersion:
+                    description: "The level of share.version. Level 1 offers share groups."
+                    format: int64
+                    type: integer
+                  transactionVersion:
+                    description: "The level of transaction.version. Level 2 offers version 2 of transactions."
+                    format: int64
+                    type: integer
+                type: object
               image:
                 description: "The container image that the brokers should run."
                 maxLength: 512
