@@ -243,7 +243,7 @@ void start_write(LogState& state) {
     if (progress.is_idle()) {
         return;
     }
-    if (!is_awaited && flushing.is_journaled && writer.budget()->may_gather() &&
+    if (!is_awaited && flushing.may_gather && writer.budget()->may_gather() &&
         progress.may_gather()) {
         writer.write_later(*state.queue);
     } else {
@@ -273,7 +273,8 @@ void on_queue_progress(LogState& state, const Status& status) {
     }
     if (note_written(state)) {
         if (!state.flushing.sync_running && !state.flushing.sync_wanted) {
-            state.context.writer.write_back(state.active().log_file(), state.flushing.is_journaled);
+            state.context.writer.write_back(state.active().log_file(),
+                                            durable_end(state) > state.recovery_point);
         }
         tell_progress(state);
     }

@@ -64,7 +64,7 @@ void want_durable(LogState& state) {
         want_sync(state);
         return;
     }
-    state.flushing.is_journaled = state.context.journal->make_durable(log, state.log_end);
+    state.flushing.may_gather = state.context.journal->make_durable(log, state.log_end);
     want_turn(state);
 }
 

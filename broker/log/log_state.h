@@ -39,7 +39,8 @@ struct FlushState {
     };
     std::vector<Mark> marks;
     bool write_wanted = false;  // somebody waits for the written end
-    bool is_journaled = false;  // the journal has the appends, so small ones may be gathered
+    bool may_gather =
+        false;  // a busy journal has the appends, so small ones need not be written at once
     bool is_following = false;  // the last append was a follower's
     bool has_appended = false;  // since the last sweep of the cache
     bool has_cache = false;     // at the last sweep
