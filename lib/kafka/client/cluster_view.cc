@@ -25,6 +25,21 @@ ClusterView::Topic read_topic(const MetadataResponse::Topic& from) {
     return topic;
 }
 
+void keep_newest_leaders(const ClusterView::Topic& before, ClusterView::Topic& topic) {
+    // Without ids, a lower epoch may belong to a topic that was created again.
+    if (topic.id.is_zero() || topic.id != before.id) {
+        return;
+    }
+    for (auto& [number, partition] : topic.partitions) {
+        const auto known = before.partitions.find(number);
+        if (known != before.partitions.end() && partition.leader_epoch != kNoLeaderEpoch &&
+            known->second.newest_epoch > partition.leader_epoch) {
+            partition.newest_leader = known->second.newest_leader;
+            partition.newest_epoch = known->second.newest_epoch;
+        }
+    }
+}
+
 }  // namespace
 
 void ClusterView::merge(const MetadataResponse& response) {
@@ -42,19 +57,28 @@ void ClusterView::merge(const MetadataResponse& response) {
     }
     for (const auto& topic : response.topics) {
         if (topic.name) {
-            x_topics[*topic.name] = read_topic(topic);
+            Topic& known = x_topics[*topic.name];
+            Topic told = read_topic(topic);
+            keep_newest_leaders(known, told);
+            known = std::move(told);
         }
+    }
+}
+
+void ClusterView::forget_topic(const std::string& topic) {
+    if (const auto found = x_topics.find(topic); found != x_topics.end()) {
+        found->second.is_forgotten = true;
     }
 }
 
 const ClusterView::Topic* ClusterView::topic(const std::string& name) const {
     const auto found = x_topics.find(name);
-    return found == x_topics.end() ? nullptr : &found->second;
+    return found == x_topics.end() || found->second.is_forgotten ? nullptr : &found->second;
 }
 
 const std::string* ClusterView::name_of(const Uuid& topic_id) const {
     for (const auto& [name, known] : x_topics) {
-        if (known.id == topic_id) {
+        if (known.id == topic_id && !known.is_forgotten) {
             return &name;
         }
     }
@@ -67,7 +91,7 @@ BrokerId ClusterView::leader(const TopicPartition& of) const {
         return kNoBroker;
     }
     const auto found = known->partitions.find(of.partition);
-    return found == known->partitions.end() ? kNoBroker : found->second.leader;
+    return found == known->partitions.end() ? kNoBroker : found->second.newest_leader;
 }
 
 std::optional<runtime::Endpoint> ClusterView::endpoint(BrokerId broker) const {

@@ -24,11 +24,15 @@ class ClusterView {
         LeaderEpoch leader_epoch = kNoLeaderEpoch;
         std::vector<BrokerId> replicas;
         std::vector<BrokerId> isr;
+        // From the response with the highest epoch, which need not be the latest response.
+        BrokerId newest_leader = leader;
+        LeaderEpoch newest_epoch = leader_epoch;
     };
     struct Topic {
         ErrorCode error = ErrorCode::none;
         Uuid id;
         std::map<PartitionId, Partition> partitions;
+        bool is_forgotten = false;  // kept only for its epochs
     };
 
     // Takes brokers, controller and cluster id as they are, and replaces the topics named.
@@ -38,13 +42,14 @@ class ClusterView {
     const std::optional<std::string>& cluster_id() const { return x_cluster_id; }
     BrokerId controller() const { return x_controller; }
     void forget_controller() { x_controller = kNoBroker; }
-    void forget_topic(const std::string& topic) { x_topics.erase(topic); }
+    void forget_topic(const std::string& topic);
 
     // Null when unknown.
     const Topic* topic(const std::string& name) const;
     // Null when no known topic has the id. It looks at every topic.
     const std::string* name_of(const Uuid& topic_id) const;
-    // kNoBroker when unknown or when there is none.
+    // kNoBroker when unknown or when there is none. It never returns to the leader of an earlier
+    // epoch: a broker that is cut off from the controller still names itself, and lacks later records.
     BrokerId leader(const TopicPartition& of) const;
     std::optional<runtime::Endpoint> endpoint(BrokerId broker) const;
 

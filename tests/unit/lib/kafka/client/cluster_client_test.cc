@@ -229,4 +229,25 @@ TEST_CASE("no callback runs after the client is gone") {
     REQUIRE(world.outcome.empty());
 }
 
+TEST_CASE("Requests never return to the leader of an earlier epoch of the same topic") {
+    ClusterView view;
+    const auto leader_after = [&view](std::int32_t leader, std::int32_t epoch, std::uint8_t id) {
+        MetadataResponse response;
+        auto& topic = response.topics.emplace_back();
+        topic.name = "t";
+        topic.topic_id.bytes[0] = std::byte{id};
+        topic.partitions.emplace_back().leader_id = leader;
+        topic.partitions.back().leader_epoch = epoch;
+        view.forget_topic("t");
+        REQUIRE(view.topic("t") == nullptr);
+        view.merge(response);
+        return view.leader({"t", PartitionId(0)}).value();
+    };
+    REQUIRE(leader_after(1, 5, 7) == 1);
+    REQUIRE(leader_after(2, 3, 7) == 1);
+    REQUIRE(leader_after(2, 4, 7) == 1);
+    REQUIRE(leader_after(3, 6, 7) == 3);
+    REQUIRE(leader_after(2, 0, 8) == 2);
+}
+
 }  // namespace cluster_client_test
