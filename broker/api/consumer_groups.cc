@@ -5,6 +5,8 @@
 #include "broker/api/distinct.h"
 #include "broker/api/group_service.h"
 #include "broker/api/handlers.h"
+#include "broker/group/consumer_checks.h"
+#include "lib/kafka/re2_pattern.h"
 
 namespace millrace::broker::api {
 namespace {
@@ -75,19 +77,12 @@ DescribedConsumerGroup describe_consumer_group(Services& services, const Access&
     return described;
 }
 
-}  // namespace
-
-void handle_consumer_group_heartbeat(Services& services,
-                                     kafka::ConsumerGroupHeartbeatRequest request,
-                                     Call<kafka::ConsumerGroupHeartbeatRequest> call) {
+void apply_heartbeat(Services& services, const group::ConsumerHeartbeat& heartbeat,
+                     const Call<kafka::ConsumerGroupHeartbeatRequest>& call) {
     GroupService& groups = services.groups;
+    // The feature may have been lowered while the regular expression was compiled.
     if (!groups.has_consumer_groups()) {
         call.respond({.error_code = wire_code(ErrorCode::unsupported_version)});
-        return;
-    }
-    if (const ErrorCode denied = check_heartbeat_rights(Access(services, call), request);
-        denied != ErrorCode::none) {
-        call.respond({.error_code = wire_code(denied)});
         return;
     }
     const group::Token token = groups.expect([call](const group::Response& response) {
@@ -100,14 +95,48 @@ void handle_consumer_group_heartbeat(Services& services,
                           static_cast<std::int32_t>(to_millis(answer.heartbeat_interval)),
                       .assignment = answer.assignment});
     });
-    group::Coordinator::HeartbeatOutcome outcome = groups.core().consumer_heartbeat(
-        token, {std::move(request), call.version() >= 1, call.client_id(), call.client_host()},
-        groups.moment());
+    group::Coordinator::HeartbeatOutcome outcome =
+        groups.core().consumer_heartbeat(token, heartbeat, groups.moment());
     if (outcome.regex_job) {
         groups.regex_resolver().resolve(services, std::move(*outcome.regex_job), call.principal(),
                                         call.client_host());
     }
     groups.perform(std::move(outcome.effects));
+}
+
+}  // namespace
+
+void handle_consumer_group_heartbeat(Services& services,
+                                     kafka::ConsumerGroupHeartbeatRequest request,
+                                     Call<kafka::ConsumerGroupHeartbeatRequest> call) {
+    GroupService& groups = services.groups;
+    if (const ErrorCode denied = groups.has_consumer_groups()
+                                     ? check_heartbeat_rights(Access(services, call), request)
+                                     : ErrorCode::unsupported_version;
+        denied != ErrorCode::none) {
+        call.respond({.error_code = wire_code(denied)});
+        return;
+    }
+    const std::string regex = request.subscribed_topic_regex.value_or("");
+    const bool is_quick =
+        kafka::Re2Pattern::is_simple(regex) || groups.uses_regex(request.group_id, regex);
+    group::ConsumerHeartbeat heartbeat{std::move(request), call.version() >= 1, call.client_id(),
+                                       call.client_host()};
+    if (is_quick) {
+        apply_heartbeat(services, heartbeat, call);
+        return;
+    }
+    const auto waiting = std::make_shared<group::ConsumerHeartbeat>(std::move(heartbeat));
+    const auto go_on = [&services, waiting, call] {
+        apply_heartbeat(services, *waiting, call);
+        call.hold_requests(false);
+    };
+    if (services.offload.run_pattern([=] { waiting->regex_check = group::check_regex(regex); },
+                                     go_on)) {
+        call.hold_requests(true);
+    } else {
+        call.respond({.error_code = wire_code(ErrorCode::coordinator_load_in_progress)});
+    }
 }
 
 void handle_consumer_group_describe(Services& services, kafka::ConsumerGroupDescribeRequest request,

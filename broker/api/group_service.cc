@@ -45,6 +45,12 @@ std::optional<group::TopicFacts> GroupService::topic(std::string_view name) cons
     return group::TopicFacts{found->id, static_cast<std::int32_t>(found->partitions.size())};
 }
 
+bool GroupService::uses_regex(const std::string& group_id, const std::string& regex) const {
+    const auto* found = static_cast<const group::ConsumerGroup*>(
+        x_core.find(group_id, group::GroupType::consumer).group);
+    return found != nullptr && found->roster().subscriptions().has_regex(regex);
+}
+
 group::Token GroupService::expect(Reply reply) {
     x_waiting.emplace(x_next_token, std::move(reply));
     return group::Token(x_next_token++);

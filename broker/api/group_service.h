@@ -32,6 +32,9 @@ class GroupService final : public group::ClusterView {
     // The partition of __consumer_offsets that holds a group.
     kafka::TopicPartition partition_of(const std::string& group_id) const;
 
+    // Whether a member of this consumer group subscribes with the regular expression.
+    bool uses_regex(const std::string& group_id, const std::string& regex) const;
+
     using Reply = std::function<void(const group::Response&)>;
     // Registers who waits for an answer; the token goes into the request of the core.
     group::Token expect(Reply reply);

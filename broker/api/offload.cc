@@ -8,6 +8,8 @@ namespace {
 
 // The slowest codec needs a few milliseconds for it.
 constexpr std::size_t kInflatedPerTurn = std::size_t{512} * 1024;
+// A connection has at most one, but it may close and leave it behind.
+constexpr std::size_t kWaitingPatternsMax = 256;
 
 }  // namespace
 
@@ -15,10 +17,28 @@ Offload::Offload(runtime::DiskPool& pool) : x_pool(pool), x_loop_budget(kInflate
     for (Lane& lane : x_lanes) {
         lane.id = pool.new_lane();
     }
+    const runtime::ThreadGroup threads = pool.new_group("patterns", 2);
+    x_pattern_lane.id = pool.new_lane_in(threads);
+    x_resolution_lane.id = pool.new_lane_in(threads);
 }
 
 void Offload::run(runtime::Task work, runtime::Task then) {
-    Lane& lane = *std::ranges::min_element(x_lanes, {}, &Lane::pieces);
+    run_in(*std::ranges::min_element(x_lanes, {}, &Lane::pieces), std::move(work), std::move(then));
+}
+
+bool Offload::run_pattern(runtime::Task work, runtime::Task then) {
+    if (x_pattern_lane.pieces >= kWaitingPatternsMax) {
+        return false;
+    }
+    run_in(x_pattern_lane, std::move(work), std::move(then));
+    return true;
+}
+
+void Offload::run_resolution(runtime::Task work, runtime::Task then) {
+    run_in(x_resolution_lane, std::move(work), std::move(then));
+}
+
+void Offload::run_in(Lane& lane, runtime::Task work, runtime::Task then) {
     ++lane.pieces;
     x_pool.submit(lane.id, std::move(work), x_life.guard([&lane, then = std::move(then)]() mutable {
         --lane.pieces;

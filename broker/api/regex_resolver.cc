@@ -1,5 +1,6 @@
 #include "broker/api/regex_resolver.h"
 
+#include <algorithm>
 #include <span>
 
 #include "broker/api/access.h"
@@ -15,6 +16,9 @@ constexpr std::size_t kRegexMatchesMax = 500'000;
 
 // The most complex expression that is accepted needs well under a second for so many bytes.
 constexpr std::size_t kNameBytesPerTurn = 2048;
+// A job with such an expression begins as if it had used the thread for this long. Otherwise the
+// first turns of many slow jobs would all come before the second turn of an ordinary one.
+constexpr Duration kComplexRegexHandicap = std::chrono::seconds(1);
 
 std::vector<std::string> names_matching(const std::string& regex,
                                         std::span<const std::string> names) {
@@ -43,39 +47,53 @@ void RegexResolver::resolve(Services& services, group::RegexJob job, kafka::Prin
         x_names = names = std::make_shared<const Names>(std::move(all));
         x_names_version = services.metadata.topics_version();
     }
-    x_jobs[job.group_id] = std::make_shared<Job>(Job{std::move(job.regexes), std::move(principal),
-                                                     std::move(client_host), std::move(names)});
+    std::shared_ptr<Job>& entry = x_jobs[job.group_id];
+    if (entry != nullptr) {
+        x_waiting.erase({entry->used, job.group_id});
+    }
+    const bool is_simple = std::ranges::all_of(job.regexes, kafka::Re2Pattern::is_simple);
+    entry = std::make_shared<Job>(Job{std::move(job.regexes), std::move(principal),
+                                      std::move(client_host), std::move(names),
+                                      is_simple ? Duration() : kComplexRegexHandicap});
+    x_waiting.emplace(entry->used, std::move(job.group_id));
     run_next(services);
 }
 
 void RegexResolver::run_next(Services& services) {
-    if (x_is_running || x_jobs.empty()) {
+    if (x_is_running || x_waiting.empty()) {
         return;
     }
-    auto entry = x_jobs.upper_bound(x_turn);
-    entry = entry == x_jobs.end() ? x_jobs.begin() : entry;
-    x_turn = entry->first;
+    const std::string group_id = x_waiting.extract(x_waiting.begin()).value().second;
     x_is_running = true;
-    const std::shared_ptr<Job> job = entry->second;
+    const std::shared_ptr<Job> job = x_jobs.at(group_id);
+    // An expression that no member uses any more gets an empty last turn, and has no result.
+    if (!services.groups.uses_regex(group_id, job->regexes.back())) {
+        job->next_name = job->names->size();
+        job->is_dropped = true;
+    }
     const std::size_t first = job->next_name;
     for (std::size_t bytes = 0; bytes < kNameBytesPerTurn && job->next_name < job->names->size();) {
         bytes += (*job->names)[job->next_name++].size();
     }
     const auto topics = std::make_shared<Names>();
-    services.offload.run(
-        [regex = job->regexes.back(), topics, names = job->names, first, end = job->next_name] {
+    services.offload.run_resolution(
+        [regex = job->is_dropped ? "" : job->regexes.back(), topics, names = job->names, first,
+         end = job->next_name] {
             *topics = names_matching(regex, std::span(*names).subspan(first, end - first));
         },
-        x_life.guard([this, &services, job, topics] {
-            if (x_jobs.at(x_turn) == job) {
-                take_matches(services, *job, std::move(*topics));
+        x_life.guard([this, &services, group_id, job, topics, begun = services.loop.now()] {
+            if (const auto entry = x_jobs.find(group_id);
+                entry != x_jobs.end() && entry->second == job) {
+                job->used += services.loop.now() - begun;
+                end_turn(services, group_id, *job, std::move(*topics));
             }
             x_is_running = false;
             run_next(services);
         }));
 }
 
-void RegexResolver::take_matches(Services& services, Job& job, Names topics) {
+void RegexResolver::end_turn(Services& services, const std::string& group_id, Job& job,
+                             Names topics) {
     const Access access(services, job.principal, job.client_host,
                         static_cast<kafka::ApiKey>(kafka::ConsumerGroupHeartbeatRequest::kApiKey));
     Names& matches = job.matches[job.regexes.back()];
@@ -85,23 +103,27 @@ void RegexResolver::take_matches(Services& services, Job& job, Names topics) {
             matches.push_back(std::move(topic));
         }
     }
-    if (job.next_name < job.names->size()) {
-        return;
+    if (std::exchange(job.is_dropped, false)) {
+        job.matches.erase(job.regexes.back());
     }
-    job.next_name = 0;
-    job.regexes.pop_back();
+    if (job.next_name == job.names->size()) {
+        job.next_name = 0;
+        job.regexes.pop_back();
+    }
     if (!job.regexes.empty()) {
+        x_waiting.emplace(job.used, group_id);
         return;
     }
     if (job.match_count > kRegexMatchesMax) {
         log_warning("group",
                     "group {:.200}: its regular expressions have {} matches together, and only {} "
                     "are used; give its members fewer different expressions",
-                    x_turn, job.match_count, kRegexMatchesMax);
+                    group_id, job.match_count, kRegexMatchesMax);
     }
-    x_jobs.erase(x_turn);
+    x_jobs.erase(group_id);
     GroupService& groups = services.groups;
-    groups.perform(groups.core().regexes_resolved(x_turn, std::move(job.matches), groups.moment()));
+    groups.perform(
+        groups.core().regexes_resolved(group_id, std::move(job.matches), groups.moment()));
 }
 
 }  // namespace millrace::broker::api

@@ -1,10 +1,11 @@
 // Matches the regular expressions of consumer groups against the names of all topics. A worker
-// thread takes one expression and a slice of the names at a time, and the groups take turns, so
-// many or slow expressions delay neither the loop nor other groups.
+// thread takes one expression and a slice of the names at a time. The group that has used the thread
+// least comes next, so many or slow expressions delay neither the loop nor other groups.
 #pragma once
 
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -30,16 +31,19 @@ class RegexResolver {
         kafka::Principal principal;
         std::string client_host;
         std::shared_ptr<const Names> names;
+        Duration used{};  // the time of its turns so far, and any handicap
         std::size_t next_name = 0;
+        bool is_dropped = false;  // the last expression is not in use any more
         group::RegexMatches matches = {};
         std::size_t match_count = 0;
     };
 
     void run_next(Services& services);
-    void take_matches(Services& services, Job& job, Names topics);
+    void end_turn(Services& services, const std::string& group_id, Job& job, Names topics);
 
     std::map<std::string, std::shared_ptr<Job>> x_jobs;  // by group id
-    std::string x_turn;                                  // the group that was served last
+    std::set<std::pair<Duration, std::string>>
+        x_waiting;  // the groups of all jobs but the running one
     bool x_is_running = false;
     std::weak_ptr<const Names> x_names;  // of all topics at x_names_version; jobs share them
     std::uint64_t x_names_version = 0;

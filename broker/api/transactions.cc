@@ -185,30 +185,35 @@ void write_markers(Services& services, const txn::Marker& marker,
     }
 }
 
-// Keeps the transactions whose id matches, on a worker thread. A complex pattern is refused if it
-// could keep that thread for seconds.
-void respond_with_matches(Services& services, const Call<kafka::ListTransactionsRequest>& call,
-                          const kafka::Re2Pattern& pattern, kafka::ListTransactionsResponse all) {
+// Keeps the transactions whose id matches. A complex expression is refused if that could take
+// seconds.
+void keep_matches(const std::string& expression, kafka::ListTransactionsResponse& response) {
     std::size_t bytes = 0;
-    for (const auto& transaction : all.transaction_states) {
+    for (const auto& transaction : response.transaction_states) {
         bytes += transaction.transactional_id.size();
     }
-    if (pattern.is_too_slow_for(bytes)) {
-        call.respond({.error_code = wire_code(ErrorCode::invalid_regular_expression)});
+    const auto pattern = kafka::Re2Pattern::compile(expression);
+    if (!pattern || pattern->is_too_slow_for(bytes)) {
+        response = {.error_code = wire_code(ErrorCode::invalid_regular_expression)};
         return;
     }
+    std::erase_if(response.transaction_states, [&](const auto& transaction) {
+        return !pattern->matches(transaction.transactional_id);
+    });
+}
+
+void respond_with_matches(Services& services, const Call<kafka::ListTransactionsRequest>& call,
+                          const std::string& expression, kafka::ListTransactionsResponse all) {
     const auto response = std::make_shared<kafka::ListTransactionsResponse>(std::move(all));
+    const auto respond = [response, call] {
+        call.respond(*response);
+        call.hold_requests(false);
+    };
     call.hold_requests(true);
-    services.offload.run(
-        [response, pattern] {
-            std::erase_if(response->transaction_states, [&](const auto& transaction) {
-                return !pattern.matches(transaction.transactional_id);
-            });
-        },
-        [response, call] {
-            call.respond(*response);
-            call.hold_requests(false);
-        });
+    if (!services.offload.run_pattern([=] { keep_matches(expression, *response); }, respond)) {
+        *response = {.error_code = wire_code(ErrorCode::coordinator_load_in_progress)};
+        respond();
+    }
 }
 
 }  // namespace
@@ -323,11 +328,6 @@ void handle_list_transactions(Services& services, kafka::ListTransactionsRequest
         return;
     }
     const std::string expression = request.transactional_id_pattern.value_or("");
-    const auto pattern = kafka::Re2Pattern::compile(expression);
-    if (!pattern) {
-        call.respond({.error_code = wire_code(ErrorCode::invalid_regular_expression)});
-        return;
-    }
     kafka::ListTransactionsResponse response;
     std::set<txn::State> states;
     for (const std::string& name : request.state_filters) {
@@ -354,7 +354,7 @@ void handle_list_transactions(Services& services, kafka::ListTransactionsRequest
     if (expression.empty()) {
         call.respond(response);
     } else {
-        respond_with_matches(services, call, *pattern, std::move(response));
+        respond_with_matches(services, call, expression, std::move(response));
     }
 }
 

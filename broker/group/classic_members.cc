@@ -163,6 +163,11 @@ ClassicJoin join_as_classic(ConsumerGroup& group, const JoinRequest& request,
         response.error = ErrorCode::inconsistent_group_protocol;
         return result;
     }
+    std::optional subscription = Subscription{sorted_distinct(std::move(said->topics)), ""};
+    response.error = check_subscription(roster.subscriptions(), *subscription).error;
+    if (response.error != ErrorCode::none) {
+        return result;
+    }
     response.member_id =
         request.member_id.empty() ? kafka::Uuid::make(step.random).to_string() : request.member_id;
     if (request.member_id.empty() && request.require_known_member_id) {
@@ -183,7 +188,6 @@ ClassicJoin join_as_classic(ConsumerGroup& group, const JoinRequest& request,
     profile.client_host = request.client_host;
     profile.rebalance_timeout_ms = static_cast<std::int32_t>(to_millis(request.rebalance_timeout));
     profile.classic = ClassicProtocols{request.session_timeout, request.protocols};
-    std::optional subscription = Subscription{sorted_distinct(std::move(said->topics)), ""};
     const bool has_subscription_changed = subscription != member.subscription->first;
     if (!has_subscription_changed) {
         subscription.reset();

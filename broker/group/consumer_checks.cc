@@ -151,20 +151,37 @@ GroupError check_subscription(const Subscriptions& present, const Subscription& 
                             "Subscribe to fewer topics, or use a regular expression.",
                             bytes, kSubscriptionBytesMax)};
     }
-    if (!present.has_room_for(wanted)) {
+    if (!present.has_room_for_regex(wanted)) {
         return {ErrorCode::group_max_size_reached,
                 fmt::format("The consumer group has reached its maximum of {} different "
                             "subscriptions with a regular expression.",
                             Subscriptions::kWithRegexMax)};
     }
-    if (wanted.regex.empty() || present.has_regex(wanted.regex)) {
+    if (!present.has_room_for_names(wanted)) {
+        return {ErrorCode::group_max_size_reached,
+                fmt::format("The subscriptions of a group can name {} different topics, and {} in "
+                            "all. Subscribe to fewer topics, or give the members equal lists.",
+                            Subscriptions::kTopicsMax, Subscriptions::kNamesMax)};
+    }
+    return {};
+}
+
+Status check_regex(const std::string& regex) {
+    TRY(kafka::Re2Pattern::compile(regex));
+    return {};
+}
+
+GroupError check_new_regex(const Subscriptions& present, const ConsumerHeartbeat& heartbeat) {
+    const std::string regex = heartbeat.request.subscribed_topic_regex.value_or("");
+    if (regex.empty() || present.has_regex(regex)) {
         return {};
     }
-    if (const auto pattern = kafka::Re2Pattern::compile(wanted.regex); !pattern) {
+    if (const Status checked = heartbeat.regex_check ? *heartbeat.regex_check : check_regex(regex);
+        !checked) {
         return {ErrorCode::invalid_regular_expression,
                 fmt::format("SubscribedTopicRegex `{:.1000}` is not a valid regular expression: "
                             "{:.1000}.",
-                            wanted.regex, pattern.error().message)};
+                            regex, checked.error().message)};
     }
     return {};
 }

@@ -85,6 +85,9 @@ ConsumerHeartbeatResponse ConsumerGroup::heartbeat(const ConsumerHeartbeat& hear
     if (!sender.refusal && subscription) {
         sender.refusal = check_subscription(x_roster.subscriptions(), *subscription);
     }
+    if (!sender.refusal) {
+        sender.refusal = check_new_regex(x_roster.subscriptions(), heartbeat);
+    }
     if (sender.refusal) {
         return {sender.refusal.error, std::move(sender.refusal.message)};
     }

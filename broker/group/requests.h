@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "lib/base/bytes.h"
+#include "lib/base/result.h"
 #include "lib/base/strong_id.h"
 #include "lib/base/time.h"
 #include "lib/kafka/error_code.h"
@@ -120,6 +121,8 @@ struct ConsumerHeartbeat {
     bool needs_member_id = true;  // in version 0 the coordinator makes the id of a new member
     std::string client_id = {};
     std::string client_host = {};
+    // Whether the regular expression compiles, if the caller has found that out already.
+    std::optional<Status> regex_check = {};
 };
 
 struct ConsumerHeartbeatResponse {

@@ -80,8 +80,15 @@ kafka::ShareGroupHeartbeatResponse ShareGroup::refusal(
             ErrorCode::unknown_member_id,
             fmt::format("Member {} is not a member of group {}.", request.member_id, x_id));
     }
-    if (epoch <= 0 || epoch == found->second.epoch || epoch == found->second.previous_epoch) {
+    if (epoch == kShareLeaveEpoch) {
         return {};
+    }
+    if (epoch == 0 || epoch == found->second.epoch || epoch == found->second.previous_epoch) {
+        const auto& names = request.subscribed_topic_names;
+        GroupError full = names ? check_subscription(x_subscriptions, {sorted_distinct(*names), ""})
+                                : GroupError();
+        return full ? share_error(full.error, std::move(full.message))
+                    : kafka::ShareGroupHeartbeatResponse();
     }
     const Member& member = found->second;
     const bool is_greater = epoch > member.epoch;

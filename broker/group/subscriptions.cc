@@ -11,6 +11,7 @@ Subscriptions::Handle Subscriptions::acquire(Subscription subscription,
         return handle;
     }
     add_topics(handle->first.names, cluster);
+    x_names += handle->first.names.size();
     if (!handle->first.regex.empty()) {
         ++x_with_regex;
         x_unresolved += x_regexes[handle->first.regex].subscriptions++ == 0 ? 1 : 0;
@@ -23,6 +24,7 @@ bool Subscriptions::release(Handle handle) {
         return false;
     }
     remove_topics(handle->first.names);
+    x_names -= handle->first.names.size();
     const auto regex = x_regexes.find(handle->first.regex);
     x_entries.erase(handle);
     if (regex == x_regexes.end()) {
@@ -41,9 +43,20 @@ bool Subscriptions::release(Handle handle) {
     return true;
 }
 
-bool Subscriptions::has_room_for(const Subscription& subscription) const {
+bool Subscriptions::has_room_for_regex(const Subscription& subscription) const {
     return subscription.regex.empty() || x_with_regex < kWithRegexMax ||
            x_entries.contains(subscription);
+}
+
+bool Subscriptions::has_room_for_names(const Subscription& subscription) const {
+    const std::vector<std::string>& names = subscription.names;
+    if (x_names + names.size() > kNamesMax) {
+        return names.empty() || x_entries.contains(subscription);
+    }
+    std::size_t room = kTopicsMax - std::min(x_topics.size(), kTopicsMax);
+    return names.size() <= room || std::ranges::all_of(names, [&](const std::string& name) {
+               return x_topics.contains(name) || room-- > 0;
+           });
 }
 
 void Subscriptions::add_topics(const std::vector<std::string>& names, const ClusterView& cluster) {

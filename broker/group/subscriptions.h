@@ -33,6 +33,10 @@ class Subscriptions {
  public:
     // The number of different subscriptions with a regular expression that one group may have.
     static constexpr std::size_t kWithRegexMax = 1000;
+    // The different topics of one group, and the names in all of its different subscriptions. They
+    // take many times the memory of their bytes in a request, and need not exist.
+    static constexpr std::size_t kTopicsMax = 200'000;
+    static constexpr std::size_t kNamesMax = 2'000'000;
 
     // Valid from acquire() to the matching release(). Its `first` is the subscription.
     using Handle = std::map<Subscription, Entry>::iterator;
@@ -40,7 +44,8 @@ class Subscriptions {
     Handle acquire(Subscription subscription, const ClusterView& cluster);
     // True if this was the last user of its regular expression.
     bool release(Handle handle);
-    bool has_room_for(const Subscription& subscription) const;
+    bool has_room_for_regex(const Subscription& subscription) const;
+    bool has_room_for_names(const Subscription& subscription) const;
 
     // The subscribed topics that exist, sorted. The address is the same for equal subscriptions.
     const std::vector<kafka::Uuid>& topic_ids(Handle handle, const ClusterView& cluster);
@@ -77,6 +82,7 @@ class Subscriptions {
     std::map<Subscription, Entry> x_entries;
     std::map<std::string, Regex> x_regexes;
     std::map<std::string, Topic> x_topics;
+    std::size_t x_names = 0;       // in x_entries
     std::size_t x_with_regex = 0;  // of x_entries
     std::size_t x_unresolved = 0;  // of x_regexes
     std::uint64_t x_hash = 0;

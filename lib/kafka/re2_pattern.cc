@@ -103,6 +103,13 @@ Result<Re2Pattern> Re2Pattern::compile(std::string_view expression) {
                 is_unclosed ? fmt::format("missing closing {}", what.back()) : what);
 }
 
+bool Re2Pattern::is_simple(std::string_view expression) {
+    constexpr std::size_t kSimpleBytesMax = 256;
+    const auto may_expand = [](unsigned char byte) { return byte == '{' || byte >= 0x80; };
+    return expression.size() <= kSimpleBytesMax && std::ranges::none_of(expression, may_expand) &&
+           !expression.contains("\\p") && !expression.contains("\\P");
+}
+
 bool Re2Pattern::matches(std::string_view text) const {
     return RE2::FullMatch(re2::StringPiece(text.data(), text.size()),
                           *static_cast<const RE2*>(x_code.get()));

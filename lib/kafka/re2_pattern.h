@@ -16,9 +16,13 @@ class Re2Pattern {
     // message does not repeat the expression.
     static Result<Re2Pattern> compile(std::string_view expression);
 
+    // Whether the expression is sure to compile in a fraction of a millisecond. Others can take
+    // tens of milliseconds, which is too long for an event loop.
+    static bool is_simple(std::string_view expression);
+
     // Whether the whole text matches.
     bool matches(std::string_view text) const;
-    // Whether matching so many bytes in all could delay an event loop much longer than an ordinary
+    // Whether matching so many bytes in all could keep a thread much longer than an ordinary
     // expression does.
     bool is_too_slow_for(std::size_t bytes) const;
 

@@ -248,6 +248,22 @@ TEST_CASE("A regular expression is resolved outside the heartbeat, and again for
     REQUIRE(world.ask(with_regex("x", "x")) == "GROUP_MAX_SIZE_REACHED");
 }
 
+TEST_CASE("The subscriptions of a group name a limited number of topics") {
+    ConsumerWorld world;
+    world.is_checked = false;
+    const auto join = [&](const std::string& id, int first, int count) {
+        HeartbeatFields request = ConsumerWorld::joining(id);
+        request.subscribed_topic_names->clear();
+        for (int i = first; i < first + count; ++i) {
+            request.subscribed_topic_names->push_back(fmt::format("{:05x}", i));
+        }
+        return world.ask(std::move(request)) != "GROUP_MAX_SIZE_REACHED";
+    };
+    REQUIRE((join("a", 0, 100'000) && join("b", 100'000, 99'999)));
+    REQUIRE_FALSE(join("c", 199'998, 3));
+    REQUIRE(join("c", 199'998, 2));
+}
+
 TEST_CASE("A commit with an older epoch passes for partitions held since then (KIP-1251)") {
     using enum ErrorCode;
     struct Case {

@@ -68,6 +68,14 @@ TEST_CASE("An RE2 pattern is refused for other dialects and for its cost") {
     }
 }
 
+TEST_CASE("An RE2 pattern is not simple if it is long, or if RE2 may expand it") {
+    REQUIRE(Re2Pattern::is_simple("(^orders-.*)|(?i)eu\\.[a-z]+\\d"));
+    for (const char* expression : {"a{2}", "\\pL", "\\PL", "[\\x{100}]", "\xc3\xa4"}) {
+        REQUIRE(!Re2Pattern::is_simple(expression));
+    }
+    REQUIRE(!Re2Pattern::is_simple(repeated(".?", 200)));
+}
+
 TEST_CASE("Only a large RE2 pattern is too slow for many bytes") {
     REQUIRE(!Re2Pattern::compile("orders-.*")->is_too_slow_for(100'000'000));
     REQUIRE(!Re2Pattern::compile("(.?){500}")->is_too_slow_for(500));
