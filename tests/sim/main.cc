@@ -26,6 +26,7 @@ struct Arguments {
     std::uint64_t repeated = 1;
     bool regressions = false;
     bool needs_replays = false;
+    bool expects_tear = false;
     std::string expected;  // a text in the loss that a negative control has to find
     ScenarioOptions scenario;
 
@@ -88,6 +89,11 @@ bool report(const ScenarioOptions& options, const Outcome& outcome) {
     return outcome.violations.empty();
 }
 
+// Committed records of an aborted transaction, or a committed transaction without some records.
+bool is_torn_transaction(const std::string& violation) {
+    return violation.starts_with("aborted read: ") || violation.contains(" records of t");
+}
+
 // A negative control passes when the checks find what was planted.
 int run_control(const Arguments& arguments) {
     for (std::uint64_t i = 0; i < arguments.count; ++i) {
@@ -95,13 +101,15 @@ int run_control(const Arguments& arguments) {
         const Outcome outcome = run_seed(options);
         report(options, outcome);
         for (const std::string& violation : outcome.violations) {
-            if (violation.starts_with("lost: ") && violation.contains(arguments.expected)) {
-                fmt::print("the checks noticed that acknowledged data was lost\n");
+            const bool is_loss = violation.starts_with("lost: ");
+            if (arguments.expects_tear ? is_torn_transaction(violation)
+                                       : is_loss && violation.contains(arguments.expected)) {
+                fmt::print("the checks noticed the planted fault: {}\n", violation);
                 return 0;
             }
         }
     }
-    fmt::print("no check noticed the planted loss in {} seeds\n", arguments.count);
+    fmt::print("no check noticed the planted fault in {} seeds\n", arguments.count);
     return 1;
 }
 
@@ -189,6 +197,8 @@ int main(int argc, char** argv) {
         ->excludes("--ensemble", "--brokers");
     app.add_option("--expect-loss", arguments.expected,
                    "passes when a check reports a loss with this text");
+    app.add_flag("--expect-torn", arguments.expects_tear,
+                 "passes when a check reports a torn transaction");
     app.add_flag("--expect-replays", arguments.needs_replays,
                  "a series fails unless some start needs the records of a journal");
     app.add_flag("--regressions", arguments.regressions, "the seeds that failed once");
@@ -206,6 +216,7 @@ int main(int argc, char** argv) {
     millrace::configure_log(
         scenario.verbose ? millrace::LogLevel::debug : millrace::LogLevel::error,
         millrace::LogFormat::text);
-    const bool is_control = scenario.lying_disks || !arguments.expected.empty();
+    const bool is_control =
+        scenario.lying_disks || arguments.expects_tear || !arguments.expected.empty();
     return is_control ? millrace::sim::run_control(arguments) : millrace::sim::run_all(arguments);
 }
