@@ -470,6 +470,8 @@ class Planner {
                                     roles));
         }
         x_variables["KAFKA_ZOOKEEPER_CONNECT"] = address;
+        // A new cluster has the features, as it has with both roles in one container.
+        x_variables.try_emplace("KAFKA_MILLRACE_NEW_CLUSTER_FEATURES", "true");
         return plan_broker();
     }
 

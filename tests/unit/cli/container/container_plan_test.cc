@@ -227,6 +227,7 @@ TEST_CASE("apache/kafka: a controller of its own is a coordinator at its address
     Variables broker = quorum;
     broker["KAFKA_PROCESS_ROLES"] = "broker";
     REQUIRE(plan_of(broker).environment.at("KAFKA_ZOOKEEPER_CONNECT") == "controller:9093");
+    REQUIRE(plan_of(broker).environment.at("KAFKA_MILLRACE_NEW_CLUSTER_FEATURES") == "true");
     broker["KAFKA_CONTROLLER_QUORUM_VOTERS"] = "1@a:9093,2@b:9093,3@c:9093";
     const auto refused = plan_container({.environment = broker});
     REQUIRE_FALSE(refused);
