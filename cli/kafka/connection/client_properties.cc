@@ -160,6 +160,14 @@ std::vector<ConfigKey> producer_keys() {
     };
 }
 
+// A setting of a share group, which is easily mistaken for one of its consumers.
+ConfigKey key_of_group(std::string_view name) {
+    return {.name = name,
+            .doc = "",
+            .effect = KeyEffect::no_effect,
+            .note = "it is a setting of the group; set it with kafka-configs.sh --alter --group"};
+}
+
 std::vector<ConfigKey> consumer_keys() {
     return {
         {.name = "group.id", .doc = "Consumer group."},
@@ -192,6 +200,9 @@ std::vector<ConfigKey> consumer_keys() {
          .default_value = "batch_optimized",
          .doc = "Whether max.poll.records is rounded up to a whole batch.",
          .allowed = {"batch_optimized", "record_limit"}},
+        key_of_group("share.auto.offset.reset"),
+        key_of_group("share.isolation.level"),
+        key_of_group("share.record.lock.duration.ms"),
         {.name = "partition.assignment.strategy",
          .type = KeyType::list,
          .default_value = "range,cooperative-sticky",

@@ -86,6 +86,10 @@ constexpr std::array kShareConsumerOptions{
            "One of Kafka's built-in deserializers for a single value."},
     Option{"value-deserializer", "class",
            "One of Kafka's built-in deserializers for a single value."},
+    Option{.name = "from-beginning",
+           .refusal =
+               "does not apply to share groups; set share.auto.offset.reset=earliest on a new "
+               "group with kafka-configs.sh, or use kafka-share-groups.sh --reset-offsets"},
     java_only_option("enable-systest-events", "", "is for Kafka's own system tests"),
 };
 constexpr Usage kShareConsumerUsage{

@@ -1,9 +1,8 @@
 #include "lib/kafka/client/share_consumer.h"
 
+#include <algorithm>
 #include <memory>
 #include <utility>
-
-#include "lib/kafka/client/membership.h"
 
 namespace millrace::kafka {
 
@@ -53,8 +52,14 @@ void ShareConsumer::take_heartbeat(const Result<ShareGroupHeartbeatResponse>& re
         x_epoch = response->member_epoch;
         delay = heartbeat_interval(response->heartbeat_interval_ms);
         if (response->assignment) {
-            x_fetcher.assign(x_topics, partitions_in(*response->assignment));
+            const std::set<TopicIdPartition> partitions = partitions_in(*response->assignment);
+            x_fetcher.assign(x_topics, partitions);
+            x_early_delay = partitions.empty() ? x_early_delay : delay;
         }
+        // A new group gets its first partitions a moment after the join, and skips what is
+        // produced until it fetches them. So the member asks sooner while it has none.
+        delay = std::min(delay, x_early_delay);
+        x_early_delay = 2 * delay;
     } else if (response && must_join_again(top_error(*response))) {
         x_epoch = kJoiningEpoch;
         x_fetcher.assign(x_topics, {});

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "lib/kafka/client/membership.h"
 #include "lib/kafka/client/share_fetcher.h"
 
 namespace millrace::kafka {
@@ -39,6 +40,7 @@ class ShareConsumer {
     ShareFetcher x_fetcher;
     State x_state = State::outside;
     std::int32_t x_epoch = 0;
+    Duration x_early_delay = kHeartbeatRetry;  // doubles until it reaches the heartbeat interval
     std::vector<std::string> x_topics;
 };
 

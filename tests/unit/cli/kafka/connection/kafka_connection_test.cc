@@ -131,6 +131,10 @@ TEST_CASE("settings that belong to the broker in the new kinds of groups are ref
                 .contains("use group.remote.assignor"));
     REQUIRE(refusal(ClientKind::share_consumer, {"auto.offset.reset=earliest"})
                 .contains("set share.auto.offset.reset on the group"));
+    const auto misplaced = client_properties(
+        ClientKind::share_consumer,
+        {.pairs = {"share.auto.offset.reset=earliest"}, .pairs_option = "--command-property"});
+    REQUIRE(misplaced->warnings().at(0).contains("it is a setting of the group"));
 }
 
 TEST_CASE("the advice tells a feature that is off from brokers that lack it") {

@@ -305,4 +305,13 @@ TEST_CASE("a share consumer acknowledges what it has processed, and nothing else
     }
 }
 
+TEST_CASE("a share consumer without partitions does not wait a whole interval for them") {
+    ShareWorld world;
+    world.target.clear();
+    world.consumer.subscribe({"t"});
+    REQUIRE(world.after(400ms) == Lines{"member 0"});
+    world.target = {0};
+    REQUIRE(std::ranges::count(world.after(550ms), "record 1 #2") == 1);
+}
+
 }  // namespace members_test
