@@ -106,7 +106,7 @@ def compare_consumer_groups(bench):
         Comparison(bench.checks, tool, bench.java, []).same("--validate-regex", regex, out=lambda text: text.split(":")[0])
     bench.same(CONSUMER)("--topic", "orders", "--group", "@g", "--from-beginning", "--max-messages", "12", *NEW_PROTOCOL,
                          "--formatter-property", "print.delivery=true", "--formatter-property", "print.epoch=true", out=in_any_order)
-    compare_views(same, "mr-g")
+    compare_views(same, "@g")
     same("--delete", "--group", "@g")
 
 

@@ -60,10 +60,10 @@ public final class CliJavaTools {
         }
     }
 
-    private static void catchExits() throws ReflectiveOperationException {
+    private static void catchKafkaExits(String exitClass) throws ReflectiveOperationException {
         try {
-            Class<?> exit = Class.forName("org.apache.kafka.common.utils.Exit");
-            Class<?> procedure = Class.forName("org.apache.kafka.common.utils.Exit$Procedure");
+            Class<?> exit = Class.forName(exitClass);
+            Class<?> procedure = Class.forName(exitClass + "$Procedure");
             Object ours = Proxy.newProxyInstance(procedure.getClassLoader(), new Class<?>[] {procedure}, (self, method, words) -> {
                 end((Integer) words[0]);
                 return null;
@@ -71,8 +71,13 @@ public final class CliJavaTools {
             exit.getMethod("setExitProcedure", procedure).invoke(null, ours);
             exit.getMethod("setHaltProcedure", procedure).invoke(null, ours);
         } catch (ClassNotFoundException absent) {
-            // Not Kafka's class path.
+            // Not Kafka's class path, or that of another release.
         }
+    }
+
+    private static void catchExits() throws ReflectiveOperationException {
+        catchKafkaExits("org.apache.kafka.common.utils.Exit");
+        catchKafkaExits("org.apache.kafka.common.utils.internals.Exit");
         try {
             Method set = Class.forName("org.apache.zookeeper.util.ServiceUtils").getMethod("setSystemExitProcedure", Consumer.class);
             Consumer<Integer> ours = CliJavaTools::end;
