@@ -8,17 +8,19 @@ import time
 from collections.abc import Callable
 
 import goals
+import group_loads
 import loads
 from harness.slow_disk import NoSlowDisk, slow_disk
 from machine import disk_bound, file_system_of
 from processes import warm_up
-from testbed import KAFKAS, OURS, UNSYNCED, Layout, Testbed
+from testbed import KAFKA_4, KAFKAS, OURS, UNSYNCED, Layout, Testbed
 
 SLOW_DISK_MEBIBYTES = 6144
 FIXED_RATES = (1000, 10_000, 50_000, 100_000, 150_000, 200_000)
 TUNING = ("num.replica.fetchers=2", "socket.send.buffer.bytes=-1", "socket.receive.buffer.bytes=-1",
           "replica.socket.receive.buffer.bytes=-1")
 THREE, TUNED, ONE, SLOW = Layout(3), Layout(3, settings=TUNING, heap="3g"), Layout(1), Layout(1, slow_disk=True)
+WITH_FEATURES = Layout(3, settings=group_loads.SETTINGS)
 THREADED = Layout(1, settings=("num.network.threads=2",))
 
 
@@ -43,6 +45,8 @@ ROWS = [
     *(Row(f"three brokers, fixed rate of {rate}", THREE, functools.partial(loads.fixed_rate, rate=rate), warm_up_seconds=20)
       for rate in FIXED_RATES),
     Row("three tuned brokers", TUNED, full_rate(128, 2, seconds=10), warm_up_seconds=240),
+    Row(group_loads.CHANGING_GROUP, WITH_FEATURES, group_loads.changing_group, (OURS, KAFKA_4), 120),
+    Row(group_loads.QUEUE, WITH_FEATURES, group_loads.queue, (OURS, KAFKA_4), 240),
     Row("one broker, 100 B", ONE, full_rate(1000, 2, size=100), (OURS, UNSYNCED, *KAFKAS), 90),
     Row(goals.STATE_LOOP, THREADED, full_rate(16, 5), (OURS, UNSYNCED)),
     *(Row(f"one broker with threads, batches of {size} KiB", THREADED, full_rate(size, 5), (OURS, UNSYNCED)) for size in (1, 128)),
@@ -72,7 +76,7 @@ class Comparison:
         if is_chosen(row.title):
             systems = row.systems
         elif self.options.headline and row.title in goals.ROWS:
-            systems = (OURS, *KAFKAS) if row.title in goals.ROWS_WITH_KAFKA else (OURS,)
+            systems = [system for system in row.systems if system is OURS or (system in KAFKAS and row.title in goals.ROWS_WITH_KAFKA)]
         else:
             systems = ()
         return [system for system in systems if not (self.options.ours and system in KAFKAS)]

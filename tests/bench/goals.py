@@ -3,9 +3,10 @@ import dataclasses
 import operator
 
 import loads
+from group_loads import CHANGE_CPU, CHANGING_GROUP, QUEUE, RECORD_CPU
 from processes import COMPILERS, WARM_PERCENT
 from results import median, show
-from testbed import KAFKAS, OURS
+from testbed import KAFKA_4, KAFKAS, OURS
 
 # The titles of the rows that the goals need.
 THREE_BROKERS = "three brokers, full rate"
@@ -15,8 +16,8 @@ LARGE_BATCHES = "slow disk, batches of 128 KiB"
 COLD_READERS = "slow disk, cold readers"
 SEARCH = "slow disk, search by time"
 COORDINATORS = "coordinators, sets on three"
-ROWS = (THREE_BROKERS, STATE_LOOP, BUSY_PARTITIONS, LARGE_BATCHES, COLD_READERS, SEARCH, COORDINATORS)
-ROWS_WITH_KAFKA = (THREE_BROKERS, COLD_READERS)
+ROWS = (THREE_BROKERS, STATE_LOOP, BUSY_PARTITIONS, LARGE_BATCHES, COLD_READERS, SEARCH, COORDINATORS, CHANGING_GROUP, QUEUE)
+ROWS_WITH_KAFKA = (THREE_BROKERS, COLD_READERS, CHANGING_GROUP, QUEUE)
 
 JAVA = "Java"  # the other system of a row with only two
 SHARE_OF_DISK = "share of what the disk can write"
@@ -88,6 +89,8 @@ def judge(results):
         alone(results, "state loop, % of the CPU, batches of 16 KiB", STATE_LOOP, loads.LOOP_SHARE, AT_MOST, 25),
         against(results, "three coordinators: durable sets, to ZooKeeper", COORDINATORS, JAVA, "set/s", AT_LEAST, 9),
         against(results, "three coordinators: CPU, to ZooKeeper", COORDINATORS, JAVA, "set, cpu us", AT_MOST, 1 / 12),
+        against(results, "a group of 1,000 that changes: CPU, to Kafka 4", CHANGING_GROUP, KAFKA_4.name, CHANGE_CPU, AT_MOST, 0.33),
+        against(results, "a record of a queue: CPU, to Kafka 4", QUEUE, KAFKA_4.name, RECORD_CPU, AT_MOST, 0.33),
         peak_memory(results))]
 
 
