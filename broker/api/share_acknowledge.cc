@@ -125,9 +125,8 @@ kafka::ShareLeader leader_hint(const Services& services, const std::string& list
     return {known->leader, known->leader_epoch};
 }
 
-void ShareAcknowledgements::apply(Services& services, const Access& access, const Source& source,
-                                  const std::function<void()>& on_written) {
-    for (const kafka::ShareRequestTopic& topic : source.topics) {
+void ShareAcknowledgements::add_partitions(const std::vector<kafka::ShareRequestTopic>& topics) {
+    for (const kafka::ShareRequestTopic& topic : topics) {
         for (const auto& partition : topic.partitions) {
             const auto [outcome, is_new] =
                 x_outcomes.try_emplace({topic.topic_id, partition.partition_index});
@@ -136,6 +135,11 @@ void ShareAcknowledgements::apply(Services& services, const Access& access, cons
             }
         }
     }
+}
+
+void ShareAcknowledgements::apply(Services& services, const Access& access, const Source& source,
+                                  const std::function<void()>& on_written) {
+    add_partitions(source.topics);
     std::vector<queue::Acknowledgement> batches;
     for (const kafka::ShareRequestTopic& topic : source.topics) {
         for (const auto& partition : topic.partitions) {

@@ -48,6 +48,9 @@ class ShareAcknowledgements {
     const std::map<queue::PartitionId, queue::Refusal>& outcomes() const { return x_outcomes; }
 
  private:
+    // Adds an outcome for each partition, which is a refusal if the request names it twice.
+    void add_partitions(const std::vector<kafka::ShareRequestTopic>& topics);
+
     std::map<queue::PartitionId, queue::Refusal> x_outcomes;
     std::size_t x_unwritten = 0;  // partitions
 };

@@ -33,6 +33,7 @@ class UniformAssignor {
     std::vector<Assignment> run() {
         // Topics with few possible owners come first, so that the others can even out the loads.
         std::vector<Ranked> order;
+        order.reserve(x_topics.size());
         for (Index topic = 0; topic < x_topics.size(); ++topic) {
             order.emplace_back(x_topics[topic].teams.size(), topic);
         }

@@ -17,6 +17,17 @@ std::tuple<bool, std::int16_t, std::int8_t> precedence(const StateBatch& batch) 
             batch.delivery_count, batch.delivery_state};
 }
 
+// Gives the offsets from first to last the state of like, and extends the last batch if it can.
+void append_range(std::vector<StateBatch>& batches, const StateBatch& like, std::int64_t first,
+                  std::int64_t last) {
+    if (batches.empty() || batches.back().last_offset + 1 != first ||
+        precedence(batches.back()) != precedence(like)) {
+        batches.push_back(like);
+        batches.back().first_offset = first;
+    }
+    batches.back().last_offset = last;
+}
+
 // Both inputs are ascending and disjoint.
 std::vector<StateBatch> overlay(std::span<const StateBatch> left, std::span<const StateBatch> right,
                                 std::int64_t next) {
@@ -42,12 +53,7 @@ std::vector<StateBatch> overlay(std::span<const StateBatch> left, std::span<cons
             return result;
         }
         if (winner != nullptr) {
-            if (result.empty() || result.back().last_offset + 1 != next ||
-                precedence(result.back()) != precedence(*winner)) {
-                result.push_back(*winner);
-                result.back().first_offset = next;
-            }
-            result.back().last_offset = end - 1;
+            append_range(result, *winner, next, end - 1);
         }
         next = end;
     }

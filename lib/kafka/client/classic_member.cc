@@ -44,6 +44,7 @@ void ClassicMember::check_partitions() {
         return;
     }
     std::vector<std::string> topics;
+    topics.reserve(x_assigned_counts.size());
     for (const auto& [topic, count] : x_assigned_counts) {
         topics.push_back(topic);
     }
@@ -289,8 +290,7 @@ void ClassicMember::send_leave(Task then) {
     plan.versions = kLeaveVersions;
     x_cluster.call<LeaveGroupRequest>(
         coordinator(), std::move(request),
-        [then = std::move(then)](const Result<LeaveGroupResponse>&) mutable { then(); },
-        std::move(plan));
+        [then = std::move(then)](const Result<LeaveGroupResponse>&) mutable { then(); }, plan);
 }
 
 }  // namespace millrace::kafka

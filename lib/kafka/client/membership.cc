@@ -35,7 +35,7 @@ Error group_error(const std::string& group, ErrorCode code,
 }
 
 std::function<void()> at_most_after(runtime::Loop& loop, Duration delay, runtime::Task task) {
-    const auto run_once = [once = std::make_shared<runtime::Task>(std::move(task))] {
+    auto run_once = [once = std::make_shared<runtime::Task>(std::move(task))] {
         if (*once != nullptr) {
             std::exchange(*once, nullptr)();
         }
