@@ -4,6 +4,11 @@
 
 namespace millrace::broker::api {
 
+Peers with_timeouts(Peers peers, Duration timeout) {
+    peers.client.connect_timeout = peers.client.request_timeout = timeout;
+    return peers;
+}
+
 BrokerClients::BrokerClients(Peers peers, std::string_view purpose)
     : x_peers(std::move(peers)), x_options(x_peers.client) {
     x_options.client_id = fmt::format("broker-{}-{}", x_peers.own_id, purpose);

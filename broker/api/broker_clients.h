@@ -19,6 +19,9 @@ struct Peers {
     kafka::ClientOptions client = {};  // what connections start from: TLS and login
 };
 
+// Sets the timeouts for connecting and for a request.
+Peers with_timeouts(Peers peers, Duration timeout);
+
 class BrokerClients {
  public:
     // purpose becomes a part of the client id.

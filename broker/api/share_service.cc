@@ -12,11 +12,6 @@ namespace {
 constexpr Duration kShareGroupBusyPause = 50ms;
 constexpr Duration kLeaderAnswerMax = 5s;
 
-Peers with_leader_timeouts(Peers peers) {
-    peers.client.connect_timeout = peers.client.request_timeout = kLeaderAnswerMax;
-    return peers;
-}
-
 }  // namespace
 
 ShareService::ShareService(const Peers& peers, const settings::BrokerConfig& config,
@@ -27,7 +22,7 @@ ShareService::ShareService(const Peers& peers, const settings::BrokerConfig& con
       x_groups(groups),
       x_coordinator(x_loop, config.values(), replicas, metadata),
       x_client(peers, metadata, x_coordinator, std::move(create_topic)),
-      x_leaders(with_leader_timeouts(peers), "share-lag") {
+      x_leaders(with_timeouts(peers, kLeaderAnswerMax), "share-lag") {
     features.add({.feature = kafka::Feature::share,
                   .report = [this](kafka::Dependents& out) { report(out); },
                   .clean_up = [this] { clean_up(); }});

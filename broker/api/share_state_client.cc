@@ -20,11 +20,6 @@ constexpr Duration kStateRetriesEndAfter = 15s;
 constexpr Duration kStateRequestTimeout = 10s;
 constexpr Duration kStateCreationPause = 1s;
 
-Peers with_state_timeouts(Peers peers) {
-    peers.client.connect_timeout = peers.client.request_timeout = kStateRequestTimeout;
-    return peers;
-}
-
 }  // namespace
 
 ShareStateClient::ShareStateClient(const Peers& peers, const controller::MetadataCache& metadata,
@@ -34,7 +29,7 @@ ShareStateClient::ShareStateClient(const Peers& peers, const controller::Metadat
       x_metadata(metadata),
       x_local(local),
       x_create_topic(std::move(create_topic)),
-      x_clients(with_state_timeouts(peers), "share-state") {}
+      x_clients(with_timeouts(peers, kStateRequestTimeout), "share-state") {}
 
 void ShareStateClient::submit_while(std::function<bool()> is_wanted, share_state::Request request,
                                     Done done) {
