@@ -111,10 +111,7 @@ class PartitionReader {
             return true;
         }
         if (error != ErrorCode::none) {
-            if (error == ErrorCode::offset_out_of_range && has_outdated_leader()) {
-                x_cluster.refresh(std::vector{std::string(kTopic)}, [](const Status&) {});
-            } else if (error == ErrorCode::offset_out_of_range &&
-                       !std::exchange(x_reported, true)) {
+            if (error == ErrorCode::offset_out_of_range && !std::exchange(x_reported, true)) {
                 x_world.violation(
                     fmt::format("offset {} of partition {} was read up to, and is "
                                 "out of range now",
@@ -140,7 +137,6 @@ class PartitionReader {
                 return false;
             }
             check_no_gap(batches.batch(), deletable_end);
-            x_read_epoch = std::max(x_read_epoch, batches.batch().partition_leader_epoch());
             if (x_workload.is_transactional &&
                 !take_committed(partition, batches.batch(), filter)) {
                 continue;
@@ -151,15 +147,6 @@ class PartitionReader {
             }
         }
         return true;
-    }
-
-    // A deposed leader names itself in its metadata, and lacks the records of later epochs, as in
-    // Kafka. Java's consumer therefore ignores metadata of an earlier epoch (KIP-320).
-    bool has_outdated_leader() const {
-        const kafka::ClusterView::Topic* topic = x_cluster.view().topic(std::string(kTopic));
-        const kafka::PartitionId id(x_partition);
-        return topic != nullptr && topic->partitions.contains(id) &&
-               topic->partitions.at(id).leader_epoch < x_read_epoch;
     }
 
     // Compaction removes nothing but aborted transactions: all keys differ.
@@ -210,7 +197,6 @@ class PartitionReader {
     std::int32_t x_partition;
     OnRecord x_on_record;
     std::int64_t x_next = 0;
-    kafka::LeaderEpoch x_read_epoch = kafka::kNoLeaderEpoch;  // the highest of any batch
     bool x_reported = false;
 };
 
