@@ -87,7 +87,7 @@ struct Queue {
 
     Random random{1};
     Outbox out;
-    testing::FixedCluster cluster;
+    broker::group::testing::FixedCluster cluster;
     Moment at{Instant{}, WallTime{1'700'000'000'000}};
     std::optional<ShareGroup> group{"q"};
     StoredRecords log;
