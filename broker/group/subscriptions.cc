@@ -1,6 +1,7 @@
 #include "broker/group/subscriptions.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace millrace::broker::group {
 
@@ -53,10 +54,9 @@ bool Subscriptions::has_room_for_names(const Subscription& subscription) const {
     if (x_names + names.size() > kNamesMax) {
         return names.empty() || x_entries.contains(subscription);
     }
-    std::size_t room = kTopicsMax - std::min(x_topics.size(), kTopicsMax);
-    return names.size() <= room || std::ranges::all_of(names, [&](const std::string& name) {
-               return x_topics.contains(name) || room-- > 0;
-           });
+    const std::size_t room = kTopicsMax - std::min(x_topics.size(), kTopicsMax);
+    const auto is_new = [this](const std::string& name) { return !x_topics.contains(name); };
+    return names.size() <= room || std::cmp_less_equal(std::ranges::count_if(names, is_new), room);
 }
 
 void Subscriptions::add_topics(const std::vector<std::string>& names, const ClusterView& cluster) {
