@@ -198,8 +198,8 @@ Status print_share_groups(AdminSession& session, const Options& options) {
 Result<std::string> delete_share_group(AdminSession& session, const std::string& name) {
     const GroupView group = TRY(describe_share_group(session, name));
     if (group.state == "Dead") {
-        return fmt::format("java.lang.IllegalArgumentException: Group '{}' is not a share group.",
-                           name);
+        return fmt::format("{}: Group '{}' is not a share group.",
+                           java_exception(kafka::ErrorCode::group_id_not_found), name);
     }
     if (group.state != "Empty") {
         return fmt::format("{}: Share group '{}' is not EMPTY.",

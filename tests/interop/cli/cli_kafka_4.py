@@ -34,7 +34,8 @@ NEW_PROTOCOL = ("--command-property", "group.protocol=consumer")
 
 
 def in_any_order(text):
-    return sorted(text.splitlines())
+    """A list of all groups also has those of the other side."""
+    return sorted(re.sub("(jv|mr)-", "@", text).splitlines())
 
 
 def without_text(_):
@@ -106,7 +107,8 @@ def compare_consumer_groups(bench):
         Comparison(bench.checks, tool, bench.java, []).same("--validate-regex", regex, out=lambda text: text.split(":")[0])
     bench.same(CONSUMER)("--topic", "orders", "--group", "@g", "--from-beginning", "--max-messages", "12", *NEW_PROTOCOL,
                          "--formatter-property", "print.delivery=true", "--formatter-property", "print.epoch=true", out=in_any_order)
-    compare_views(same, "@g")
+    bench.ours(CONSUMER, "--topic", "orders", "--group", "gone", "--from-beginning", "--max-messages", "12", *NEW_PROTOCOL)
+    compare_views(same, "gone")
     same("--delete", "--group", "@g")
 
 
@@ -154,6 +156,7 @@ def compare_share_groups(bench):
     same("--delete-offsets", "--group", "@r", "--topic", "jobs", "--topic", "absent")
     same("--describe", "--group", "@r")
     same("--delete", "--group", "@r")
+    same("--delete", "--group", "nobody")
     for words in ((*reset, "--topic", "jobs", "--to-earliest"), (*reset, "--to-earliest", "--execute"), ("--describe",),
                   ("--list", "--members"), ("--list", "--state", "Assigning"), ("--delete", "--group", "a", "--topic", "t"),
                   ("--list", "--delete", "--all-groups")):
