@@ -13,7 +13,9 @@ from harness.waiting import eventually
 from kafka_load import SECONDS, produce
 from processes import COMPILERS
 
-SETTINGS = ("millrace.new.cluster.features=true", "offsets.topic.replication.factor=3", "share.coordinator.state.topic.num.partitions=10")
+# With Kafka's default backlog of 50, members that connect together wait for the kernel to repeat their SYN.
+SETTINGS = ("millrace.new.cluster.features=true", "offsets.topic.replication.factor=3", "share.coordinator.state.topic.num.partitions=10",
+            "socket.listen.backlog.size=4096")
 CHANGING_GROUP, QUEUE = "three brokers, a group of 1,000 that changes", "three brokers, a queue"
 CHANGE_CPU, RECORD_CPU = "CPU ms for each replaced member", "CPU us for each record"
 
