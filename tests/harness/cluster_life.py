@@ -99,7 +99,7 @@ class ClusterLife:
         """What is done to the brokers over the years, as named steps."""
         return [("live setting", self.change_live), ("setting changed, roll", self.roll), ("restart on request", self.restart_pool),
                 ("disk lost", self.lose_a_disk), ("kubectl scale", self.grow), ("rebalance", self.rebalance),
-                ("scale down", self.shrink)]
+                ("scale down", self.shrink), ("features", self.switch_features)]
 
     def show(self):
         """What people look at first says something."""
@@ -182,6 +182,31 @@ class ClusterLife:
             "kafka-configs.sh", "--bootstrap-server", self.bootstrap(), "--describe", "--all", "--topic", self.names.topic),
                    READY_SECONDS, 0.1, what="the topic has it")
         assert self.uids() == before, "brokers were replaced"
+
+    def switch_features(self):
+        """A new cluster has all features. They are switched off only after its share group was deleted, and no broker restarts."""
+        def status():
+            return self.get("kcl", self.names.cluster)["status"]
+
+        def levels():
+            return [status()["features"].get(name, 0) for name in ("groupVersion", "shareVersion", "transactionVersion", "lowering")]
+
+        def share_groups(*words):
+            return self.tool("kafka-share-groups.sh", "--bootstrap-server", self.bootstrap(), "--group", "workers", *words)
+
+        before = self.uids()
+        assert levels() == [1, 1, 2, False], levels()
+        share_groups("--reset-offsets", "--topic", self.names.topic, "--to-earliest", "--execute")
+        self.patch("kcl", self.names.cluster, {"spec": {"features": "None"}})
+        eventually(lambda: any(c["type"] == "ChangingFeatures" and "share group workers" in c["message"] for c in status()["conditions"]),
+                   READY_SECONDS, 0.1, what="the condition names the share group")
+        assert levels() == [1, 1, 2, False], levels()
+        share_groups("--delete")
+        eventually(lambda: not any(levels()), READY_SECONDS, 0.1, what="the features are off")
+        self.patch("kcl", self.names.cluster, {"spec": {"features": "All"}})
+        eventually(lambda: levels() == [1, 1, 2, False], READY_SECONDS, 0.1, what="the features are on again")
+        assert self.uids() == before, "brokers were replaced"
+        self.read_back()
 
     def restart_pool(self):
         """A restart that is asked for goes as a roll does, and ends with the preferred leaders."""

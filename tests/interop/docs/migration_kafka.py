@@ -76,6 +76,9 @@ class Payments:
         if "switch_off || true" in block:
             refusal = shown.rpartition("Could not disable")[2]
             self.checks.check("the refusal names both groups", "billing" in refusal and "workers" in refusal, refusal)
+            paid = set(self.read_by("billing"))
+            self.checks.check("the queue delivers every payment",
+                              eventually(lambda: paid <= set(self.read_by("workers")), PROGRESS_SECONDS))
             row = self.tool("kafka-transactions.sh", "describe", "--transactional-id", "payer").splitlines()[-1].split()
             self.checks.check("each transaction has had an epoch of its own", int(row[3]) > 2, row)
 
