@@ -114,7 +114,7 @@ def notices(test, *words):
 @functools.cache
 def unit_test_programs():
     """The program that has the unit tests of each module."""
-    declared = re.findall(r"millrace_unit_test\((\w+) FOLDERS ([a-z/\s]+)", (SOURCE / "tests/CMakeLists.txt").read_text())
+    declared = re.findall(r"millrace_unit_test\((\w+) FOLDERS ([a-z_/\s]+)", (SOURCE / "tests/CMakeLists.txt").read_text())
     return {folder: f"{name}_test" for name, folders in declared for folder in folders.split()}
 
 
