@@ -45,7 +45,7 @@ ROWS = [
     *(Row(f"three brokers, fixed rate of {rate}", THREE, functools.partial(loads.fixed_rate, rate=rate), warm_up_seconds=20)
       for rate in FIXED_RATES),
     Row("three tuned brokers", TUNED, full_rate(128, 2, seconds=10), warm_up_seconds=240),
-    Row(group_loads.CHANGING_GROUP, WITH_FEATURES, group_loads.changing_group, (OURS, KAFKA_4), 120),
+    Row(group_loads.CHANGING_GROUP, WITH_FEATURES, group_loads.changing_group, (OURS, KAFKA_4), 240),
     Row(group_loads.QUEUE, WITH_FEATURES, group_loads.queue, (OURS, KAFKA_4), 240),
     Row("one broker, 100 B", ONE, full_rate(1000, 2, size=100), (OURS, UNSYNCED, *KAFKAS), 90),
     Row(goals.STATE_LOOP, THREADED, full_rate(16, 5), (OURS, UNSYNCED)),
