@@ -32,5 +32,9 @@ class GoSuite:
             print(f"{'ok' if how == 'PASS' else how}: {test}")
         if done.returncode:
             print(done.stdout[-8000:])
+        # Tests run in parallel, and each stretch of output begins with a line that names its test.
+        for test in (test for how, test in ended if how == "FAIL"):
+            stretches = re.findall(rf"^=== \w+ +{re.escape(test)}\n(.*?)(?=^=== |\Z)", done.stdout, re.MULTILINE | re.DOTALL)
+            print(f"--- {test}:", *re.findall(r"^ +\w+\.go:\d+: .*", "".join(stretches), re.MULTILINE)[-40:], sep="\n")
         print(f"{sum(how == 'PASS' for how, _ in ended)} passed, {sum(how == 'FAIL' for how, _ in ended)} failed")
         return done.returncode

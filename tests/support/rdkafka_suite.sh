@@ -47,8 +47,10 @@ rm ./*.tgz
 # Two changes to the suite. A test fails on any broken connection, and with TEST_BROKERS_DIE set it does not.
 sed -i '/^test_error_cb(/a if (getenv("TEST_BROKERS_DIE") && (err == RD_KAFKA_RESP_ERR__TRANSPORT || err == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN)) return;' \
   tests/test.c
-# The test with a consumer of Java's in the group is skipped whenever sasl.mechanism has a value, which it always has.
-sed -i 's/if (\*test_conf_get(NULL, "sasl.mechanism") != .*/if (test_needs_auth())/' tests/0113-cooperative_rebalance.cpp
+# The test with a consumer of Java's in the group is skipped whenever sasl.mechanism has a value, which it always has. It stays
+# skipped with the consumer protocol, because it waits for a callback that only a classic rebalance causes.
+sed -i 's/if (\*test_conf_get(NULL, "sasl.mechanism") != .*/if (test_needs_auth() || !test_consumer_group_protocol_classic())/' \
+  tests/0113-cooperative_rebalance.cpp
 
 {
   ./configure --no-download --disable-optimization --disable-debug-symbols --disable-gssapi --enable-ssl --enable-zlib --enable-zstd --enable-curl &&

@@ -21,7 +21,9 @@ from harness.zk_servers import SKIPPED
 MECHANISM = "SCRAM-SHA-256"
 SECONDS = 900
 SETTINGS = ["zookeeper.session.timeout.ms=6000", "log.segment.bytes=100000000", f"sasl.enabled.mechanisms={MECHANISM}",
-            mechanism_line(MECHANISM, "sasl.jaas.config", jaas(MECHANISM))]
+            mechanism_line(MECHANISM, "sasl.jaas.config", jaas(MECHANISM)),
+            # As in the suite's own CI: TestShareGroupETL can release a record five times, and still expects it to arrive.
+            "group.share.delivery.count.limit=10"]
 # The suite goes by the APIs that a broker lists, and Kafka 4's are listed even while their features are off.
 NEED_FEATURES = "Share|848|./848|././848"
 OF_KAFKA_4 = {"Test848RegexBrokerResolves", "TestGroupSimple/848", "TestConsumeRegexShareSkipsInternal",

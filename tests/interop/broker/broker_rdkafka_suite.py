@@ -86,15 +86,18 @@ KAFKA_4_SETTINGS = ("millrace.new.cluster.features=true", "group.share.min.recor
 KAFKA_4 = (("TEST_KAFKA_VERSION", "4.2.0"),)
 CONSUMER_PROTOCOL = (*KAFKA_4, ("TEST_CONSUMER_GROUP_PROTOCOL", "consumer"))
 KAFKA_4_RUNS = {
-    "consumer-admin": Run("none", ("0081",), settings=KAFKA_4_SETTINGS, environment=CONSUMER_PROTOCOL),
-    "consumer": Run("none", settings=KAFKA_4_SETTINGS, environment=CONSUMER_PROTOCOL, passes_at_least=85),
+    "consumer-admin": Run("scram", ("0081",), settings=KAFKA_4_SETTINGS, environment=CONSUMER_PROTOCOL),
+    "consumer": Run("none", settings=KAFKA_4_SETTINGS, environment=CONSUMER_PROTOCOL, passes_at_least=88),
+    # The other subtest of 0045 for this scenario expects an eager rebalance, which the consumer protocol does not have.
+    "consumer-noautocreate": Run("none", ("0045/do_test_non_exist_and_partchange", "0107", "0111"), ("-s", "noautocreate"),
+                                 (*KAFKA_4_SETTINGS, "auto.create.topics.enable=false"), environment=CONSUMER_PROTOCOL),
     "share": Run("none", SHARE_TESTS, settings=KAFKA_4_SETTINGS, environment=KAFKA_4, passes_at_least=len(SHARE_TESTS)),
 }
 KILLS_AT_LEAST = 10
 # A broker stays away this long after it was missed, so that clients have asked for the new group coordinator before it is back. The
 # former one answers NOT_COORDINATOR, which librdkafka reports to the application if it has asked for offsets, and 0098 then fails.
 DOWN_SECONDS = 3
-LONGEST = ["0113", "0081", "0098"]  # they start first
+LONGEST = ["0174", "0113", "0081", "0098"]  # they start first
 # These count on a thread going on after it has woken another one: they get one core, on which waking preempts nobody.
 ONE_CORE = {"0086", "0137"}
 

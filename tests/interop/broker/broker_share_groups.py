@@ -9,14 +9,15 @@ import tempfile
 
 from harness.kafka_cluster import PROGRESS_SECONDS, Cluster
 from harness.kafka_messages import Caller, values_of
-from harness.kafka_servers import WITH_FEATURES, Checks
+from harness.kafka_servers import Checks
 from harness.kraft import kafka_4_jars
 from harness.waiting import eventually
 from harness.zk_servers import SKIPPED
 
 STATE = "__share_group_state"
 EARLIEST = -2
-SETTINGS = [*WITH_FEATURES, "zookeeper.session.timeout.ms=4000", "offsets.topic.num.partitions=1", "group.share.heartbeat.interval.ms=500",
+SETTINGS = ["millrace.new.cluster.features=true", "zookeeper.session.timeout.ms=4000", "offsets.topic.num.partitions=1",
+            "group.share.heartbeat.interval.ms=500", "group.share.min.heartbeat.interval.ms=500",
             "share.coordinator.state.topic.num.partitions=1", "share.coordinator.snapshot.update.records.per.snapshot=1",
             "share.coordinator.state.topic.prune.interval.ms=200", "share.coordinator.cold.partition.snapshot.interval.ms=200"]
 
@@ -56,6 +57,7 @@ def check_tool(checks, cluster, tools):
     numbers = [str(number) for number in range(100)]
     cluster.topics("--create", "--topic", "jobs", "--replica-assignment", "1:2:0").check_returncode()
     cluster.tool("kafka-console-producer.sh", "--topic", "jobs", lines="\n".join(numbers)).check_returncode()
+    tools.reset("--to-latest")  # leaves a snapshot that the next one supersedes
     tools.reset("--to-earliest")
     checks.equal("a reset creates the group, with all records as its lag", tools.positions(), [["0", "0", "100"]])
     checks.equal("the consumer starts at the reset offset", tools.consume(100), numbers)
@@ -64,7 +66,8 @@ def check_tool(checks, cluster, tools):
     coordinator = cluster.brokers[cluster.partitions(STATE)[0][0]]
     checks.check("the coordinator prunes its log", eventually(lambda: log_start(coordinator) > 0, PROGRESS_SECONDS, 0.1))
     coordinator.kill()
-    checks.check("another broker takes over", eventually(lambda: cluster.partitions(STATE)[0][0] != coordinator.id, PROGRESS_SECONDS, 0.1))
+    others = cluster.all - {coordinator.id}
+    checks.check("another broker takes over", eventually(lambda: cluster.partitions(STATE)[0][0] in others, PROGRESS_SECONDS, 0.1))
     checks.equal("it has the state", [row[2] for row in tools.positions()], ["0"])
     tools.reset("--to-earliest")
     checks.equal("a second reset delivers the records again", tools.consume(100), numbers)

@@ -178,6 +178,9 @@ def main(binaries, rounds=6, kind=""):
     with Ensemble(["ours"] * 3, pathlib.Path(binaries) / "millrace-coordinator") as ensemble, \
             Cluster(binaries, ensemble.folder, settings, zookeeper=ensemble) as cluster, contextlib.ExitStack() as stack:
         try:
+            if is_kafka_4:
+                subprocess.run(["javac", "-d", cluster.folder / "classes", CLIENT_SOURCES / "AppInfoParser.java"], check=True)
+                jars += f":{cluster.folder / 'classes'}"
             cluster.start()
             run(stack, cluster, checks, jars, int(rounds))
             if is_kafka_4:

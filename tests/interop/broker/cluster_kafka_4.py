@@ -32,8 +32,12 @@ class Scenario:
         self.java = types.SimpleNamespace(jars=jars, logging=kafka_logging(cluster.folder))
         self.members = []
         cluster.topics("--create", "--topic", name, "--partitions", str(PARTITIONS), "--replication-factor", "3").check_returncode()
+        # The tool switches retries off, and would then report a record as refused whenever a kill cuts off its request.
+        settings = cluster.folder / "producer.properties"
+        settings.write_text("retries=2147483647\nenable.idempotence=true\n")
         # Repeating keys spread the records over the partitions.
-        self.producer = self.start("VerifiableProducer", "--throughput", "30", "--acks", "-1", "--repeating-keys", "60")
+        self.producer = self.start("VerifiableProducer", "--throughput", "30", "--acks", "-1", "--repeating-keys", "60",
+                                   "--command-config", str(settings))
 
     def start(self, tool, *arguments):
         folder = self.cluster.folder / f"{self.name}-{tool}-{len(self.members)}"
