@@ -168,6 +168,8 @@ millrace_interop_test(broker_transaction_reports.java 900 FOREIGN LONG ${BIN} ja
 millrace_interop_test(broker_consumer_groups 120 ${BIN})
 millrace_interop_test(broker_consumer_groups.records 300 FOREIGN LONG ${BIN} --records)
 millrace_interop_test(broker_queues 120 ${BIN})
+millrace_interop_test(broker_bad_members 600 LONG ${BIN})
+millrace_interop_test(broker_kafka4_reports 600 FOREIGN LONG ${BIN})
 millrace_interop_test(broker_franz_go 1200 FOREIGN LONG ${BIN})
 millrace_interop_test(broker_franz_go.kafka_4 1200 FOREIGN LONG ${BIN} --kafka-4)
 millrace_interop_test(broker_copiers 3000 FOREIGN LONG ${BIN} 200)
