@@ -88,8 +88,8 @@ CONSUMER_PROTOCOL = (*KAFKA_4, ("TEST_CONSUMER_GROUP_PROTOCOL", "consumer"))
 KAFKA_4_RUNS = {
     "consumer-admin": Run("scram", ("0081",), settings=KAFKA_4_SETTINGS, environment=CONSUMER_PROTOCOL),
     "consumer": Run("none", settings=KAFKA_4_SETTINGS, environment=CONSUMER_PROTOCOL, passes_at_least=88),
-    # The other subtest of 0045 for this scenario expects an eager rebalance, which the consumer protocol does not have.
-    "consumer-noautocreate": Run("none", ("0045/do_test_non_exist_and_partchange", "0107", "0111"), ("-s", "noautocreate"),
+    # The tests of 0045 for this scenario expect eager rebalances, which the consumer protocol does not have.
+    "consumer-noautocreate": Run("none", ("0107", "0111"), ("-s", "noautocreate"),
                                  (*KAFKA_4_SETTINGS, "auto.create.topics.enable=false"), environment=CONSUMER_PROTOCOL),
     "share": Run("none", SHARE_TESTS, settings=KAFKA_4_SETTINGS, environment=KAFKA_4, passes_at_least=len(SHARE_TESTS)),
 }
