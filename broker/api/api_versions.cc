@@ -26,7 +26,12 @@ void handle_api_versions(Services& services, kafka::ApiVersionsRequest request,
         return;
     }
     for (const kafka::ApiInfo& api : served_apis()) {
-        response.api_keys.push_back({api.key, api.min_version, api.max_version});
+        // Java's kafka-topics.sh prints other columns once it sees this API, so a cluster
+        // without a raised level does not list it.
+        if (api.key != kafka::DescribeTopicPartitionsRequest::kApiKey ||
+            services.features.levels().is_any_raised()) {
+            response.api_keys.push_back({api.key, api.min_version, api.max_version});
+        }
     }
     // Older clients fail on a feature whose lowest level is 0 (KAFKA-17492).
     constexpr std::int16_t kFirstWithLevelZero = 4;
