@@ -356,6 +356,9 @@ bool ConsumerRun::end_records() {
     }
     if (Status ended = x_listener.on_records_end(); !ended) {
         x_has_undelivered = true;
+        if (x_end && *x_end) {
+            x_end.reset();  // The last message was counted, but has not been delivered.
+        }
         finish(std::move(ended));
         return false;
     }
