@@ -33,7 +33,7 @@ def total(series, brokers):
 def new_groups(cluster, expect):
     """The lag of a queue outlasts its consumers. It comes from the share coordinator, which here is not the group's coordinator."""
     controller, leader, _ = cluster.brokers
-    cluster.topics("--create", "--topic", "__share_group_state", "--replica-assignment", "1").check_returncode()
+    cluster.topics("--create", "--topic", "__share_group_state", "--replica-assignment", "1:0").check_returncode()
     cluster.tool("kafka-share-groups.sh", "--group", "q", "--topic", "t", "--reset-offsets", "--to-offset", "10",
                  "--execute").check_returncode()
     expect(f'kafka_consumergroup_lag{{consumergroup="q",{PARTITION}}}', 100, [leader])
