@@ -75,7 +75,7 @@ class ConsumerMemberProgram : public CallerProgram {
             if (!x_workload.issuing) {
                 return;
             }
-            if (x_random.chance(0.04)) {
+            if (x_random.chance(0.12)) {
                 leave();
             } else if (x_me.is_classic) {
                 heartbeat_classic();
