@@ -37,6 +37,7 @@ struct ListedBatch {
     std::uint32_t position = 0;  // from the start of the read
     std::uint32_t size = 0;
     bool is_aborted = false;  // it holds records of an aborted transaction
+    bool is_empty = false;    // it is a transaction marker, or compaction has left only its header
 };
 
 struct TimestampAndOffset {

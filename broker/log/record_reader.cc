@@ -93,10 +93,11 @@ Status list_batches(const ReadResult& read, std::int64_t offset, Records& record
         }
         // A compressed message set of the old formats names only its last offset.
         const bool has_base = header.magic >= 2 || !header.compressed();
-        batches.push_back({has_base ? header.base_offset : offset, header.next_offset(),
-                           static_cast<std::uint32_t>(walk.batch_position() - read.position),
-                           header.size,
-                           header.transactional() && aborting.contains(header.producer_id)});
+        batches.push_back(
+            {has_base ? header.base_offset : offset, header.next_offset(),
+             static_cast<std::uint32_t>(walk.batch_position() - read.position), header.size,
+             header.transactional() && aborting.contains(header.producer_id),
+             header.control() || (header.magic >= 2 && header.size == kBatchHeaderBytes)});
         offset = header.next_offset();
     }
     records.size = batches.back().position + batches.back().size;

@@ -139,7 +139,9 @@ std::vector<AcquiredRange> SharePartition::acquire(const Demand& demand,
         }
         if (const log::ListedBatch& batch = rest.front(); batch.base_offset > at) {
             pass(at, batch.base_offset);
-        } else if (batch.is_aborted) {
+        } else if (batch.is_aborted || batch.is_empty) {
+            // No portion begins with an empty batch: after a response that holds nothing else,
+            // Java's consumer fetches no more until its poll times out.
             pass(at, batch.end_offset);
         } else {
             open_portion(at, acquisition);

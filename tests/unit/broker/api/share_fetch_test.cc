@@ -292,11 +292,13 @@ TEST_CASE_METHOD(Queueing, "Groups can start at a time, and leave out aborted tr
     const auto waiting = poll(a);
     REQUIRE(shown(waiting) == "waits");
     end(false);
-    REQUIRE(shown(waiting) == "0:3-3x1 ");
+    // A marker is acquired only behind records, since Java's consumer stalls on one that is alone.
+    REQUIRE(shown(waiting) == "waits");
     transact(2);
     end(true);
-    REQUIRE(say(a, 3, 3, kRelease) == ErrorCode::none);
-    REQUIRE(shown(poll(a)) == "0:3-3x2 0:4-6x1 ");
+    REQUIRE(shown(waiting) == "0:4-6x1 ");
+    REQUIRE(say(a, 6, 6, kRelease) == ErrorCode::none);
+    REQUIRE(shown(poll(a)) == "waits");
 }
 
 TEST_CASE_METHOD(Queueing, "A slow disk holds up other partitions of a share fetch only briefly") {
