@@ -8,6 +8,7 @@ import pathlib
 import subprocess
 import sys
 import time
+from site import addsitedir
 
 from harness.kafka_asker import batch
 from harness.kafka_cluster import PROGRESS_SECONDS
@@ -141,7 +142,7 @@ def main(binaries, *only):
     package = subprocess.run([SUPPORT / "client_packages.sh", "confluent-kafka"], stdout=subprocess.PIPE, text=True, check=False)
     if (jars := kafka_4_jars()) is None or package.returncode != 0:
         return SKIPPED
-    sys.path.append(package.stdout.strip())
+    addsitedir(package.stdout.strip())
     with (pair(binaries / "millrace-coordinator", binaries / "millrace-broker", "kafka4-reports", SETTINGS) as (_, _, broker),
           Site(broker, binaries, jars) as site):
         for case in CASES:

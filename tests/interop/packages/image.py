@@ -239,7 +239,7 @@ def main():
         checks.equal("the user of the official image writes /conf", (shown.returncode, shown.stdout), (0, "zookeeper\n"))
         programs = ["millrace", "millrace-broker", "millrace-coordinator", "millrace-operator"]
         checks.equal("each name runs its own program", [root.run(name, "--version").stdout.split()[0] for name in programs], programs)
-        statistics = [root.run("sh", "-c", f"MALLOC_CONF=stats_print:true {name} --version").stderr for name in programs]
+        statistics = [root.run("sh", "-c", f"MALLOC_CONF=stats_print:true {name} --version 2>&1").stdout for name in programs]
         checks.equal("only the operator runs without the allocator's caches", ["opt.tcache: false" in text for text in statistics],
                      [name == "millrace-operator" for name in programs])
         check_kerberos(checks, root, folder / "kerberos")
