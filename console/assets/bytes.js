@@ -1,0 +1,119 @@
+// Shows a key, a value or the data of a znode as JSON, text or hex. Large contents are paged, so that the browser lays out little at once.
+import { parameter } from "./address.js";
+import { size } from "./format.js";
+import { pageNumber, pager } from "./list.js";
+import { h } from "./preact/preact.js";
+import { copyButton, muted, notice, switcher } from "./widgets.js";
+
+const PAGE_CHARACTERS = 16384;
+const PAGE_BYTES = 2048;
+const INDENT_MAX = 24;
+const JSON_TOKEN = /"[^"\\\n]*(?:\\.[^"\\\n]*)*"|[{[]\s*[}\]]|[{}[\],:]|[^\s"{}[\],:]+/g;
+
+/** Indents a JSON object or array, or returns null. It works on the text, because parsing would round large numbers. @param {string} text */
+function layOutJson(text) {
+  if (!/^\s*[{[]/.test(text)) return null;
+  try {
+    JSON.parse(text);
+  } catch {
+    return null;
+  }
+  let depth = 0;
+  const newLine = () => `\n${"  ".repeat(Math.min(depth, INDENT_MAX))}`;
+  const tokens = (text.match(JSON_TOKEN) ?? []).map((token) => {
+    if (token === ":") return ": ";
+    if (token === "{" || token === "[") depth += 1;
+    else if (token === "}" || token === "]") depth -= 1;
+    else if (token !== ",") return token;
+    return "}]".includes(token) ? newLine() + token : token + newLine();
+  });
+  return tokens.join("");
+}
+
+/** Cuts a text into pages, at the end of a line if there is one. @param {string} text */
+function textPages(text) {
+  const pages = [];
+  for (let start = 0; start < text.length; ) {
+    let page = text.slice(start, start + PAGE_CHARACTERS);
+    if (start + page.length < text.length) page = page.slice(0, page.lastIndexOf("\n") + 1) || page.replace(/[\ud800-\udbff]$/, "");
+    pages.push(page);
+    start += page.length;
+  }
+  return pages;
+}
+
+/** @param {string} page of indented JSON */
+function highlight(page) {
+  return page.split("\n").map((line, index) => {
+    const [, indent, name, value, comma] = /^( *)("(?:[^"\\]|\\.)*": )?(.*?)(,?)$/s.exec(line) ?? [];
+    const kind = value.startsWith('"') ? "string" : /^[-\dtfn]/.test(value) && "literal";
+    return [index > 0 && "\n", indent, name, kind ? h("span", { class: kind }, value) : value, comma];
+  });
+}
+
+/** @param {Uint8Array} bytes @param {number} start */
+function hexDump(bytes, start) {
+  const lines = [];
+  for (let at = start; at < Math.min(start + PAGE_BYTES, bytes.length); at += 16) {
+    const row = [...bytes.subarray(at, at + 16)];
+    const hex = row.map((byte) => byte.toString(16).padStart(2, "0")).join(" ");
+    const text = row.map((byte) => (byte >= 32 && byte < 127 ? String.fromCharCode(byte) : "·")).join("");
+    lines.push([muted(at.toString(16).padStart(8, "0")), `  ${hex.padEnd(47)}  `, muted(text), "\n"]);
+  }
+  return lines;
+}
+
+/** @typedef {{json: string[] | null, text: string[] | null, raw: Uint8Array}} Forms */
+/** @type {WeakMap<Bytes, Forms>} */
+const knownForms = new WeakMap();
+
+/** @param {Bytes} bytes */
+function formsOf(bytes) {
+  let forms = knownForms.get(bytes);
+  if (!forms) {
+    const { text, hex = "" } = bytes;
+    const json = text === undefined ? null : layOutJson(text);
+    const fromHex = () => new Uint8Array(hex.length / 2).map((_, index) => Number.parseInt(hex.slice(2 * index, 2 * index + 2), 16));
+    forms = {
+      json: json === null ? null : textPages(json),
+      text: text === undefined ? null : textPages(text),
+      raw: text === undefined ? fromHex() : new TextEncoder().encode(text),
+    };
+    knownForms.set(bytes, forms);
+  }
+  return forms;
+}
+
+/** One line, for a table. @param {Bytes | null} bytes */
+export function preview(bytes, limit = 300) {
+  if (bytes === null) return muted("null");
+  if (bytes.hidden !== undefined) return h("span", { class: "muted", title: bytes.hidden }, "hidden");
+  if (bytes.size === 0) return muted("empty");
+  const text = bytes.text ?? (bytes.hex ?? "").slice(0, limit).replace(/..(?!$)/g, "$& ");
+  const isCut = bytes.truncated || text.length > limit;
+  return h("code", null, bytes.text === undefined && muted("hex "), text.slice(0, limit), isCut && "…");
+}
+
+/** @param {Bytes | null} bytes @param {string} name of the parameter that holds the chosen form */
+export function viewer(bytes, name) {
+  if (bytes?.hidden !== undefined) return notice("plain", `Hidden: ${bytes.hidden}`);
+  if (!bytes?.size) return h("p", { class: "card empty" }, bytes ? "Empty" : "Null");
+  const { json, text, raw } = formsOf(bytes);
+  const choices = [...(json ? [["json", "JSON"]] : []), ...(text ? [["text", "Text"]] : []), ["hex", "Hex"]];
+  const [form] = choices.find(([value]) => value === parameter(name)) ?? choices[0];
+  const pages = form === "hex" ? null : form === "json" ? json : text;
+  const total = pages?.length ?? Math.ceil(raw.length / PAGE_BYTES);
+  const index = Math.min(pageNumber(`${name}.page`), total) - 1;
+  const content = !pages ? hexDump(raw, index * PAGE_BYTES) : form === "json" ? highlight(pages[index]) : pages[index];
+  const extent = bytes.truncated ? `the first ${size(raw.length)} of ${size(bytes.size)}` : size(bytes.size);
+  return [
+    h(
+      "div",
+      { class: "controls" },
+      switcher(name, choices, form),
+      copyButton("Copy", () => bytes.text ?? bytes.hex ?? ""),
+      pager(`${name}.page`, total, total > 1 ? `${extent}, part ${index + 1} of ${total}` : extent),
+    ),
+    h("pre", { class: `card bytes ${form}`, tabindex: 0 }, content),
+  ];
+}

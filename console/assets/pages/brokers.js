@@ -1,0 +1,83 @@
+// The brokers with the map of all replicas, and one broker with its replicas, log directories and settings.
+import { address } from "../address.js";
+import { count, size, UNKNOWN } from "../format.js";
+import { List, table } from "../list.js";
+import { poll } from "../poll.js";
+import { h } from "../preact/preact.js";
+import { replicaMap } from "../replica_map.js";
+import { badge, code, figures, heading, link, section, tabs } from "../widgets.js";
+import { changeSettingView, settingsView } from "./settings.js";
+
+/** @param {Broker} broker */
+function status({ live, controller }) {
+  return [live ? badge("ok", "Up") : badge("critical", "Down"), " ", controller && badge("busy", "Controller")];
+}
+
+/** @param {Broker} broker */
+function endpoint({ host, port }) {
+  return host ? code(`${host}:${port}`) : UNKNOWN;
+}
+
+function allBrokers() {
+  const list = new List("brokers", "", 20);
+  const view = (/** @type {Routes["brokers"]} */ { brokers }) =>
+    list.view(brokers, [
+      { title: "Broker", cell: ({ id }) => link(address(["brokers", id]), `Broker ${id}`) },
+      { title: "Status", cell: status },
+      { title: "Address", class: "optional", cell: endpoint },
+      { title: "Rack", class: "optional", cell: (one) => one.rack ?? UNKNOWN },
+      { title: "Leaders", class: "number", cell: (one) => count(one.leaders) },
+      { title: "Replicas", class: "number optional", cell: (one) => count(one.replicas) },
+      { title: "Out of sync", class: "number", cell: (one) => (one.out_of_sync ? badge("warning", count(one.out_of_sync)) : 0) },
+      { title: "Size", class: "number optional", cell: (one) => size(one.bytes) },
+    ]);
+  return [heading("Brokers"), poll("brokers", list.query, view), section("Replicas", replicaMap({}))];
+}
+
+/** @param {Routes["broker"]["log_dirs"][number]} directory */
+function diskUse({ total_bytes: total, usable_bytes: usable }) {
+  if (!total || total < 0 || usable === null) return UNKNOWN;
+  const meter = h("meter", { value: 1 - usable / total, low: 0.8, high: 0.9, optimum: 0, "aria-label": "Used part of the disk" });
+  return [meter, ` ${size(usable)} free of ${size(total)}`];
+}
+
+/** @param {Routes["broker"]} answer */
+function summary({ broker, log_dirs }) {
+  return [
+    h("p", { class: "controls" }, status(broker), endpoint(broker), broker.rack && `Rack ${broker.rack}`),
+    figures([
+      ["Leaders", count(broker.leaders)],
+      ["Replicas", count(broker.replicas)],
+      ["Out of sync", count(broker.out_of_sync), broker.out_of_sync > 0 && "warning"],
+      ["Stored", size(broker.bytes)],
+    ]),
+    table(
+      log_dirs,
+      [
+        { title: "Log directory", class: "wrap", cell: (one) => code(one.path) },
+        { title: "Status", cell: (one) => (one.error ? badge("critical", one.error) : badge("ok", "Online")) },
+        { title: "Size", class: "number", cell: (one) => size(one.bytes) },
+        { title: "Disk", class: "number", cell: diskUse },
+      ],
+      "The log directories are unknown.",
+    ),
+  ];
+}
+
+/** @param {Session} session @param {string[]} path */
+export function brokersPage(session, [id, view = ""]) {
+  if (!id) return allBrokers();
+  if (!/^\d+$/.test(id)) return null;
+  const path = ["brokers", id];
+  const owner = { broker: Number(id) };
+  const top = [
+    heading(`Broker ${id}`, [["#/brokers", "Brokers"]]),
+    tabs([
+      [address(path), "Replicas and disks", view === ""],
+      [address([...path, "settings"]), "Settings", view !== ""],
+    ]),
+  ];
+  if (view === "settings") return [top, settingsView(session, owner, path)];
+  if (view === "change") return [top, changeSettingView(session, owner, path)];
+  return view === "" && [top, poll("broker", { id }, summary), section("Replicas", replicaMap({ broker: id }))];
+}

@@ -1,0 +1,152 @@
+// What the operator reports: conditions, a roll node by node, and rebalances with their plans.
+import { address } from "../address.js";
+import { ago, count, duration, size, UNKNOWN } from "../format.js";
+import { List, table } from "../list.js";
+import { poll } from "../poll.js";
+import { h } from "../preact/preact.js";
+import { badge, code, facts, heading, link, muted, section } from "../widgets.js";
+
+/** The tones of the phases of nodes, rolls and rebalances. Any other phase is work in progress. @type {Record<string, Tone>} */
+const PHASES = {
+  Running: "ok",
+  Completed: "ok",
+  Idle: "plain",
+  Stopped: "plain",
+  Waiting: "warning",
+  Deferred: "warning",
+  Blocked: "warning",
+  Stalled: "critical",
+  Stuck: "critical",
+  Lost: "critical",
+};
+
+/** @param {string} name */
+function phase(name) {
+  return name ? badge(PHASES[name] ?? "busy", name) : UNKNOWN;
+}
+
+/** Only Ready and Available are good when they are true. The others exist only while they apply. @param {Condition} condition @returns {Tone} */
+function toneOf({ type, status }) {
+  if (type === "Ready" || type === "Available") return status === "True" ? "ok" : "warning";
+  if (["Stalled", "Refused", "Lost"].includes(type)) return "critical";
+  return /^(Reconciling|Draining|Changing|Replacing)/.test(type) ? "busy" : "warning";
+}
+
+/** @param {Condition[]} all */
+function conditions(all) {
+  return table(
+    all,
+    [
+      { title: "Condition", cell: (one) => badge(toneOf(one), one.status === "True" ? one.type : `Not ${one.type.toLowerCase()}`) },
+      { title: "Reason", class: "optional", cell: (one) => one.reason },
+      { title: "Message", class: "wrap rest", cell: (one) => one.message },
+      { title: "Since", class: "number optional", cell: (one) => ago(one.since) },
+    ],
+    "The operator has not reported any conditions yet.",
+  );
+}
+
+/** @param {number} done @param {number} total @param {string} label */
+function progress(done, total, label) {
+  return [h("progress", { max: total || 1, value: done, "aria-label": label }), ` ${count(done)} of ${count(total)} ${label}`];
+}
+
+/** @param {Rollout} rollout */
+function roll({ phase: name, reason, done, total, waiting_for, last_progress }) {
+  if (!name || name === "Idle") return h("p", null, muted("No roll is under way."));
+  return facts([
+    ["Roll", [phase(name), " ", reason]],
+    ["Progress", progress(Number(done), Number(total), "nodes")],
+    ["Waits for", waiting_for || muted("nothing")],
+    ["Last progress", ago(last_progress)],
+  ]);
+}
+
+/** @param {OperatorNode} node */
+function nodeRemarks({ conditions }) {
+  return conditions.filter((one) => toneOf(one) !== "ok").map((one) => h("div", null, one.message || one.reason));
+}
+
+/** @param {Rebalance} rebalance */
+function moves({ moves }) {
+  const [done, total] = moves.split("/").map(Number);
+  return total >= 0 ? progress(done, total, "moves") : moves || UNKNOWN;
+}
+
+/** @param {Rebalance} rebalance */
+function timeLeft({ seconds_left }) {
+  return seconds_left === null ? UNKNOWN : duration(seconds_left);
+}
+
+/** @param {Rebalance[]} all */
+function rebalances(all) {
+  const list = new List("rebalances", "rebalances.", 10);
+  return list.view(
+    list.select(all, (one) => one.name),
+    [
+      { title: "Rebalance", class: "name", cell: ({ name }) => link(address(["operator", "rebalances", name]), name) },
+      { title: "Mode", class: "optional", cell: (one) => one.mode },
+      { title: "Phase", cell: (one) => phase(one.phase) },
+      { title: "Progress", cell: moves },
+      { title: "Left to copy", class: "number optional", cell: (one) => size(one.bytes_left) },
+      { title: "Time left", class: "number", cell: timeLeft },
+    ],
+  );
+}
+
+function clusterView() {
+  const list = new List("nodes", "", 25);
+  return poll("operator", list.query, ({ namespace, name, ensemble, nodes, ...cluster }) => [
+    section(`KafkaCluster ${namespace}/${name}`, conditions(cluster.conditions), roll(cluster.rollout)),
+    ensemble && section(`CoordinatorEnsemble ${ensemble.name}`, conditions(ensemble.conditions), roll(ensemble.rollout)),
+    section(
+      "Nodes",
+      list.view(nodes, [
+        { title: "Node", cell: (one) => (one.role === "broker" ? link(address(["brokers", one.id]), one.name) : one.name) },
+        { title: "Role", class: "optional", cell: (one) => `${one.role} ${one.id}` },
+        { title: "Phase", cell: (one) => phase(one.phase) },
+        { title: "Remarks", class: "wrap rest", cell: nodeRemarks },
+        { title: "Rack", class: "optional", cell: (one) => one.rack || UNKNOWN },
+        { title: "Version", class: "optional", cell: (one) => one.version || UNKNOWN },
+        { title: "Restarts", class: "number optional", cell: (one) => count(one.restarts) },
+        { title: "Last restart", class: "optional", cell: (one) => one.last_restart_reason || UNKNOWN },
+      ]),
+    ),
+    section("Rebalances", rebalances(cluster.rebalances)),
+  ]);
+}
+
+/** @param {string} name */
+function rebalanceView(name) {
+  const list = new List("moves");
+  const status = poll("operator", { limit: 1 }, (answer) => {
+    const one = answer.rebalances.find((rebalance) => rebalance.name === name);
+    return (
+      one && [
+        facts([
+          ["Phase", [phase(one.phase), " ", one.blocked]],
+          ["Mode", one.mode],
+          ["Progress", moves(one)],
+          ["Left to copy", `${size(one.bytes_left)} of ${size(one.bytes)}`],
+          ["Time left", timeLeft(one)],
+          ["Before", one.before || UNKNOWN],
+          ["After", one.after || UNKNOWN],
+        ]),
+        conditions(one.conditions),
+      ]
+    );
+  });
+  const view = (/** @type {Routes["rebalance"]} */ { moves }) =>
+    list.view(moves, [
+      { title: "Partition", class: "name", cell: (one) => [link(address(["topics", one.topic]), one.topic), muted(`-${one.partition}`)] },
+      { title: "From brokers", cell: (one) => code(one.from.join(", ")) },
+      { title: "To brokers", cell: (one) => code(one.to.join(", ")) },
+    ]);
+  return [status, section("Plan", poll("rebalance", { name, ...list.query }, view, { interval: 5000 }))];
+}
+
+/** @param {Session} _ @param {string[]} path */
+export function operatorPage(_, [view, name]) {
+  if (!view) return [heading("Operator"), clusterView()];
+  return view === "rebalances" && Boolean(name) && [heading(`Rebalance ${name}`, [["#/operator", "Operator"]]), rebalanceView(name)];
+}

@@ -1,0 +1,296 @@
+// The records of a topic, one record, and the form that sends one.
+import { address, changed, current, queryText, refine } from "../address.js";
+import { get, isTransient } from "../api.js";
+import { preview, viewer } from "../bytes.js";
+import { changeForm, optionalNumber, pairs } from "../change.js";
+import { count, moment, plural, size, UNKNOWN } from "../format.js";
+import { List, table } from "../list.js";
+import { poll } from "../poll.js";
+import { Component, h } from "../preact/preact.js";
+import { badge, code, copyButton, facts, field, heading, link, linkButton, muted, notices, section } from "../widgets.js";
+
+const PAGE_RECORDS = 50;
+const LIVE_RECORDS = 100;
+const LIVE_INTERVAL_MS = 500;
+const RETRY_MS = 2000;
+const HOUR_MS = 3600000;
+const STARTS = { newest: "Newest", live: "Live", oldest: "Oldest", offset: "From an offset", time: "From a time" };
+
+/** Counts the submissions of an unchanged selection, each of which reads the records again. */
+let repeats = 0;
+
+/** @param {string} topic @param {number | string} partition @param {number | string} offset */
+function recordAddress(topic, partition, offset) {
+  return address(["topics", topic, "records", partition, offset]);
+}
+
+/**
+ * @typedef {object} Reading
+ * @property {KafkaRecord[]} records the oldest first
+ * @property {{earlier: string | null, later: string, atEnd: boolean}} [edges] the cursors before and after the records
+ * @property {number} scanned
+ * @property {number} skipped
+ * @property {boolean} isReading
+ * @property {Problem} [problem]
+ * @property {string[]} [warnings]
+ */
+
+/**
+ * Reads one page of records, which takes several calls if a filter matches few. In the live view it keeps the newest records.
+ * @extends {Component<{topic: string, query: Record<string, string>}, Reading>}
+ */
+class Feed extends Component {
+  /** Each start and stop changes this number, which ends the loop that was reading. */
+  run = 0;
+
+  componentWillMount() {
+    this.setState({ records: [], scanned: 0, skipped: 0, isReading: true });
+  }
+
+  componentDidMount() {
+    this.read();
+  }
+
+  componentWillUnmount() {
+    this.run += 1;
+  }
+
+  get isLive() {
+    return this.props.query.from === "live";
+  }
+
+  get readsBackward() {
+    const { from = "newest", before, after } = this.props.query;
+    return !this.isLive && !after && (Boolean(before) || from === "newest");
+  }
+
+  get isComplete() {
+    const { records, edges } = this.state;
+    return records.length >= PAGE_RECORDS || Boolean(this.readsBackward ? edges?.earlier === null : edges?.atEnd);
+  }
+
+  request() {
+    const { topic, query } = this.props;
+    const { edges, records } = this.state;
+    const common = { topic, partition: query.partition, q: query.q, limit: PAGE_RECORDS - (this.isLive ? 0 : records.length) };
+    if (this.isLive) return { ...common, from: edges ? "live" : "newest", cursor: edges?.later };
+    const cursor = this.readsBackward ? (edges?.earlier ?? query.before) : (edges?.later ?? query.after);
+    return cursor ? { ...common, from: this.readsBackward ? "before" : "cursor", cursor } : { ...common, from: query.from, at: query.at };
+  }
+
+  async read() {
+    const run = ++this.run;
+    this.setState({ isReading: true });
+    while (run === this.run) {
+      const answer = document.hidden && this.state.edges ? null : await get("records", this.request());
+      if (run !== this.run) return;
+      const pause = answer ? this.take(answer) : LIVE_INTERVAL_MS;
+      if (pause === null) return this.stop();
+      await new Promise((resolve) => setTimeout(resolve, pause));
+    }
+  }
+
+  /** Returns the pause before the next call, or null if there is none. @param {Answer<Routes["records"]>} answer */
+  take({ data, error }) {
+    this.setState({ problem: error });
+    if (error) return isTransient(error) ? RETRY_MS : null;
+    const { records, edges, scanned, skipped } = this.state;
+    const after = { later: data.cursor, atEnd: data.at_end };
+    const first = edges ?? { ...after, earlier: data.earlier };
+    this.setState({
+      records: this.readsBackward ? [...data.records, ...records] : [...records, ...data.records].slice(-LIVE_RECORDS),
+      edges: this.readsBackward ? { ...first, earlier: data.earlier } : { ...first, ...after },
+      scanned: scanned + data.scanned,
+      skipped: skipped + data.skipped,
+      warnings: data.warnings,
+    });
+    if (this.isLive) return LIVE_INTERVAL_MS;
+    return this.isComplete || data.scanned === 0 || !this.props.query.q ? null : 0;
+  }
+
+  stop() {
+    this.run += 1;
+    this.setState({ isReading: false });
+  }
+
+  /** @param {NonNullable<Reading["edges"]>} edges */
+  progress({ earlier, later, atEnd }) {
+    const { records, scanned, skipped, isReading } = this.state;
+    const onClick = () => (isReading ? this.stop() : this.read());
+    if (this.isLive) {
+      return [
+        h("button", { type: "button", onClick }, isReading ? "Pause" : "Resume"),
+        badge(isReading ? "ok" : "plain", isReading ? "Live" : "Paused"),
+        skipped > 0 && muted(`${plural(skipped, "record")} arrived too fast to be shown.`),
+      ];
+    }
+    const { q } = this.props.query;
+    return [
+      muted(plural(records.length, "record"), q && ` found in ${count(scanned)} searched`),
+      q && !this.isComplete && h("button", { type: "button", onClick }, isReading ? "Stop searching" : "Search on"),
+      h(
+        "span",
+        { class: "pager" },
+        earlier && linkButton(changed({ before: earlier, after: null }), "‹ Earlier"),
+        !atEnd && linkButton(changed({ after: later, before: null }), "Later ›"),
+      ),
+    ];
+  }
+
+  render() {
+    const { topic, query } = this.props;
+    const { records, edges, problem, warnings, isReading } = this.state;
+    const isNewestFirst = this.isLive || (query.from ?? "newest") === "newest";
+    const empty = this.isLive
+      ? "Waiting for records."
+      : isReading
+        ? "Searching."
+        : query.q
+          ? "No records match."
+          : "There are no records here.";
+    /** @type {import("../list.js").Column<KafkaRecord>[]} */
+    const columns = [
+      { title: "Time", class: "optional", cell: (one) => muted(moment(one.timestamp)) },
+      { title: "Partition", class: "number", cell: (one) => one.partition },
+      { title: "Offset", class: "number", cell: (one) => link(recordAddress(topic, one.partition, one.offset), one.offset) },
+      { title: "Key", class: "key", cell: (one) => preview(one.key) },
+      { title: "Value", class: "wide", cell: (one) => preview(one.value) },
+      { title: "Headers", class: "number optional", cell: (one) => (one.headers_total ?? one.headers.length) || muted(UNKNOWN) },
+      { title: "Size", class: "number optional", cell: (one) => size(one.value?.size ?? null) },
+    ];
+    return h(
+      "div",
+      { class: "stack feed", "aria-busy": !edges && !problem && "true" },
+      notices(problem, warnings),
+      edges && [h("p", { class: "controls" }, this.progress(edges)), table(isNewestFirst ? records.toReversed() : records, columns, empty)],
+    );
+  }
+}
+
+/** The form that chooses which records are read. @extends {Component<{topic: string, query: Record<string, string>}, Record<string, string>>} */
+class Selection extends Component {
+  componentWillMount() {
+    this.fill(this.props.query);
+  }
+
+  /** @param {{query: Record<string, string>}} props */
+  componentWillReceiveProps({ query }) {
+    if (queryText(query) !== queryText(this.props.query)) this.fill(query);
+  }
+
+  /** @param {Record<string, string>} query */
+  fill({ from = "newest", partition = "", q = "", at = "" }) {
+    const time = moment(from === "time" && at ? Number(at) : Date.now() - HOUR_MS).slice(0, 19);
+    this.setState({ from, partition, q, offset: from === "offset" ? at : "", time: time.replace(" ", "T") });
+  }
+
+  show() {
+    const { from, partition, q, offset, time } = this.state;
+    const at = from === "offset" ? offset : from === "time" ? new Date(time).getTime() : null;
+    const target = address(["topics", this.props.topic, "records"], { from, at, partition: partition || null, q: q || null });
+    if (target !== location.hash) return location.assign(target);
+    repeats += 1;
+    refine({});
+  }
+
+  render() {
+    const { from } = this.state;
+    /** @param {string} name @param {object} attributes */
+    const input = (name, attributes) => {
+      const onInput = (/** @type {{target: HTMLInputElement}} */ { target }) => this.setState({ [name]: target.value });
+      return h("input", { name, value: this.state[name], onInput, ...attributes });
+    };
+    /** @param {{target: HTMLSelectElement}} event */
+    const onChange = ({ target }) => {
+      this.setState({ from: target.value }, () => ["offset", "time"].includes(target.value) || this.show());
+    };
+    /** @param {Event} event */
+    const onSubmit = (event) => {
+      event.preventDefault();
+      this.show();
+    };
+    const options = Object.entries(STARTS).map(([value, text]) => h("option", { value }, text));
+    return h(
+      "form",
+      { class: "controls selection", onSubmit },
+      field("Start", h("select", { name: "from", value: from, onChange }, options)),
+      from === "offset" && field("Offset", input("offset", { type: "number", min: 0, required: true })),
+      from === "time" && field("Local time", input("time", { type: "datetime-local", step: 1, required: true })),
+      field("Partition", input("partition", { type: "number", min: 0, placeholder: "All" })),
+      field("Filter", input("q", { type: "search", maxlength: 1000, placeholder: "Text in the key, the value or a header" })),
+      h("button", { class: "primary" }, "Show"),
+    );
+  }
+}
+
+/** @param {string} topic */
+export function recordsView(topic) {
+  const { query } = current();
+  const feed = h(Feed, { key: `feed ${repeats} ${queryText(query)}`, topic, query });
+  return h("div", { class: "stack" }, h(Selection, { topic, query }), feed);
+}
+
+/** @param {KafkaRecord} record */
+function headersView({ headers, headers_total = headers.length }) {
+  if (headers.length === 0) return h("p", { class: "card empty" }, "None");
+  const list = new List("headers", "headers.", 20);
+  return list.view(
+    list.select(headers, ({ key, value }) => `${key} ${value?.text ?? ""}`),
+    [
+      { title: "Name", class: "wrap", cell: (one) => code(one.key.slice(0, 1000)) },
+      { title: "Value", class: "wrap", cell: (one) => preview(one.value, 4000) },
+    ],
+    { controls: headers_total > headers.length && muted(`The record has ${count(headers_total)} headers.`) },
+  );
+}
+
+/** @param {string} topic @param {string} partition @param {string} offset */
+export function recordView(topic, partition, offset) {
+  const records = ["topics", topic, "records"];
+  const view = (/** @type {Routes["record"]} */ { record }) => [
+    facts([
+      ["Partition", record.partition],
+      ["Offset", record.offset],
+      ["Timestamp", [moment(record.timestamp), record.timestamp !== null && muted(` (${record.timestamp})`)]],
+    ]),
+    section("Key", viewer(record.key, "key")),
+    section("Value", viewer(record.value, "value")),
+    section("Headers", headersView(record)),
+  ];
+  return [
+    heading(
+      `Record ${offset} of partition ${partition}`,
+      [
+        ["#/topics", "Topics"],
+        [address(["topics", topic]), topic],
+        [address(records), "Records"],
+      ],
+      linkButton(address(records, { from: "offset", at: offset, partition }), "Read on from here"),
+      copyButton("Copy the link", () => location.href),
+    ),
+    poll("record", { topic, partition, offset }, view, { interval: Infinity }),
+  ];
+}
+
+/** @param {Session} session @param {string} topic */
+export function sendView(session, topic) {
+  return changeForm(session, {
+    route: "send-record",
+    action: "Send the record",
+    initial: {},
+    fields: (control) => [
+      field("Key", control("input", "key", { type: "text", placeholder: "None" })),
+      field("Value", control("textarea", "value", { rows: 6 }), "A record with a key and no value is a tombstone."),
+      field("Headers", control("textarea", "headers", { rows: 2 }), "One name=value on each line."),
+      field("Partition", control("input", "partition", { type: "number", min: 0, placeholder: "Chosen by the key" })),
+    ],
+    body: ({ key, value, headers, partition }) => ({
+      topic,
+      partition: optionalNumber(partition),
+      key: key || null,
+      value: value || (key ? null : ""),
+      headers: pairs(headers).map(([name, text]) => ({ key: name, value: text })),
+    }),
+    next: (_, { partition = 0, offset = 0 }) => [recordAddress(topic, partition, offset), "Show the record"],
+  });
+}

@@ -1,0 +1,134 @@
+// The topics, one topic with its views, and the form that creates one.
+import { address, parameter } from "../address.js";
+import { changeForm, optionalNumber, pairs } from "../change.js";
+import { chart } from "../chart.js";
+import { compact, count, size } from "../format.js";
+import { List } from "../list.js";
+import { poll } from "../poll.js";
+import { replicaMap } from "../replica_map.js";
+import { badge, field, figures, heading, link, linkButton, section, tabs, toggle } from "../widgets.js";
+import { recordsView, recordView, sendView } from "./records.js";
+import { changeSettingView, settingsView } from "./settings.js";
+
+/** @param {Topic} topic */
+function health({ offline, under_replicated, moving }) {
+  const badges = [
+    offline > 0 && badge("critical", `${count(offline)} offline`),
+    under_replicated > 0 && badge("warning", `${count(under_replicated)} under-replicated`),
+    moving > 0 && badge("busy", `${count(moving)} moving`),
+  ].filter(Boolean);
+  return badges.length ? badges : badge("ok", "In sync");
+}
+
+/** @param {Session} session */
+function allTopics(session) {
+  const list = new List("topics");
+  const only = parameter("problems") === "1" ? "problems" : null;
+  // A problem of an internal topic is a problem of the cluster, so it is never left out.
+  const internal = only || parameter("internal") === "1" ? null : 0;
+  const view = (/** @type {Routes["topics"]} */ { topics }) =>
+    list.view(
+      topics,
+      [
+        { title: "Topic", class: "name", sort: "name", cell: ({ name }) => link(address(["topics", name]), name) },
+        { title: "Replicas", cell: health },
+        { title: "Partitions", class: "number", sort: "-partitions", cell: (one) => count(one.partitions) },
+        { title: "Replication", class: "number optional", cell: (one) => count(one.replication) },
+        { title: "Records", class: "number optional", sort: "-records", cell: (one) => count(one.records) },
+        { title: "Records/s", class: "number optional", sort: "-rate", cell: (one) => compact(one.rate) },
+        { title: "Size", class: "number", sort: "-bytes", cell: (one) => size(one.bytes) },
+      ],
+      {
+        controls: [toggle("problems", "Only problems and moves"), toggle("internal", "Internal topics")],
+        none: only ? "All replicas are in sync, and none is moving." : undefined,
+      },
+    );
+  const create = session.allow_changes && linkButton("#/new-topic", "Create a topic");
+  return [heading("Topics", [], create), poll("topics", { ...list.query, only, internal }, view)];
+}
+
+/** @param {Routes["topic"]} answer */
+function summary({ topic, history }) {
+  return [
+    figures([
+      ["Partitions", count(topic.partitions)],
+      ["Replication", count(topic.replication)],
+      ["Under-replicated", count(topic.under_replicated), topic.under_replicated > 0 && "warning"],
+      ["Offline", count(topic.offline), topic.offline > 0 && "critical"],
+      ["Records", count(topic.records)],
+      ["Size", size(topic.bytes)],
+    ]),
+    chart({
+      title: "Records per second",
+      time: history.time,
+      format: compact,
+      series: [{ tone: "busy", values: history.records_per_second }],
+    }),
+    section("Replicas", replicaMap({ topic: topic.name })),
+  ];
+}
+
+/** @param {Routes["topic"]} answer */
+function readers({ groups }) {
+  const list = new List("groups");
+  return list.view(
+    list.select(groups, (group) => group.id),
+    [
+      { title: "Group", class: "name", cell: ({ id }) => link(address(["groups", id]), id) },
+      { title: "Lag in this topic", class: "number", cell: (one) => count(one.lag) },
+    ],
+    { none: "No group has offsets in this topic." },
+  );
+}
+
+/** @param {Session} session @param {string[]} path */
+export function topicsPage(session, [name, view = "", partition, offset]) {
+  if (!name) return allTopics(session);
+  const path = ["topics", name];
+  if (view === "records" && offset !== undefined) return recordView(name, partition, offset);
+  const content = new Map([
+    ["", () => poll("topic", { name }, summary)],
+    ["records", () => recordsView(name)],
+    ["send", () => sendView(session, name)],
+    ["groups", () => poll("topic", { name }, readers)],
+    ["settings", () => settingsView(session, { topic: name }, path)],
+    ["change", () => changeSettingView(session, { topic: name }, path)],
+  ]).get(view);
+  const send = session.allow_changes && view !== "send" && linkButton(address([...path, "send"]), "Send a record");
+  return (
+    content && [
+      heading(name, [["#/topics", "Topics"]], send),
+      tabs([
+        [address(path), "Partitions", view === ""],
+        [address([...path, "records"]), "Records", view === "records" || view === "send"],
+        [address([...path, "groups"]), "Groups", view === "groups"],
+        [address([...path, "settings"]), "Settings", view === "settings" || view === "change"],
+      ]),
+      content(),
+    ]
+  );
+}
+
+/** @param {Session} session */
+export function newTopicPage(session) {
+  const number = { type: "number", min: 1, placeholder: "The broker's default" };
+  const form = changeForm(session, {
+    route: "create-topic",
+    action: "Create the topic",
+    initial: {},
+    fields: (control) => [
+      field("Name", control("input", "name", { type: "text", required: true })),
+      field("Partitions", control("input", "partitions", number)),
+      field("Replication factor", control("input", "replication", number)),
+      field("Settings", control("textarea", "settings", { rows: 3 }), "One name=value on each line, such as retention.ms=86400000."),
+    ],
+    body: ({ name, partitions, replication, settings }) => ({
+      name: name.trim(),
+      partitions: optionalNumber(partitions),
+      replication: optionalNumber(replication),
+      settings: Object.fromEntries(pairs(settings).map(([key, value]) => [key, value.trim()])),
+    }),
+    next: ({ name }) => [address(["topics", name.trim()]), "Show the topic"],
+  });
+  return [heading("Create a topic", [["#/topics", "Topics"]]), form];
+}

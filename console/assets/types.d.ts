@@ -1,0 +1,228 @@
+// The answers of the console's routes, and the globals of the page. Times are milliseconds since 1970, and null means unknown.
+
+type Child = import("./preact/preact.js").Child;
+type VNode = import("./preact/preact.js").VNode;
+type Count = number | null;
+type Tone = "ok" | "warning" | "critical" | "busy" | "plain";
+type Query = Record<string, string | number | null | undefined>;
+
+declare class Dygraph {
+  constructor(element: Element, rows: unknown[][], options: object);
+  updateOptions(options: object): void;
+  destroy(): void;
+}
+
+interface Problem {
+  kind: string;
+  message: string;
+}
+
+type Answer<T> = { data: T & { warnings?: string[] }; error?: undefined } | { data?: undefined; error: Problem };
+
+interface Page<T> {
+  total: number;
+  offset: number;
+  items: T[];
+}
+
+interface Bytes {
+  size: number;
+  text?: string;
+  hex?: string;
+  hidden?: string;
+  truncated?: boolean;
+}
+
+interface Session {
+  version: string;
+  allow_changes: boolean;
+  bootstrap: string;
+  has_zookeeper: boolean;
+  has_operator: boolean;
+}
+
+interface Broker {
+  id: number;
+  host: string;
+  port: number;
+  rack: string | null;
+  live: boolean;
+  controller: boolean;
+  leaders: number;
+  replicas: number;
+  out_of_sync: number;
+  bytes: Count;
+}
+
+interface Partition {
+  topic: string;
+  partition: number;
+  leader: Count;
+  replicas: number[];
+  isr: number[];
+  offline: number[];
+  adding: number[];
+  removing: number[];
+  start: Count;
+  end: Count;
+  size: Count;
+}
+
+interface Topic {
+  name: string;
+  internal: boolean;
+  partitions: number;
+  replication: number;
+  under_replicated: number;
+  offline: number;
+  moving: number;
+  records: Count;
+  bytes: Count;
+  rate: Count;
+}
+
+interface Setting {
+  name: string;
+  value: string | null;
+  default: string | null;
+  source: string;
+  is_default: boolean;
+  sensitive: boolean;
+  read_only: boolean;
+}
+
+interface KafkaRecord {
+  partition: number;
+  offset: number;
+  timestamp: Count;
+  key: Bytes | null;
+  value: Bytes | null;
+  headers: { key: string; value: Bytes | null }[];
+  headers_total?: number;
+}
+
+interface Group {
+  id: string;
+  type: string;
+  protocol: string;
+  state: string;
+  coordinator: number;
+  members: Count;
+  lag: Count;
+}
+
+interface Member {
+  id: string;
+  instance: string | null;
+  client: string;
+  host: string;
+  assignment: { topic: string; partitions: number[] }[];
+}
+
+interface Condition {
+  type: string;
+  status: string;
+  reason: string;
+  message: string;
+  since: string;
+}
+
+interface Rollout {
+  phase: string;
+  reason: string;
+  done: number | string;
+  total: number | string;
+  waiting_for: string;
+  last_progress: string;
+}
+
+interface OperatorNode {
+  name: string;
+  role: string;
+  id: number;
+  pool: string;
+  phase: string;
+  rack: string;
+  version: string;
+  restarts: number;
+  last_restart_reason: string;
+  conditions: Condition[];
+}
+
+interface Rebalance {
+  name: string;
+  mode: string;
+  phase: string;
+  moves: string;
+  bytes: Count;
+  bytes_left: Count;
+  seconds_left: Count;
+  before: string;
+  after: string;
+  blocked: string;
+  conditions: Condition[];
+}
+
+interface Outcome {
+  applied: boolean;
+  summary: string;
+  command: string;
+  warnings?: string[];
+  partition?: number;
+  offset?: number;
+  offsets?: { partition: number; from: Count; to: number }[];
+}
+
+interface Routes {
+  access: { needs: string; ok: boolean };
+  session: Session;
+  overview: {
+    cluster_id: string;
+    controller: Count;
+    sampled_at: number;
+    health: "ok" | "warning" | "critical";
+    problems: { severity: "warning" | "critical"; message: string; view: string }[];
+    counts: Record<"brokers" | "topics" | "partitions" | "under_replicated" | "offline" | "moving" | "bytes", Count>;
+    brokers: Broker[];
+    history: { time: number[] } & Record<"records_per_second" | "bytes_per_second" | "under_replicated" | "offline", Count[]>;
+  };
+  ensemble: {
+    members: { address: string; mode: string | null; error: string | null; zxid: string; znodes: Count; connections: Count }[];
+  };
+  brokers: { brokers: Page<Broker> };
+  broker: { broker: Broker; log_dirs: { path: string; error: string | null; bytes: Count; total_bytes: Count; usable_bytes: Count }[] };
+  partitions: { brokers: Broker[]; partitions: Page<Partition> };
+  topics: { topics: Page<Topic> };
+  topic: { topic: Topic; groups: { id: string; lag: Count }[]; history: { time: number[]; records_per_second: Count[] } };
+  settings: { settings: Page<Setting> };
+  records: { records: KafkaRecord[]; cursor: string; earlier: string | null; at_end: boolean; scanned: number; skipped: number };
+  record: { record: KafkaRecord };
+  groups: { groups: Page<Group> };
+  group: {
+    group: Group;
+    assignor: string;
+    history: { time: number[]; lag: Count[] };
+    offsets: Page<{ topic: string; partition: number; committed: Count; end: Count; lag: Count; member: string | null }>;
+  };
+  members: { members: Page<Member> };
+  znodes: { path: string; children: Page<{ name: string; children: Count; bytes: Count; ephemeral: boolean }> };
+  znode: {
+    path: string;
+    data: Bytes | null;
+    redacted: boolean;
+    stat: Record<"czxid" | "mzxid" | "pzxid", string> &
+      Record<"ctime" | "mtime" | "version" | "cversion" | "aversion" | "bytes" | "children", number>;
+    acl: { scheme: string; id: string; permissions: string }[];
+    owner: null | { session: string; server: number; client: string | null; broker: Count };
+  };
+  operator: {
+    namespace: string;
+    name: string;
+    conditions: Condition[];
+    rollout: Rollout;
+    ensemble: null | { name: string; conditions: Condition[]; rollout: Rollout };
+    nodes: Page<OperatorNode>;
+    rebalances: Rebalance[];
+  };
+  rebalance: { moves: Page<{ topic: string; partition: number; from: number[]; to: number[] }> };
+}
