@@ -31,7 +31,7 @@ help:
 	@echo "make image    the container image as an archive in build/; with KERBEROS=1 it can do GSSAPI"
 	@echo "              build, dist, deb and image take ARCH=arm64 or ARCH=amd64 to compile for another architecture"
 	@echo "make lint     the house rules; format, linters and types of new files, or of those added since BASE (CONTRIBUTING.md)"
-	@echo "make fmt      format the C++ files that are new or changed"
+	@echo "make fmt      format the C++ files that are new or changed, and the page of the console"
 
 packages:
 	@scripts/install_packages.sh build run $(if $(CROSS),cross)
@@ -93,6 +93,7 @@ image: build
 
 fmt:
 	@{ scripts/lint.py --list; git diff --name-only --diff-filter=d HEAD; } | grep -E '\.(cc|h)$$' | sort -u | xargs -r clang-format-19 -i
+	@"$$(scripts/javascript_tools.sh)/biome" check --write console/assets
 
 clean:
 	rm -rf build

@@ -148,8 +148,29 @@ def mypy(checkout: Checkout) -> bool:
     return checkout.run(command, [name for name in checkout.files(".py") if not name.startswith("tests/")])
 
 
+def javascript_tool(name: str) -> str:
+    tools = subprocess.run([SCRIPTS / "javascript_tools.sh"], stdout=subprocess.PIPE, text=True, check=True).stdout.strip()
+    return f"{tools}/{name}"
+
+
+def biome(checkout: Checkout) -> bool:
+    """Checks the format, too."""
+    files = checkout.files(".js", ".ts", ".css")
+    return not files or checkout.run([javascript_tool("biome"), "check", "--error-on-warnings", "--colors=off"], files)
+
+
+def tsc(checkout: Checkout) -> bool:
+    """Checks the JSDoc annotations of each directory that has a tsconfig.json. Only tests may have JavaScript elsewhere."""
+    projects = checkout.files("/tsconfig.json")
+    checked = ("tests/", *(name.removesuffix("tsconfig.json") for name in projects))
+    unchecked = [name for name in checkout.files(".js") if not name.startswith(checked)]
+    for name in unchecked:
+        print(f"{name}: no tsconfig.json is above this file, so its types are not checked")
+    return all([checkout.run([javascript_tool("tsc"), "--project"], [name]) for name in projects]) and not unchecked
+
+
 CHECKERS: dict[str, collections.abc.Callable[[Checkout], bool]] = {
-    checker.__name__: checker for checker in (clang_format, clang_tidy, ruff, shellcheck, mypy)}
+    checker.__name__: checker for checker in (clang_format, clang_tidy, ruff, shellcheck, mypy, biome, tsc)}
 
 
 def main() -> int:

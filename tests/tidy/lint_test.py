@@ -18,6 +18,9 @@ FAULTS = [
     ("shellcheck", "tests/unquoted.sh", "#!/bin/sh\nls $1\n", "SC2086"),
     ("shellcheck", "packaging/postinst", "#!/bin/sh\nrm $2\n", "SC2086"),
     ("mypy", "scripts/typed.py", "NUMBER: int = 'one'\n", "Incompatible types"),
+    ("biome", "tests/loose.js", "export const same = (a, b) => a == b;\n", "noDoubleEquals"),
+    ("tsc", "page/typed.js", '/** @type {number} */\nexport const one = "one";\n', "TS2322"),
+    ("tsc", "lib/a/stray.js", "export const one = 1;\n", "no tsconfig.json"),
 ]
 
 
@@ -25,7 +28,7 @@ class LintTest(unittest.TestCase):
     def setUp(self):
         self.root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())).resolve()
         self.git("init", "-q")
-        for name in ".clang-format", ".clang-tidy":
+        for name in ".clang-format", ".clang-tidy", "biome.json":
             shutil.copy(SOURCE / name, self.root)
         self.write(".gitignore", "build/\n")
         self.write("lib/a/clean.cc", "int two = 2;\n")
@@ -52,6 +55,8 @@ class LintTest(unittest.TestCase):
     def test_each_checker_finds_its_fault_in_a_new_file(self):
         self.commit()
         self.git("tag", "baseline")
+        self.write("page/tsconfig.json", (SOURCE / "console/assets/tsconfig.json").read_text())
+        self.write("page/clean.js", "export const two = 2;\n")
         for checker, name, text, finding in FAULTS:
             with self.subTest(name):
                 path = self.write(name, text)
