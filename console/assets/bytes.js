@@ -7,7 +7,8 @@ import { copyButton, muted, notice, switcher } from "./widgets.js";
 
 const PAGE_CHARACTERS = 16384;
 const PAGE_BYTES = 2048;
-const INDENT_MAX = 24;
+// Indentation grows with the square of the depth. A document that would exceed this is shown as text.
+const LAID_OUT_CHARACTERS_MAX = 8e6;
 const JSON_TOKEN = /"[^"\\\n]*(?:\\.[^"\\\n]*)*"|[{[]\s*[}\]]|[{}[\],:]|[^\s"{}[\],:]+/g;
 
 /** Indents a JSON object or array, or returns null. It works on the text, because parsing would round large numbers. @param {string} text */
@@ -19,15 +20,15 @@ function layOutJson(text) {
     return null;
   }
   let depth = 0;
-  const newLine = () => `\n${"  ".repeat(Math.min(depth, INDENT_MAX))}`;
-  const tokens = (text.match(JSON_TOKEN) ?? []).map((token) => {
-    if (token === ":") return ": ";
-    if (token === "{" || token === "[") depth += 1;
-    else if (token === "}" || token === "]") depth -= 1;
-    else if (token !== ",") return token;
-    return "}]".includes(token) ? newLine() + token : token + newLine();
-  });
-  return tokens.join("");
+  let result = "";
+  for (const token of text.match(JSON_TOKEN) ?? []) {
+    if (token === "{" || token === "[") result += `${token}\n${"  ".repeat(++depth)}`;
+    else if (token === "}" || token === "]") result += `\n${"  ".repeat(--depth)}${token}`;
+    else if (token === ",") result += `,\n${"  ".repeat(depth)}`;
+    else result += token === ":" ? ": " : token;
+    if (result.length > LAID_OUT_CHARACTERS_MAX) return null;
+  }
+  return result;
 }
 
 /** Cuts a text into pages, at the end of a line if there is one. @param {string} text */

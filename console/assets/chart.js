@@ -4,6 +4,9 @@ import { Component, h } from "./preact/preact.js";
 
 const SPAN_MIN_MS = 60000;
 
+// The legend of dygraphs sets style attributes even when it is hidden, which the content security policy forbids.
+Dygraph.PLUGINS = Dygraph.PLUGINS.filter((plugin) => plugin !== Dygraph.Plugins.Legend);
+
 /**
  * @typedef {object} Props
  * @property {string} title
@@ -41,7 +44,7 @@ class Chart extends Component {
     const changing = {
       colors: [...this.base.querySelectorAll(".swatch")].map((swatch) => getComputedStyle(swatch).color),
       dateWindow: [Math.min(time[0], end - SPAN_MIN_MS), end],
-      valueRange: [0, Math.max(highest * 1.15, 4.4)],
+      valueRange: [0, Math.max(highest * 1.15, 3.5)],
     };
     if (this.graph) {
       this.graph.updateOptions({ file: rows, ...changing });
@@ -51,7 +54,6 @@ class Chart extends Component {
     this.graph = new Dygraph(plot, rows, {
       ...changing,
       labels: ["time", ...series.map((_, index) => String(index))],
-      legend: "never",
       interactionModel: {},
       fillGraph: true,
       fillAlpha: 0.1,
@@ -61,10 +63,9 @@ class Chart extends Component {
       gridLineWidth: 0.25,
       axisLineColor: "#8b949e",
       axisLabelFontSize: 11,
-      yRangePad: 2,
       axes: {
         x: { drawGrid: false, pixelsPerLabel: 80, axisLabelFormatter: (/** @type {Date} */ date) => clock(date.getTime()) },
-        y: { pixelsPerLabel: 28, axisLabelWidth: 52, labelsKMG2: scale === "bytes", axisLabelFormatter: format },
+        y: { pixelsPerLabel: 20, axisLabelWidth: 52, labelsKMG2: scale === "bytes", axisLabelFormatter: format },
       },
       highlightCallback: (/** @type {Event} */ _, /** @type {number} */ pointed) => this.setState({ pointed }),
       unhighlightCallback: () => this.setState({ pointed: undefined }),
@@ -78,7 +79,7 @@ class Chart extends Component {
       h(
         "span",
         { class: "reading" },
-        h("i", { class: `swatch ${tone}` }),
+        h("i", { class: `swatch ${values.some(Boolean) ? tone : "plain"}` }),
         h("b", null, values.length ? format(values.at(pointed) ?? null) : UNKNOWN),
         label && ` ${label}`,
       ),

@@ -11,7 +11,7 @@ const INTERVAL_MS = 1000;
  * @typedef {object} Options
  * @property {number} [interval] the pause in milliseconds; with Infinity the route is asked again only after a transient problem
  * @property {(problem: Problem) => Child} [failed] replaces both the notice of a problem and the last answer
- * @typedef {Options & {route: keyof Routes, query: Query, view: (data: any) => Child}} Props
+ * @typedef {Options & {route: keyof Routes, query: Query, view: (data: any, isStale: boolean) => Child}} Props
  */
 
 /**
@@ -62,18 +62,24 @@ class Poll extends Component {
     const { route, view, failed } = this.props;
     const { data, problem, received = 0 } = this.state;
     const attributes = { class: "poll", "data-route": route, "aria-busy": !data && !problem && "true" };
-    if (failed) return h("div", attributes, problem ? failed(problem) : data && view(data));
+    if (failed) return h("div", attributes, problem ? failed(problem) : data && view(data, false));
     const isStale = Boolean(problem && data);
     return h(
       "div",
       attributes,
       notices(problem, problem ? [] : data?.warnings, isStale ? ` What follows is from ${clock(received)}.` : ""),
-      h("div", { class: isStale ? "stack stale" : "stack" }, data && view(data)),
+      h("div", { class: isStale ? "stack stale" : "stack" }, data && view(data, isStale)),
     );
   }
 }
 
-/** @template {keyof Routes} R @param {R} route @param {Query} query @param {(data: Routes[R]) => Child} view @param {Options} options */
+/**
+ * @template {keyof Routes} R
+ * @param {R} route
+ * @param {Query} query
+ * @param {(data: Routes[R], isStale: boolean) => Child} view
+ * @param {Options} options
+ */
 export function poll(route, query, view, options = {}) {
   return h(Poll, { key: `poll ${route}`, route, query, view, ...options });
 }

@@ -7,6 +7,8 @@ type Tone = "ok" | "warning" | "critical" | "busy" | "plain";
 type Query = Record<string, string | number | null | undefined>;
 
 declare class Dygraph {
+  static PLUGINS: unknown[];
+  static Plugins: { Legend: unknown };
   constructor(element: Element, rows: unknown[][], options: object);
   updateOptions(options: object): void;
   destroy(): void;
@@ -130,8 +132,8 @@ interface Condition {
 interface Rollout {
   phase: string;
   reason: string;
-  done: number | string;
-  total: number | string;
+  done: number;
+  total: number;
   waiting_for: string;
   last_progress: string;
 }

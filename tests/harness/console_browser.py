@@ -15,6 +15,8 @@ from harness.kafka_servers import require
 from harness.waiting import eventually
 
 PATIENCE_SECONDS = 30
+CHART_REDRAW_SECONDS = 1.2
+NARROW = 390
 FLAGS = ["--headless", "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking", "--disable-component-update",
          "--disable-sync", "--disable-dev-shm-usage", "--hide-scrollbars", "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"]
 REDRAWN = (NoSuchElementException, StaleElementReferenceException)
@@ -115,7 +117,7 @@ class Browser:
 
     def errors(self):
         """The errors and warnings that the page has logged since the last call, including failed requests and violations of the policy."""
-        return [entry["message"] for entry in self.driver.get_log("browser") if entry["level"] in ("SEVERE", "WARNING")]
+        return sorted({entry["message"] for entry in self.driver.get_log("browser") if entry["level"] in ("SEVERE", "WARNING")})
 
     def busy_seconds(self):
         """The CPU time of the page's thread so far. Unlike the time on the clock, it does not depend on the load of the machine."""
@@ -133,3 +135,17 @@ class Browser:
         clip = {"x": 0, "y": 0, "width": self.width, "height": self.run("return document.body.scrollHeight"), "scale": 1}
         picture = self.driver.execute_cdp_cmd("Page.captureScreenshot", {"clip": clip, "captureBeyondViewport": True})
         pathlib.Path(file).write_bytes(base64.b64decode(picture["data"]))
+
+    def review(self, checks, name, pictures=None):
+        """Checks what holds for every view. With a directory in `pictures`, it saves the view there: light, dark and narrow."""
+        markup = self.run("return document.querySelectorAll('main :is(img, script, iframe, u)').length")
+        checks.equal(f"{name}: the page has logged nothing, and no markup has become an element", (self.errors(), markup), ([], 0))
+        wide = self.width
+        for look, width in [("light", wide), ("dark", wide), ("narrow", NARROW)] if pictures else [("narrow", NARROW)]:
+            self.resize(width)
+            if pictures:
+                self.prefer("dark" if look == "dark" else "light")
+                time.sleep(CHART_REDRAW_SECONDS)
+                self.screenshot(pathlib.Path(pictures, f"{name.replace(' ', '-')}.{look}.png"))
+        checks.equal(f"{name}: it fits a narrow window", self.run("return document.documentElement.scrollWidth"), NARROW)
+        self.resize(wide)

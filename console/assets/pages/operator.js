@@ -56,7 +56,7 @@ function roll({ phase: name, reason, done, total, waiting_for, last_progress }) 
   if (!name || name === "Idle") return h("p", null, muted("No roll is under way."));
   return facts([
     ["Roll", [phase(name), " ", reason]],
-    ["Progress", progress(Number(done), Number(total), "nodes")],
+    ["Progress", progress(done, total, "nodes")],
     ["Waits for", waiting_for || muted("nothing")],
     ["Last progress", ago(last_progress)],
   ]);
@@ -70,7 +70,12 @@ function nodeRemarks({ conditions }) {
 /** @param {Rebalance} rebalance */
 function moves({ moves }) {
   const [done, total] = moves.split("/").map(Number);
-  return total >= 0 ? progress(done, total, "moves") : moves || UNKNOWN;
+  return moves ? progress(done, total, "moves") : muted("not started");
+}
+
+/** A rebalance has no progress until it is approved. @param {Rebalance} rebalance */
+function bytesLeft({ moves, bytes, bytes_left }) {
+  return moves ? bytes_left : bytes;
 }
 
 /** @param {Rebalance} rebalance */
@@ -88,7 +93,7 @@ function rebalances(all) {
       { title: "Mode", class: "optional", cell: (one) => one.mode },
       { title: "Phase", cell: (one) => phase(one.phase) },
       { title: "Progress", cell: moves },
-      { title: "Left to copy", class: "number optional", cell: (one) => size(one.bytes_left) },
+      { title: "Left to copy", class: "number optional", cell: (one) => size(bytesLeft(one)) },
       { title: "Time left", class: "number", cell: timeLeft },
     ],
   );
@@ -127,7 +132,7 @@ function rebalanceView(name) {
           ["Phase", [phase(one.phase), " ", one.blocked]],
           ["Mode", one.mode],
           ["Progress", moves(one)],
-          ["Left to copy", `${size(one.bytes_left)} of ${size(one.bytes)}`],
+          ["Left to copy", `${size(bytesLeft(one))} of ${size(one.bytes)}`],
           ["Time left", timeLeft(one)],
           ["Before", one.before || UNKNOWN],
           ["After", one.after || UNKNOWN],

@@ -105,7 +105,9 @@ function racks(brokers) {
 /** @param {Routes["ensemble"]} ensemble */
 function members({ members }) {
   const cards = members.map(({ address, mode, error, zxid, znodes, connections }) => {
-    if (!mode) return server("critical", code(address), badge("critical", "No status"), error);
+    // A server that does not allow the four-letter word may well be serving.
+    if (!mode && error?.includes("whitelist")) return server("plain", code(address), badge("plain", "Unknown"), error);
+    if (!mode) return server("critical", code(address), badge("critical", "Not serving"), error);
     const tone = mode === "read-only" ? "warning" : "ok";
     const role = badge(mode === "leader" ? "busy" : tone === "ok" ? "plain" : tone, mode[0].toUpperCase() + mode.slice(1));
     return server(tone, code(address), role, [
@@ -122,8 +124,8 @@ export function overviewPage(session) {
   const withoutEnsemble = h("p", null, muted("Start the console with ", code("--zookeeper"), " to see the ensemble and its znodes."));
   return [
     h("div", { class: "unseen" }, heading("Overview")),
-    poll("overview", {}, (overview) => [
-      verdict(overview),
+    poll("overview", {}, (overview, isStale) => [
+      !isStale && verdict(overview),
       totals(overview),
       charts(overview.history),
       section("Brokers", racks(overview.brokers)),

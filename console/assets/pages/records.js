@@ -121,7 +121,7 @@ class Feed extends Component {
       return [
         h("button", { type: "button", onClick }, isReading ? "Pause" : "Resume"),
         badge(isReading ? "ok" : "plain", isReading ? "Live" : "Paused"),
-        skipped > 0 && muted(`${plural(skipped, "record")} arrived too fast to be shown.`),
+        skipped > 0 && muted(`Skipped ${plural(skipped, "record")} to keep up.`),
       ];
     }
     const { q } = this.props.query;

@@ -57,6 +57,7 @@ function ownerFacts({ session, server, client, broker }) {
 
 /** @param {Routes["znode"]} znode */
 function details({ data, redacted, stat, acl, owner }) {
+  const isUnreadable = data === null && stat.bytes > 0;
   const list = new List("entries", "acl.", 10);
   const [toolbar, entries] = list.view(
     list.select(acl, ({ scheme, id }) => `${scheme} ${id}`),
@@ -65,9 +66,14 @@ function details({ data, redacted, stat, acl, owner }) {
       { title: "ID", class: "wrap", cell: (one) => code(one.id) },
       { title: "Permissions", class: "wrap", cell: (one) => [...one.permissions].map((letter) => PERMISSIONS[letter]).join(", ") },
     ],
+    { none: "The ACL cannot be read." },
   );
   return [
-    section("Data", redacted && notice("plain", "The secrets in this znode are hidden."), viewer(data, "data")),
+    section(
+      "Data",
+      redacted && notice("plain", "The secrets in this znode are hidden."),
+      isUnreadable ? muted("The data cannot be read.") : viewer(data, "data"),
+    ),
     owner && section("Owner of this ephemeral znode", ownerFacts(owner)),
     section(
       "Stat",
