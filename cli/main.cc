@@ -34,6 +34,7 @@ constexpr std::array kCommands{
     Row{"up", "", "Start coordinators, brokers and topics on this machine.", local_up},
     Row{"status", "", "Show the status of the cluster that `up` started.", local_status},
     Row{"down", "", "Stop the cluster that `up` started.", local_down},
+    Row{"console", "", "Serve a web console for a cluster.", web_console},
     Row{"rebalance", "", "Balance partitions across brokers, or drain brokers.", rebalance_cluster},
     Row{"verify", "", "Check the files of a stopped broker or coordinator.", verify_files},
     Row{"recover", "", "Replay the journal of a broker that has crashed.", recover_directories},

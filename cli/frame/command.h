@@ -66,6 +66,7 @@ Result<int> container_start(const Invocation& invocation);
 Result<int> zookeeper_security_migration(const Invocation& invocation);
 Result<int> run_class(const Invocation& invocation);
 Result<int> dev(const Invocation& invocation);
+Result<int> web_console(const Invocation& invocation);
 int local_up(const Invocation& invocation);
 Result<int> local_status(const Invocation& invocation);
 Result<int> local_down(const Invocation& invocation);

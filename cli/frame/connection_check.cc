@@ -106,7 +106,7 @@ void ConnectionCheck::ask_versions() {
 }
 
 void ConnectionCheck::ask_zookeeper() {
-    x_query = std::make_unique<FourLetterQuery>(
+    x_query = std::make_unique<zk::FourLetterQuery>(
         x_runner.network(), address(), "srvr", [this](const Result<std::string>& answer) {
             if (answer && is_answer_of_zookeeper(*answer)) {
                 add_finding(

@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "cli/frame/event_runner.h"
-#include "cli/frame/four_letter.h"
 #include "lib/kafka/client/client.h"
+#include "lib/zk/four_letter_query.h"
 
 namespace millrace::cli {
 
@@ -42,7 +42,7 @@ class ConnectionCheck {
     Error x_error{};                      // of the last metadata request
     runtime::TimerId x_timer = runtime::TimerId::none;
     std::unique_ptr<kafka::Client> x_client;
-    std::unique_ptr<FourLetterQuery> x_query;
+    std::unique_ptr<zk::FourLetterQuery> x_query;
 };
 
 // Whether a Kafka listener without TLS answers at the address within a second.

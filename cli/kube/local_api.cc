@@ -44,6 +44,9 @@ std::string demands_of(const json& object) {
 ResourceState state_of(const json& object, std::string_view kind) {
     ResourceState state{.kind = std::string(kind),
                         .name = field_text(object, "/metadata/name"),
+                        .namespace_name = field_text(object, "/metadata/namespace"),
+                        .ensemble = field_text(object, "/spec/ensembleRef/name"),
+                        .chroot = field_text(object, "/status/chroot"),
                         .address = field_text(object, "/status/clientEndpoint"),
                         .demands = demands_of(object)};
     if (state.address.empty()) {

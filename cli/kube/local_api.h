@@ -15,9 +15,12 @@ struct ResourceState {
     std::string kind;
     std::string name;
     bool ready = false;
-    std::string message;  // of the Ready condition
-    std::string address;  // where clients connect; empty for kinds without
-    std::string demands;  // what clients need there, such as "TLS only"; empty: nothing
+    std::string namespace_name;
+    std::string ensemble;  // of a cluster
+    std::string chroot;    // of a cluster
+    std::string message;   // of the Ready condition
+    std::string address;   // where clients connect; empty for kinds without
+    std::string demands;   // what clients need there, such as "TLS only"; empty: nothing
 
     // The demands, to stand behind an address.
     std::string remark() const { return demands.empty() ? "" : " (" + demands + ")"; }

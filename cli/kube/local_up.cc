@@ -8,6 +8,7 @@
 #include <filesystem>
 #include <set>
 
+#include "cli/console/local_console.h"
 #include "cli/frame/event_runner.h"
 #include "cli/frame/port_user.h"
 #include "cli/frame/progress.h"
@@ -41,6 +42,8 @@ constexpr std::array kUpOptions{
     Option{"demo", "", "After startup, produce to the topic 'demo' and consume the messages."},
     Option{"port", "number", "The port of the API server; default any free port."},
     Option{"timeout", "seconds", "How long to wait for all resources to be ready; default 180."},
+    kConsolePortOption,
+    kAllowChangesOption,
 };
 constexpr Usage kUpUsage{
     .program = "millrace up",
@@ -60,6 +63,7 @@ struct Plan {
     Duration ready_time{};
     std::string demo_file;              // empty: no demo
     std::vector<std::string> expected;  // titles of resources
+    LocalConsole::Plan console;
 };
 
 // The operator reads the files, so that both programs find the same resources in them.
@@ -86,6 +90,7 @@ Result<Plan> plan_for(const Invocation& invocation, const Options& options) {
     plan.port = std::to_string(TRY(options.number("port", 0, kPortMax)).value_or(0));
     plan.ready_time = std::chrono::seconds(
         TRY(options.number("timeout", 1, kReadySecondsMax)).value_or(kReadySeconds));
+    plan.console = TRY(LocalConsole::Plan::of(options));
     plan.files = options.operands();
     if (plan.files.empty()) {
         plan.files.push_back(example_file(invocation.bin_directory, kQuickstart));
@@ -180,9 +185,11 @@ class LocalCluster {
                 return gave_up(shown.error().message);
             }
         }
-        print_addresses();
         const bool on_terminal = ::isatty(STDIN_FILENO) == 1 && ::isatty(STDOUT_FILENO) == 1;
-        return shows && !on_terminal ? exit_ok : stay();
+        const bool stays = !shows || on_terminal;
+        print_addresses(stays ? start_console()
+                              : "not started, because this run is not on a terminal and ends now");
+        return stays ? stay() : exit_ok;
     }
 
     std::string why_not_ready() const {
@@ -270,13 +277,29 @@ class LocalCluster {
         return "";
     }
 
-    void print_addresses() const {
+    // Returns its address, or why it is not there.
+    std::string start_console() {
+        if (x_kafka.address.empty() || !x_kafka.demands.empty()) {
+            return x_kafka.address.empty()
+                       ? "not started, because there is no KafkaCluster"
+                       : "not started; give `millrace console` the listener's settings with --command-config";
+        }
+        const bool sees_ensemble = x_coordinator.demands.empty() &&
+                                   x_coordinator.name == x_kafka.ensemble &&
+                                   x_coordinator.namespace_name == x_kafka.namespace_name;
+        return x_console.start(
+            x_runner, x_plan.console,
+            {x_kafka.address, sees_ensemble ? x_coordinator.address + x_kafka.chroot : "",
+             api_server_url(x_plan.directory), x_kafka.namespace_name, x_kafka.name});
+    }
+
+    void print_addresses(const std::string& console) const {
         const std::string bin = shown_path(x_invocation.bin_directory);
         const std::string first = x_kafka.address.substr(0, x_kafka.address.find(','));
         const std::string url = api_server_url(x_plan.directory);
-        fmt::print("\n  Kafka       {}\n  ZooKeeper   {}\n  Kubernetes  {}\n\n",
+        fmt::print("\n  Kafka       {}\n  ZooKeeper   {}\n  Kubernetes  {}\n  Console     {}\n\n",
                    x_kafka.address + x_kafka.remark(),
-                   x_coordinator.address + x_coordinator.remark(), url);
+                   x_coordinator.address + x_coordinator.remark(), url, console);
         for (const std::uint16_t port : kTutorialPorts) {
             if (std::ranges::find(x_forwarded, port) != x_forwarded.end()) {
                 fmt::print("  localhost:{} leads there too{}\n", port, remark_on(port));
@@ -356,6 +379,7 @@ class LocalCluster {
     std::vector<std::uint16_t> x_forwarded;  // ports of localhost that lead into the cluster
     ResourceState x_coordinator;
     ResourceState x_kafka;
+    LocalConsole x_console;
     std::string x_last_reason = "nothing is declared";
 };
 

@@ -9,6 +9,7 @@
 #include <fstream>
 #include <utility>
 
+#include "cli/console/local_console.h"
 #include "cli/frame/command.h"
 #include "cli/frame/event_runner.h"
 #include "cli/frame/input_file.h"
@@ -44,6 +45,8 @@ constexpr std::array kDevOptions{
     Option{"dir", "directory",
            "The directory for data, settings and logs; default ./millrace-dev."},
     Option{"fresh", "", "Remove the data of earlier runs first."},
+    kConsolePortOption,
+    kAllowChangesOption,
 };
 constexpr Usage kDevUsage{
     .program = "millrace dev",
@@ -64,6 +67,7 @@ struct Plan {
     runtime::Endpoint broker;
     runtime::Endpoint coordinator;
     std::vector<std::string> overrides;
+    LocalConsole::Plan console;
 
     std::string broker_data() const { return directory + "/kafka-data"; }
     std::string coordinator_data() const { return directory + "/zookeeper-data"; }
@@ -93,6 +97,7 @@ Result<Plan> plan_for(const Options& options) {
     };
     plan.broker = {.host = plan.host, .port = TRY(port("port", kBrokerPort))};
     plan.coordinator = {.host = plan.host, .port = TRY(port("zookeeper-port", kCoordinatorPort))};
+    plan.console = TRY(LocalConsole::Plan::of(options));
     plan.overrides = options.all("override");
     for (const std::string& pair : plan.overrides) {
         const auto [key, value] = split_pair(pair);
@@ -259,18 +264,21 @@ class DevServers {
         return {};
     }
 
-    void print_ready(Duration taken) const {
+    void print_ready(Duration taken) {
         const std::string broker = seen_from_here(x_plan.broker).to_string();
+        const std::string coordinator = seen_from_here(x_plan.coordinator).to_string();
+        const std::string console = x_console.start(
+            x_runner, x_plan.console, {.bootstrap = broker, .zookeeper = coordinator});
         const std::string bin = shown_path(x_invocation.bin_directory);
         print_flushed(
             "Ready after {} ms. Data, settings and logs are in {}\n\n"
-            "  Kafka      {}\n  ZooKeeper  {}\n\nTry in another terminal:\n"
+            "  Kafka      {}\n  ZooKeeper  {}\n  Console    {}\n\nTry in another terminal:\n"
             "  {}/kafka-console-producer.sh --bootstrap-server {} --topic test\n"
             "  {}/kafka-console-consumer.sh --bootstrap-server {} --topic test "
             "--from-beginning\n\n"
             "Ctrl-C ends both servers.\n",
-            to_millis(taken), x_plan.directory, broker,
-            seen_from_here(x_plan.coordinator).to_string(), bin, broker, bin, broker);
+            to_millis(taken), x_plan.directory, broker, coordinator, console, bin, broker, bin,
+            broker);
     }
 
     void stop(Server& server) {
@@ -290,6 +298,7 @@ class DevServers {
     std::unique_ptr<runtime::ProcessRunner> x_processes;
     Server x_coordinator;
     Server x_broker;
+    LocalConsole x_console;
 };
 
 // Only what these servers wrote: the directory may be any folder of the user.

@@ -1,0 +1,2 @@
+millrace_module(
+  LINK lib_base lib_runtime lib_tls lib_sasl lib_zk console cli_frame cli_zk_connection cli_kafka_connection)

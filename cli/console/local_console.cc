@@ -1,0 +1,63 @@
+#include "cli/console/local_console.h"
+
+#include <fmt/format.h>
+
+#include "cli/frame/port_user.h"
+#include "cli/kafka/connection/kafka_connection.h"
+#include "console/console.h"
+#include "lib/sasl/crypto.h"
+
+namespace millrace::cli {
+
+std::string make_console_token() {
+    return to_hex(as_bytes(sasl::random_bytes(16)));
+}
+
+Result<runtime::Endpoint> listen_for_browsers(console::Console& server, const runtime::Endpoint& at,
+                                              std::string_view port_option) {
+    auto local = server.listen(at);
+    if (local || local.error().code != Errc::address_in_use) {
+        return local;
+    }
+    const std::string user = port_user(at.port);
+    return fail(Errc::address_in_use,
+                fmt::format("port {} is in use by {}; stop it, or choose another port with {}",
+                            at.port, user.empty() ? "another program" : user, port_option));
+}
+
+Result<LocalConsole::Plan> LocalConsole::Plan::of(const Options& options) {
+    const auto port = TRY(options.number(kConsolePortOption.name, 0, UINT16_MAX));
+    return Plan{static_cast<std::uint16_t>(port.value_or(0)),
+                options.has(kAllowChangesOption.name)};
+}
+
+LocalConsole::LocalConsole() = default;
+LocalConsole::~LocalConsole() = default;
+
+std::string LocalConsole::start(EventRunner& runner, const Plan& plan, const Cluster& cluster) {
+    const Result<std::string> address = listen(runner, plan, cluster);
+    return address ? *address : "not started: " + address.error().message;
+}
+
+Result<std::string> LocalConsole::listen(EventRunner& runner, const Plan& plan,
+                                         const Cluster& cluster) {
+    const std::string token = make_console_token();
+    console::Options options{.bootstrap = TRY(parse_bootstrap(cluster.bootstrap)),
+                             .access = {.token = token, .allows_changes = plan.allows_changes}};
+    options.kafka.connection.client_id = "millrace-console";
+    if (!cluster.zookeeper.empty()) {
+        options.zookeeper = {.servers = TRY(zk::ConnectString::parse(cluster.zookeeper))};
+    }
+    if (!cluster.kubernetes_api.empty()) {
+        options.kubernetes = {
+            {.base_url = cluster.kubernetes_api}, cluster.namespace_name, cluster.name};
+    }
+    runtime::Network& network = runner.network();
+    x_server =
+        console::make_console(runner.loop(), {network, network, network}, std::move(options));
+    const auto local = TRY(
+        listen_for_browsers(*x_server, {std::string(kConsoleHost), plan.port}, "--console-port"));
+    return fmt::format("http://{}/#token={}", local.to_string(), token);
+}
+
+}  // namespace millrace::cli

@@ -1,0 +1,7 @@
+# The console answers a few requests a second.
+set(MILLRACE_OPTIMISATION millrace_small)
+
+add_subdirectory(assets)
+millrace_module(
+  LINK lib_base lib_runtime lib_http lib_sasl lib_zk lib_kafka lib_kafka_client console_assets
+  PRIVATE_LINK nlohmann_json::nlohmann_json)

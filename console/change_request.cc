@@ -1,0 +1,220 @@
+#include "console/change_request.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+
+#include "lib/base/json.h"
+#include "lib/base/time.h"
+#include "lib/base/unicode.h"
+
+namespace millrace::console {
+namespace {
+
+using nlohmann::json;
+
+// These functions return false if the value has the wrong type or size.
+bool read_text(const json& value, std::optional<std::string>& into,
+               std::size_t bytes_max = INT16_MAX) {
+    if (value.is_string()) {
+        into = value.get_ref<const std::string&>();
+    }
+    return value.is_null() || (into && into->size() <= bytes_max);
+}
+
+bool read_name(const json& value, std::string& into) {
+    std::optional<std::string> text;
+    const bool is_valid = read_text(value, text);
+    into = text.value_or("");
+    return is_valid;
+}
+
+bool read_number(const json& value, std::int64_t& into, std::int64_t most) {
+    if (value.is_number_unsigned()) {
+        into = value.get<std::int64_t>();
+    }
+    return value.is_null() || (into >= 0 && into <= most);
+}
+
+bool read_pairs(const json& value, bool are_headers, ChangeRequest& change) {
+    if (are_headers ? !value.is_array() : !value.is_object()) {
+        return value.is_null();
+    }
+    for (auto item = value.begin(); item != value.end(); ++item) {
+        auto& [key, text] = change.pairs.emplace_back();
+        const bool is_valid =
+            are_headers
+                ? item->contains("key") && read_name((*item)["key"], key) &&
+                      (!item->contains("value") || read_text((*item)["value"], text, SIZE_MAX))
+                : read_name(item.key(), key) && read_text(*item, text) && text;
+        if (!is_valid) {
+            return false;
+        }
+    }
+    return true;
+}
+
+bool read_field(const std::string& name, const json& value, ChangeRequest& change) {
+    using C = ChangeRequest;
+    for (const auto& [known, field] : {std::pair{"topic", &C::topic},
+                                       {"group", &C::group},
+                                       {"name", &C::name},
+                                       {"to", &C::to}}) {
+        if (name == known) {
+            return read_name(value, change.*field);
+        }
+    }
+    for (const auto& [known, field] : {std::pair{"broker", &C::broker},
+                                       {"partition", &C::partition},
+                                       {"partitions", &C::partitions},
+                                       {"replication", &C::replication},
+                                       {"at", &C::at}}) {
+        if (name == known) {
+            return read_number(value, change.*field,
+                               name == "at"            ? INT64_MAX
+                               : name == "replication" ? INT16_MAX
+                                                       : INT32_MAX);
+        }
+    }
+    if (name == "key" || name == "value") {
+        return read_text(value, name == "key" ? change.key : change.value, SIZE_MAX);
+    }
+    if (name == "headers" || name == "settings") {
+        return read_pairs(value, name == "headers", change);
+    }
+    change.applies = value.is_boolean() && value.get<bool>();
+    return name == "apply" && value.is_boolean();
+}
+
+// The first of the candidates that occurs nowhere in the record.
+std::string unused_separator(const ChangeRequest& change, std::string_view plain, char letter) {
+    std::string all = change.key.value_or("") + '\0' + change.value.value_or("");
+    for (const auto& [key, value] : change.pairs) {
+        all += '\0' + key + '\0' + value.value_or("");
+    }
+    std::string separator(plain);
+    for (std::size_t size = 1; all.contains(separator); size *= 2) {
+        separator = '@' + std::string(size, letter) + '%';
+    }
+    return separator;
+}
+
+}  // namespace
+
+SettingsOwner ChangeRequest::owner() const {
+    if (broker >= 0) {
+        return {SettingsOwner::broker, std::to_string(broker)};
+    }
+    return group.empty() ? SettingsOwner{SettingsOwner::topic, topic}
+                         : SettingsOwner{SettingsOwner::group, group};
+}
+
+Result<ChangeRequest> parse_change(std::string_view body) {
+    const json fields = TRY(read_json(body));
+    if (!fields.is_object()) {
+        return fail(Errc::invalid_argument, "it is not a JSON object");
+    }
+    ChangeRequest change;
+    for (auto field = fields.begin(); field != fields.end(); ++field) {
+        if (!read_field(field.key(), *field, change)) {
+            return fail(
+                Errc::invalid_argument,
+                fmt::format(
+                    "the field '{}' is unknown, or its value has the wrong type or is out of range",
+                    unicode::excerpt(field.key(), 40)));
+        }
+    }
+    return change;
+}
+
+std::string shell_word(std::string_view text) {
+    const bool is_plain = !text.empty() && std::ranges::all_of(text, [](char c) {
+        return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
+               std::string_view("-_./:,=@%").contains(c);
+    });
+    std::string word;
+    for (const char c : text) {
+        word += c == '\'' ? std::string_view("'\\''") : std::string_view(&c, 1);
+    }
+    return is_plain ? word : "'" + word + "'";
+}
+
+std::string send_command(const ChangeRequest& change, std::string_view connection) {
+    std::string options;
+    const auto property = [&options](const char* name, const std::string& value) {
+        options += " --property " + shell_word(name + ("=" + value));
+        return value;
+    };
+    const bool has_null = !change.value || std::ranges::any_of(change.pairs, [](const auto& pair) {
+        return !pair.second;
+    });
+    const std::string null =
+        has_null ? property("null.marker", unused_separator(change, "NULL", 'n')) : "";
+    std::string line;
+    if (!change.pairs.empty()) {
+        property("parse.headers", "true");
+        const std::string between =
+            property("headers.separator", unused_separator(change, ",", 's'));
+        const std::string within =
+            property("headers.key.separator", unused_separator(change, ":", 'w'));
+        for (const auto& [key, value] : change.pairs) {
+            line.append(line.empty() ? "" : between)
+                .append(key)
+                .append(within)
+                .append(value.value_or(null));
+        }
+        line += property("headers.delimiter", unused_separator(change, ";", 'h'));
+    }
+    if (change.key) {
+        property("parse.key", "true");
+        line += *change.key + property("key.separator", unused_separator(change, "|", 'k'));
+    }
+    line += change.value.value_or(null);
+    return fmt::format("printf '%s\\n' {} | kafka-console-producer.sh {} --topic {}{}",
+                       shell_word(line), connection, shell_word(change.topic), options);
+}
+
+std::string create_command(const ChangeRequest& change, std::string_view connection) {
+    std::string command =
+        fmt::format("kafka-topics.sh {} --create --topic {}", connection, shell_word(change.name));
+    command += change.partitions < 0 ? "" : " --partitions " + std::to_string(change.partitions);
+    command +=
+        change.replication < 0 ? "" : " --replication-factor " + std::to_string(change.replication);
+    for (const auto& [name, value] : change.pairs) {
+        command += " --config " + shell_word(name + "=" + *value);
+    }
+    return command;
+}
+
+std::string setting_command(const ChangeRequest& change, std::string_view connection) {
+    const SettingsOwner owner = change.owner();
+    const std::string value = change.value.value_or("");
+    const std::string action =
+        change.value
+            ? "--add-config " +
+                  shell_word(change.name + "=" + (value.contains(',') ? "[" + value + "]" : value))
+            : "--delete-config " + shell_word(change.name);
+    return fmt::format("kafka-configs.sh {} --alter --entity-type {}s --entity-name {} {}",
+                       connection, owner.kind(), shell_word(owner.name), action);
+}
+
+std::string reset_command(const ChangeRequest& change, bool is_share_group,
+                          std::string_view connection) {
+    std::string target = "--to-" + change.to;
+    if (change.to == "offset") {
+        target += " " + std::to_string(change.at);
+    } else if (change.to == "time") {
+        const std::string seconds = to_iso8601(WallTime{change.at});
+        target = fmt::format("--to-datetime {}.{:03}Z", seconds.substr(0, seconds.size() - 1),
+                             change.at % 1000);
+    }
+    return fmt::format(
+        "kafka-{}-groups.sh {} --group {} --reset-offsets --topic {} {} --execute",
+        is_share_group ? "share" : "consumer", connection, shell_word(change.group),
+        shell_word(change.partition < 0 ? change.topic
+                                        : change.topic + ":" + std::to_string(change.partition)),
+        target);
+}
+
+}  // namespace millrace::console

@@ -1,0 +1,48 @@
+// The changes that a page may ask for, and the commands that make the same changes. Pure.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "console/call.h"
+#include "console/settings.h"
+
+namespace millrace::console {
+
+// The fields of all kinds of changes. Absent numbers are kUnknown.
+struct ChangeRequest {
+    bool applies = false;  // false for a preview
+    std::string topic;
+    std::string group;
+    std::string name;
+    std::string to;
+    std::int64_t broker = kUnknown;
+    std::int64_t partition = kUnknown;
+    std::int64_t partitions = kUnknown;
+    std::int64_t replication = kUnknown;
+    std::int64_t at = kUnknown;
+    std::optional<std::string> key;
+    std::optional<std::string> value;
+    std::vector<std::pair<std::string, std::optional<std::string>>> pairs;  // headers or settings
+
+    SettingsOwner owner() const;
+};
+
+// Errors: those of read_json, and invalid_argument for a field that is unknown or has a wrong type.
+Result<ChangeRequest> parse_change(std::string_view body);
+
+// The text as one word of a POSIX shell.
+std::string shell_word(std::string_view text);
+
+// `connection` has the options that lead to the cluster, such as "--bootstrap-server host:9092".
+std::string send_command(const ChangeRequest& change, std::string_view connection);
+std::string create_command(const ChangeRequest& change, std::string_view connection);
+std::string setting_command(const ChangeRequest& change, std::string_view connection);
+std::string reset_command(const ChangeRequest& change, bool is_share_group,
+                          std::string_view connection);
+
+}  // namespace millrace::console

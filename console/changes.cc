@@ -1,0 +1,342 @@
+#include "console/changes.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+
+#include "console/secrets.h"
+#include "lib/kafka/hashing.h"
+#include "lib/kafka/record.h"
+#include "lib/kafka/topic_name.h"
+
+namespace millrace::console {
+namespace {
+
+constexpr std::int32_t kChangeTimeoutMs = 8000;
+constexpr std::int64_t kLastResetTime = 253'402'300'799'999;  // the end of the year 9999
+
+std::optional<BytesView> optional_bytes(const std::optional<std::string>& text) {
+    return text ? std::optional(as_bytes(*text)) : std::nullopt;
+}
+
+// The error of the first entry of a response that has one.
+template <class Entries>
+Trouble first_trouble(const Entries& entries) {
+    for (const auto& entry : entries) {
+        Trouble trouble;
+        if constexpr (requires { entry.partitions; }) {
+            trouble = first_trouble(entry.partitions);
+        } else if constexpr (requires { entry.error_message; }) {
+            trouble = kafka_trouble(entry.error_code, entry.error_message);
+        } else {
+            trouble = kafka_trouble(entry.error_code);
+        }
+        if (trouble) {
+            return trouble;
+        }
+    }
+    return entries.empty() ? Trouble{Trouble::failed, "The broker's answer is empty."} : Trouble{};
+}
+
+const char* tense(const ChangeRequest& change) {
+    return change.applies ? "was" : "will be";
+}
+
+std::string counted(std::int64_t count, std::string_view noun) {
+    return count < 0 ? fmt::format("the default number of {}s", noun)
+                     : fmt::format("{} {}{}", count, noun, count == 1 ? "" : "s");
+}
+
+}  // namespace
+
+struct Changes::Reset {
+    CallPtr call;
+    ChangePtr change;
+    std::vector<Extent> extents;
+    bool is_share_group = false;
+    nlohmann::json offsets = nlohmann::json::array();
+
+    std::int64_t target(const Extent& extent) const {
+        return change->to == "earliest" ? extent.start
+               : change->to == "latest" ? extent.end
+               : change->to == "time"   ? extent.at_time
+                                        : std::clamp(change->at, extent.start, extent.end);
+    }
+
+    void answer(const std::string& connection) const {
+        call->answer(
+            {{"applied", change->applies},
+             {"summary", fmt::format("The group {} {} reset in {} of the topic {}.", change->group,
+                                     tense(*change), counted(std::ssize(extents), "partition"),
+                                     change->topic)},
+             {"command", reset_command(*change, is_share_group, connection)},
+             {"offsets", offsets}});
+    }
+};
+
+std::string Changes::connection(const char* config_option) const {
+    const std::string& file = x_connection.command_config;
+    return "--bootstrap-server " + shell_word(x_connection.bootstrap) +
+           (file.empty() ? "" : fmt::format(" {} {}", config_option, shell_word(file)));
+}
+
+bool Changes::conclude(Call& call, const ChangeRequest& change, Trouble trouble) {
+    if (change.applies) {
+        x_sampler.invalidate();
+        if (trouble && trouble.kind == Trouble::unreachable) {
+            trouble.message +=
+                " The change may have been made nevertheless. Check before you repeat it.";
+        }
+    }
+    if (trouble) {
+        call.fail(trouble);
+    }
+    return !trouble;
+}
+
+void Changes::send_record(const CallPtr& call, const ChangePtr& change) {
+    if (kafka::is_internal_topic(change->topic)) {
+        return call->fail(Trouble::invalid, "Only the brokers write to an internal topic.");
+    }
+    x_link.locate(
+        call, change->topic, change->partition, kUnknown, [=, this](std::vector<Extent>& extents) {
+            // The partition is chosen as by the Java producer. It is random for a record without a key.
+            if (!change->key &&
+                !std::ranges::all_of(extents, [](const Extent& one) { return one.leader < 0; })) {
+                std::erase_if(extents, [](const Extent& one) { return one.leader < 0; });
+            }
+            const Extent& to =
+                extents[change->key ? static_cast<std::size_t>(kafka::partition_for_key(
+                                          as_bytes(*change->key),
+                                          static_cast<std::int32_t>(extents.size())))
+                                    : x_loop.random().below(extents.size())];
+            if (to.leader < 0) {
+                return call->fail(Trouble::unreachable,
+                                  fmt::format("Partition {} has no leader.", to.partition));
+            }
+            if (change->partition >= 0) {
+                call->warn("The command cannot choose a partition.");
+            }
+            if (change->value.value_or("").contains('\n') ||
+                change->key.value_or("").contains('\n')) {
+                call->warn("The command would send each line as a record of its own.");
+            }
+            if (change->applies) {
+                return produce(call, change, to);
+            }
+            const bool is_chosen = change->key || extents.size() == 1;
+            call->answer(
+                {{"applied", false},
+                 {"summary",
+                  fmt::format(
+                      "A {} will be appended to {} of the topic {}.",
+                      change->value
+                          ? "record with a value of " + counted(std::ssize(*change->value), "byte")
+                          : "tombstone",
+                      is_chosen ? "partition " + std::to_string(to.partition) : "any partition",
+                      change->topic)},
+                 {"command", send_command(*change, connection("--producer.config"))}});
+        });
+}
+
+void Changes::produce(const CallPtr& call, const ChangePtr& change, const Extent& to) {
+    kafka::Record record{.timestamp = x_loop.wall_now().millis,
+                         .key = optional_bytes(change->key),
+                         .value = optional_bytes(change->value)};
+    for (const auto& [key, value] : change->pairs) {
+        record.headers.push_back({key, optional_bytes(value)});
+    }
+    kafka::RecordBatchBuilder builder({});
+    builder.add(record);
+    // The request refers to these bytes until it is answered.
+    const auto batch = std::make_shared<const Bytes>(builder.build());
+    kafka::ProduceRequest request{.acks = -1, .timeout_ms = kChangeTimeoutMs};
+    request.topics.push_back(
+        {.name = change->topic,
+         .partitions = {{.index = to.partition, .records = {.bytes = *batch}}}});
+    x_link.ask(
+        kafka::BrokerId(to.leader), std::move(request),
+        [this, call, change, batch](const kafka::ProduceResponse* response,
+                                    const Trouble& trouble) {
+            if (conclude(*call, *change, trouble ? trouble : first_trouble(response->topics))) {
+                const auto& result = response->topics[0].partitions[0];
+                call->answer(
+                    {{"applied", true},
+                     {"summary",
+                      fmt::format(
+                          "The record was appended to partition {} of the topic {} at offset {}.",
+                          result.index, change->topic, result.base_offset)},
+                     {"command", send_command(*change, connection("--producer.config"))},
+                     {"partition", result.index},
+                     {"offset", result.base_offset}});
+            }
+        });
+}
+
+void Changes::create_topic(const CallPtr& call, const ChangePtr& change) {
+    if (const Status name = kafka::check_topic_name(change->name); !name) {
+        return call->fail(Trouble::invalid, name.error().message + ".");
+    }
+    kafka::CreateTopicsRequest request{.timeout_ms = kChangeTimeoutMs,
+                                       .validate_only = !change->applies};
+    request.topics.push_back(
+        {.name = change->name,
+         .num_partitions = static_cast<std::int32_t>(change->partitions),
+         .replication_factor = static_cast<std::int16_t>(change->replication)});
+    for (const auto& [name, value] : change->pairs) {
+        request.topics[0].configs.push_back({name, value});
+    }
+    // The request is not retried, so it goes to the controller that the latest sample names.
+    x_sampler.with_state(call, [=, this](const ClusterState& state) {
+        x_link.ask(
+            kafka::BrokerId(state.controller), request,
+            [=, this](const kafka::CreateTopicsResponse* response, const Trouble& trouble) {
+                if (!conclude(*call, *change,
+                              trouble ? trouble : first_trouble(response->topics))) {
+                    return;
+                }
+                const auto& made = response->topics[0];
+                call->answer(
+                    {{"applied", change->applies},
+                     {"summary", fmt::format("The topic {} {} created with {} and {} of each.",
+                                             change->name, tense(*change),
+                                             counted(std::max<std::int64_t>(made.num_partitions,
+                                                                            change->partitions),
+                                                     "partition"),
+                                             counted(std::max<std::int64_t>(made.replication_factor,
+                                                                            change->replication),
+                                                     "replica"))},
+                     {"command", create_command(*change, connection())}});
+            });
+    });
+}
+
+void Changes::change_setting(const CallPtr& call, const ChangePtr& change) {
+    if (change->name.empty() || change->value.value_or("").size() > INT16_MAX) {
+        return call->fail(Trouble::invalid,
+                          "A setting needs a name, and its value may have at most 32,767 bytes.");
+    }
+    describe_settings(
+        x_link, call, change->owner(), [=, this](const std::vector<Setting>& settings) {
+            const auto before = std::ranges::find(settings, change->name, &Setting::name);
+            alter(call, change, before == settings.end() ? nullptr : &*before);
+        });
+}
+
+void Changes::alter(const CallPtr& call, const ChangePtr& change, const Setting* before) {
+    const SettingsOwner owner = change->owner();
+    ChangeRequest shown = *change;
+    const bool is_secret = before != nullptr ? before->is_sensitive : names_secret(change->name);
+    if (shown.value && (is_secret || embeds_secret(*shown.value))) {
+        shown.value = kHidden;
+    }
+    const auto old = before != nullptr ? shown_value(*before, before->value) : std::nullopt;
+    std::string summary =
+        fmt::format("The setting {} of the {} {} {} changed{} to {}.", change->name, owner.kind(),
+                    owner.name, tense(*change), old ? " from '" + *old + "'" : "",
+                    shown.value ? "'" + *shown.value + "'" : "its default");
+    if (change->name.contains("retention.") || change->name.ends_with("cleanup.policy")) {
+        call->warn(
+            "This setting decides which records are deleted. Deleted records cannot be restored.");
+    }
+    kafka::IncrementalAlterConfigsRequest request{.validate_only = !change->applies};
+    request.resources.push_back(
+        {owner.type,
+         owner.name,
+         {{change->name, static_cast<std::int8_t>(change->value ? 0 : 1), change->value}}});
+    x_link.ask(
+        owner.target(), std::move(request),
+        [this, call, change, summary = std::move(summary),
+         command = setting_command(shown, connection())](
+            const kafka::IncrementalAlterConfigsResponse* response, const Trouble& trouble) {
+            if (conclude(*call, *change, trouble ? trouble : first_trouble(response->responses))) {
+                call->answer(
+                    {{"applied", change->applies}, {"summary", summary}, {"command", command}});
+            }
+        });
+}
+
+void Changes::reset_offsets(const CallPtr& call, const ChangePtr& change) {
+    const std::string& to = change->to;
+    const bool has_position =
+        change->at >= 0 && (to == "offset" || (to == "time" && change->at <= kLastResetTime));
+    if (to != "earliest" && to != "latest" && !has_position) {
+        return call->fail(
+            Trouble::invalid,
+            "Offsets are reset to the earliest, to the latest, or to a given offset or time.");
+    }
+    x_link.locate(
+        call, change->topic, change->partition, to == "time" ? change->at : kUnknown,
+        [=, this](std::vector<Extent>& extents) {
+            const auto reset = std::make_shared<Reset>(Reset{call, change, std::move(extents)});
+            x_sampler.invalidate();
+            x_sampler.with_state(
+                call, [this, reset](const ClusterState& state) { plan_reset(reset, state); });
+        });
+}
+
+void Changes::plan_reset(const std::shared_ptr<Reset>& reset, const ClusterState& state) {
+    const ChangeRequest& change = *reset->change;
+    Call& call = *reset->call;
+    const auto found = state.groups.find(change.group);
+    if (found == state.groups.end()) {
+        return call.fail(Trouble::not_found, fmt::format("There is no group {}.", change.group));
+    }
+    const Group& group = found->second;
+    if (!group.members.empty()) {
+        return call.fail(
+            Trouble::invalid,
+            fmt::format("The group has {}. Stop its consumers before you reset its offsets.",
+                        counted(std::ssize(group.members), "active member")));
+    }
+    reset->is_share_group = group.type == "share";
+    if (reset->is_share_group && change.to == "offset") {
+        return call.fail(Trouble::invalid,
+                         "A share group is reset to the earliest, to the latest, or to a time.");
+    }
+    kafka::OffsetCommitRequest committed{.group_id = change.group,
+                                         .topics = {{.name = change.topic}}};
+    kafka::AlterShareGroupOffsetsRequest shared{.group_id = change.group,
+                                                .topics = {{.topic_name = change.topic}}};
+    for (const Extent& extent : reset->extents) {
+        if (extent.trouble) {
+            return call.fail(extent.trouble.kind,
+                             fmt::format("Partition {} cannot be reset. {}", extent.partition,
+                                         extent.trouble.message));
+        }
+        const std::int64_t to = reset->target(extent);
+        const auto before =
+            group.positions.find({change.topic, kafka::PartitionId(extent.partition)});
+        reset->offsets.push_back(
+            object({{"partition", extent.partition},
+                    {"from", before == group.positions.end() ? kUnknown : before->second.committed},
+                    {"to", to}}));
+        committed.topics[0].partitions.push_back({.partition_index = extent.partition,
+                                                  .committed_offset = to,
+                                                  .committed_metadata = ""});
+        shared.topics[0].partitions.push_back({extent.partition, to});
+    }
+    if (!change.applies) {
+        return reset->answer(connection());
+    }
+    reset->is_share_group ? commit(reset, std::move(shared)) : commit(reset, std::move(committed));
+}
+
+template <class Request>
+void Changes::commit(const std::shared_ptr<Reset>& reset, Request request) {
+    x_link.ask(kafka::CoordinatorOf{kafka::CoordinatorType::group, reset->change->group},
+               std::move(request),
+               [this, reset](const kafka::ResponseOf<Request>* response, Trouble trouble) {
+                   if constexpr (requires { response->topics; }) {
+                       trouble = trouble ? trouble : first_trouble(response->topics);
+                   } else {
+                       trouble = trouble ? trouble : first_trouble(response->responses);
+                   }
+                   if (conclude(*reset->call, *reset->change, trouble)) {
+                       reset->answer(connection());
+                   }
+               });
+}
+
+}  // namespace millrace::console

@@ -1,0 +1,49 @@
+// Previews and makes the four changes that --allow-changes permits.
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "console/change_request.h"
+#include "console/kafka_link.h"
+#include "console/sampler.h"
+
+namespace millrace::console {
+
+class Changes {
+ public:
+    using ChangePtr = std::shared_ptr<const ChangeRequest>;
+
+    // The options with which the commands in the answers reach the cluster.
+    struct Connection {
+        std::string bootstrap;
+        std::string command_config;  // the path of a file; may be empty
+    };
+
+    Changes(runtime::Loop& loop, KafkaLink& link, Sampler& sampler, Connection connection)
+        : x_loop(loop), x_link(link), x_sampler(sampler), x_connection(std::move(connection)) {}
+
+    void send_record(const CallPtr& call, const ChangePtr& change);
+    void create_topic(const CallPtr& call, const ChangePtr& change);
+    void change_setting(const CallPtr& call, const ChangePtr& change);
+    void reset_offsets(const CallPtr& call, const ChangePtr& change);
+
+ private:
+    struct Reset;
+
+    void produce(const CallPtr& call, const ChangePtr& change, const Extent& to);
+    void alter(const CallPtr& call, const ChangePtr& change, const Setting* before);
+    void plan_reset(const std::shared_ptr<Reset>& reset, const ClusterState& state);
+    template <class Request>
+    void commit(const std::shared_ptr<Reset>& reset, Request request);
+    // Fails the call and returns false if there is trouble.
+    bool conclude(Call& call, const ChangeRequest& change, Trouble trouble);
+    std::string connection(const char* config_option = "--command-config") const;
+
+    runtime::Loop& x_loop;
+    KafkaLink& x_link;
+    Sampler& x_sampler;
+    Connection x_connection;
+};
+
+}  // namespace millrace::console

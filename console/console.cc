@@ -1,0 +1,253 @@
+#include "console/console.h"
+
+#include <algorithm>
+#include <array>
+#include <nlohmann/json.hpp>
+
+#include "console/assets/assets.h"
+#include "console/changes.h"
+#include "console/ensemble.h"
+#include "console/record_reader.h"
+#include "console/sampler.h"
+#include "console/settings.h"
+#include "console/views.h"
+#include "console/znodes.h"
+#include "lib/http/http_server.h"
+#include "lib/runtime/version.h"
+
+namespace millrace::console {
+namespace {
+
+constexpr long kCallsMax = 128;
+constexpr std::string_view kApiPrefix = "/api/";
+constexpr const char* kJsonType = "application/json";
+
+constexpr auto kViews =
+    std::to_array<std::pair<std::string_view, void (*)(Call&, const ClusterState&)>>({
+        {"brokers", show_brokers},
+        {"broker", show_broker},
+        {"partitions", show_partitions},
+        {"topics", show_topics},
+        {"topic", show_topic},
+        {"groups", show_groups},
+        {"group", show_group},
+        {"members", show_members},
+    });
+
+constexpr auto kChanges = std::to_array<
+    std::pair<std::string_view, void (Changes::*)(const CallPtr&, const Changes::ChangePtr&)>>({
+    {"send-record", &Changes::send_record},
+    {"create-topic", &Changes::create_topic},
+    {"change-setting", &Changes::change_setting},
+    {"reset-offsets", &Changes::reset_offsets},
+});
+
+// Every response has these headers, also a refusal.
+runtime::HttpHeaders headers_for(std::string_view type) {
+    return {
+        {"content-type", std::string(type)},
+        {"content-security-policy",
+         "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; connect-src 'self'; "
+         "base-uri 'none'; form-action 'none'; frame-ancestors 'none'"},
+        {"x-content-type-options", "nosniff"},
+        {"referrer-policy", "same-origin"},
+        {"cross-origin-resource-policy", "same-origin"},
+        {"cache-control", "no-store"}};
+}
+
+class Server final : public Console {
+ public:
+    Server(runtime::Loop& loop, const Networks& networks, Options options)
+        : x_loop(loop),
+          x_access(std::move(options.access)),
+          x_sampler_link(loop, networks.kafka, options.bootstrap, options.kafka),
+          x_link(loop, networks.kafka, options.bootstrap, options.kafka),
+          x_sampler(loop, x_sampler_link),
+          x_records(loop, x_link),
+          x_changes(loop, x_link, x_sampler, {x_link.bootstrap(), options.command_config}),
+          x_http(runtime::make_http_server(loop, networks.browsers,
+                                           {.connections_max = 128, .body_bytes_max = 256 << 10})) {
+        if (options.zookeeper) {
+            x_ensemble.emplace(loop, networks.zookeeper, options.zookeeper->servers.servers,
+                               "srvr");
+            x_znodes.emplace(loop, networks.zookeeper, std::move(*options.zookeeper));
+        }
+        if (options.kubernetes) {
+            x_operator.emplace(loop, std::move(*options.kubernetes));
+        }
+    }
+
+    Result<runtime::Endpoint> listen(const runtime::Endpoint& at) override {
+        TRY(x_http->start(at, [this](const runtime::HttpRequest& request,
+                                     const Responder& responder) { serve(request, responder); }));
+        return x_http->local();
+    }
+
+ private:
+    using Responder = std::shared_ptr<runtime::HttpResponder>;
+
+    void refuse(runtime::HttpResponder& responder, const Refusal& refusal) const {
+        runtime::HttpHeaders headers = headers_for(kJsonType);
+        if (refusal.status == 401) {
+            headers["www-authenticate"] =
+                x_access.needs_login() ? R"(Basic realm="Millrace", charset="UTF-8")" : "Bearer";
+        }
+        const Trouble::Kind kind = refusal.status == 404 ? Trouble::not_found : Trouble::denied;
+        responder.send(refusal.status, std::move(headers),
+                       trouble_body({kind, std::string(refusal.message)}));
+    }
+
+    void serve(const runtime::HttpRequest& request, const Responder& responder) {
+        if (const auto refusal = x_access.check(request, responder->peer().host, x_loop.now())) {
+            return refuse(*responder, *refusal);
+        }
+        const bool is_known = request.path.starts_with(kApiPrefix)
+                                  ? serve_api(request, responder)
+                                  : serve_asset(request.path, *responder);
+        if (!is_known) {
+            refuse(*responder, {404, "The console has nothing at this address."});
+        }
+    }
+
+    static bool serve_asset(std::string_view path, runtime::HttpResponder& responder) {
+        const std::span<const Asset> all = assets();
+        const auto asset = std::ranges::find(all, path == "/" ? "/index.html" : path, &Asset::path);
+        if (asset == all.end()) {
+            return false;
+        }
+        runtime::HttpHeaders headers = headers_for(asset->content_type);
+        if (asset->is_gzip) {
+            headers["content-encoding"] = "gzip";
+        }
+        responder.send(200, std::move(headers), std::string(asset->bytes));
+        return true;
+    }
+
+    bool serve_api(const runtime::HttpRequest& request, const Responder& responder) {
+        const std::string_view route = std::string_view(request.path).substr(kApiPrefix.size());
+        const auto call =
+            std::make_shared<Call>(request.query, [responder, counted = x_calls](std::string body) {
+                responder->send(200, headers_for(kJsonType), std::move(body));
+            });
+        if (const Trouble trouble = call->check()) {
+            call->fail(trouble);
+        } else if (x_calls.use_count() > kCallsMax) {
+            call->fail(Trouble::busy, "Too many requests are waiting for the cluster. Try again.");
+        } else if (request.method == "POST") {
+            return change(route, call, request.body);
+        } else if (route == "access") {
+            call->answer({{"needs", x_access.needs_login() ? "login" : "token"},
+                          {"ok", x_access.is_authenticated(request)}});
+        } else {
+            return show_kafka(route, call) || show_zookeeper(route, call) ||
+                   show_operator(route, call);
+        }
+        return true;
+    }
+
+    bool change(std::string_view route, const CallPtr& call, std::string_view body) {
+        for (const auto& [name, make] : kChanges) {
+            if (name != route) {
+                continue;
+            }
+            if (auto parsed = parse_change(body)) {
+                (x_changes.*make)(call, std::make_shared<const ChangeRequest>(std::move(*parsed)));
+            } else {
+                call->fail(Trouble::invalid,
+                           "The change cannot be read: " + parsed.error().message + ".");
+            }
+            return true;
+        }
+        return false;
+    }
+
+    bool show_kafka(std::string_view route, const CallPtr& call) {
+        for (const auto& [name, view] : kViews) {
+            if (name == route) {
+                x_sampler.with_state(
+                    call, [call, view](const ClusterState& state) { view(*call, state); });
+                return true;
+            }
+        }
+        if (route == "session") {
+            call->answer({{"version", runtime::version()},
+                          {"allow_changes", x_access.allows_changes()},
+                          {"bootstrap", x_link.bootstrap()},
+                          {"has_zookeeper", x_znodes.has_value()},
+                          {"has_operator", x_operator.has_value()}});
+        } else if (route == "overview") {
+            x_ensemble ? x_ensemble->refresh([this, call] { overview(call); }) : overview(call);
+        } else if (route == "settings") {
+            show_settings(x_link, call);
+        } else if (route == "records" || route == "record") {
+            x_records.read(call, route == "record");
+        } else {
+            return false;
+        }
+        return true;
+    }
+
+    void overview(const CallPtr& call) {
+        x_sampler.with_state(call, [this, call](const ClusterState& state) {
+            std::vector<Problem> problems = x_sampler.problems();
+            for (Problem& problem :
+                 x_ensemble ? ensemble_problems(x_ensemble->servers()) : std::vector<Problem>()) {
+                problems.push_back(std::move(problem));
+            }
+            show_overview(*call, state, problems);
+        });
+    }
+
+    bool show_zookeeper(std::string_view route, const CallPtr& call) {
+        if (route != "ensemble" && route != "znodes" && route != "znode") {
+            return false;
+        }
+        if (!x_znodes) {
+            call->fail(Trouble::not_configured,
+                       "Start the console with --zookeeper to see the ensemble and its znodes.");
+        } else if (route == "ensemble") {
+            x_ensemble->refresh([this, call] { show_ensemble(*call, x_ensemble->servers()); });
+        } else {
+            route == "znodes" ? x_znodes->show_children(call) : x_znodes->show_znode(call);
+        }
+        return true;
+    }
+
+    bool show_operator(std::string_view route, const CallPtr& call) {
+        if (route != "operator" && route != "rebalance") {
+            return false;
+        }
+        if (!x_operator) {
+            call->fail(
+                Trouble::not_configured,
+                "Start the console with --kubernetes-cluster to see what the operator does.");
+        } else {
+            route == "operator" ? x_operator->show_operator(call)
+                                : x_operator->show_rebalance(call);
+        }
+        return true;
+    }
+
+    runtime::Loop& x_loop;
+    Access x_access;
+    // A broker answers the requests of one connection in order, so sampling has its own.
+    KafkaLink x_sampler_link;
+    KafkaLink x_link;
+    Sampler x_sampler;
+    RecordReader x_records;
+    Changes x_changes;
+    std::optional<EnsemblePoll> x_ensemble;
+    std::optional<Znodes> x_znodes;
+    std::optional<OperatorView> x_operator;
+    std::shared_ptr<bool> x_calls = std::make_shared<bool>();  // every open call holds a copy
+    std::unique_ptr<runtime::HttpServer> x_http;
+};
+
+}  // namespace
+
+std::unique_ptr<Console> make_console(runtime::Loop& loop, const Networks& networks,
+                                      Options options) {
+    return std::make_unique<Server>(loop, networks, std::move(options));
+}
+
+}  // namespace millrace::console

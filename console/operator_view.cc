@@ -1,0 +1,226 @@
+#include "console/operator_view.h"
+
+#include <fmt/format.h>
+
+#include <nlohmann/json.hpp>
+
+#include "lib/base/json.h"
+#include "lib/base/text.h"
+#include "lib/runtime/count_down.h"
+
+namespace millrace::console {
+namespace {
+
+using nlohmann::json;
+
+// The value at a path such as "status.phase"; null if there is none.
+const json& value_at(const json& root, std::string_view path) {
+    static const json kNull;
+    const json* value = &root;
+    for (const std::string_view name : split_text(path, '.')) {
+        const auto found = value->find(std::string(name));
+        value = found == value->end() ? &kNull : &*found;
+    }
+    return *value;
+}
+
+std::string_view text_at(const json& root, std::string_view path) {
+    const json& value = value_at(root, path);
+    return value.is_string() ? value.get_ref<const std::string&>() : std::string_view();
+}
+
+// Kubernetes leaves out numbers that are zero.
+std::int64_t count_at(const json& root, std::string_view path) {
+    const json& value = value_at(root, path);
+    return value.is_number_integer() ? value.get<std::int64_t>() : 0;
+}
+
+json conditions_of(const json& resource) {
+    json list = json::array();
+    for (const json& one : value_at(resource, "status.conditions")) {
+        list.push_back(object({{"type", text_at(one, "type")},
+                               {"status", text_at(one, "status")},
+                               {"reason", text_at(one, "reason")},
+                               {"message", text_at(one, "message")},
+                               {"since", text_at(one, "lastTransitionTime")}}));
+    }
+    return list;
+}
+
+json rollout_of(const json& resource) {
+    const json& roll = value_at(resource, "status.rollout");
+    return object({{"phase", text_at(roll, "phase")},
+                   {"reason", text_at(roll, "reason")},
+                   {"done", count_at(roll, "done")},
+                   {"total", count_at(roll, "total")},
+                   {"waiting_for", text_at(roll, "waitingFor")},
+                   {"last_progress", text_at(roll, "lastProgress")}});
+}
+
+json node_json(const Row& row) {
+    const auto& node = row.as<json>();
+    return object({{"name", row.name},
+                   {"role", text_at(node, "spec.role")},
+                   {"id", count_at(node, "spec.nodeId")},
+                   {"pool", text_at(node, "spec.pool")},
+                   {"phase", text_at(node, "status.phase")},
+                   {"rack", text_at(node, "status.rack")},
+                   {"version", text_at(node, "status.version")},
+                   {"restarts", count_at(node, "status.restarts")},
+                   {"last_restart_reason", text_at(node, "status.lastRestartReason")},
+                   {"conditions", conditions_of(node)}});
+}
+
+json rebalance_json(const json& one) {
+    const json& proposal = value_at(one, "status.proposal");
+    const json& progress = value_at(one, "status.progress");
+    return object({{"name", text_at(one, "metadata.name")},
+                   {"mode", text_at(one, "spec.mode")},
+                   {"phase", text_at(one, "status.phase")},
+                   {"moves", text_at(progress, "moves")},
+                   {"bytes", count_at(proposal, "bytes")},
+                   {"bytes_left", count_at(progress, "bytesLeft")},
+                   {"seconds_left", value_at(progress, "secondsLeft")},
+                   {"before", text_at(proposal, "before")},
+                   {"after", text_at(proposal, "after")},
+                   {"blocked", text_at(proposal, "blocked")},
+                   {"conditions", conditions_of(one)}});
+}
+
+Trouble api_trouble(const Result<runtime::HttpResponse>& response, const json& body) {
+    if (!response) {
+        return {Trouble::unreachable,
+                fmt::format("The Kubernetes API does not answer: {}.", response.error().message)};
+    }
+    if (response->ok() && body.is_object()) {
+        return {};
+    }
+    const int status = response->status;
+    return {status == 401 || status == 403 ? Trouble::denied
+            : status == 404                ? Trouble::not_found
+                                           : Trouble::failed,
+            fmt::format("The Kubernetes API answers with status {}. {}", status,
+                        text_at(body, "message"))};
+}
+
+runtime::HttpClientOptions api_options(runtime::HttpClientOptions options) {
+    options.read_timeout = 10s;
+    options.response_bytes_max = 8 << 20;
+    options.threads = 2;
+    return options;
+}
+
+}  // namespace
+
+void show_resources(Call& call, const json& resources) {
+    const json& cluster = value_at(resources, "cluster");
+    const json& ensemble = value_at(resources, "ensemble");
+    const std::string_view name = text_at(cluster, "metadata.name");
+    const std::string_view ensemble_name = text_at(cluster, "spec.ensembleRef.name");
+    std::vector<Row> nodes;
+    for (const json& node : value_at(resources, "nodes.items")) {
+        // A cluster and an ensemble that do not belong together may have the same name.
+        const bool is_broker = text_at(node, "spec.role") == "broker";
+        if (text_at(node, "spec.clusterRef.name") == (is_broker ? name : ensemble_name)) {
+            const double rank =
+                static_cast<double>(count_at(node, "spec.nodeId")) + (is_broker ? 0 : INT32_MAX);
+            nodes.push_back({text_at(node, "metadata.name"), &node, -1, rank});
+        }
+    }
+    json rebalances = json::array();
+    for (const json& one : value_at(resources, "rebalances.items")) {
+        if (text_at(one, "spec.clusterRef.name") == name) {
+            rebalances.push_back(rebalance_json(one));
+        }
+    }
+    call.answer({{"namespace", text_at(cluster, "metadata.namespace")},
+                 {"name", name},
+                 {"conditions", conditions_of(cluster)},
+                 {"rollout", rollout_of(cluster)},
+                 {"ensemble", ensemble.is_null() ? json()
+                                                 : object({{"name", ensemble_name},
+                                                           {"conditions", conditions_of(ensemble)},
+                                                           {"rollout", rollout_of(ensemble)}})},
+                 {"nodes", call.page(std::move(nodes), node_json)},
+                 {"rebalances", rebalances}});
+}
+
+OperatorView::OperatorView(runtime::Loop& loop, OperatorOptions options)
+    : x_options(std::move(options)),
+      x_client(runtime::make_http_client(loop, api_options(x_options.api))) {}
+
+void OperatorView::get(const std::string& resource, const std::string& selector,
+                       std::function<void(json, const Trouble&)> then) {
+    runtime::HttpRequest request{.path = fmt::format("/apis/millrace.dev/v1alpha1/namespaces/{}/{}",
+                                                     x_options.namespace_name, resource)};
+    if (!selector.empty()) {
+        request.query["labelSelector"] = selector;
+    }
+    x_client->request(std::move(request),
+                      [then = std::move(then)](const Result<runtime::HttpResponse>& response) {
+                          json body = response ? json_or_null(response->body) : json();
+                          const Trouble trouble = api_trouble(response, body);
+                          then(trouble ? json() : std::move(body), trouble);
+                      });
+}
+
+void OperatorView::show_operator(const CallPtr& call) {
+    get("kafkaclusters/" + x_options.cluster, "",
+        [this, call](json cluster, const Trouble& trouble) {
+            if (trouble) {
+                return call->fail(trouble);
+            }
+            const std::string ensemble(text_at(cluster, "spec.ensembleRef.name"));
+            const auto resources = std::make_shared<json>();
+            (*resources)["cluster"] = std::move(cluster);
+            runtime::CountDown open;
+            const auto add = [&](const char* field, const std::string& resource,
+                                 const std::string& selector) {
+                get(resource, selector,
+                    [call, resources, field, done = open.add()](json value, const Trouble& why) {
+                        (*resources)[field] = std::move(value);
+                        call->warn(why.message);
+                        done();
+                    });
+            };
+            add("nodes", "clusternodes",
+                fmt::format("millrace.dev/cluster in ({},{})", x_options.cluster,
+                            ensemble.empty() ? x_options.cluster : ensemble));
+            add("rebalances", "rebalances", "");
+            if (!ensemble.empty()) {
+                add("ensemble", "coordinatorensembles/" + ensemble, "");
+            }
+            std::move(open).wait([call, resources] { show_resources(*call, *resources); });
+        });
+}
+
+void OperatorView::show_rebalance(const CallPtr& call) {
+    const std::string& name = call->text("name");
+    const Trouble missing{Trouble::not_found,
+                          fmt::format("The cluster has no Rebalance {}.", name)};
+    // The name becomes part of a path, where it must not lead to another resource.
+    if (name.empty() || name.starts_with('.') ||
+        name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-.") != std::string::npos) {
+        return call->fail(missing);
+    }
+    get("rebalances/" + name, "",
+        [this, call, missing](const json& rebalance, const Trouble& trouble) {
+            if (trouble || text_at(rebalance, "spec.clusterRef.name") != x_options.cluster) {
+                return call->fail(trouble && trouble.kind != Trouble::not_found ? trouble
+                                                                                : missing);
+            }
+            std::vector<Row> rows;
+            for (const json& move : value_at(rebalance, "status.proposal.moves")) {
+                rows.push_back({text_at(move, "topic"), &move});
+            }
+            call->answer({{"moves", call->page(std::move(rows), [](const Row& row) {
+                               const auto& move = row.as<json>();
+                               return object({{"topic", row.name},
+                                              {"partition", count_at(move, "partition")},
+                                              {"from", value_at(move, "from")},
+                                              {"to", value_at(move, "to")}});
+                           })}});
+        });
+}
+
+}  // namespace millrace::console

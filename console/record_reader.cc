@@ -1,0 +1,185 @@
+#include "console/record_reader.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <set>
+
+#include "console/record_scan.h"
+
+namespace millrace::console {
+namespace {
+
+constexpr Duration kScanTime = 400ms;
+constexpr Duration kScanTimeMax = 5s;
+constexpr std::int64_t kRecordsMax = 200;
+constexpr std::int32_t kFetchBytes = 1 << 20;
+constexpr std::int32_t kPartitionBytesMin = 64 << 10;
+
+// Fails the call if it returns nothing.
+std::optional<ScanOptions> scan_options(Call& call, bool is_single) {
+    using From = ScanOptions::From;
+    constexpr auto kOrigins = std::to_array<std::string_view>(
+        {"newest", "oldest", "offset", "time", "cursor", "before", "live"});
+    const auto refuse = [&call](const char* message) {
+        call.fail(Trouble::invalid, message);
+        return std::nullopt;
+    };
+    ScanOptions options{.as_hex = call.text("format") == "hex"};
+    if (is_single) {
+        options.from = From::one;
+        options.at = call.number("offset");
+        return call.has("partition") && call.has("offset")
+                   ? std::optional(options)
+                   : refuse("A record is named by its topic, partition and offset.");
+    }
+    const auto* const origin =
+        call.has("from") ? std::ranges::find(kOrigins, call.text("from")) : kOrigins.begin();
+    if (origin == kOrigins.end()) {
+        return refuse(
+            "Records are read from newest, oldest, offset, time, cursor, before or live.");
+    }
+    options.from = static_cast<From>(origin - kOrigins.begin());
+    options.at = call.number("at");
+    options.filter = call.text("q");
+    options.limit = static_cast<std::size_t>(
+        std::clamp<std::int64_t>(call.number("limit", Call::kPageSize), 1, kRecordsMax));
+    if ((options.from == From::offset || options.from == From::time) && options.at < 0) {
+        return refuse("Give the offset or the time at which to start.");
+    }
+    if (options.from >= From::cursor) {
+        auto cursor = parse_cursor(call.text("cursor"));
+        if (!cursor) {
+            return refuse(
+                "The address of this page of records is incomplete. Start from the newest or the oldest records.");
+        }
+        options.cursor = std::move(*cursor);
+    }
+    return options;
+}
+
+}  // namespace
+
+// Fetches from every leader, one request at a time, and answers the call when all have finished.
+class RecordReader::Job : public std::enable_shared_from_this<Job> {
+ public:
+    Job(RecordReader& reader, CallPtr call, ScanOptions options, const std::vector<Extent>& extents)
+        : x_reader(reader),
+          x_running(reader.x_running),
+          x_call(std::move(call)),
+          x_scan(std::move(options), extents),
+          x_began(reader.x_loop.now()) {}
+
+    void start(const std::set<std::int32_t>& leaders) {
+        x_open = leaders.size();
+        for (const std::int32_t leader : leaders) {
+            fetch(leader);
+        }
+    }
+
+ private:
+    void fetch(std::int32_t leader) {
+        const Duration taken = x_reader.x_loop.now() - x_began;
+        if (taken > kScanTime) {
+            x_scan.hurry();
+        }
+        if (taken > kScanTimeMax) {
+            abandon(leader, "Reading them takes too long.");
+        }
+        kafka::FetchRequest request{.max_bytes = kFetchBytes};
+        request.topics.push_back(
+            {.topic = x_call->text("topic"), .partitions = x_scan.wanted(leader)});
+        auto& partitions = request.topics[0].partitions;
+        if (partitions.empty()) {
+            if (--x_open == 0) {
+                x_scan.answer(*x_call);
+            }
+            return;
+        }
+        for (auto& partition : partitions) {
+            partition.partition_max_bytes = std::max(
+                kFetchBytes / static_cast<std::int32_t>(partitions.size()), kPartitionBytesMin);
+        }
+        const std::int32_t first = partitions[0].partition;
+        x_reader.x_link.ask(kafka::BrokerId(leader), std::move(request),
+                            [=, this, self = shared_from_this()](
+                                const kafka::FetchResponse* response, const Trouble& trouble) {
+                                trouble ? abandon(leader, trouble.message)
+                                        : take(*response, leader, first);
+                                fetch(leader);
+                            });
+    }
+
+    void abandon(std::int32_t leader, const std::string& why) {
+        for (const auto& partition : x_scan.wanted(leader)) {
+            x_scan.abandon(partition.partition, why);
+        }
+    }
+
+    void take(const kafka::FetchResponse& response, std::int32_t leader, std::int32_t first) {
+        bool has_advanced = false;
+        for (const auto& topic : response.topics) {
+            for (const auto& partition : topic.partitions) {
+                const Trouble trouble = kafka_trouble(partition.error_code);
+                if (trouble && trouble.kind == Trouble::denied) {
+                    x_call->fail(trouble);
+                }
+                if (trouble) {
+                    x_scan.abandon(partition.partition_index, trouble.message);
+                }
+                has_advanced |= x_scan.take(partition.partition_index, partition.records.bytes);
+            }
+        }
+        if (has_advanced) {
+            return;
+        }
+        // A broker returns at least one batch if there is any, unless it throttles the client.
+        if (response.throttle_time_ms > 0) {
+            abandon(leader, "The console has exceeded its quota.");
+        } else {
+            x_scan.skip(first);
+        }
+    }
+
+    RecordReader& x_reader;
+    std::shared_ptr<bool> x_running;
+    CallPtr x_call;
+    RecordScan x_scan;
+    Instant x_began;
+    std::size_t x_open = 0;
+};
+
+void RecordReader::read(const CallPtr& call, bool is_single) {
+    const std::optional<ScanOptions> options = scan_options(*call, is_single);
+    if (!options) {
+        return;
+    }
+    const std::int64_t time = options->from == ScanOptions::From::time ? options->at : kUnknown;
+    x_link.locate(
+        call, call->text("topic"), call->number("partition"), time,
+        [this, call, options](std::vector<Extent>& extents) {
+            if (x_running.use_count() > kScansMax) {
+                return call->fail(Trouble::busy,
+                                  "The console is reading records for too many pages. Try again.");
+            }
+            if (extents.size() > RecordScan::kPartitionsMax) {
+                return call->fail(
+                    Trouble::invalid,
+                    fmt::format("The topic has more than {} partitions. Choose one of them.",
+                                RecordScan::kPartitionsMax));
+            }
+            if (options->cursor.size() > extents.size()) {
+                return call->fail(
+                    Trouble::invalid,
+                    "This page belongs to other partitions. Start from the newest or the oldest records.");
+            }
+            std::set<std::int32_t> leaders;
+            for (const Extent& extent : extents) {
+                leaders.insert(extent.leader);
+            }
+            std::make_shared<Job>(*this, call, *options, extents)->start(leaders);
+        });
+}
+
+}  // namespace millrace::console

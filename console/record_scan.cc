@@ -1,0 +1,326 @@
+#include "console/record_scan.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <charconv>
+#include <nlohmann/json.hpp>
+
+#include "lib/base/text.h"
+#include "lib/base/unicode.h"
+#include "lib/kafka/message_set.h"
+
+namespace millrace::console {
+namespace {
+
+using nlohmann::json;
+using From = ScanOptions::From;
+
+constexpr std::int64_t kFirstWindowMax = 8;
+constexpr std::int64_t kWindowGrowth = 4;
+constexpr std::size_t kWindowBytes = 2 << 20;
+constexpr std::size_t kHeaderKeyBytesMax = 256;
+
+// How much of a record is shown.
+struct Cut {
+    std::size_t bytes;
+    std::size_t headers;
+    std::size_t header_bytes;
+};
+constexpr Cut kInList{1 << 10, 20, 256};
+constexpr Cut kAlone{2 << 20, 200, 16 << 10};
+
+json record_json(std::int32_t partition, const kafka::Record& record, const Cut& cut, bool as_hex) {
+    json headers = json::array();
+    for (const kafka::RecordHeader& header :
+         std::span(record.headers).first(std::min(record.headers.size(), cut.headers))) {
+        headers.push_back(object({{"key", unicode::prefix(header.key, kHeaderKeyBytesMax)},
+                                  {"value", bytes_json(header.value, cut.header_bytes, as_hex)}}));
+    }
+    return object({{"partition", partition},
+                   {"offset", record.offset},
+                   {"timestamp", record.timestamp},
+                   {"key", bytes_json(record.key, cut.bytes, as_hex)},
+                   {"value", bytes_json(record.value, cut.bytes, as_hex)},
+                   {"headers", headers},
+                   {"headers_total", record.headers.size()}});
+}
+
+}  // namespace
+
+std::string cursor_text(const std::vector<std::int64_t>& offsets) {
+    std::string text;
+    for (const std::int64_t offset : offsets) {
+        text += fmt::format("{}{:x}", text.empty() ? "" : ".", std::max(offset, kUnknown));
+    }
+    return text;
+}
+
+std::optional<std::vector<std::int64_t>> parse_cursor(std::string_view text) {
+    std::vector<std::int64_t> offsets;
+    for (const std::string_view part : split_text(text, '.', RecordScan::kPartitionsMax)) {
+        const char* const end = part.data() + part.size();
+        const auto [rest, error] = std::from_chars(part.data(), end, offsets.emplace_back(), 16);
+        if (error != std::errc() || rest != end || offsets.back() < kUnknown) {
+            return std::nullopt;
+        }
+    }
+    return offsets;
+}
+
+RecordScan::RecordScan(ScanOptions options, const std::vector<Extent>& extents)
+    : x_options(std::move(options)) {
+    x_options.filter = lower_case(x_options.filter);
+    for (const Extent& extent : extents) {
+        x_lanes.push_back(open_lane(extent, x_lanes.size(), extents.size()));
+        if (extent.trouble) {
+            abandon(extent.partition, extent.trouble.message);
+        }
+    }
+}
+
+RecordScan::~RecordScan() = default;
+
+bool RecordScan::is_backward() const {
+    return x_options.from == From::newest || x_options.from == From::before ||
+           x_options.from == From::live;
+}
+
+RecordScan::Lane RecordScan::open_lane(const Extent& extent, std::size_t index,
+                                       std::size_t lanes) const {
+    const From from = x_options.from;
+    // A partition that was added since the cursor was made has only new records.
+    const std::int64_t given = index < x_options.cursor.size() ? x_options.cursor[index] : 0;
+    const bool resumes = from == From::cursor || from == From::before || from == From::live;
+    Lane lane{.extent = extent};
+    if (extent.trouble) {
+        lane.origin = lane.floor = lane.next = lane.stop = resumes ? given : kUnknown;
+        return lane;
+    }
+    const auto within = [&extent](std::int64_t offset) {
+        return std::clamp(offset, extent.start, extent.end);
+    };
+    if (is_backward()) {
+        const std::int64_t resumed = given < 0 ? extent.end : within(given);
+        lane.origin = lane.stop = from == From::before ? resumed : extent.end;
+        lane.floor = from == From::live ? resumed : extent.start;
+        const auto share = static_cast<std::int64_t>(x_options.limit / lanes) + 1;
+        lane.begin = lane.next = std::max(lane.floor, lane.stop - std::min(share, kFirstWindowMax));
+    } else {
+        lane.origin = lane.next = within(resumes                ? given
+                                         : from == From::time   ? extent.at_time
+                                         : from == From::oldest ? 0
+                                                                : x_options.at);
+        lane.stop = from != From::one
+                        ? extent.end
+                        : lane.next + (lane.next == x_options.at && lane.next < extent.end);
+    }
+    lane.is_done = lane.next >= lane.stop;
+    return lane;
+}
+
+RecordScan::Lane* RecordScan::find(std::int32_t partition) {
+    const auto found = std::ranges::find(x_lanes, partition,
+                                         [](const Lane& lane) { return lane.extent.partition; });
+    return found == x_lanes.end() ? nullptr : &*found;
+}
+
+std::vector<kafka::FetchRequest::Topic::Partition> RecordScan::wanted(std::int32_t leader) const {
+    std::vector<kafka::FetchRequest::Topic::Partition> partitions;
+    for (const Lane& lane : x_lanes) {
+        // In a hurry, a partition is still read until the page has seen something of it.
+        const bool has_begun = is_backward() ? lane.stop < lane.origin && lane.next == lane.begin
+                                             : lane.next > lane.origin;
+        if (lane.extent.leader == leader && !lane.is_done && !(x_is_hurried && has_begun)) {
+            partitions.push_back({.partition = lane.extent.partition, .fetch_offset = lane.next});
+        }
+    }
+    return partitions;
+}
+
+void RecordScan::abandon(std::int32_t partition, const std::string& why) {
+    if (Lane* const lane = find(partition)) {
+        lane->is_done = true;
+        x_warnings.push_back(
+            fmt::format("Records of partition {} are missing. {}", partition, why));
+    }
+}
+
+void RecordScan::skip(std::int32_t partition) {
+    if (Lane* const lane = find(partition); lane != nullptr && !lane->is_done) {
+        lane->next = lane->stop;
+        end_window(*lane);
+    }
+}
+
+bool RecordScan::take(std::int32_t partition, BytesView records) {
+    Lane* const lane = find(partition);
+    if (lane == nullptr || lane->is_done) {
+        return lane != nullptr;
+    }
+    const std::int64_t before = lane->next;
+    x_bytes_left = kInflatedBytesMax;
+    Status status;
+    while (status && !records.empty() && x_bytes_left > 0) {
+        const kafka::FormatRun run = kafka::first_format_run(records);
+        records = records.subspan(run.bytes.size());
+        if (!run.is_message_set) {
+            status = take_batches(*lane, run.bytes);
+            continue;
+        }
+        kafka::MessageSetReader messages(run.bytes, kInflatedBytesMax);
+        while (x_bytes_left > 0 && lane->next < lane->stop && messages.next()) {
+            take_record(*lane, messages.record());
+        }
+        status = messages.status();
+    }
+    const bool has_advanced = lane->next > before || !status;
+    if (!status) {
+        abandon(partition,
+                fmt::format("Offset {} cannot be read: {}.", lane->next, status.error().message));
+    } else if (lane->next >= lane->stop) {
+        end_window(*lane);
+    }
+    return has_advanced;
+}
+
+Status RecordScan::take_batches(Lane& lane, BytesView bytes) {
+    kafka::BatchReader batches(bytes);
+    while (x_bytes_left > 0 && lane.next < lane.stop && !lane.is_done && batches.next()) {
+        const kafka::BatchView& batch = batches.batch();
+        const std::int64_t base = batch.base_offset().value();
+        if (!batch.checksum_holds() || base < 0 || base > INT64_MAX / 2) {
+            return fail(Errc::malformed, "the batch is damaged");
+        }
+        if (!batch.is_control()) {
+            auto reader = kafka::RecordReader::open(batch, kInflatedBytesMax);
+            if (reader) {
+                while (!lane.is_done && reader->next()) {
+                    take_record(lane, reader->record());
+                }
+            }
+            // The records behind a batch that is too large or malformed can still be read.
+            if (const Status read = reader ? reader->status() : fail(reader.error()); !read) {
+                x_warnings.push_back(
+                    fmt::format("The batch at offset {} of partition {} is left out: {}.", base,
+                                lane.extent.partition, read.error().message));
+                x_bytes_left = 0;
+            }
+        }
+        // The last offsets of a batch may have been compacted away.
+        lane.next = std::clamp(batch.next_offset().value(), lane.next, lane.stop);
+    }
+    return batches.status();
+}
+
+bool RecordScan::matches(const kafka::Record& record) const {
+    const auto has = [this](std::optional<BytesView> bytes) {
+        return bytes && contains_ignoring_case(as_text(*bytes), x_options.filter);
+    };
+    return x_options.filter.empty() || has(record.value) || has(record.key) ||
+           std::ranges::any_of(record.headers, [&has](const kafka::RecordHeader& header) {
+               return has(as_bytes(header.key)) || has(header.value);
+           });
+}
+
+void RecordScan::take_record(Lane& lane, const kafka::Record& record) {
+    const std::size_t size = kafka::record_size_max(record);
+    if (record.offset < lane.next) {
+        return;
+    }
+    if (record.offset >= lane.stop) {
+        lane.next = lane.stop;
+        return;
+    }
+    x_bytes_left -= std::min(size, x_bytes_left);
+    lane.window_bytes += size;
+    lane.next = record.offset + 1;
+    lane.time = std::min(std::max(lane.time, record.timestamp), lane.time_max);
+    lane.first_time = std::min(lane.first_time, lane.time);
+    ++x_scanned;
+    if (!matches(record)) {
+        return;
+    }
+    const std::int32_t partition = lane.extent.partition;
+    x_page[{lane.time, partition, record.offset}] = std::make_unique<json>(record_json(
+        partition, record, x_options.from == From::one ? kAlone : kInList, x_options.as_hex));
+    if (x_page.size() <= x_options.limit) {
+        return;
+    }
+    const auto dropped = is_backward() ? x_page.begin() : std::prev(x_page.end());
+    const auto [time, loser, offset] = dropped->first;
+    x_page.erase(dropped);
+    ++x_dropped;
+    Lane& other = *find(loser);
+    if (is_backward()) {
+        other.overflow = std::max(other.overflow, offset + 1);
+    } else {
+        other.overflow = offset;
+        other.is_done = true;
+    }
+}
+
+void RecordScan::end_window(Lane& lane) {
+    if (!is_backward()) {
+        lane.is_done = true;
+        return;
+    }
+    const std::int64_t width = lane.stop - lane.begin;
+    const auto room =
+        static_cast<std::int64_t>(kWindowBytes / std::max<std::size_t>(lane.window_bytes, 1));
+    const std::int64_t growth =
+        width < INT64_MAX / kWindowGrowth ? std::clamp<std::int64_t>(room, 1, kWindowGrowth) : 1;
+    lane.stop = lane.begin;
+    lane.begin = lane.next = std::max(lane.floor, lane.stop - width * growth);
+    lane.is_done = lane.overflow >= 0 || lane.stop <= lane.floor;
+    lane.time_max = std::min(lane.time_max, lane.first_time);
+    lane.time = INT64_MIN;
+    lane.window_bytes = 0;
+}
+
+void RecordScan::answer(Call& call) const {
+    for (const std::string& warning : x_warnings) {
+        call.warn(warning);
+    }
+    if (x_options.from == From::one) {
+        if (!x_page.empty()) {
+            return call.answer({{"record", *x_page.begin()->second}});
+        }
+        return x_warnings.empty()
+                   ? call.fail(
+                         Trouble::not_found,
+                         fmt::format(
+                             "There is no record at offset {}. It may have been deleted or compacted, or the offset may hold "
+                             "a transaction marker. The partition starts at {} and ends at {}.",
+                             x_options.at, x_lanes[0].extent.start, x_lanes[0].extent.end))
+                   : call.fail(Trouble::failed, x_warnings[0]);
+    }
+    json records = json::array();
+    for (const auto& [key, record] : x_page) {
+        records.push_back(std::move(*record));
+    }
+    std::vector<std::int64_t> later;
+    std::vector<std::int64_t> earlier;
+    bool has_earlier = false;
+    bool is_at_end = true;
+    auto skipped = static_cast<double>(x_dropped);
+    for (const Lane& lane : x_lanes) {
+        later.push_back(is_backward()        ? lane.origin
+                        : lane.overflow >= 0 ? lane.overflow
+                                             : lane.next);
+        earlier.push_back(is_backward() ? std::max(lane.stop, lane.overflow) : lane.origin);
+        if (!lane.extent.trouble) {
+            has_earlier |= earlier.back() > lane.extent.start;
+            is_at_end &= later.back() >= lane.extent.end;
+            skipped += static_cast<double>(lane.stop - lane.floor);
+        }
+    }
+    call.answer({{"records", records},
+                 {"cursor", cursor_text(later)},
+                 {"earlier", has_earlier ? std::optional(cursor_text(earlier)) : std::nullopt},
+                 {"at_end", is_at_end},
+                 {"scanned", x_scanned},
+                 {"skipped", x_options.from == From::live ? skipped : 0.0}});
+}
+
+}  // namespace millrace::console

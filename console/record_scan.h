@@ -1,0 +1,97 @@
+// Chooses one page of records from the partitions of a topic. Pure.
+//
+// Records are ordered by time, but those of one partition always by offset. The scan holds no more
+// than one page, however many records it reads. A backward scan reads growing windows of offsets,
+// because a log can only be fetched forward.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <tuple>
+#include <vector>
+
+#include "console/call.h"
+#include "console/kafka_link.h"
+#include "lib/kafka/record.h"
+
+namespace millrace::console {
+
+// A cursor has one offset for each partition, or kUnknown.
+std::string cursor_text(const std::vector<std::int64_t>& offsets);
+std::optional<std::vector<std::int64_t>> parse_cursor(std::string_view text);
+
+struct ScanOptions {
+    // The values of the parameter `from`, and `one` for the record at the offset `at`.
+    enum class From { newest, oldest, offset, time, cursor, before, live, one };
+
+    From from = From::newest;
+    std::int64_t at = 0;
+    std::vector<std::int64_t> cursor;
+    std::string filter;
+    std::size_t limit = 1;
+    bool as_hex = false;
+};
+
+class RecordScan {
+ public:
+    // A cursor for more partitions would not fit into an address.
+    static constexpr std::size_t kPartitionsMax = 512;
+    static constexpr std::size_t kInflatedBytesMax = 16 << 20;
+
+    RecordScan(ScanOptions options, const std::vector<Extent>& extents);
+    RecordScan(const RecordScan&) = delete;
+    RecordScan& operator=(const RecordScan&) = delete;
+    ~RecordScan();
+
+    // The partitions of this leader that have more to read, and their offsets.
+    std::vector<kafka::FetchRequest::Topic::Partition> wanted(std::int32_t leader) const;
+    // Takes the bytes that were fetched from the wanted offset. Returns whether it has advanced.
+    bool take(std::int32_t partition, BytesView records);
+    // Goes on as if the partition had no more records below the end of its window.
+    void skip(std::int32_t partition);
+    void abandon(std::int32_t partition, const std::string& why);
+    // Ends the scan as soon as that leaves no gap in the page.
+    void hurry() { x_is_hurried = true; }
+    void answer(Call& call) const;
+
+ private:
+    struct Lane {
+        Extent extent;
+        std::int64_t origin = kUnknown;  // where the scan began
+        std::int64_t floor = 0;          // where a backward scan ends
+        std::int64_t begin = 0;          // of the window
+        std::int64_t next = 0;
+        std::int64_t stop = 0;  // the end of the window
+        // The offset at which the next page starts because a record did not fit into this one.
+        std::int64_t overflow = kUnknown;
+        std::int64_t time = INT64_MIN;  // the sort key of the last record
+        std::int64_t time_max = INT64_MAX;
+        std::int64_t first_time = INT64_MAX;  // in the window
+        std::size_t window_bytes = 0;
+        bool is_done = false;
+    };
+    using Key = std::tuple<std::int64_t, std::int32_t, std::int64_t>;  // time, partition, offset
+
+    bool is_backward() const;
+    Lane open_lane(const Extent& extent, std::size_t index, std::size_t lanes) const;
+    Lane* find(std::int32_t partition);
+    Status take_batches(Lane& lane, BytesView bytes);
+    void take_record(Lane& lane, const kafka::Record& record);
+    bool matches(const kafka::Record& record) const;
+    void end_window(Lane& lane);
+
+    ScanOptions x_options;
+    std::vector<Lane> x_lanes;
+    std::map<Key, std::unique_ptr<nlohmann::json>> x_page;
+    std::vector<std::string> x_warnings;
+    std::int64_t x_scanned = 0;
+    std::int64_t x_dropped = 0;
+    std::size_t x_bytes_left = 0;  // that the present call of take may still inflate
+    bool x_is_hurried = false;
+};
+
+}  // namespace millrace::console

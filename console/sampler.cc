@@ -1,0 +1,179 @@
+#include "console/sampler.h"
+
+#include <fmt/format.h>
+
+#include "console/group_probe.h"
+#include "lib/runtime/count_down.h"
+
+namespace millrace::console {
+namespace {
+
+// After the metadata has come, a sample waits this long for slow brokers.
+constexpr Duration kProbeWait = 600ms;
+constexpr Duration kHangTime = 3s;
+
+}  // namespace
+
+void Sampler::with_state(const CallPtr& call, std::function<void(const ClusterState&)> then) {
+    x_used_at = x_loop.now();
+    x_waiting.emplace_back([this, call, then = std::move(then)] {
+        if (x_trouble) {
+            return call->fail(x_trouble);
+        }
+        if (x_sampling_since && x_loop.now() - *x_sampling_since > kHangTime) {
+            call->warn("The cluster is slow to answer, so these figures may be out of date.");
+        }
+        then(x_state);
+    });
+    if (x_finished >= x_wanted) {
+        std::exchange(x_waiting, {}).front()();
+    } else if (!x_sampling_since) {
+        sample();
+    }
+}
+
+void Sampler::invalidate() {
+    x_wanted = x_started + 1;
+}
+
+// Larger clusters are sampled less often, so that the console remains a light client.
+Duration Sampler::interval() const {
+    return 1s + x_state.totals().partitions * 100us + std::ssize(x_state.groups) * 500us;
+}
+
+void Sampler::sample() {
+    x_loop.cancel(x_timer);
+    if (x_loop.now() - x_used_at > kIdleTime) {
+        x_state = {};
+        return invalidate();
+    }
+    ++x_started;
+    x_sampling_since = x_loop.now();
+    x_link.ask(kafka::AnyBroker{},
+               kafka::MetadataRequest{.topics = std::nullopt, .allow_auto_topic_creation = false},
+               [this](const kafka::MetadataResponse* metadata, const Trouble& trouble) {
+                   take_metadata(metadata, trouble);
+               });
+}
+
+void Sampler::take_metadata(const kafka::MetadataResponse* metadata, const Trouble& trouble) {
+    x_trouble = trouble;
+    if (metadata != nullptr && metadata->brokers.empty()) {
+        x_trouble = {
+            Trouble::unreachable,
+            fmt::format(
+                "Kafka at {} knows no brokers. It may be starting, or no broker advertises this listener.",
+                x_link.bootstrap())};
+    }
+    if (x_trouble) {
+        return finish_sample(x_started);
+    }
+    x_link.notice(*metadata);
+    x_state.take(*metadata);
+    runtime::CountDown open;
+    if (x_state.controller >= 0 && !std::exchange(x_is_listing_moves, true)) {
+        list_moves(open.add());
+    }
+    for (const auto& [id, broker] : x_state.brokers) {
+        if (broker.is_live && x_probing_since.emplace(id, x_loop.now()).second) {
+            probe(id, open.add());
+        }
+    }
+    const auto finish = [this, number = x_started] { finish_sample(number); };
+    x_timer = x_loop.run_after(kProbeWait, x_life.guard(finish));
+    std::move(open).wait(finish);
+}
+
+void Sampler::finish_sample(std::uint64_t number) {
+    if (number <= x_finished) {
+        return;
+    }
+    x_finished = number;
+    x_sampling_since.reset();
+    const Duration pause = interval();
+    x_state.record(x_loop.wall_now(), x_loop.now() - 3 * pause);
+    x_loop.cancel(x_timer);
+    if (x_finished < x_wanted) {
+        return sample();
+    }
+    x_timer = x_loop.run_after(pause, x_life.guard([this] { sample(); }));
+    for (const auto& waiting : std::exchange(x_waiting, {})) {
+        waiting();
+    }
+}
+
+void Sampler::list_moves(const std::function<void()>& done) {
+    x_link.ask(kafka::BrokerId(x_state.controller), kafka::ListPartitionReassignmentsRequest{},
+               [this, done](const kafka::ListPartitionReassignmentsResponse* response,
+                            const Trouble& trouble) {
+                   x_is_listing_moves = false;
+                   // A controller that has just stopped is reported as a broker that is down.
+                   x_state.moves_trouble =
+                       trouble.kind == Trouble::unreachable ? Trouble{} : trouble;
+                   if (response != nullptr) {
+                       x_state.take(*response);
+                   }
+                   done();
+               });
+}
+
+void Sampler::list_offsets(std::int32_t broker, bool are_ends, const std::function<void()>& done) {
+    kafka::ListOffsetsRequest request{.replica_id = -1};
+    for (const auto& [name, topic] : x_state.topics) {
+        std::int32_t number = 0;
+        for (const Partition& partition : topic.partitions) {
+            if (partition.leader == broker) {
+                add_partition(request, name, number,
+                              are_ends ? KafkaLink::kLatest : KafkaLink::kEarliest);
+            }
+            ++number;
+        }
+    }
+    x_link.ask(kafka::BrokerId(broker), std::move(request),
+               [=, this](const kafka::ListOffsetsResponse* response, const Trouble& trouble) {
+                   x_state.brokers[broker].offsets_trouble = trouble;
+                   if (response != nullptr) {
+                       x_state.take_offsets(*response, are_ends, x_loop.now());
+                   }
+                   done();
+               });
+}
+
+void Sampler::probe(std::int32_t broker, const std::function<void()>& done) {
+    runtime::CountDown open;
+    list_offsets(broker, false, open.add());
+    list_offsets(broker, true, open.add());
+    x_link.ask(kafka::BrokerId(broker), kafka::DescribeLogDirsRequest{.topics = std::nullopt},
+               [this, broker, counted = open.add()](const kafka::DescribeLogDirsResponse* response,
+                                                    const Trouble& trouble) {
+                   // Before version 3, a broker refuses by reporting no directory.
+                   x_state.brokers[broker].sizes_trouble =
+                       response != nullptr && response->results.empty()
+                           ? kafka_trouble(
+                                 std::to_underlying(kafka::ErrorCode::cluster_authorization_failed))
+                           : trouble;
+                   if (response != nullptr) {
+                       x_state.take(broker, *response, x_loop.now());
+                   }
+                   counted();
+               });
+    probe_groups(x_link, x_state, broker, open.add());
+    std::move(open).wait([this, broker, done] {
+        x_probing_since.erase(broker);
+        done();
+    });
+}
+
+std::vector<Problem> Sampler::problems() const {
+    std::vector<Problem> found = x_state.problems();
+    for (const auto& [id, since] : x_probing_since) {
+        const auto broker = x_state.brokers.find(id);
+        if (x_loop.now() - since > kHangTime && broker != x_state.brokers.end() &&
+            broker->second.is_live && !broker->second.offsets_trouble) {
+            found.push_back({false, "brokers", fmt::format("Broker {} is slow to answer.", id)});
+        }
+    }
+    return found;
+}
+
+}  // namespace millrace::console

@@ -1,0 +1,57 @@
+// Keeps a ClusterState up to date while somebody uses the console. The load on the cluster does not
+// depend on the number of open pages, and a broker that hangs delays only its own figures.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <optional>
+#include <vector>
+
+#include "console/cluster_state.h"
+#include "console/kafka_link.h"
+#include "lib/runtime/life.h"
+
+namespace millrace::console {
+
+class Sampler {
+ public:
+    // Sampling stops when no page has asked for this long.
+    static constexpr Duration kIdleTime = std::chrono::minutes(10);
+
+    // Nobody else sends requests on the link.
+    Sampler(runtime::Loop& loop, KafkaLink& link) : x_loop(loop), x_link(link) {}
+
+    // Runs `then` once the state has been read, which is at once for all but the first call. Fails
+    // the call instead while the cluster is unreachable.
+    void with_state(const CallPtr& call, std::function<void(const ClusterState&)> then);
+    // Makes the next calls wait for a new sample, because the cluster has been changed.
+    void invalidate();
+    // The problems of the state, and the brokers that hang.
+    std::vector<Problem> problems() const;
+
+ private:
+    void sample();
+    void take_metadata(const kafka::MetadataResponse* metadata, const Trouble& trouble);
+    void list_moves(const std::function<void()>& done);
+    void probe(std::int32_t broker, const std::function<void()>& done);
+    void list_offsets(std::int32_t broker, bool are_ends, const std::function<void()>& done);
+    void finish_sample(std::uint64_t number);
+    Duration interval() const;
+
+    runtime::Loop& x_loop;
+    KafkaLink& x_link;
+    ClusterState x_state;
+    Trouble x_trouble;  // of the last Metadata request
+    std::vector<std::function<void()>> x_waiting;
+    std::map<std::int32_t, Instant> x_probing_since;  // by broker
+    std::optional<Instant> x_sampling_since;
+    bool x_is_listing_moves = false;
+    std::uint64_t x_started = 0;  // the number of the latest sample
+    std::uint64_t x_finished = 0;
+    std::uint64_t x_wanted = 1;  // calls wait until this sample has finished
+    Instant x_used_at;
+    runtime::TimerId x_timer = runtime::TimerId::none;
+    runtime::Life x_life;
+};
+
+}  // namespace millrace::console

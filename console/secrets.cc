@@ -1,0 +1,118 @@
+#include "console/secrets.h"
+
+#include <algorithm>
+#include <array>
+#include <nlohmann/json.hpp>
+
+#include "lib/base/json.h"
+#include "lib/base/text.h"
+
+namespace millrace::console {
+namespace {
+
+using nlohmann::json;
+
+// A parsed document takes many times the memory of its text.
+constexpr std::size_t kScreenedJsonBytesMax = 256 << 10;
+
+constexpr auto kSecretWords = std::to_array<std::string_view>(
+    {"password", "passwd", "passphrase", "secret", "token", "credential", "scramsha", "jaas",
+     "hmac", "privatekey", "keystorekey", "apikey", "accesskey", "storedkey", "serverkey",
+     "authorization"});
+
+// Whether the text has a URL such as "postgres://user:password@host".
+bool has_url_password(std::string_view text) {
+    for (std::size_t at = text.find("://"); at != std::string_view::npos;
+         at = text.find("://", at + 1)) {
+        const std::size_t begin = at + 3;
+        const std::string_view host =
+            text.substr(begin, text.find_first_of("/ \"\n", begin) - begin);
+        if (host.contains('@') && host.find(':') < host.rfind('@')) {
+            return true;
+        }
+    }
+    return false;
+}
+
+// Returns whether it has replaced anything. read_json limits the depth of the recursion.
+bool hide_in(json& value) {
+    if (value.is_string() && embeds_secret(value.get_ref<const std::string&>())) {
+        value = kHidden;
+        return true;
+    }
+    if (!value.is_structured()) {
+        return false;
+    }
+    // A setting may also have the form {"name": "password", "value": "..."}.
+    const bool is_secret_entry =
+        value.contains("value") && std::any_of(value.begin(), value.end(), [](const json& field) {
+            return field.is_string() && names_secret(field.get_ref<const std::string&>());
+        });
+    bool has_changed = false;
+    for (auto field = value.begin(); field != value.end(); ++field) {
+        if (value.is_object() &&
+            (names_secret(field.key()) || (is_secret_entry && field.key() == "value"))) {
+            *field = kHidden;
+            has_changed = true;
+        } else {
+            has_changed |= hide_in(*field);
+        }
+    }
+    return has_changed;
+}
+
+// Kafka's own znodes are named after topics, users and groups, which may have any name.
+bool is_secret_path(std::string_view path) {
+    for (const char* const parent :
+         {"/brokers/topics/", "/config/topics/", "/config/groups/", "/kafka-acl"}) {
+        path = path.substr(0, path.find(parent));
+    }
+    return std::ranges::any_of(split_text(path, '/'), names_secret);
+}
+
+}  // namespace
+
+bool names_secret(std::string_view name) {
+    // Zero bytes are left out too, so that the words are found in UTF-16.
+    std::string letters = lower_case(name);
+    std::erase_if(letters,
+                  [](char c) { return c == 0 || c == '.' || c == '_' || c == '-' || c == ' '; });
+    return std::ranges::any_of(kSecretWords,
+                               [&](std::string_view word) { return letters.contains(word); });
+}
+
+bool embeds_secret(std::string_view value) {
+    // The name of a listener, as in "SCRAM_SHA_512://host:9092", is followed by no secret.
+    const std::size_t colon = value.find(':');
+    const bool is_endpoint = colon != std::string_view::npos &&
+                             value.substr(colon).starts_with("://") &&
+                             value.find_first_of("/?=; \n", colon + 3) == std::string_view::npos;
+    const bool assigns = !is_endpoint && value.find_first_of("=:< ") != std::string_view::npos;
+    return has_url_password(value) || (assigns && names_secret(value));
+}
+
+std::optional<std::string> screen_znode(std::string_view path, std::string_view data) {
+    if (!data.empty() && is_secret_path(path)) {
+        return std::nullopt;
+    }
+    const bool is_suspect = names_secret(data) || has_url_password(data);
+    // An escape in JSON can spell a word or a URL that the raw text does not show.
+    if (!is_suspect && !data.contains('\\')) {
+        return std::string(data);
+    }
+    json document = data.size() <= kScreenedJsonBytesMax ? json_or_null(data) : json();
+    if (!document.is_structured()) {
+        return is_suspect ? std::nullopt : std::optional(std::string(data));
+    }
+    // The original text of a suspect document may have a duplicate key that the parser dropped.
+    return hide_in(document) || is_suspect ? document.dump() : std::string(data);
+}
+
+std::string screen_acl_id(std::string_view scheme, std::string_view id) {
+    if (scheme != "digest") {
+        return std::string(id);
+    }
+    return std::string(id.substr(0, id.find(':') + 1)).append(kHidden);
+}
+
+}  // namespace millrace::console

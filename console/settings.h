@@ -1,0 +1,37 @@
+// The settings of topics, brokers and groups.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+
+#include "console/call.h"
+#include "console/kafka_link.h"
+
+namespace millrace::console {
+
+struct SettingsOwner {
+    enum Type : std::int8_t { topic = 2, broker = 4, group = 32 };  // as the protocol numbers them
+
+    Type type = topic;
+    std::string name;
+
+    const char* kind() const {
+        return type == topic ? "topic" : type == broker ? "broker" : "group";
+    }
+    kafka::Target target() const;
+};
+
+using Setting = kafka::DescribeConfigsResponse::Resource::Config;
+
+// Calls `then` with all settings of the owner, or fails the call.
+void describe_settings(KafkaLink& link, const CallPtr& call, const SettingsOwner& owner,
+                       std::function<void(const std::vector<Setting>&)> then);
+// The value, or nothing if it is a secret.
+std::optional<std::string> shown_value(const Setting& setting,
+                                       const std::optional<std::string>& value);
+
+void show_settings(KafkaLink& link, const CallPtr& call);
+
+}  // namespace millrace::console
