@@ -12,6 +12,8 @@
 namespace millrace::console {
 namespace {
 
+constexpr std::string_view kLacks = "The console's login lacks";
+
 // A person waits for the answers, so the timeouts of a client's properties are capped.
 kafka::ClusterClientOptions impatient(kafka::ClusterClientOptions options) {
     const auto cap = [](Duration& time, Duration most) { time = std::min(time, most); };
@@ -38,7 +40,7 @@ Trouble topic_trouble(const kafka::MetadataResponse& metadata, const std::string
     if (trouble && trouble.kind == Trouble::not_found) {
         trouble.message = fmt::format("There is no topic {}.", topic);
     }
-    return trouble;
+    return needing("Describe on the topic " + topic, trouble);
 }
 
 std::vector<Extent> extents_of(const kafka::MetadataResponse::Topic& topic, std::int64_t wanted) {
@@ -72,7 +74,8 @@ Trouble kafka_trouble(std::int16_t code, const std::optional<std::string>& messa
     const std::string_view text =
         trim_text(message && !message->empty() ? *message : kafka::message_of(error), ". ");
     if (name.ends_with("AUTHORIZATION_FAILED")) {
-        return {Trouble::denied, fmt::format("The console's login lacks a right: {}.", text)};
+        return {Trouble::denied, fmt::format("{} a right on the {}.", kLacks,
+                                             lower_case(name.substr(0, name.find('_'))))};
     }
     const bool is_missing = name.starts_with("UNKNOWN_TOPIC") || name.ends_with("NOT_FOUND");
     const bool is_invalid = name.starts_with("INVALID") || name.ends_with("EXISTS");
@@ -80,6 +83,13 @@ Trouble kafka_trouble(std::int16_t code, const std::optional<std::string>& messa
             : is_invalid ? Trouble::invalid
                          : Trouble::failed,
             fmt::format("{}.", text)};
+}
+
+Trouble needing(std::string_view right, Trouble trouble) {
+    if (trouble.message.starts_with(kLacks)) {
+        trouble.message = fmt::format("{} the right {}.", kLacks, right);
+    }
+    return trouble;
 }
 
 void add_partition(kafka::ListOffsetsRequest& request, const std::string& topic,
@@ -103,7 +113,7 @@ std::string KafkaLink::name_of(const kafka::Target& target) const {
                              : "Kafka at " + x_bootstrap;
 }
 
-Trouble KafkaLink::trouble_of(const Error& error, const std::string& peer) const {
+Trouble KafkaLink::trouble_of(const Error& error, const std::string& peer) {
     const std::string_view cause = trim_text(error.message, ". ");
     if (error.code == Errc::invalid_argument) {
         return {
@@ -111,6 +121,11 @@ Trouble KafkaLink::trouble_of(const Error& error, const std::string& peer) const
             fmt::format("{} has refused the console: {}. Check --command-config.", peer, cause)};
     }
     if (kafka::ClusterClient::worth_retrying(error.code) || error.code == Errc::not_found) {
+        // The broker may have come back at another address.
+        if (!std::exchange(x_is_refreshing, true)) {
+            x_cluster.refresh(std::vector<std::string>(),
+                              [this](const Status&) { x_is_refreshing = false; });
+        }
         return {Trouble::unreachable, fmt::format("{} does not answer: {}.", peer, cause)};
     }
     return {Trouble::failed, fmt::format("{} has not given a usable answer: {}.", peer, cause)};
@@ -120,16 +135,6 @@ bool KafkaLink::offers(std::int32_t broker, kafka::ApiKey key, std::int16_t vers
     const kafka::Client* const client = x_cluster.connection(kafka::BrokerId(broker));
     const auto offered = client != nullptr ? client->offered(key) : std::nullopt;
     return offered && offered->greatest >= version;
-}
-
-void KafkaLink::notice(const kafka::MetadataResponse& metadata) {
-    for (const auto& broker : metadata.brokers) {
-        const auto known = x_cluster.view().endpoint(kafka::BrokerId(broker.node_id));
-        if (known && (known->host != broker.host || known->port != broker.port)) {
-            x_cluster.refresh(std::vector<std::string>(), [](const Status&) {});
-            return;
-        }
-    }
 }
 
 void KafkaLink::list_offsets(const std::string& topic, std::int64_t timestamp,
@@ -176,7 +181,6 @@ void KafkaLink::locate(const CallPtr& call, const std::string& topic, std::int64
             if (const Trouble why = trouble ? trouble : topic_trouble(*metadata, topic)) {
                 return call->fail(why);
             }
-            notice(*metadata);
             const auto extents =
                 std::make_shared<std::vector<Extent>>(extents_of(metadata->topics[0], partition));
             if (extents->empty()) {

@@ -14,6 +14,9 @@ namespace millrace::console {
 // An empty Trouble for the code 0. `message` is the broker's own text, if it has sent one.
 Trouble kafka_trouble(std::int16_t code, const std::optional<std::string>& message = {});
 
+// Names the right, such as "Read on the topic orders", if the trouble is that it is missing.
+Trouble needing(std::string_view right, Trouble trouble);
+
 // A partition with its offsets as its leader has just reported them.
 struct Extent {
     std::int32_t partition = 0;
@@ -22,7 +25,7 @@ struct Extent {
     std::int64_t end = kUnknown;
     std::int64_t at_time =
         kUnknown;  // the first offset from the requested time on, or else the end
-    Trouble trouble;
+    Trouble trouble{};
 };
 
 // Adds a partition to a ListOffsets request. Partitions of one topic must follow each other.
@@ -53,12 +56,10 @@ class KafkaLink {
 
     // Whether a connected broker knows this version of an API.
     bool offers(std::int32_t broker, kafka::ApiKey key, std::int16_t version);
-    // Makes the client look up the brokers again if their addresses differ from these.
-    void notice(const kafka::MetadataResponse& metadata);
     const std::string& bootstrap() const { return x_bootstrap; }
 
  private:
-    Trouble trouble_of(const Error& error, const std::string& peer) const;
+    Trouble trouble_of(const Error& error, const std::string& peer);
     std::string name_of(const kafka::Target& target) const;
     void list_offsets(const std::string& topic, std::int64_t timestamp,
                       std::int64_t Extent::* field,
@@ -67,6 +68,7 @@ class KafkaLink {
 
     std::string x_bootstrap;
     kafka::ClusterClient x_cluster;
+    bool x_is_refreshing = false;
 };
 
 template <class Request>

@@ -123,7 +123,7 @@ class RecordReader::Job : public std::enable_shared_from_this<Job> {
             for (const auto& partition : topic.partitions) {
                 const Trouble trouble = kafka_trouble(partition.error_code);
                 if (trouble && trouble.kind == Trouble::denied) {
-                    x_call->fail(trouble);
+                    x_call->fail(needing("Read on the topic " + x_call->text("topic"), trouble));
                 }
                 if (trouble) {
                     x_scan.abandon(partition.partition_index, trouble.message);

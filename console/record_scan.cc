@@ -255,7 +255,7 @@ void RecordScan::take_record(Lane& lane, const kafka::Record& record) {
     if (is_backward()) {
         other.overflow = std::max(other.overflow, offset + 1);
     } else {
-        other.overflow = offset;
+        other.overflow = other.overflow < 0 ? offset : std::min(other.overflow, offset);
         other.is_done = true;
     }
 }

@@ -68,7 +68,6 @@ void Sampler::take_metadata(const kafka::MetadataResponse* metadata, const Troub
     if (x_trouble) {
         return finish_sample(x_started);
     }
-    x_link.notice(*metadata);
     x_state.take(*metadata);
     runtime::CountDown open;
     if (x_state.controller >= 0 && !std::exchange(x_is_listing_moves, true)) {
@@ -147,11 +146,12 @@ void Sampler::probe(std::int32_t broker, const std::function<void()>& done) {
                [this, broker, counted = open.add()](const kafka::DescribeLogDirsResponse* response,
                                                     const Trouble& trouble) {
                    // Before version 3, a broker refuses by reporting no directory.
-                   x_state.brokers[broker].sizes_trouble =
+                   x_state.brokers[broker].sizes_trouble = needing(
+                       "Describe on the cluster",
                        response != nullptr && response->results.empty()
                            ? kafka_trouble(
                                  std::to_underlying(kafka::ErrorCode::cluster_authorization_failed))
-                           : trouble;
+                           : trouble);
                    if (response != nullptr) {
                        x_state.take(broker, *response, x_loop.now());
                    }

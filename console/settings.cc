@@ -87,9 +87,10 @@ void describe_settings(KafkaLink& link, const CallPtr& call, const SettingsOwner
                  if (!refusal) {
                      return then(result.configs);
                  }
-                 call->fail(refusal.kind,
-                            fmt::format("The settings of the {} {} cannot be read. {}",
-                                        owner.kind(), owner.name, refusal.message));
+                 call->fail(
+                     refusal.kind,
+                     fmt::format("The settings of the {} {} cannot be read. {}", owner.kind(),
+                                 owner.name, needing("DescribeConfigs", refusal).message));
              });
 }
 

@@ -6,7 +6,7 @@
 #include <deque>
 #include <nlohmann/json.hpp>
 
-#include "lib/base/text.h"
+#include "console/kafka_link.h"
 
 namespace millrace::console {
 namespace {
@@ -39,7 +39,8 @@ void warn_of_partitions(Call& call, const ClusterState& state) {
         warn_of(call, state, &Broker::sizes_trouble, "Sizes");
     }
     if (state.moves_trouble) {
-        call.warn("Reassignments are not shown. " + state.moves_trouble.message);
+        call.warn("Reassignments are not shown. " +
+                  needing("Describe on the cluster", state.moves_trouble).message);
     }
 }
 

@@ -216,7 +216,7 @@ void Znodes::show_znode(const CallPtr& call) {
             done();
         });
         if (stat.ephemeral_owner != 0) {
-            find_owner(details, open.add());
+            find_owner(path, details, open.add());
         }
         std::move(open).wait([call, path, details] {
             call->answer({{"path", path},
@@ -230,9 +230,14 @@ void Znodes::show_znode(const CallPtr& call) {
 }
 
 // The owner is a broker if the same session holds a broker's registration.
-void Znodes::find_owner(const std::shared_ptr<Details>& details,
+void Znodes::find_owner(const std::string& path, const std::shared_ptr<Details>& details,
                         const std::function<void()>& done) {
     const std::int64_t session = details->stat.ephemeral_owner;
+    // The cluster may keep its znodes under a chroot.
+    const std::size_t chroot =
+        path.ends_with("/controller") ? path.rfind('/') : path.find(kRegistrations);
+    const std::string parent =
+        path.substr(0, chroot == std::string::npos ? 0 : chroot).append(kRegistrations);
     runtime::CountDown open;
     x_connections.refresh([this, details, session, counted = open.add()] {
         for (const EnsemblePoll::Server& server : x_connections.servers()) {
@@ -244,12 +249,11 @@ void Znodes::find_owner(const std::shared_ptr<Details>& details,
         counted();
     });
     x_client->get_children(
-        kRegistrations, {},
-        [this, details, session, counted = open.add()](zk::Answer<zk::NodeChildren> brokers) {
+        parent, {}, [=, this, counted = open.add()](zk::Answer<zk::NodeChildren> brokers) {
             brokers.value.names.resize(std::min(brokers.value.names.size(), kRegistrationsMax));
             runtime::CountDown registrations;
             for (const std::string& id : brokers.value.names) {
-                x_client->exists(zk::join_path(kRegistrations, id), {},
+                x_client->exists(zk::join_path(parent, id), {},
                                  [details, session, id,
                                   one = registrations.add()](const zk::Answer<zk::Stat>& found) {
                                      if (found.value.ephemeral_owner == session) {

@@ -32,7 +32,8 @@ class Znodes {
     void release_waiting();
     void page_children(const CallPtr& call, const std::string& path,
                        std::vector<std::string>& names);
-    void find_owner(const std::shared_ptr<Details>& details, const std::function<void()>& done);
+    void find_owner(const std::string& path, const std::shared_ptr<Details>& details,
+                    const std::function<void()>& done);
     Trouble trouble_of(zk::ErrorCode error, const std::string& path) const;
 
     runtime::Loop& x_loop;

@@ -64,6 +64,7 @@ millrace_unit_test(operator_strimzi FOLDERS operator/strimzi operator/bitnami LI
 millrace_unit_test(operator_server FOLDERS operator/state operator/pki operator/clients operator/server
   LINK nlohmann_json::nlohmann_json tests_support operator_local)
 
+millrace_unit_test(console FOLDERS console LINK nlohmann_json::nlohmann_json)
 millrace_unit_test(cli FOLDERS cli LINK tests_support cli_container)
 
 # These start threads; make proof runs them under ThreadSanitizer.

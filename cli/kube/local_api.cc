@@ -46,7 +46,6 @@ ResourceState state_of(const json& object, std::string_view kind) {
                         .name = field_text(object, "/metadata/name"),
                         .namespace_name = field_text(object, "/metadata/namespace"),
                         .ensemble = field_text(object, "/spec/ensembleRef/name"),
-                        .chroot = field_text(object, "/status/chroot"),
                         .address = field_text(object, "/status/clientEndpoint"),
                         .demands = demands_of(object)};
     if (state.address.empty()) {

@@ -17,7 +17,6 @@ struct ResourceState {
     bool ready = false;
     std::string namespace_name;
     std::string ensemble;  // of a cluster
-    std::string chroot;    // of a cluster
     std::string message;   // of the Ready condition
     std::string address;   // where clients connect; empty for kinds without
     std::string demands;   // what clients need there, such as "TLS only"; empty: nothing

@@ -289,7 +289,7 @@ class LocalCluster {
                                    x_coordinator.namespace_name == x_kafka.namespace_name;
         return x_console.start(
             x_runner, x_plan.console,
-            {x_kafka.address, sees_ensemble ? x_coordinator.address + x_kafka.chroot : "",
+            {x_kafka.address, sees_ensemble ? x_coordinator.address : "",
              api_server_url(x_plan.directory), x_kafka.namespace_name, x_kafka.name});
     }
 

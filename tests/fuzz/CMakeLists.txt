@@ -58,6 +58,7 @@ millrace_fuzz_target(acl_nodes LINK broker_acl)
 millrace_fuzz_target(operator_texts LINK operator_server operator_local operator_strimzi nlohmann_json::nlohmann_json)
 millrace_fuzz_target(operator_rules LINK operator_local nlohmann_json::nlohmann_json)
 millrace_fuzz_target(operator_api LINK operator_local tests_support nlohmann_json::nlohmann_json)
+millrace_fuzz_target(console LINK console nlohmann_json::nlohmann_json)
 millrace_fuzz_target(command_lines LINK cli cli_container)
 
 # Writes the first corpora of the two targets above: codec_corpus <tests/fuzz/corpus>.

@@ -1,0 +1,144 @@
+// Who gets an answer, what is never shown, and what a change may contain.
+#include <catch2/catch.hpp>
+
+#include "console/access.h"
+#include "console/change_request.h"
+#include "console/secrets.h"
+#include "lib/base/base64.h"
+
+namespace millrace::console::guards_test {
+
+int status_of(Access& access, const char* method, const char* path, runtime::HttpHeaders headers,
+              Instant now = {}, const char* peer = "10.0.0.1") {
+    headers.emplace("host", "localhost:8080");
+    const auto refusal =
+        access.check({.method = method, .path = path, .headers = std::move(headers)}, peer, now);
+    return refusal ? refusal->status : 200;
+}
+
+TEST_CASE("The API needs the token, a known host and the console's own origin") {
+    Access access({.token = "abc", .hosts = {"Tunnel.example"}});
+    const auto [name, value, status] =
+        GENERATE(table<const char*, const char*, int>({{"authorization", "Bearer abc", 200},
+                                                       {"authorization", "bearer abc", 200},
+                                                       {"authorization", "Bearer ab", 401},
+                                                       {"authorization", "Bearer ", 401},
+                                                       {"authorization", "Basic abc", 401},
+                                                       {"authorization", "", 401},
+                                                       {"host", "127.0.0.1:1", 200},
+                                                       {"host", "[::1]", 200},
+                                                       {"host", "[::1]:80", 200},
+                                                       {"host", "tunnel.EXAMPLE:443", 200},
+                                                       {"host", "", 403},
+                                                       {"host", "other.example", 403},
+                                                       {"host", "localhost.other.example", 403},
+                                                       {"host", "127.0.0.1.other.example", 403},
+                                                       {"host", "localhost:80@other.example", 403},
+                                                       {"host", "192.0.2.1", 403},
+                                                       {"origin", "http://localhost:8080", 200},
+                                                       {"origin", "http://localhost:8081", 403},
+                                                       {"origin", "null", 403},
+                                                       {"origin", "", 403},
+                                                       {"sec-fetch-site", "same-origin", 200},
+                                                       {"sec-fetch-site", "same-site", 403},
+                                                       {"sec-fetch-site", "cross-site", 403}}));
+    runtime::HttpHeaders headers{{"authorization", "Bearer abc"}};
+    headers[name] = value;
+    CAPTURE(name, value);
+    REQUIRE(status_of(access, "GET", "/api/topics", headers) == status);
+}
+
+TEST_CASE("A link from another site opens the page, which holds no data") {
+    Access access({.token = "abc"});
+    REQUIRE(status_of(access, "GET", "/", {{"sec-fetch-site", "cross-site"}}) == 200);
+    REQUIRE(status_of(access, "GET", "/api/access", {}) == 200);
+    Access without_token({});
+    REQUIRE(status_of(without_token, "GET", "/api/topics", {{"authorization", "Bearer "}}) == 401);
+}
+
+TEST_CASE("A change needs the option, POST and JSON") {
+    runtime::HttpHeaders headers{{"authorization", "Bearer abc"},
+                                 {"content-type", "application/json; charset=utf-8"}};
+    Access reading({.token = "abc"});
+    Access changing({.token = "abc", .allows_changes = true});
+    REQUIRE(status_of(reading, "POST", "/api/create-topic", headers) == 403);
+    REQUIRE(status_of(changing, "POST", "/api/create-topic", headers) == 200);
+    REQUIRE(status_of(changing, "PUT", "/api/create-topic", headers) == 405);
+    headers["content-type"] = "text/plain";
+    REQUIRE(status_of(changing, "POST", "/api/create-topic", headers) == 415);
+}
+
+TEST_CASE("A login guards every path, and guessing is slowed down") {
+    Access access({.logins = *parse_logins("\xEF\xBB\xBF# staff\r\nann:a:b\r\n\r\nbob:b\n")});
+    const auto as = [](const char* login) {
+        return runtime::HttpHeaders{{"authorization", "Basic " + to_base64(login)}};
+    };
+    REQUIRE(status_of(access, "GET", "/", {}) == 401);
+    REQUIRE(status_of(access, "GET", "/", as("ann:a:b")) == 200);
+    for (int i = 0; i < Access::kFailuresMax; ++i) {
+        REQUIRE(status_of(access, "GET", "/", as("ann:b")) == 401);
+    }
+    REQUIRE(status_of(access, "GET", "/", as("bob:b")) == 429);
+    REQUIRE(status_of(access, "GET", "/", as("bob:b"), {}, "10.0.0.2") == 200);
+    REQUIRE(status_of(access, "GET", "/", as("bob:b"), {Access::kFailureWindow}) == 200);
+    for (const char* text : {"", "hunter2", "ann:", ":hunter2"}) {
+        REQUIRE_FALSE(parse_logins(text).error().message.contains("hunter2"));
+    }
+}
+
+TEST_CASE("Secrets in znodes are hidden") {
+    const auto [path, data] = GENERATE(table<const char*, std::string>(
+        {{"/k/config/users/ann",
+          R"({"version":1,"config":{"SCRAM-SHA-512":"salt=hunter2,stored_key=x"}})"},
+         {"/config/brokers/0", R"({"config":{"listener.name.a.ssl.key.password":"hunter2"}})"},
+         {"/config/brokers/0", R"({"config":{"listener.name.a.ssl.keystore.key":"hunter2"}})"},
+         {"/k/delegation_token/tokens/id", R"({"owner":"hunter2"})"},
+         {"/app/db/Password", "hunter2"},
+         {"/app", "user=ann\npassword=\\\n hunter2"},
+         {"/app", "<password>\nhunter2\n</password>"},
+         {"/app", "-----BEGIN PRIVATE KEY-----\nhunter2"},
+         {"/app", "postgres://ann:hunter2@db/shop"},
+         {"/app", R"({"url":"postgres:\/\/ann:hunter2@db"})"},
+         {"/app", R"({"url":"jdbc:mysql://db/shop?password=hunter2"})"},
+         {"/app", R"({"pass\u0077ord":"hunter2"})"},
+         {"/app", R"({"a":"password=hunter2","a":1})"},
+         {"/app", R"([{"name":"API_KEY","value":"hunter2"}])"},
+         {"/app", R"({"secrets":{"db":["hunter2"]}})"},
+         {"/app", std::string("t\0o\0k\0e\0n\0=hunter2", 18)}}));
+    CAPTURE(data);
+    REQUIRE_FALSE(screen_znode(path, data).value_or("").contains("hunter2"));
+}
+
+TEST_CASE("What is no secret is shown") {
+    REQUIRE(screen_znode("/brokers/topics/tokens/partitions/0/state", R"({"leader": 1})") ==
+            R"({"leader": 1})");
+    REQUIRE(screen_znode("/app", R"({"password":"x","user":"ann"})") ==
+            R"({"password":"[hidden]","user":"ann"})");
+    REQUIRE(screen_znode("/brokers/ids/0", R"({"endpoints":["TOKEN://a:1"]})") ==
+            R"({"endpoints":["TOKEN://a:1"]})");
+    REQUIRE(screen_acl_id("digest", "ann:aGFzaA==") == "ann:[hidden]");
+    REQUIRE(screen_acl_id("sasl", "ann") == "ann");
+}
+
+TEST_CASE("A change with a wrong field is refused") {
+    const char* const body =
+        GENERATE("", "[]", R"({"aply":true})", R"({"apply":"true"})", R"({"partition":-1})",
+                 R"({"partition":1.5})", R"({"partition":2147483648})",
+                 R"({"at":18446744073709551615})", R"({"replication":40000})", R"({"topic":1})",
+                 R"({"headers":[1]})", R"({"headers":{}})", R"({"settings":{"a":null}})");
+    CAPTURE(body);
+    REQUIRE_FALSE(parse_change(body));
+}
+
+TEST_CASE("Commands quote what users have typed") {
+    REQUIRE(
+        setting_command(*parse_change(R"({"group":"a'b $c","name":"n","value":"x,y"})"), "C") ==
+        R"(kafka-configs.sh C --alter --entity-type groups --entity-name 'a'\''b $c' --add-config 'n=[x,y]')");
+    REQUIRE(
+        reset_command(
+            *parse_change(R"({"group":"g","topic":"t","partition":2,"to":"time","at":1007})"),
+            false, "C") ==
+        "kafka-consumer-groups.sh C --group g --reset-offsets --topic t:2 --to-datetime 1970-01-01T00:00:01.007Z --execute");
+}
+
+}  // namespace millrace::console::guards_test

@@ -1,0 +1,194 @@
+// The figures of a sampled cluster, and the paging of lists and records.
+#include <catch2/catch.hpp>
+#include <nlohmann/json.hpp>
+
+#include "console/ensemble.h"
+#include "console/record_scan.h"
+#include "console/views.h"
+#include "lib/base/random.h"
+
+namespace millrace::console::pages_test {
+
+using nlohmann::json;
+using From = ScanOptions::From;
+
+json answer_of(Call::Query query, const std::function<void(Call&)>& show) {
+    json answer;
+    Call call(std::move(query), [&answer](const std::string& body) { answer = json::parse(body); });
+    show(call);
+    return answer;
+}
+
+// Broker 2 is down. Topic a is healthy, b lacks a replica, and c has no leader.
+ClusterState three_topics() {
+    kafka::MetadataResponse metadata{.brokers = {{.node_id = 1}}, .controller_id = 1};
+    metadata.topics = {
+        {.name = "c", .partitions = {{.leader_id = -1, .replica_nodes = {2}, .isr_nodes = {2}}}},
+        {.name = "b", .partitions = {{.leader_id = 1, .replica_nodes = {1, 2}, .isr_nodes = {1}}}},
+        {.name = "a", .partitions = {{.leader_id = 1, .replica_nodes = {1}, .isr_nodes = {1}}}}};
+    ClusterState state;
+    state.take(metadata);
+    return state;
+}
+
+TEST_CASE("Problems name the broker and the partitions, but not a replica that is moving in") {
+    ClusterState state = three_topics();
+    std::string all;
+    for (const Problem& problem : state.problems()) {
+        all += (problem.is_critical ? "!" : "") + problem.message;
+    }
+    REQUIRE(
+        all ==
+        "!The partition c-0 has no leader.Broker 2 is down.The partition b-0 has a replica out of sync.");
+    state.take(
+        kafka::ListPartitionReassignmentsResponse{.topics = {{"b", {{.adding_replicas = {2}}}}}});
+    REQUIRE(state.totals().under_replicated == 0);
+    REQUIRE(state.totals().moving == 1);
+}
+
+TEST_CASE("Rates and lag follow the end offsets, and a history has a bound") {
+    ClusterState state = three_topics();
+    state.take(1, kafka::ListGroupsResponse{.groups = {{.group_id = "g"}}});
+    state.groups["g"].positions[{"a", kafka::PartitionId(0)}] = {40};
+    for (const std::int64_t second : {1, 3}) {
+        state.take_offsets({.topics = {{"a", {{.offset = 100 * second}}}}}, true, {second * 1s});
+        state.record({second}, {});
+    }
+    REQUIRE(state.history.record_rate == Series{-1, 100});
+    REQUIRE(state.groups["g"].lag == Series{60, 260});
+    for (std::size_t i = 0; i < ClusterState::kSeriesPointsMax; ++i) {
+        state.record({9}, {9s});
+    }
+    REQUIRE(state.history.record_rate == Series(ClusterState::kSeriesPointsMax, -1));
+}
+
+TEST_CASE("Lists are searched, sorted and paged") {
+    ClusterState state = three_topics();
+    state.find("b", 0)->size.value = 7;
+    const auto names = [&state](Call::Query query) {
+        std::string found;
+        const json answer =
+            answer_of(std::move(query), [&](Call& call) { show_topics(call, state); });
+        for (const json& topic : answer["topics"]["items"]) {
+            found += topic["name"];
+        }
+        return found + answer["topics"]["total"].dump();
+    };
+    REQUIRE(names({}) == "abc3");
+    REQUIRE(names({{"offset", "1"}, {"limit", "1"}}) == "b3");
+    REQUIRE(names({{"offset", "9"}}) == "3");
+    REQUIRE(names({{"q", "C"}}) == "c1");
+    REQUIRE(names({{"sort", "-name"}}) == "cba3");
+    REQUIRE(names({{"sort", "-bytes"}}) == "bac3");
+    REQUIRE(names({{"only", "problems"}}) == "bc2");
+}
+
+TEST_CASE("Bytes are text only if they are printable, and are cut between characters") {
+    REQUIRE(bytes_json(as_bytes("a\u00e4"), 2).dump() ==
+            R"({"size":3,"text":"a","truncated":true})");
+    REQUIRE(bytes_json(as_bytes("a\x1b"), 9).dump() == R"({"hex":"611b","size":2})");
+    REQUIRE(bytes_json(as_bytes("\xff"), 9).dump() == R"({"hex":"ff","size":1})");
+}
+
+TEST_CASE("The ensemble is critical only if no server serves") {
+    std::vector<EnsemblePoll::Server> servers{{{"a", 1}, "", "refused"},
+                                              {{"b", 1}, "Zxid: 0x1\nMode: leader\n", ""}};
+    REQUIRE_FALSE(ensemble_problems(servers).at(0).is_critical);
+    servers[1].answer = "This ZooKeeper instance is not currently serving requests\n";
+    REQUIRE(ensemble_problems(servers).at(1).is_critical);
+    REQUIRE(client_of_session(" /[0:0:0:0:0:0:0:1]:5[1](queued=0,sid=0x1f,lop=PING)\n", 31) ==
+            "[0:0:0:0:0:0:0:1]:5");
+}
+
+// Three partitions with times that go back and forth, and with offsets that were compacted away.
+struct Logs {
+    static constexpr std::int64_t kEnd = 60;
+    std::array<std::vector<Bytes>, 3> batches;  // each spans five offsets
+    std::multiset<std::string> values;
+
+    explicit Logs(std::uint64_t seed) {
+        Random random(seed);
+        for (std::size_t partition = 0; partition < batches.size(); ++partition) {
+            for (std::int64_t base = 0; base < kEnd; base += 5) {
+                kafka::RecordBatchBuilder builder(
+                    {.base_offset = kafka::Offset(base), .last_offset = kafka::Offset(base + 4)});
+                for (std::int64_t offset = base; offset < base + 5; ++offset) {
+                    if (random.chance(0.7)) {
+                        const auto value = values.insert(fmt::format("{}/{}", partition, offset));
+                        builder.add_at({.offset = offset,
+                                        .timestamp = offset + random.between(0, 20),
+                                        .value = as_bytes(*value)});
+                    }
+                }
+                batches[partition].push_back(builder.build());
+            }
+        }
+    }
+
+    json read(const ScanOptions& options, bool hurries = false) const {
+        RecordScan scan(options, {{0, 1, 0, kEnd}, {1, 1, 0, kEnd}, {2, 1, 0, kEnd}});
+        if (hurries) {
+            scan.hurry();
+        }
+        for (auto wanted = scan.wanted(1); !wanted.empty(); wanted = scan.wanted(1)) {
+            for (const auto& one : wanted) {
+                REQUIRE(scan.take(one.partition,
+                                  batches.at(static_cast<std::size_t>(one.partition))
+                                      .at(static_cast<std::size_t>(one.fetch_offset / 5))));
+            }
+        }
+        return answer_of({}, [&scan](Call& call) { scan.answer(call); });
+    }
+};
+
+TEST_CASE("Paging in either direction shows every matching record once") {
+    const Logs logs(GENERATE(range<std::uint64_t>(1, 6)));
+    const bool is_backward = GENERATE(false, true);
+    const bool hurries = GENERATE(false, true);
+    ScanOptions options{
+        .from = is_backward ? From::newest : From::oldest, .filter = GENERATE("", "7"), .limit = 7};
+    std::multiset<std::string> wanted = logs.values;
+    std::erase_if(wanted,
+                  [&options](const std::string& value) { return !value.contains(options.filter); });
+    std::multiset<std::string> shown;
+    for (int pages = 0;; ++pages) {
+        REQUIRE(pages < 100);
+        const json page = logs.read(options, hurries);
+        for (const json& record : page["records"]) {
+            shown.insert(record["value"]["text"].get<std::string>());
+        }
+        if (is_backward ? page["earlier"].is_null() : page["at_end"].get<bool>()) {
+            break;
+        }
+        REQUIRE((hurries || page["records"].size() == options.limit));
+        options.from = is_backward ? From::before : From::cursor;
+        options.cursor = *parse_cursor(page[is_backward ? "earlier" : "cursor"].get<std::string>());
+    }
+    REQUIRE(shown == wanted);
+}
+
+TEST_CASE("A live view reads only the newest records and counts the others") {
+    const Logs logs(1);
+    const json page = logs.read({.from = From::live, .cursor = {0, 0, Logs::kEnd}, .limit = 2});
+    REQUIRE(page["records"].size() == 2);
+    REQUIRE(page["scanned"] < 20);
+    REQUIRE(page["skipped"] > 100);
+    REQUIRE(page["cursor"] == "3c.3c.3c");
+}
+
+TEST_CASE("A damaged batch is reported, and a missing record is not replaced by the next one") {
+    Logs logs(1);
+    std::int64_t gap = 0;
+    while (logs.values.contains(fmt::format("0/{}", gap))) {
+        ++gap;
+    }
+    RecordScan scan({.from = From::one, .at = gap}, {{0, 1, 0, Logs::kEnd}});
+    scan.take(0, logs.batches[0][static_cast<std::size_t>(gap / 5)]);
+    REQUIRE(answer_of({}, [&scan](Call& call) { scan.answer(call); })["error"]["kind"] ==
+            "not_found");
+    logs.batches[1][0].back() ^= std::byte{1};
+    REQUIRE(logs.read({.from = From::oldest})["warnings"][0].get<std::string>().contains(
+        "partition 1"));
+}
+
+}  // namespace millrace::console::pages_test
