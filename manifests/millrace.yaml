@@ -1201,6 +1201,61 @@ spec:
                       rule: "false"
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
+              console:
+                description: "A web console for the cluster, in the pod <cluster>-console."
+                properties:
+                  allowChanges:
+                    description: "Whether the console may send records, create topics, change settings and reset offsets."
+                    type: boolean
+                  enabled:
+                    description: "Whether the console runs. Without service, it is reached with kubectl port-forward, at the address in the pod's log."
+                    type: boolean
+                  listener:
+                    description: "The listener to which the console connects. Defaults to the first internal listener."
+                    maxLength: 63
+                    type: string
+                  service:
+                    description: "Serves the console on port 8080 of the Service <cluster>-console, with a login."
+                    properties:
+                      hosts:
+                        description: "Host names under which browsers reach the console, besides those of the Service."
+                        items:
+                          maxLength: 253
+                          pattern: "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"
+                          type: string
+                        maxItems: 16
+                        type: array
+                      loginSecretName:
+                        description: "A Secret whose key logins has lines of the form user:password. It is read when the pod starts."
+                        maxLength: 253
+                        pattern: "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"
+                        type: string
+                      plaintext:
+                        description: "Whether to serve plain HTTP, for example behind an Ingress that has TLS."
+                        type: boolean
+                      tlsSecretName:
+                        description: "A Secret with the keys tls.crt and tls.key, for HTTPS."
+                        maxLength: 253
+                        pattern: "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"
+                        type: string
+                    required:
+                    - loginSecretName
+                    type: object
+                    x-kubernetes-validations:
+                    - message: "set either tlsSecretName or plaintext: true"
+                      rule: "has(self.tlsSecretName) != (has(self.plaintext) && self.plaintext)"
+                  showOperator:
+                    description: "Whether the console shows rolls and rebalances. The pod then runs with the token of the ServiceAccount millrace-console, which you must create and allow to get and list the resources of millrace.dev."
+                    type: boolean
+                  useBrokerIdentity:
+                    description: "Whether the console reads the ensemble with the credentials of the brokers. Without it, an ensemble that requires credentials or has networkPolicyPeers is not shown."
+                    type: boolean
+                  user:
+                    description: "The KafkaUser in this namespace whose credentials and rights the console has. It is required if the listener has authentication."
+                    maxLength: 253
+                    pattern: "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"
+                    type: string
+                type: object
               coordinator:
                 description: "An external ZooKeeper or Millrace ensemble that this operator does not manage. Set either ensembleRef or coordinator."
                 properties:

@@ -144,6 +144,7 @@ void describe(FieldVisitor& v, KafkaClusterSpec& spec) {
     describe_excluded_topics(v, spec.balancing.excluded_topics);
     describe(v, spec.move_limits);
     v.end_object();
+    describe(v, spec.console);
     describe_paused(v, spec.paused);
 }
 

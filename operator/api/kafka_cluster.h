@@ -2,6 +2,7 @@
 #pragma once
 
 #include "lib/kafka/features.h"
+#include "operator/api/console.h"
 #include "operator/api/listener.h"
 #include "operator/api/metadata.h"
 #include "operator/api/shared_fields.h"
@@ -61,6 +62,7 @@ struct KafkaClusterSpec {
     bool rebalance_on_scale_up = true;
     AutoBalancing balancing;
     MoveLimits move_limits;  // of the moves that scaling causes
+    ConsoleSpec console;
     bool paused = false;
     std::string rack_key;  // the label of Nodes that gives brokers their rack; empty: none
 };

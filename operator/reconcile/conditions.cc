@@ -15,7 +15,8 @@ bool is_passing(const std::string& reason) {
            reason == "FeaturesWaiting" || reason == "ReplicasBehind" ||
            reason == "ChangingReplicas" || reason == "ContainerCreating" ||
            reason == "PodInitializing" || reason == kWaitingForNodes ||
-           reason == kWaitingForClients;
+           reason == kWaitingForClients || reason == "ConsoleStarting" ||
+           reason == "ConsoleServing";
 }
 
 std::optional<Announce> change_of(const api::Condition* before, const api::Condition& after) {

@@ -17,6 +17,7 @@
 #include "operator/api/rebalance.h"
 #include "operator/reconcile/actions.h"
 #include "operator/reconcile/broker_requests.h"
+#include "operator/reconcile/console_view.h"
 #include "operator/reconcile/listener_values.h"
 #include "operator/reconcile/machine_view.h"
 #include "operator/reconcile/origins.h"
@@ -182,6 +183,7 @@ struct ClusterInput {
     std::string
         access_problem;  // why the Secrets that spec.access names are of no use; empty: they are
     std::string nodes_problem;  // why a wanted_node_check could not read Nodes; empty: it could
+    ConsoleView console;
     Environment environment;
 };
 struct ClusterPlan {

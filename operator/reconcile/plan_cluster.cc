@@ -13,6 +13,7 @@
 #include "operator/reconcile/machine_values.h"
 #include "operator/reconcile/members.h"
 #include "operator/reconcile/nodes.h"
+#include "operator/reconcile/plan_console.h"
 #include "operator/reconcile/progress.h"
 #include "operator/reconcile/resize.h"
 #include "operator/reconcile/restart_gate.h"
@@ -506,6 +507,7 @@ ClusterPlan plan_cluster(const ClusterInput& input) {
             build_brokers(input, pools, plan);
             plan_scaling(input, pools, plan);
             plan_broker_evictions(input, pools, plan);
+            plan_console(input, coordinators.connect, plan);
             stamp(plan.status.conditions, cluster_readiness(input, plan),
                   cluster.metadata.generation, input.environment.now);
         }

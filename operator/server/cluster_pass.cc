@@ -18,6 +18,7 @@
 #include "operator/server/pass.h"
 #include "operator/server/settings_check.h"
 #include "operator/server/take_over.h"
+#include "operator/state/console_reader.h"
 #include "operator/state/network_reader.h"
 #include "operator/state/resource_types.h"
 
@@ -147,6 +148,7 @@ class ClusterPass : public std::enable_shared_from_this<ClusterPass> {
         x_input.pods = caches.pods(x_name, resources::Role::broker);
         x_input.rebalances = own_rebalances(caches, cluster.metadata);
         x_input.services = listener_services(caches, x_name);
+        x_input.console = read_console(caches, cluster);
         x_input.risks.emplace();
         x_input.environment = x_world.environment();
         reconcile::screen_specs(x_input);

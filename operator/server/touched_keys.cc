@@ -5,6 +5,7 @@
 #include "lib/base/text.h"
 #include "operator/kube/json_text.h"
 #include "operator/pki/secrets.h"
+#include "operator/resources/console.h"
 #include "operator/resources/objects.h"
 #include "operator/state/resource_reader.h"
 
@@ -85,6 +86,17 @@ void add_owning_topic(const json& object, std::vector<WorkKey>& keys) {
     }
 }
 
+// A console is restarted when the credentials of its KafkaUser change.
+void add_console_using(const Caches& caches, const json& secret, std::vector<WorkKey>& keys) {
+    const kube::ObjectName user = kube::name_of(secret);
+    const kube::ObjectName name{user.name_space,
+                                text_at(secret, {"metadata", "labels", resources::kLabelCluster})};
+    const JsonPtr cluster = caches.find("KafkaCluster", name);
+    if (cluster && text_at(*cluster, {"spec", "console", "user"}) == user.name) {
+        keys.push_back({Subject::cluster, name});
+    }
+}
+
 }  // namespace
 
 std::vector<WorkKey> touched_keys(const Caches& caches, const JsonPtr& before,
@@ -121,6 +133,11 @@ std::vector<WorkKey> touched_keys(const Caches& caches, const JsonPtr& before,
         add_rivals(caches, before, after, Subject::user, keys);
     } else if (text_at(object, {"metadata", "labels", resources::kLabelRole}) == kUserRole) {
         keys.push_back({Subject::user, name});  // its Secret has its name
+        add_console_using(caches, object, keys);
+    } else if (const std::string owner =
+                   text_at(object, {"metadata", "labels", resources::kLabelConsole});
+               !owner.empty()) {
+        keys.push_back({Subject::cluster, {name.name_space, owner}});
     } else if (kind == "Rebalance") {
         if (concerns_rebalances(before, after)) {
             const kube::ObjectName cluster{name.name_space, cluster_name};
