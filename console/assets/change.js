@@ -7,6 +7,7 @@ import { copyButton, linkButton, notice, notices } from "./widgets.js";
  * @typedef {Record<string, string>} Values
  * @typedef {object} Props
  * @property {string} route
+ * @property {string} [title] for a form that has no page of its own
  * @property {string} action the label of the button that applies the change
  * @property {Values} initial
  * @property {(control: Control, values: Values) => Child} fields
@@ -70,6 +71,7 @@ class ChangeForm extends Component {
   }
 
   render() {
+    const { title, fields } = this.props;
     const { values, outcome, problem, isWaiting } = this.state;
     /** @param {Event} event */
     const onSubmit = (event) => {
@@ -80,7 +82,7 @@ class ChangeForm extends Component {
     return h(
       "div",
       { class: "change", "aria-busy": isWaiting && "true" },
-      h("form", { class: "card stack", onSubmit }, this.props.fields(this.control, values), preview),
+      h("form", { class: "card stack", onSubmit }, title && h("h2", null, title), fields(this.control, values), preview),
       h("div", { class: "stack" }, notices(problem), outcome && this.result(outcome)),
     );
   }

@@ -61,7 +61,8 @@ class Chart extends Component {
       stepPlot: scale === "steps",
       gridLineColor: "#8b949e",
       gridLineWidth: 0.25,
-      axisLineColor: "#8b949e",
+      axisLineColor: "transparent",
+      yRangePad: 4,
       axisLabelFontSize: 11,
       axes: {
         x: { drawGrid: false, pixelsPerLabel: 80, axisLabelFormatter: (/** @type {Date} */ date) => clock(date.getTime()) },
@@ -75,11 +76,12 @@ class Chart extends Component {
   render() {
     const { title, time, series, format } = this.props;
     const pointed = time.indexOf(this.state.pointed ?? -1);
+    // A count of problems that has always been zero is drawn in gray, not in the color of an alarm.
     const readings = series.map(({ label, tone, values }) =>
       h(
         "span",
         { class: "reading" },
-        h("i", { class: `swatch ${values.some(Boolean) ? tone : "plain"}` }),
+        h("i", { class: `swatch ${tone === "busy" || values.some(Boolean) ? tone : "plain"}` }),
         h("b", null, values.length ? format(values.at(pointed) ?? null) : UNKNOWN),
         label && ` ${label}`,
       ),

@@ -37,7 +37,14 @@ function allBrokers() {
 /** @param {Routes["broker"]["log_dirs"][number]} directory */
 function diskUse({ total_bytes: total, usable_bytes: usable }) {
   if (!total || total < 0 || usable === null) return UNKNOWN;
-  const meter = h("meter", { value: 1 - usable / total, low: 0.8, high: 0.9, optimum: 0, "aria-label": "Used part of the disk" });
+  const meter = h("meter", {
+    class: "optional",
+    value: 1 - usable / total,
+    low: 0.8,
+    high: 0.9,
+    optimum: 0,
+    "aria-label": "Used part of the disk",
+  });
   return [meter, ` ${size(usable)} free of ${size(total)}`];
 }
 
@@ -56,7 +63,7 @@ function summary({ broker, log_dirs }) {
       [
         { title: "Log directory", class: "wrap", cell: (one) => code(one.path) },
         { title: "Status", cell: (one) => (one.error ? badge("critical", one.error) : badge("ok", "Online")) },
-        { title: "Size", class: "number", cell: (one) => size(one.bytes) },
+        { title: "Size", class: "number optional", cell: (one) => size(one.bytes) },
         { title: "Disk", class: "number", cell: diskUse },
       ],
       "The log directories are unknown.",

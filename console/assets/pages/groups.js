@@ -132,6 +132,7 @@ function resetView(session, group) {
   );
   const form = changeForm(session, {
     route: "reset-offsets",
+    title: "Reset offsets",
     action: "Reset the offsets",
     initial: { topic: parameter("topic") ?? "", to: "earliest" },
     fields: (control, { to }) => [

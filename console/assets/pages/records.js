@@ -276,6 +276,7 @@ export function recordView(topic, partition, offset) {
 export function sendView(session, topic) {
   return changeForm(session, {
     route: "send-record",
+    title: "Send a record",
     action: "Send the record",
     initial: {},
     fields: (control) => [

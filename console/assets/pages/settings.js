@@ -56,6 +56,7 @@ export function settingsView(session, owner, path) {
 export function changeSettingView(session, owner, path) {
   return changeForm(session, {
     route: "change-setting",
+    title: "Change a setting",
     action: "Change the setting",
     initial: { name: parameter("name") ?? "", action: "set", value: parameter("value") ?? "" },
     fields: (control, { action, name }) => [

@@ -35,7 +35,10 @@ function tree(path) {
       ),
     );
     const empty = rows.length === 0 && h("li", { class: "empty" }, list.emptyText(children, "It has no children."));
-    return [list.toolbar(children), h("ul", { class: "card tree" }, ancestors, rows, empty)];
+    return [
+      (children.total > 0 || Boolean(list.search)) && list.toolbar(children),
+      h("ul", { class: "card tree" }, ancestors, rows, empty),
+    ];
   };
   return poll("znodes", { path: `/${path.join("/")}`, ...list.query }, view, { interval: 2000 });
 }
@@ -78,11 +81,12 @@ function details({ data, redacted, stat, acl, owner }) {
     section(
       "Stat",
       facts([
-        ["Created", [moment(stat.ctime), muted(" czxid "), code(stat.czxid)]],
-        ["Modified", [moment(stat.mtime), muted(" mzxid "), code(stat.mzxid)]],
-        ["Children", [count(stat.children), muted(" pzxid "), code(stat.pzxid)]],
+        ["Created", moment(stat.ctime)],
+        ["Modified", moment(stat.mtime)],
+        ["Children", count(stat.children)],
         ["Size", size(stat.bytes)],
         ["Versions", `data ${stat.version}, children ${stat.cversion}, ACL ${stat.aversion}`],
+        ["Zxids", ["created ", code(stat.czxid), ", data ", code(stat.mzxid), ", children ", code(stat.pzxid)]],
       ]),
     ),
     section("ACL", (acl.length > list.limit || Boolean(list.search)) && toolbar, entries),
