@@ -76,7 +76,7 @@ class Browser:
         try:
             return eventually(holds, PATIENCE_SECONDS, what=what, ignore=REDRAWN)
         except AssertionError as failure:
-            raise AssertionError(f"{failure}\n{self.fragment()} shows:\n{self.text('body')[:3000]}\nlog: {self.errors()}") from None
+            raise AssertionError(f"{failure}\n{self.fragment()} shows:\n{self.text()[:3000]}\nlog: {self.errors()}") from None
 
     def fragment(self):
         return self.run("return location.hash")
@@ -145,7 +145,7 @@ class Browser:
             self.resize(width)
             if pictures:
                 self.prefer("dark" if look == "dark" else "light")
-                time.sleep(CHART_REDRAW_SECONDS)
+                time.sleep(CHART_REDRAW_SECONDS if self.texts(".chart") else 0)
                 self.screenshot(pathlib.Path(pictures, f"{name.replace(' ', '-')}.{look}.png"))
         checks.equal(f"{name}: it fits a narrow window", self.run("return document.documentElement.scrollWidth"), NARROW)
         self.resize(wide)
