@@ -25,7 +25,7 @@ help:
 	@echo "make e2e      the operator on a real Kubernetes that is installed and started for it (root, micromamba, pip),"
 	@echo "              once with IPv4 and once with IPv6; IP_FAMILIES=IPv6 chooses one"
 	@echo "make reference regenerate docs/reference from the programs"
-	@echo "make pictures the pictures of the dashboards in docs/, from a cluster that runs for three minutes"
+	@echo "make pictures the pictures of the dashboards and of the console in docs/, from clusters that run for four minutes"
 	@echo "make dist     an archive in build/ that runs where it is unpacked"
 	@echo "make deb      a Debian package in build/, with units for systemd"
 	@echo "make image    the container image as an archive in build/; with KERBEROS=1 it can do GSSAPI"
@@ -80,6 +80,7 @@ reference: build
 pictures: build
 	@scripts/install_packages.sh test pictures
 	@PYTHONPATH="$(CURDIR)/tests" scripts/dashboard_pictures.py $(BIN)
+	@PYTHONPATH="$(CURDIR)/tests" scripts/console_picture.py $(BIN)
 
 dist: build
 	@scripts/dist.sh build/$(RELEASE)/bin
