@@ -28,6 +28,7 @@ from harness.free_port import free_port
 from harness.slow_disk import MAKE_FILE_SYSTEM
 from harness.waiting import eventually
 from kafka_load import Connection, delete_topics
+from large_console import report_console
 from machine import describe_machine
 from many_topics import report_many_topics
 from operators import measure_operator, report_targets
@@ -289,6 +290,8 @@ class Bench:
         if operator_figures.cache_info().currsize and not report_targets(operator_figures()):
             self.failed = True
         if self.is_chosen("many topics") and not report_many_topics(self.bin):
+            self.failed = True
+        if self.is_chosen("console") and not report_console(self.bin):
             self.failed = True
 
 
