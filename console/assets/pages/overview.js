@@ -95,7 +95,7 @@ function racks(brokers) {
   const hasRacks = brokers.some((broker) => broker.rack);
   const groups = [...new Set(page.items.map((broker) => broker.rack))].map((rack) => {
     const cards = page.items.filter((broker) => broker.rack === rack).map(brokerCard);
-    const title = hasRacks && h("h3", null, rack ? `Rack ${rack}` : "No rack");
+    const title = hasRacks && h("h3", null, rack ? `Rack ${rack}` : "Rack not known");
     return h("div", { class: "rack" }, title, h("ul", { class: "servers" }, cards));
   });
   const needsToolbar = brokers.length > BROKERS_WITHOUT_SEARCH || page.items.length < brokers.length;
