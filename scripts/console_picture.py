@@ -32,6 +32,7 @@ def main(binaries: pathlib.Path, file: pathlib.Path) -> None:
         for topic, (replicas, _, _) in TRAFFIC.items():
             cluster.topics("--create", "--topic", topic, "--replica-assignment", replicas).check_returncode()
         console = stack.enter_context(Console(binaries, "--bootstrap-server", cluster.brokers[1].address, "--zookeeper", ensemble.address))
+        console.get("overview")  # The console samples from its first call on.
         began = time.monotonic()
 
         def wait_until(second: int) -> None:
