@@ -35,6 +35,7 @@ def main(binaries, pictures=None):
 
         def rebalance():
             cluster.kcat("-P", "-t", "demo", "-Xsticky.partitioning.linger.ms=0", text_in=("x" * 999 + "\n") * 30_000)
+            cluster.patch("kcl", "demo", {"spec": {"balancing": {"onScaleUp": False}}})
             cluster.patch("bpl", "brokers", {"spec": {"replicas": 4}})
             page.wait("a fourth broker runs", lambda: [row[2] for row in page.rows(NODES)] == ["Running"] * 7)
             spec = {"clusterRef": {"name": "demo"}, "mode": "AddBrokers", "brokers": [3], "throttleBytesPerSecond": 100_000}
