@@ -49,11 +49,31 @@ void Sampler::sample() {
     }
     ++x_started;
     x_sampling_since = x_loop.now();
-    x_link.ask(kafka::AnyBroker{},
+    x_awaits_metadata = true;
+    x_also_asked.clear();
+    ask_metadata(kafka::AnyBroker{});
+}
+
+// The broker that is asked may hang, so after a while another one is asked too. The first answer counts.
+void Sampler::ask_metadata(const kafka::Target& target) {
+    const bool is_first = std::holds_alternative<kafka::AnyBroker>(target);
+    x_link.ask(target,
                kafka::MetadataRequest{.topics = std::nullopt, .allow_auto_topic_creation = false},
-               [this](const kafka::MetadataResponse* metadata, const Trouble& trouble) {
-                   take_metadata(metadata, trouble);
+               [this, is_first, number = x_started](const kafka::MetadataResponse* metadata,
+                                                    const Trouble& trouble) {
+                   if (number == x_started && x_awaits_metadata && (is_first || !trouble)) {
+                       x_awaits_metadata = false;
+                       x_loop.cancel(x_timer);
+                       take_metadata(metadata, trouble);
+                   }
                });
+    x_timer = x_loop.run_after(interval(), x_life.guard([this] {
+        for (const auto& [id, broker] : x_state.brokers) {
+            if (broker.is_live && !x_probing_since.contains(id) && x_also_asked.insert(id).second) {
+                return ask_metadata(kafka::BrokerId(id));
+            }
+        }
+    }));
 }
 
 void Sampler::take_metadata(const kafka::MetadataResponse* metadata, const Trouble& trouble) {

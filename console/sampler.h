@@ -5,6 +5,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <vector>
 
 #include "console/cluster_state.h"
@@ -31,6 +32,7 @@ class Sampler {
 
  private:
     void sample();
+    void ask_metadata(const kafka::Target& target);
     void take_metadata(const kafka::MetadataResponse* metadata, const Trouble& trouble);
     void list_moves(const std::function<void()>& done);
     void probe(std::int32_t broker, const std::function<void()>& done);
@@ -45,6 +47,8 @@ class Sampler {
     std::vector<std::function<void()>> x_waiting;
     std::map<std::int32_t, Instant> x_probing_since;  // by broker
     std::optional<Instant> x_sampling_since;
+    std::set<std::int32_t> x_also_asked;  // for the metadata of the present sample
+    bool x_awaits_metadata = false;
     bool x_is_listing_moves = false;
     std::uint64_t x_started = 0;  // the number of the latest sample
     std::uint64_t x_finished = 0;

@@ -165,8 +165,11 @@ class Routes:
         self.equal("the ensemble", self.get("ensemble")["members"][0]["mode"], "standalone")
         controller = overview["controller"]
         self.equal("the owner of /controller", self.get("znode", path="/controller")["owner"]["broker"], controller)
-        self.cluster.brokers[controller].stop()
-        eventually(lambda: f"Broker {controller} is down." in json.dumps(self.get("overview")), what="the overview names the broker")
+        # The console asks the broker with the lowest address first.
+        first = min(self.cluster.brokers, key=lambda broker: broker.port)
+        first.process.send_signal(signal.SIGSTOP)
+        eventually(lambda: f"Broker {first.id} is down." in json.dumps(self.get("overview")), 8, what="a broker that hangs is named")
+        first.kill()
         eventually(lambda: self.values(limit=1, at=7, **{"from": "offset"}) == ["v7"], what="the other broker serves the records")
 
 
