@@ -28,6 +28,7 @@ function phase(name) {
 /** Only Ready and Available are good when they are true. The others exist only while they apply. @param {Condition} condition @returns {Tone} */
 function toneOf({ type, status }) {
   if (type === "Ready" || type === "Available") return status === "True" ? "ok" : "warning";
+  if (type === "Console") return "plain";
   if (["Stalled", "Refused", "Lost"].includes(type)) return "critical";
   return /^(Reconciling|Draining|Changing|Replacing)/.test(type) ? "busy" : "warning";
 }
@@ -113,7 +114,7 @@ function clusterView() {
         { title: "Remarks", class: "wrap rest", cell: nodeRemarks },
         { title: "Rack", class: "optional", cell: (one) => one.rack || UNKNOWN },
         { title: "Version", class: "optional", cell: (one) => one.version || UNKNOWN },
-        { title: "Restarts", class: "number optional", cell: (one) => count(one.restarts) },
+        { title: "Container restarts", class: "number optional", cell: (one) => count(one.restarts) },
         { title: "Last restart", class: "optional", cell: (one) => one.last_restart_reason || UNKNOWN },
       ]),
     ),

@@ -60,7 +60,7 @@ def main(binaries, pictures=None):
             page.shows("3 of 4 nodes")
             page.wait("the page says what the roll waits for",
                       lambda: cluster.get("kcl", "demo")["status"]["rollout"]["waitingFor"] in page.text(".facts"))
-            page.wait("three brokers have restarted", lambda: sum(int(row[6]) for row in page.rows(NODES)) == 3)
+            page.wait("one node is left", lambda: sorted(row[2] for row in page.rows(NODES)) == ["Outdated"] + ["Running"] * 6)
             page.review(checks, "roll", pictures)
 
         return [("the page", open_page), ("a rebalance", rebalance), ("a roll", roll)]
