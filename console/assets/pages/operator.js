@@ -25,10 +25,9 @@ function phase(name) {
   return name ? badge(PHASES[name] ?? "busy", name) : UNKNOWN;
 }
 
-/** Only Ready and Available are good when they are true. The others exist only while they apply. @param {Condition} condition @returns {Tone} */
+/** Three conditions are good when true. The others exist only while they apply. @param {Condition} condition @returns {Tone} */
 function toneOf({ type, status }) {
-  if (type === "Ready" || type === "Available") return status === "True" ? "ok" : "warning";
-  if (type === "Console") return "plain";
+  if (["Ready", "Available", "Console"].includes(type)) return status === "True" ? "ok" : "warning";
   if (["Stalled", "Refused", "Lost"].includes(type)) return "critical";
   return /^(Reconciling|Draining|Changing|Replacing)/.test(type) ? "busy" : "warning";
 }
@@ -38,7 +37,7 @@ function conditions(all) {
   return table(
     all,
     [
-      { title: "Condition", cell: (one) => badge(toneOf(one), one.status === "True" ? one.type : `Not ${one.type.toLowerCase()}`) },
+      { title: "Condition", cell: (one) => badge(toneOf(one), one.status === "True" ? one.type : `${one.type}: ${one.status}`) },
       { title: "Reason", class: "optional", cell: (one) => one.reason },
       { title: "Message", class: "wrap rest", cell: (one) => one.message },
       { title: "Since", class: "number optional", cell: (one) => ago(one.since) },
