@@ -13,6 +13,7 @@
 #include "operator/reconcile/machine_values.h"
 #include "operator/reconcile/network.h"
 #include "operator/reconcile/nodes.h"
+#include "operator/reconcile/plan_console.h"
 
 namespace millrace::kube_operator::reconcile {
 namespace {
@@ -132,6 +133,9 @@ std::vector<resources::Ingress> policy_rules(const ClusterInput& input,
             rule.operator_namespace = input.environment.operator_namespace;
         } else {
             rule.peers = listener.peers;
+        }
+        if (!rule.peers.empty() && listener.name == console_listener_name(input)) {
+            rules.push_back(console_ingress(input.cluster.metadata.name, rule.ports.front()));
         }
         rules.push_back(std::move(rule));
     }

@@ -134,6 +134,7 @@ struct EnsembleUsers {
     bool is_secured = false;         // one of them is
     bool has_plain_brokers = false;  // a pod of theirs calls the members in plain text
     bool has_tls_brokers = false;
+    std::set<std::string> consoles{};  // the clusters whose console has the brokers' identity
 };
 
 struct EnsembleInput {

@@ -236,6 +236,20 @@ api::Condition run_console(const resources::Console& console, const ConsoleView&
 
 }  // namespace
 
+std::string console_listener_name(const ClusterInput& input) {
+    if (!input.cluster.spec.console.enabled) {
+        return "";
+    }
+    const Result<api::ListenerSpec> listener = console_listener(input);
+    return listener ? listener->name : "";
+}
+
+resources::Ingress console_ingress(std::string_view cluster, const resources::Port& port) {
+    return {.ports = {port},
+            .peers = fmt::format(R"([{{"podSelector":{{"matchLabels":{{"{}":"{}"}}}}}}])",
+                                 resources::kLabelConsole, cluster)};
+}
+
 void plan_console(const ClusterInput& input, const std::string& connect, ClusterPlan& plan) {
     const ConsoleView& present = input.console;
     std::optional<api::Condition> outcome;

@@ -11,6 +11,7 @@
 #include "operator/reconcile/members.h"
 #include "operator/reconcile/network.h"
 #include "operator/reconcile/nodes.h"
+#include "operator/reconcile/plan_console.h"
 #include "operator/reconcile/progress.h"
 #include "operator/reconcile/resize.h"
 
@@ -413,7 +414,11 @@ std::vector<resources::Ingress> ingress_rules(const EnsembleInput& input) {
                                    .operator_namespace = input.environment.operator_namespace};
     clients.ports.erase(clients.ports.begin());
     clients.admits_mesh = false;
-    return {named, clients, members};
+    std::vector<resources::Ingress> rules{named, clients, members};
+    for (const std::string& cluster : input.users.consoles) {
+        rules.push_back(console_ingress(cluster, named.ports.front()));
+    }
+    return rules;
 }
 
 void plan_ensemble_services(const EnsembleInput& input, EnsemblePlan& plan) {

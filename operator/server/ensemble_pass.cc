@@ -32,6 +32,10 @@ reconcile::EnsembleUsers users_of(const Caches& caches, const kube::ObjectName& 
         const Result<api::KafkaCluster> cluster = read_resource<api::KafkaCluster>(object);
         users.clusters += cluster ? 1 : 0;
         users.is_secured |= cluster && reconcile::is_secured(cluster->spec);
+        if (cluster && cluster->spec.console.enabled &&
+            cluster->spec.console.uses_broker_identity) {
+            users.consoles.insert(cluster->metadata.name);
+        }
         for (const auto& pod : caches.pods(kube::name_of(*object), resources::Role::broker)) {
             (pod.has_coordinator_secret ? users.has_tls_brokers : users.has_plain_brokers) = true;
         }

@@ -124,6 +124,40 @@ TEST_CASE("the headless Services have every port, and the policies admit Istio's
                  Contains(R"({"port":3888,"protocol":"TCP"},{"port":15008,)"));
 }
 
+TEST_CASE("peers do not lock out a console, which is admitted to its own listener only") {
+    const auto admits = [](int port) {
+        return Contains(
+            R"({"from":[{"podSelector":{"matchLabels":{"millrace.dev/console":"demo"}}}],)" +
+            fmt::format(R"("ports":[{{"port":{},)", port));
+    };
+    ClusterInput cluster = fresh(1);
+    cluster.cluster.spec.listeners = {{"first", 9092, "internal"}, {"second", 9093, "internal"}};
+    for (api::ListenerSpec& listener : cluster.cluster.spec.listeners) {
+        listener.peers = R"([{"podSelector":{"matchLabels":{"app":"shop"}}}])";
+    }
+    const auto brokers = [&] {
+        return object(plan_cluster(cluster), "NetworkPolicy", "demo-brokers");
+    };
+    REQUIRE_THAT(brokers(), !Contains("console"));
+    cluster.cluster.spec.console.enabled = true;
+    REQUIRE_THAT(brokers(), admits(9092) && !admits(9093));
+    cluster.cluster.spec.console.listener = "second";
+    REQUIRE_THAT(brokers(), admits(9093) && !admits(9092));
+    cluster.cluster.spec.listeners[1].peers.clear();
+    REQUIRE_THAT(brokers(), !Contains("console"));
+
+    EnsembleInput ensemble = ensemble_fixture::fresh(1);
+    const auto members = [&] {
+        return object(plan_ensemble(ensemble), "NetworkPolicy", "zoo-coordinators");
+    };
+    ensemble.users.consoles = {"demo"};
+    REQUIRE_THAT(members(), !Contains("console"));
+    ensemble.ensemble.spec.peers = "[]";
+    REQUIRE_THAT(members(), admits(2181));
+    ensemble.users.consoles.clear();
+    REQUIRE_THAT(members(), !Contains("console"));
+}
+
 TEST_CASE("without NetworkPolicies the former ones are deleted, and peers are reported") {
     ClusterInput cluster = fresh(1);
     cluster.cluster.spec.listeners = {{"plain", 9092, "internal"}};
