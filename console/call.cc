@@ -115,7 +115,7 @@ json bytes_json(std::optional<BytesView> bytes, std::size_t bytes_max, bool as_h
 
 std::string trouble_body(const Trouble& trouble) {
     constexpr std::array kKinds{"unreachable", "denied", "not_found", "not_configured",
-                                "invalid",     "busy",   "failed"};
+                                "invalid",     "busy",   "failed",    "unconfirmed"};
     return text_of(object(
         {{"error", object({{"kind", kKinds.at(trouble.kind)}, {"message", trouble.message}})}}));
 }

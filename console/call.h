@@ -21,10 +21,20 @@ inline constexpr std::int64_t kUnknown = -1;
 
 // Why there is no answer. The page shows the message in the place of the data.
 struct Trouble {
-    enum Kind { unreachable, denied, not_found, not_configured, invalid, busy, failed };
+    enum Kind {
+        unreachable,
+        denied,
+        not_found,
+        not_configured,
+        invalid,
+        busy,
+        failed,
+        unconfirmed
+    };
 
     Kind kind = failed;
-    std::string message;  // complete sentences; empty if there is no trouble
+    std::string message;          // complete sentences; empty if there is no trouble
+    bool may_have_acted = false;  // the request may have taken effect in spite of the error
 
     explicit operator bool() const { return !message.empty(); }
 };

@@ -55,6 +55,13 @@ bool read_pairs(const json& value, bool are_headers, ChangeRequest& change) {
     return true;
 }
 
+bool read_offsets(const json& value, std::vector<std::int64_t>& into) {
+    return value.is_array() && std::all_of(value.begin(), value.end(), [&into](const json& offset) {
+               return !offset.is_null() &&
+                      read_number(offset, into.emplace_back(kUnknown), INT64_MAX);
+           });
+}
+
 bool read_field(const std::string& name, const json& value, ChangeRequest& change) {
     using C = ChangeRequest;
     for (const auto& [known, field] : {std::pair{"topic", &C::topic},
@@ -83,6 +90,9 @@ bool read_field(const std::string& name, const json& value, ChangeRequest& chang
     if (name == "headers" || name == "settings") {
         return read_pairs(value, name == "headers", change);
     }
+    if (name == "offsets") {
+        return read_offsets(value, change.offsets);
+    }
     change.applies = value.is_boolean() && value.get<bool>();
     return name == "apply" && value.is_boolean();
 }
@@ -98,6 +108,13 @@ std::string unused_separator(const ChangeRequest& change, std::string_view plain
         separator = '@' + std::string(size, letter) + '%';
     }
     return separator;
+}
+
+std::int64_t present_target(const ChangeRequest& change, const Extent& extent) {
+    return change.to == "earliest" ? extent.start
+           : change.to == "latest" ? extent.end
+           : change.to == "time"   ? extent.at_time
+                                   : std::clamp(change.at, extent.start, extent.end);
 }
 
 }  // namespace
@@ -126,6 +143,35 @@ Result<ChangeRequest> parse_change(std::string_view body) {
         }
     }
     return change;
+}
+
+std::expected<std::vector<std::int64_t>, Trouble> reset_targets(
+    const ChangeRequest& change, const std::vector<Extent>& extents) {
+    const bool is_previewed = !change.offsets.empty();
+    if (is_previewed && change.offsets.size() != extents.size()) {
+        return std::unexpected(Trouble{
+            Trouble::invalid,
+            "The number of partitions has changed since the preview. Preview the reset again."});
+    }
+    std::vector<std::int64_t> targets;
+    for (const Extent& extent : extents) {
+        if (extent.trouble) {
+            return std::unexpected(Trouble{extent.trouble.kind,
+                                           fmt::format("Partition {} cannot be reset. {}",
+                                                       extent.partition, extent.trouble.message)});
+        }
+        const std::int64_t target =
+            is_previewed ? change.offsets[targets.size()] : present_target(change, extent);
+        // A consumer would replace an offset outside the log by that of its auto.offset.reset.
+        if (is_previewed && (target < extent.start || target > extent.end)) {
+            return std::unexpected(Trouble{
+                Trouble::invalid,
+                fmt::format("Partition {} no longer has the offset {}. Preview the reset again.",
+                            extent.partition, target)});
+        }
+        targets.push_back(target);
+    }
+    return targets;
 }
 
 std::string shell_word(std::string_view text) {
@@ -187,14 +233,17 @@ std::string create_command(const ChangeRequest& change, std::string_view connect
     return command;
 }
 
-std::string setting_command(const ChangeRequest& change, std::string_view connection) {
+std::string setting_command(const ChangeRequest& change, std::string_view connection,
+                            bool hides_value) {
     const SettingsOwner owner = change.owner();
     const std::string value = change.value.value_or("");
+    // With ":?" the shell refuses to run the command while the variable is unset or empty.
+    const std::string entry =
+        hides_value
+            ? fmt::format(R"({}"[${{{}:?}}]")", shell_word(change.name + "="), kValueVariable)
+            : shell_word(change.name + "=" + (value.contains(',') ? "[" + value + "]" : value));
     const std::string action =
-        change.value
-            ? "--add-config " +
-                  shell_word(change.name + "=" + (value.contains(',') ? "[" + value + "]" : value))
-            : "--delete-config " + shell_word(change.name);
+        change.value ? "--add-config " + entry : "--delete-config " + shell_word(change.name);
     return fmt::format("kafka-configs.sh {} --alter --entity-type {}s --entity-name {} {}",
                        connection, owner.kind(), shell_word(owner.name), action);
 }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <expected>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -9,6 +10,7 @@
 #include <vector>
 
 #include "console/call.h"
+#include "console/kafka_link.h"
 #include "console/settings.h"
 
 namespace millrace::console {
@@ -28,6 +30,7 @@ struct ChangeRequest {
     std::optional<std::string> key;
     std::optional<std::string> value;
     std::vector<std::pair<std::string, std::optional<std::string>>> pairs;  // headers or settings
+    std::vector<std::int64_t> offsets;  // that the preview of a reset has shown, in its order
 
     SettingsOwner owner() const;
 };
@@ -35,13 +38,21 @@ struct ChangeRequest {
 // Errors: those of read_json, and invalid_argument for a field that is unknown or has a wrong type.
 Result<ChangeRequest> parse_change(std::string_view body);
 
+// The new offset of each partition. Previewed offsets are kept, or refused if they no longer fit.
+std::expected<std::vector<std::int64_t>, Trouble> reset_targets(const ChangeRequest& change,
+                                                                const std::vector<Extent>& extents);
+
+// The shell variable from which a command takes a value that must not be shown.
+inline constexpr std::string_view kValueVariable = "SETTING_VALUE";
+
 // The text as one word of a POSIX shell.
 std::string shell_word(std::string_view text);
 
 // `connection` has the options that lead to the cluster, such as "--bootstrap-server host:9092".
 std::string send_command(const ChangeRequest& change, std::string_view connection);
 std::string create_command(const ChangeRequest& change, std::string_view connection);
-std::string setting_command(const ChangeRequest& change, std::string_view connection);
+std::string setting_command(const ChangeRequest& change, std::string_view connection,
+                            bool hides_value = false);
 std::string reset_command(const ChangeRequest& change, bool is_share_group,
                           std::string_view connection);
 

@@ -57,13 +57,6 @@ struct Changes::Reset {
     bool is_share_group = false;
     nlohmann::json offsets = nlohmann::json::array();
 
-    std::int64_t target(const Extent& extent) const {
-        return change->to == "earliest" ? extent.start
-               : change->to == "latest" ? extent.end
-               : change->to == "time"   ? extent.at_time
-                                        : std::clamp(change->at, extent.start, extent.end);
-    }
-
     void answer(const std::string& connection) const {
         call->answer(
             {{"applied", change->applies},
@@ -84,10 +77,7 @@ std::string Changes::connection(const char* config_option) const {
 bool Changes::conclude(Call& call, const ChangeRequest& change, Trouble trouble) {
     if (change.applies) {
         x_sampler.invalidate();
-        if (trouble && trouble.kind == Trouble::unreachable) {
-            trouble.message +=
-                " The change may have been made nevertheless. Check before you repeat it.";
-        }
+        trouble = of_change(std::move(trouble));
     }
     if (trouble) {
         call.fail(trouble);
@@ -226,16 +216,20 @@ void Changes::change_setting(const CallPtr& call, const ChangePtr& change) {
 
 void Changes::alter(const CallPtr& call, const ChangePtr& change, const Setting* before) {
     const SettingsOwner owner = change->owner();
-    ChangeRequest shown = *change;
     const bool is_secret = before != nullptr ? before->is_sensitive : names_secret(change->name);
-    if (shown.value && (is_secret || embeds_secret(*shown.value))) {
-        shown.value = kHidden;
+    const bool hides_value = change->value && (is_secret || embeds_secret(*change->value));
+    std::optional<std::string> shown = change->value;
+    if (hides_value) {
+        shown = kHidden;
+        call->warn(fmt::format(
+            "The command does not contain the value. Set the shell variable {} to it before you run the command.",
+            kValueVariable));
     }
     const auto old = before != nullptr ? shown_value(*before, before->value) : std::nullopt;
     std::string summary =
         fmt::format("The setting {} of the {} {} {} changed{} to {}.", change->name, owner.kind(),
                     owner.name, tense(*change), old ? " from '" + *old + "'" : "",
-                    shown.value ? "'" + *shown.value + "'" : "its default");
+                    shown ? "'" + *shown + "'" : "its default");
     if (change->name.contains("retention.") || change->name.ends_with("cleanup.policy")) {
         call->warn(
             "This setting decides which records are deleted. Deleted records cannot be restored.");
@@ -248,7 +242,7 @@ void Changes::alter(const CallPtr& call, const ChangePtr& change, const Setting*
     x_link.ask(
         owner.target(), std::move(request),
         [this, call, change, summary = std::move(summary),
-         command = setting_command(shown, connection())](
+         command = setting_command(*change, connection(), hides_value)](
             const kafka::IncrementalAlterConfigsResponse* response, const Trouble& trouble) {
             if (conclude(*call, *change, trouble ? trouble : first_trouble(response->responses))) {
                 call->answer(
@@ -299,13 +293,13 @@ void Changes::plan_reset(const std::shared_ptr<Reset>& reset, const ClusterState
                                          .topics = {{.name = change.topic}}};
     kafka::AlterShareGroupOffsetsRequest shared{.group_id = change.group,
                                                 .topics = {{.topic_name = change.topic}}};
-    for (const Extent& extent : reset->extents) {
-        if (extent.trouble) {
-            return call.fail(extent.trouble.kind,
-                             fmt::format("Partition {} cannot be reset. {}", extent.partition,
-                                         extent.trouble.message));
-        }
-        const std::int64_t to = reset->target(extent);
+    const auto targets = reset_targets(change, reset->extents);
+    if (!targets) {
+        return call.fail(targets.error());
+    }
+    for (std::size_t i = 0; i < targets->size(); ++i) {
+        const Extent& extent = reset->extents[i];
+        const std::int64_t to = (*targets)[i];
         const auto before =
             group.positions.find({change.topic, kafka::PartitionId(extent.partition)});
         reset->offsets.push_back(

@@ -143,7 +143,8 @@ struct ClusterState {
     static constexpr std::size_t kSeriesPointsMax = 900;
 
     std::optional<std::string> cluster_id;
-    std::int32_t controller = -1;
+    std::int32_t controller = -1;  // the broker that takes requests for the controller
+    bool is_kraft = false;         // then `controller` is any broker, which only forwards them
     std::map<std::int32_t, Broker> brokers;  // those that are live or have replicas
     std::map<std::string, Topic> topics;
     std::map<std::string, Group> groups;
@@ -158,6 +159,7 @@ struct ClusterState {
     // Adds a point to every series. Rates that were read before `stale` become unknown.
     void record(WallTime time, Instant stale);
 
+    std::int32_t shown_controller() const { return is_kraft ? -1 : controller; }
     Partition* find(const std::string& topic, std::int32_t partition);
     std::int64_t end_of(const kafka::TopicPartition& partition) const;
     std::int64_t lag_of(const kafka::TopicPartition& partition, const Position& position) const;

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <set>
 
 #include "lib/base/text.h"
@@ -13,6 +14,17 @@ namespace millrace::console {
 namespace {
 
 constexpr std::string_view kLacks = "The console's login lacks";
+
+// A broker can return these errors after it has appended a record or stored a change.
+constexpr std::array kErrorsAfterActing{kafka::ErrorCode::unknown_server_error,
+                                        kafka::ErrorCode::not_leader_or_follower,
+                                        kafka::ErrorCode::request_timed_out,
+                                        kafka::ErrorCode::network_exception,
+                                        kafka::ErrorCode::coordinator_not_available,
+                                        kafka::ErrorCode::not_coordinator,
+                                        kafka::ErrorCode::not_enough_replicas_after_append,
+                                        kafka::ErrorCode::not_controller,
+                                        kafka::ErrorCode::kafka_storage_error};
 
 // A person waits for the answers, so the timeouts of a client's properties are capped.
 kafka::ClusterClientOptions impatient(kafka::ClusterClientOptions options) {
@@ -82,7 +94,17 @@ Trouble kafka_trouble(std::int16_t code, const std::optional<std::string>& messa
     return {is_missing   ? Trouble::not_found
             : is_invalid ? Trouble::invalid
                          : Trouble::failed,
-            fmt::format("{}.", text)};
+            fmt::format("{}.", text),
+            std::ranges::find(kErrorsAfterActing, error) != kErrorsAfterActing.end()};
+}
+
+Trouble of_change(Trouble trouble) {
+    if (trouble.may_have_acted) {
+        trouble.kind = Trouble::unconfirmed;
+        trouble.message +=
+            " The change may have been made nevertheless. Check before you repeat it.";
+    }
+    return trouble;
 }
 
 Trouble needing(std::string_view right, Trouble trouble) {
@@ -126,9 +148,10 @@ Trouble KafkaLink::trouble_of(const Error& error, const std::string& peer) {
             x_cluster.refresh(std::vector<std::string>(),
                               [this](const Status&) { x_is_refreshing = false; });
         }
-        return {Trouble::unreachable, fmt::format("{} does not answer: {}.", peer, cause)};
+        return {Trouble::unreachable, fmt::format("{} does not answer: {}.", peer, cause), true};
     }
-    return {Trouble::failed, fmt::format("{} has not given a usable answer: {}.", peer, cause)};
+    return {Trouble::failed, fmt::format("{} has not given a usable answer: {}.", peer, cause),
+            error.code != Errc::unsupported};
 }
 
 bool KafkaLink::offers(std::int32_t broker, kafka::ApiKey key, std::int16_t version) {

@@ -14,6 +14,9 @@ namespace millrace::console {
 // An empty Trouble for the code 0. `message` is the broker's own text, if it has sent one.
 Trouble kafka_trouble(std::int16_t code, const std::optional<std::string>& message = {});
 
+// The trouble of a request that changes the cluster. It says so if the change may have been made.
+Trouble of_change(Trouble trouble);
+
 // Names the right, such as "Read on the topic orders", if the trouble is that it is missing.
 Trouble needing(std::string_view right, Trouble trouble);
 

@@ -15,6 +15,8 @@ constexpr Duration kScanTime = 400ms;
 constexpr Duration kScanTimeMax = 5s;
 constexpr std::int64_t kRecordsMax = 200;
 constexpr std::int32_t kFetchBytes = 1 << 20;
+// A broker waits only if it has no records at hand, as when it reads them from remote storage.
+constexpr std::int32_t kFetchWaitMs = 500;
 constexpr std::int32_t kPartitionBytesMin = 64 << 10;
 
 // Fails the call if it returns nothing.
@@ -87,7 +89,8 @@ class RecordReader::Job : public std::enable_shared_from_this<Job> {
         if (taken > kScanTimeMax) {
             abandon(leader, "Reading them takes too long.");
         }
-        kafka::FetchRequest request{.max_bytes = kFetchBytes};
+        kafka::FetchRequest request{
+            .max_wait_ms = kFetchWaitMs, .min_bytes = 1, .max_bytes = kFetchBytes};
         request.topics.push_back(
             {.topic = x_call->text("topic"), .partitions = x_scan.wanted(leader)});
         auto& partitions = request.topics[0].partitions;
@@ -134,11 +137,11 @@ class RecordReader::Job : public std::enable_shared_from_this<Job> {
         if (has_advanced) {
             return;
         }
-        // A broker returns at least one batch if there is any, unless it throttles the client.
+        // Only the first partition is sure to get a batch, however large that is.
         if (response.throttle_time_ms > 0) {
             abandon(leader, "The console has exceeded its quota.");
         } else {
-            x_scan.skip(first);
+            x_scan.take_nothing(first);
         }
     }
 
@@ -155,7 +158,10 @@ void RecordReader::read(const CallPtr& call, bool is_single) {
     if (!options) {
         return;
     }
-    const std::int64_t time = options->from == ScanOptions::From::time ? options->at : kUnknown;
+    // With a cursor, `at` is the time at which paging began, if it began at a time.
+    const bool needs_time = options->from == ScanOptions::From::time ||
+                            std::ranges::count(options->cursor, kUnknown) > 0;
+    const std::int64_t time = needs_time ? options->at : kUnknown;
     x_link.locate(
         call, call->text("topic"), call->number("partition"), time,
         [this, call, options](std::vector<Extent>& extents) {

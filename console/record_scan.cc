@@ -86,31 +86,44 @@ bool RecordScan::is_backward() const {
            x_options.from == From::live;
 }
 
+// The offset that the options name for a partition, or kUnknown if only its leader can tell.
+std::int64_t RecordScan::start_of(std::size_t index) const {
+    switch (x_options.from) {
+        case From::oldest:
+            return 0;
+        case From::offset:
+        case From::one:
+            return x_options.at;
+        case From::cursor:
+        case From::before:
+        case From::live:
+            // A partition that was added since the cursor was made has only new records.
+            return index < x_options.cursor.size() ? x_options.cursor[index] : 0;
+        case From::newest:
+        case From::time:
+            break;
+    }
+    return kUnknown;
+}
+
 RecordScan::Lane RecordScan::open_lane(const Extent& extent, std::size_t index,
                                        std::size_t lanes) const {
     const From from = x_options.from;
-    // A partition that was added since the cursor was made has only new records.
-    const std::int64_t given = index < x_options.cursor.size() ? x_options.cursor[index] : 0;
-    const bool resumes = from == From::cursor || from == From::before || from == From::live;
+    const std::int64_t given = start_of(index);
     Lane lane{.extent = extent};
     if (extent.trouble) {
-        lane.origin = lane.floor = lane.next = lane.stop = resumes ? given : kUnknown;
+        lane.origin = lane.floor = lane.next = lane.stop = given;
         return lane;
     }
-    const auto within = [&extent](std::int64_t offset) {
-        return std::clamp(offset, extent.start, extent.end);
-    };
+    const std::int64_t located = extent.at_time < 0 ? extent.end : extent.at_time;
+    const std::int64_t resumed = std::clamp(given < 0 ? located : given, extent.start, extent.end);
     if (is_backward()) {
-        const std::int64_t resumed = given < 0 ? extent.end : within(given);
         lane.origin = lane.stop = from == From::before ? resumed : extent.end;
         lane.floor = from == From::live ? resumed : extent.start;
         const auto share = static_cast<std::int64_t>(x_options.limit / lanes) + 1;
         lane.begin = lane.next = std::max(lane.floor, lane.stop - std::min(share, kFirstWindowMax));
     } else {
-        lane.origin = lane.next = within(resumes                ? given
-                                         : from == From::time   ? extent.at_time
-                                         : from == From::oldest ? 0
-                                                                : x_options.at);
+        lane.origin = lane.next = resumed;
         lane.stop = from != From::one
                         ? extent.end
                         : lane.next + (lane.next == x_options.at && lane.next < extent.end);
@@ -131,7 +144,8 @@ std::vector<kafka::FetchRequest::Topic::Partition> RecordScan::wanted(std::int32
         // In a hurry, a partition is still read until the page has seen something of it.
         const bool has_begun = is_backward() ? lane.stop < lane.origin && lane.next == lane.begin
                                              : lane.next > lane.origin;
-        if (lane.extent.leader == leader && !lane.is_done && !(x_is_hurried && has_begun)) {
+        const bool may_pause = x_is_hurried && has_begun && lane.empty_fetches == 0;
+        if (lane.extent.leader == leader && !lane.is_done && !may_pause) {
             partitions.push_back({.partition = lane.extent.partition, .fetch_offset = lane.next});
         }
     }
@@ -146,11 +160,25 @@ void RecordScan::abandon(std::int32_t partition, const std::string& why) {
     }
 }
 
-void RecordScan::skip(std::int32_t partition) {
-    if (Lane* const lane = find(partition); lane != nullptr && !lane->is_done) {
-        lane->next = lane->stop;
-        end_window(*lane);
+void RecordScan::take_nothing(std::int32_t partition) {
+    Lane* const lane = find(partition);
+    if (lane == nullptr || lane->is_done || ++lane->empty_fetches < kEmptyFetchesMax) {
+        return;
     }
+    const std::string why =
+        "Its leader does not return them. They may be in remote storage that is slow, or compacted away.";
+    // Compaction can empty the end of a log, which must not hide the records before it.
+    const bool is_at_tail =
+        is_backward() && lane->origin == lane->extent.end && lane->time_max == INT64_MAX;
+    if (!is_at_tail) {
+        return abandon(partition, why);
+    }
+    if (lane->empty_fetches == kEmptyFetchesMax) {
+        x_warnings.push_back(
+            fmt::format("Records of partition {} may be missing. {}", partition, why));
+    }
+    lane->next = lane->stop;
+    end_window(*lane);
 }
 
 bool RecordScan::take(std::int32_t partition, BytesView records) {
@@ -175,6 +203,9 @@ bool RecordScan::take(std::int32_t partition, BytesView records) {
         status = messages.status();
     }
     const bool has_advanced = lane->next > before || !status;
+    if (has_advanced) {
+        lane->empty_fetches = 0;
+    }
     if (!status) {
         abandon(partition,
                 fmt::format("Offset {} cannot be read: {}.", lane->next, status.error().message));
@@ -244,9 +275,13 @@ void RecordScan::take_record(Lane& lane, const kafka::Record& record) {
     const std::int32_t partition = lane.extent.partition;
     x_page[{lane.time, partition, record.offset}] = std::make_unique<json>(record_json(
         partition, record, x_options.from == From::one ? kAlone : kInList, x_options.as_hex));
-    if (x_page.size() <= x_options.limit) {
-        return;
+    if (x_page.size() > x_options.limit) {
+        drop_farthest();
     }
+}
+
+// Leaves the record that is farthest from the start of the scan to the next page.
+void RecordScan::drop_farthest() {
     const auto dropped = is_backward() ? x_page.begin() : std::prev(x_page.end());
     const auto [time, loser, offset] = dropped->first;
     x_page.erase(dropped);
@@ -257,6 +292,18 @@ void RecordScan::take_record(Lane& lane, const kafka::Record& record) {
     } else {
         other.overflow = other.overflow < 0 ? offset : std::min(other.overflow, offset);
         other.is_done = true;
+    }
+}
+
+// A partition that was not read to its end may still have records that belong before those of
+// other partitions. So the page ends at the time that all such partitions have reached.
+void RecordScan::hold_back() {
+    for (const Lane& lane : x_lanes) {
+        while (!lane.is_done && !x_page.empty() &&
+               (is_backward() ? std::get<0>(x_page.begin()->first) < lane.time_max
+                              : std::get<0>(x_page.rbegin()->first) > lane.time)) {
+            drop_farthest();
+        }
     }
 }
 
@@ -278,7 +325,7 @@ void RecordScan::end_window(Lane& lane) {
     lane.window_bytes = 0;
 }
 
-void RecordScan::answer(Call& call) const {
+void RecordScan::answer(Call& call) {
     for (const std::string& warning : x_warnings) {
         call.warn(warning);
     }
@@ -294,6 +341,10 @@ void RecordScan::answer(Call& call) const {
                              "a transaction marker. The partition starts at {} and ends at {}.",
                              x_options.at, x_lanes[0].extent.start, x_lanes[0].extent.end))
                    : call.fail(Trouble::failed, x_warnings[0]);
+    }
+    // A live view never returns to the records that it leaves out.
+    if (x_options.from != From::live) {
+        hold_back();
     }
     json records = json::array();
     for (const auto& [key, record] : x_page) {

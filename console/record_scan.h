@@ -20,7 +20,8 @@
 
 namespace millrace::console {
 
-// A cursor has one offset for each partition, or kUnknown.
+// A cursor has one offset for each partition. kUnknown marks a partition that could not be located
+// when paging began, and stands for Extent::at_time: the offset at the start time, or else the end.
 std::string cursor_text(const std::vector<std::int64_t>& offsets);
 std::optional<std::vector<std::int64_t>> parse_cursor(std::string_view text);
 
@@ -41,6 +42,7 @@ class RecordScan {
     // A cursor for more partitions would not fit into an address.
     static constexpr std::size_t kPartitionsMax = 512;
     static constexpr std::size_t kInflatedBytesMax = 16 << 20;
+    static constexpr int kEmptyFetchesMax = 3;
 
     RecordScan(ScanOptions options, const std::vector<Extent>& extents);
     RecordScan(const RecordScan&) = delete;
@@ -51,12 +53,12 @@ class RecordScan {
     std::vector<kafka::FetchRequest::Topic::Partition> wanted(std::int32_t leader) const;
     // Takes the bytes that were fetched from the wanted offset. Returns whether it has advanced.
     bool take(std::int32_t partition, BytesView records);
-    // Goes on as if the partition had no more records below the end of its window.
-    void skip(std::int32_t partition);
+    // Notes a fetch without records and without an error. It is repeated before the page warns.
+    void take_nothing(std::int32_t partition);
     void abandon(std::int32_t partition, const std::string& why);
     // Ends the scan as soon as that leaves no gap in the page.
     void hurry() { x_is_hurried = true; }
-    void answer(Call& call) const;
+    void answer(Call& call);
 
  private:
     struct Lane {
@@ -72,16 +74,20 @@ class RecordScan {
         std::int64_t time_max = INT64_MAX;
         std::int64_t first_time = INT64_MAX;  // in the window
         std::size_t window_bytes = 0;
+        int empty_fetches = 0;  // since the last one that advanced
         bool is_done = false;
     };
     using Key = std::tuple<std::int64_t, std::int32_t, std::int64_t>;  // time, partition, offset
 
     bool is_backward() const;
+    std::int64_t start_of(std::size_t index) const;
     Lane open_lane(const Extent& extent, std::size_t index, std::size_t lanes) const;
     Lane* find(std::int32_t partition);
     Status take_batches(Lane& lane, BytesView bytes);
     void take_record(Lane& lane, const kafka::Record& record);
     bool matches(const kafka::Record& record) const;
+    void drop_farthest();
+    void hold_back();
     void end_window(Lane& lane);
 
     ScanOptions x_options;

@@ -11,6 +11,8 @@ namespace {
 // After the metadata has come, a sample waits this long for slow brokers.
 constexpr Duration kProbeWait = 600ms;
 constexpr Duration kHangTime = 3s;
+// Only the brokers of a KRaft cluster offer this API.
+constexpr kafka::ApiKey kDescribeQuorum{55};
 
 }  // namespace
 
@@ -109,6 +111,9 @@ void Sampler::finish_sample(std::uint64_t number) {
     }
     x_finished = number;
     x_sampling_since.reset();
+    for (const auto& [id, broker] : x_state.brokers) {
+        x_state.is_kraft |= broker.is_live && x_link.offers(id, kDescribeQuorum, 0);
+    }
     const Duration pause = interval();
     x_state.record(x_loop.wall_now(), x_loop.now() - 3 * pause);
     x_loop.cancel(x_timer);

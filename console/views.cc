@@ -16,8 +16,6 @@ using BrokerEntry = std::pair<const std::int32_t, Broker>;
 using TopicEntry = std::pair<const std::string, Topic>;
 using GroupEntry = std::pair<const std::string, Group>;
 
-constexpr std::size_t kGroupsOfTopicMax = 100;
-
 // Warns once of the live brokers that have not delivered one kind of data.
 void warn_of(Call& call, const ClusterState& state, Trouble Broker::* field,
              std::string_view what) {
@@ -55,7 +53,7 @@ json broker_json(const ClusterState& state, const BrokerEntry& entry) {
                    {"port", broker.port},
                    {"rack", broker.rack},
                    {"live", broker.is_live},
-                   {"controller", id == state.controller},
+                   {"controller", id == state.shown_controller()},
                    {"leaders", broker.leaders},
                    {"replicas", broker.replicas},
                    {"out_of_sync", broker.out_of_sync},
@@ -181,7 +179,7 @@ void show_overview(Call& call, const ClusterState& state, const std::vector<Prob
     const auto live = std::ranges::count_if(
         state.brokers, [](const BrokerEntry& entry) { return entry.second.is_live; });
     call.answer({{"cluster_id", state.cluster_id},
-                 {"controller", state.controller},
+                 {"controller", state.shown_controller()},
                  {"sampled_at", history.time.empty() ? kUnknown : history.time.back()},
                  {"health", health},
                  {"problems", list},
@@ -292,14 +290,16 @@ void show_topic(Call& call, const ClusterState& state) {
         return;
     }
     warn_of_partitions(call, state);
-    json groups = json::array();
+    std::vector<Row> rows;
     for (const auto& [id, group] : state.groups) {
         const auto first = group.positions.lower_bound({topic->first, kafka::PartitionId(0)});
-        if (first != group.positions.end() && first->first.topic == topic->first &&
-            groups.size() < kGroupsOfTopicMax) {
-            groups.push_back(object({{"id", id}, {"lag", state.lag_of(group, topic->first)}}));
+        if (first != group.positions.end() && first->first.topic == topic->first) {
+            rows.push_back({id, &group});
         }
     }
+    const json groups = call.page(std::move(rows), [&](const Row& row) {
+        return object({{"id", row.name}, {"lag", state.lag_of(row.as<Group>(), topic->first)}});
+    });
     call.answer({{"topic", topic_json(*topic)},
                  {"groups", groups},
                  {"history", history_of(state, "records_per_second", topic->second.record_rate)}});

@@ -11,7 +11,7 @@ import { copyButton, linkButton, notice, notices } from "./widgets.js";
  * @property {string} action the label of the button that applies the change
  * @property {Values} initial
  * @property {(control: Control, values: Values) => Child} fields
- * @property {(values: Values) => object} body
+ * @property {(values: Values, preview?: Outcome) => object} body it gets the preview when that is applied
  * @property {(values: Values, outcome: Outcome) => [href: string, text: string]} next where to go after the change
  * @property {(outcome: Outcome) => Child} [details]
  * @typedef {(tag: string, name: string, attributes?: object, ...children: Child[]) => VNode} Control
@@ -28,7 +28,8 @@ class ChangeForm extends Component {
     const { values, isWaiting } = this.state;
     if (isWaiting) return;
     this.setState({ isWaiting: true, problem: undefined });
-    const { data, error } = await post(this.props.route, { ...this.props.body(values), apply });
+    const body = this.props.body(values, apply ? this.state.outcome : undefined);
+    const { data, error } = await post(this.props.route, { ...body, apply });
     if (apply && error?.kind === "disconnected") error.message += " The change may have been applied.";
     // A preview of values that were edited in the meantime must not be offered.
     const outcome = apply || values === this.state.values ? data : undefined;

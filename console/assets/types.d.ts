@@ -195,7 +195,7 @@ interface Routes {
   broker: { broker: Broker; log_dirs: { path: string; error: string | null; bytes: Count; total_bytes: Count; usable_bytes: Count }[] };
   partitions: { brokers: Broker[]; partitions: Page<Partition> };
   topics: { topics: Page<Topic> };
-  topic: { topic: Topic; groups: { id: string; lag: Count }[]; history: { time: number[]; records_per_second: Count[] } };
+  topic: { topic: Topic; groups: Page<{ id: string; lag: Count }>; history: { time: number[]; records_per_second: Count[] } };
   settings: { settings: Page<Setting> };
   records: { records: KafkaRecord[]; cursor: string; earlier: string | null; at_end: boolean; scanned: number; skipped: number };
   record: { record: KafkaRecord };

@@ -10,6 +10,7 @@ const PROBLEM_TITLES = {
   not_configured: "Not configured.",
   invalid: "Not valid.",
   busy: "Busy.",
+  unconfirmed: "Not confirmed.",
   disconnected: "The console does not answer.",
 };
 

@@ -52,7 +52,7 @@ void check_records(fuzz::Input& input, Call& call) {
                                 kafka::kNoProducerEpoch, kafka::kNoSequence);
         }
         if (!scan.take(0, batch)) {
-            scan.skip(0);
+            scan.take_nothing(0);
         }
     }
     scan.answer(call);

@@ -142,12 +142,13 @@ function resetView(session, group) {
       to === "offset" && field("Offset", control("input", "offset", { type: "number", min: 0, required: true })),
       to === "time" && field("Local time", control("input", "time", { type: "datetime-local", step: 1, required: true })),
     ],
-    body: ({ topic, partition, to, offset, time }) => ({
+    body: ({ topic, partition, to, offset, time }, preview) => ({
       group,
       topic: topic.trim(),
       partition: optionalNumber(partition),
       to,
       at: to === "time" ? new Date(time).getTime() : to === "offset" ? Number(offset) : undefined,
+      offsets: preview?.offsets?.map((one) => one.to),
     }),
     details: newOffsets,
     next: () => [address(["groups", group]), "Show the group"],

@@ -11,6 +11,7 @@ import { badge, code, copyButton, facts, field, heading, link, linkButton, muted
 
 const PAGE_RECORDS = 50;
 const LIVE_RECORDS = 100;
+const WARNINGS_MAX = 8;
 const LIVE_INTERVAL_MS = 500;
 const RETRY_MS = 2000;
 const HOUR_MS = 3600000;
@@ -75,7 +76,9 @@ class Feed extends Component {
     const common = { topic, partition: query.partition, q: query.q, limit: PAGE_RECORDS - (this.isLive ? 0 : records.length) };
     if (this.isLive) return { ...common, from: edges ? "live" : "newest", cursor: edges?.later };
     const cursor = this.readsBackward ? (edges?.earlier ?? query.before) : (edges?.later ?? query.after);
-    return cursor ? { ...common, from: this.readsBackward ? "before" : "cursor", cursor } : { ...common, from: query.from, at: query.at };
+    if (!cursor) return { ...common, from: query.from, at: query.at };
+    // The time is the start of a partition that had no leader when the cursor was made.
+    return { ...common, from: this.readsBackward ? "before" : "cursor", cursor, at: query.from === "time" ? query.at : null };
   }
 
   async read() {
@@ -94,7 +97,7 @@ class Feed extends Component {
   take({ data, error }) {
     this.setState({ problem: error });
     if (error) return isTransient(error) ? RETRY_MS : null;
-    const { records, edges, scanned, skipped } = this.state;
+    const { records, edges, scanned, skipped, warnings = [] } = this.state;
     const after = { later: data.cursor, atEnd: data.at_end };
     const first = edges ?? { ...after, earlier: data.earlier };
     this.setState({
@@ -102,10 +105,18 @@ class Feed extends Component {
       edges: this.readsBackward ? { ...first, earlier: data.earlier } : { ...first, ...after },
       scanned: scanned + data.scanned,
       skipped: skipped + data.skipped,
-      warnings: data.warnings,
+      // The live view shows the present state. A page keeps the warnings of all the calls that have filled it.
+      warnings: this.isLive ? data.warnings : [...new Set([...warnings, ...(data.warnings ?? [])])].slice(0, WARNINGS_MAX),
     });
     if (this.isLive) return LIVE_INTERVAL_MS;
-    return this.isComplete || data.scanned === 0 || !this.props.query.q ? null : 0;
+    return this.wantsMore(edges) ? 0 : null;
+  }
+
+  /** A call that has not moved the cursor is not repeated. @param {Reading["edges"]} before the edges before that call */
+  wantsMore(before) {
+    const { records, edges } = this.state;
+    const hasMoved = edges?.earlier !== before?.earlier || edges?.later !== before?.later;
+    return hasMoved && !this.isComplete && (Boolean(this.props.query.q) || records.length === 0);
   }
 
   stop() {

@@ -68,17 +68,19 @@ function summary({ topic, history }) {
   ];
 }
 
-/** @param {Routes["topic"]} answer */
-function readers({ groups }) {
+/** @param {string} name */
+function readers(name) {
   const list = new List("groups");
-  return list.view(
-    list.select(groups, (group) => group.id),
-    [
-      { title: "Group", class: "name", cell: ({ id }) => link(address(["groups", id]), id) },
-      { title: "Lag in this topic", class: "number", cell: (one) => count(one.lag) },
-    ],
-    { none: "No group has offsets in this topic." },
-  );
+  const view = (/** @type {Routes["topic"]} */ { groups }) =>
+    list.view(
+      groups,
+      [
+        { title: "Group", class: "name", cell: ({ id }) => link(address(["groups", id]), id) },
+        { title: "Lag in this topic", class: "number", cell: (one) => count(one.lag) },
+      ],
+      { none: "No group has offsets in this topic." },
+    );
+  return poll("topic", { ...list.query, name }, view);
 }
 
 /** @param {Session} session @param {string[]} path */
@@ -90,7 +92,7 @@ export function topicsPage(session, [name, view = "", partition, offset]) {
     ["", () => poll("topic", { name }, summary)],
     ["records", () => recordsView(name)],
     ["send", () => sendView(session, name)],
-    ["groups", () => poll("topic", { name }, readers)],
+    ["groups", () => readers(name)],
     ["settings", () => settingsView(session, { topic: name }, path)],
     ["change", () => changeSettingView(session, { topic: name }, path)],
   ]).get(view);

@@ -42,6 +42,14 @@ EVENTS = 120
 SETTINGS = ["authorizer.class.name=kafka.security.authorizer.AclAuthorizer", "allow.everyone.if.no.acl.found=true",
             "offsets.topic.num.partitions=1", "auto.create.topics.enable=false"]
 FEATURES = ["millrace.new.cluster.features=true", "share.coordinator.state.topic.num.partitions=1"]
+# The answers to a search that takes 20 calls. Every two of them have the same warning.
+SLOW_SEARCH = """const real = window.fetch;
+    let calls = 0;
+    window.fetch = async (url, options) => {
+        if (url.searchParams.get("q") !== "slow") return real(url, options);
+        const warnings = [`Warning ${calls++ >> 1}.`];
+        return Response.json({records: [], cursor: `${calls}`, earlier: null, at_end: calls >= 20, scanned: 1, skipped: 0, warnings});
+    };"""
 MAP = "[data-route=partitions]"
 
 
@@ -177,6 +185,10 @@ class Walk:
         self.becomes("the page after them", offsets, [*range(80, EVENTS)])
         page.fill(**{"from": "Oldest", "q": "t 77;" + Keys.ENTER})
         self.becomes("a filter", offsets, [77])
+        page.run(SLOW_SEARCH)
+        page.go("#/topics/events/records?from=oldest&q=slow")
+        page.shows("found in 20 searched")
+        self.checks.equal("a search keeps its first distinct warnings", page.texts(".feed .notice"), [f"Warning {n}." for n in range(8)])
         now = int(time.time() * 1000)
         page.go("#/topics/events/records?from=live")
         self.send("events", b"fresh\n")
@@ -230,6 +242,16 @@ class Walk:
         self.change("new offsets", "#/groups/idle/reset", "Reset the offsets", "kafka-consumer-groups.sh",
                     lambda: " 7 " in self.tool("kafka-consumer-groups.sh", "--describe", "--group", "idle"),
                     topic="events", to="An offset", offset="7")
+        self.page.go("#/groups/idle")
+        self.page.go("#/groups/idle/reset?topic=events")
+        self.page.fill(to="The end")
+        self.page.click("Preview")
+        self.page.shows("What will happen")
+        previewed = self.page.rows(".outcome")
+        self.send("events", b"after the preview\n")
+        self.page.click("Reset the offsets")
+        self.page.shows("Done")
+        self.checks.equal("a reset commits the offsets of its preview", self.page.rows(".outcome"), previewed)
         self.change("new record", "#/topics/audit/send", "Send the record", "kafka-console-producer.sh",
                     lambda: ":1\n" in self.tool("kafka-get-offsets.sh", "--topic", "audit"), key="k", value="<u>sent")
         self.page.click("Show the record")
@@ -269,7 +291,7 @@ class Walk:
         for broker in self.cluster.brokers:
             broker.kill()
         page.go("#/")
-        page.shows("Unreachable")
+        page.shows("Unreachable", selector="main [data-route=overview]")
         self.checks.check("an unreachable cluster is not called healthy", "Healthy" not in page.text("body"), page.text("body"))
         self.review("unreachable")
 

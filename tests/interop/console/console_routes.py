@@ -54,11 +54,11 @@ class Routes:
     def change(self, route, apply=True, **fields):
         return json.loads(send(self.console, "POST", f"/api/{route}", json.dumps({"apply": apply, **fields})).text)
 
-    def run_preview(self, route, **fields):
+    def run_preview(self, route, variables=None, **fields):
         """Runs the command of a preview."""
         command = self.change(route, apply=False, **fields)["command"]
         subprocess.run(command, shell=True, check=True, timeout=30, stdout=subprocess.DEVNULL,
-                       env={"PATH": f"{self.cluster.binaries}:{os.environ['PATH']}"})
+                       env={"PATH": f"{self.cluster.binaries}:{os.environ['PATH']}", **(variables or {})})
 
     def values(self, **parameters):
         return [record["value"]["text"] for record in self.get("records", topic="orders", partition=0, **parameters)["records"]]
@@ -117,6 +117,9 @@ class Routes:
         self.equal("records from an offset", self.values(limit=2, at=7, **{"from": "offset"}), ["v7", "v8"])
         self.equal("records from a time", self.values(limit=1, at=1, **{"from": "time"}), ["v0"])
         self.equal("a filter", self.values(q="V42"), ["v42"])
+        self.equal("a partition without a place in the cursor starts at the time",
+                   self.values(limit=1, at=1, cursor="-1", **{"from": "cursor"}), ["v0"])
+        self.equal("or else at its end", self.values(cursor="-1", **{"from": "cursor"}), [])
         cursor = self.get("records", topic="orders")["cursor"]
         record = {"topic": "orders", "key": "a|'b", "value": "$HOME;,:NULL",
                   "headers": [{"key": "h", "value": None}, {"key": "i", "value": ","}]}
@@ -149,6 +152,15 @@ class Routes:
                    {"SCRAM-SHA-256": "[hidden]"})
         settings = self.get("settings", broker=0, q="encoder.secret")["settings"]["items"]
         self.equal("a broker's secret is hidden", [(one["value"], one["sensitive"]) for one in settings], [(None, True)])
+        secret = {"broker": 0, "name": "listener.name.other.ssl.key.password", "value": f"{SECRET},x=y"}
+        preview = self.change("change-setting", apply=False, **secret)
+        self.equal("a preview names a variable in place of a password",
+                   (SECRET in json.dumps(preview), "SETTING_VALUE" in preview["warnings"][0]), (False, True))
+        try:
+            self.run_preview("change-setting", **secret)
+            self.checks.check("its command needs the variable", False)
+        except subprocess.CalledProcessError:
+            self.run_preview("change-setting", {"SETTING_VALUE": secret["value"]}, **secret)
         zookeeper = KazooClient(self.cluster.zookeeper.address)
         zookeeper.start()
         digest = make_digest_acl("ann", SECRET, all=True)

@@ -125,9 +125,42 @@ TEST_CASE("A change with a wrong field is refused") {
         GENERATE("", "[]", R"({"aply":true})", R"({"apply":"true"})", R"({"partition":-1})",
                  R"({"partition":1.5})", R"({"partition":2147483648})",
                  R"({"at":18446744073709551615})", R"({"replication":40000})", R"({"topic":1})",
+                 R"({"offsets":[null]})", R"({"offsets":[-1]})", R"({"offsets":1})",
                  R"({"headers":[1]})", R"({"headers":{}})", R"({"settings":{"a":null}})");
     CAPTURE(body);
     REQUIRE_FALSE(parse_change(body));
+}
+
+TEST_CASE("A reset commits the offsets of its preview, or nothing") {
+    const auto targets = [](const char* body) {
+        return reset_targets(*parse_change(body), {{0, 1, 5, 20}, {1, 1, 0, 30}});
+    };
+    REQUIRE(targets(R"({"to":"latest"})").value() == std::vector<std::int64_t>{20, 30});
+    REQUIRE(targets(R"({"to":"latest","offsets":[10,30]})").value() ==
+            std::vector<std::int64_t>{10, 30});
+    for (const char* body :
+         {R"({"offsets":[4,0]})", R"({"offsets":[5,31]})", R"({"offsets":[5]})"}) {
+        REQUIRE_FALSE(targets(body).has_value());
+    }
+}
+
+TEST_CASE("A change is not called failed if the broker may have made it") {
+    using kafka::ErrorCode;
+    const auto [code, is_in_doubt] =
+        GENERATE(table<ErrorCode, bool>({{ErrorCode::request_timed_out, true},
+                                         {ErrorCode::not_enough_replicas_after_append, true},
+                                         {ErrorCode::not_enough_replicas, false},
+                                         {ErrorCode::message_too_large, false},
+                                         {ErrorCode::none, false}}));
+    const Trouble trouble = of_change(kafka_trouble(std::to_underlying(code)));
+    REQUIRE(trouble_body(trouble).contains("unconfirmed") == is_in_doubt);
+    REQUIRE(trouble.message.contains("may have been made") == is_in_doubt);
+}
+
+TEST_CASE("A command takes a hidden value from a variable that must be set") {
+    REQUIRE(
+        setting_command(*parse_change(R"({"broker":0,"name":"a b","value":"hunter2"})"), "C", true)
+            .ends_with(R"(--add-config 'a b='"[${SETTING_VALUE:?}]")"));
 }
 
 TEST_CASE("Commands quote what users have typed") {

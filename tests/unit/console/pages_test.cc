@@ -83,6 +83,25 @@ TEST_CASE("Lists are searched, sorted and paged") {
     REQUIRE(names({{"only", "problems"}}) == "bc2");
 }
 
+TEST_CASE("The groups of a topic are searched and paged") {
+    ClusterState state = three_topics();
+    for (int number = 100; number < 250; ++number) {
+        state.groups[std::to_string(number)].positions[{"a", kafka::PartitionId(0)}] = {1};
+    }
+    const auto show = [&state](Call& call) { show_topic(call, state); };
+    REQUIRE(answer_of({{"name", "a"}, {"offset", "149"}}, show)["groups"].dump() ==
+            R"({"items":[{"id":"249","lag":null}],"offset":149,"total":150})");
+    REQUIRE(answer_of({{"name", "a"}, {"q", "248"}}, show)["groups"]["total"] == 1);
+}
+
+TEST_CASE("No broker of a KRaft cluster is shown as the controller") {
+    ClusterState state = three_topics();
+    state.is_kraft = GENERATE(false, true);
+    const json overview = answer_of({}, [&state](Call& call) { show_overview(call, state, {}); });
+    REQUIRE(overview["controller"].is_null() == state.is_kraft);
+    REQUIRE(overview["brokers"][0]["controller"] == !state.is_kraft);
+}
+
 TEST_CASE("Bytes are text only if they are printable, and are cut between characters") {
     REQUIRE(bytes_json(as_bytes("a\u00e4"), 2).dump() ==
             R"({"size":3,"text":"a","truncated":true})");
@@ -165,6 +184,87 @@ TEST_CASE("Paging in either direction shows every matching record once") {
         options.cursor = *parse_cursor(page[is_backward ? "earlier" : "cursor"].get<std::string>());
     }
     REQUIRE(shown == wanted);
+}
+
+json page_of(RecordScan& scan) {
+    return answer_of({}, [&scan](Call& call) { scan.answer(call); });
+}
+
+Bytes batch_of(std::int64_t offset, std::int64_t time, std::string_view value) {
+    kafka::RecordBatchBuilder builder({.base_offset = kafka::Offset(offset)});
+    builder.add_at({.offset = offset, .timestamp = time, .value = as_bytes(value)});
+    return builder.build();
+}
+
+TEST_CASE("Hurried pages are in the order of time across partitions") {
+    // Partition 0 has one record, which lies beyond the only match among the 40 of partition 1.
+    const bool is_backward = GENERATE(false, true);
+    ScanOptions options{
+        .from = is_backward ? From::newest : From::oldest, .filter = "hit", .limit = 5};
+    std::vector<int> partitions;
+    for (int pages = 0; partitions.size() < 2; ++pages) {
+        REQUIRE(pages < 50);
+        RecordScan scan(options, {{0, 1, 0, 1}, {1, 1, 0, 40}});
+        scan.hurry();
+        while (!scan.wanted(1).empty()) {
+            const auto one = scan.wanted(1).front();
+            const std::int64_t at = one.fetch_offset;
+            scan.take(one.partition, one.partition == 0
+                                         ? batch_of(0, is_backward ? 1 : 999, "hit")
+                                         : batch_of(at, 100 + at, at == 20 ? "hit" : "miss"));
+        }
+        const json page = page_of(scan);
+        for (const json& record : page["records"]) {
+            partitions.insert(is_backward ? partitions.begin() : partitions.end(),
+                              record["partition"].get<int>());
+        }
+        const json& cursor = page[is_backward ? "earlier" : "cursor"];
+        options.from = is_backward ? From::before : From::cursor;
+        options.cursor = *parse_cursor(cursor.is_null() ? "0.0" : cursor.get<std::string>());
+    }
+    REQUIRE(partitions == (is_backward ? std::vector{0, 1} : std::vector{1, 0}));
+}
+
+TEST_CASE("An empty fetch is repeated, and then the page warns and keeps its place") {
+    RecordScan scan({.from = From::oldest}, {{0, 1, 0, 9}});
+    scan.take_nothing(0);
+    REQUIRE(scan.take(0, batch_of(0, 1, "a")));
+    for (int i = 0; i < RecordScan::kEmptyFetchesMax; ++i) {
+        REQUIRE(scan.wanted(1).at(0).fetch_offset == 1);
+        scan.take_nothing(0);
+    }
+    REQUIRE(scan.wanted(1).empty());
+    const json page = page_of(scan);
+    REQUIRE(page["warnings"].size() == 1);
+    REQUIRE(page["cursor"] == "1");
+}
+
+TEST_CASE("An empty end of a log does not hide the records before it") {
+    RecordScan scan({.from = From::newest}, {{0, 1, 0, 1000}});
+    scan.hurry();
+    while (!scan.wanted(1).empty()) {
+        if (!scan.take(0, batch_of(0, 1, "a"))) {
+            scan.take_nothing(0);
+        }
+    }
+    const json page = page_of(scan);
+    REQUIRE(page["records"].size() == 1);
+    REQUIRE(page["warnings"].size() == 1);
+}
+
+TEST_CASE("Paging keeps its start for a partition that had no leader") {
+    const auto [from, at_time, start] =
+        GENERATE(table<From, std::int64_t, std::int64_t>({{From::oldest, 60, 5},
+                                                          {From::offset, 60, 30},
+                                                          {From::time, 40, 40},
+                                                          {From::newest, 60, 60}}));
+    RecordScan first({.from = from, .at = 30},
+                     {{.trouble = {Trouble::unreachable, "It has no leader."}}});
+    const auto cursor = *parse_cursor(page_of(first)["cursor"].get<std::string>());
+    for (const From direction : {From::cursor, From::before}) {
+        RecordScan next({.from = direction, .cursor = cursor}, {{0, 1, 5, 60, at_time}});
+        REQUIRE(page_of(next)["cursor"] == cursor_text({start}));
+    }
 }
 
 TEST_CASE("A live view reads only the newest records and counts the others") {
