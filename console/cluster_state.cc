@@ -62,6 +62,23 @@ std::string about_partitions(std::int64_t count, std::string_view what, const st
                       : fmt::format("{} partitions have {}, among them {}.", count, what, first);
 }
 
+void add_problems(std::int32_t id, const Broker& broker, std::vector<Problem>& found) {
+    if (!broker.is_live) {
+        found.push_back({false, "brokers", fmt::format("Broker {} is down.", id)});
+        return;
+    }
+    if (broker.offsets_trouble) {
+        found.push_back({false, "brokers", broker.offsets_trouble.message});
+    }
+    for (const LogDirectory& directory : broker.directories) {
+        if (directory.trouble) {
+            found.push_back(
+                {false, "brokers",
+                 fmt::format("The log directory {} of broker {} is offline.", directory.path, id)});
+        }
+    }
+}
+
 }  // namespace
 
 void Gauge::read(std::int64_t next, Instant now) {
@@ -316,20 +333,7 @@ std::vector<Problem> ClusterState::problems() const {
         found.push_back({true, "brokers", "The cluster has no controller."});
     }
     for (const auto& [id, broker] : brokers) {
-        if (!broker.is_live) {
-            found.push_back({false, "brokers", fmt::format("Broker {} is down.", id)});
-            continue;
-        }
-        if (broker.offsets_trouble) {
-            found.push_back({false, "brokers", broker.offsets_trouble.message});
-        }
-        for (const LogDirectory& directory : broker.directories) {
-            if (directory.trouble) {
-                found.push_back({false, "brokers",
-                                 fmt::format("The log directory {} of broker {} is offline.",
-                                             directory.path, id)});
-            }
-        }
+        add_problems(id, broker, found);
     }
     if (sums.under_replicated > 0) {
         found.push_back(

@@ -75,6 +75,16 @@ std::vector<Extent> extents_of(const kafka::MetadataResponse::Topic& topic, std:
     return extents;
 }
 
+// Marks the partitions whose offsets are missing. A time after the last record stands for the end.
+void check_offsets(std::vector<Extent>& extents) {
+    for (Extent& extent : extents) {
+        if (!extent.trouble && (extent.start < 0 || extent.end < extent.start)) {
+            extent.trouble = {Trouble::failed, "Its leader has not reported its offsets."};
+        }
+        extent.at_time = extent.at_time < 0 ? extent.end : extent.at_time;
+    }
+}
+
 }  // namespace
 
 Trouble kafka_trouble(std::int16_t code, const std::optional<std::string>& message) {
@@ -225,13 +235,7 @@ void KafkaLink::locate(const CallPtr& call, const std::string& topic, std::int64
                 }
             }
             std::move(open).wait([extents, then] {
-                for (Extent& extent : *extents) {
-                    if (!extent.trouble && (extent.start < 0 || extent.end < extent.start)) {
-                        extent.trouble = {Trouble::failed,
-                                          "Its leader has not reported its offsets."};
-                    }
-                    extent.at_time = extent.at_time < 0 ? extent.end : extent.at_time;
-                }
+                check_offsets(*extents);
                 then(*extents);
             });
         });

@@ -50,7 +50,7 @@ class KafkaLink {
 
     // A request that changes the cluster is sent once, because a lost answer leaves it in doubt.
     template <class Request>
-    void ask(kafka::Target target, Request request, Then<Request> then);
+    void ask(const kafka::Target& target, Request request, Then<Request> then);
 
     // Finds one partition of the topic, or all for kUnknown, in the order of their numbers. `time`
     // may be kUnknown. If the topic or the partition is not there, it fails the call instead.
@@ -75,7 +75,7 @@ class KafkaLink {
 };
 
 template <class Request>
-void KafkaLink::ask(kafka::Target target, Request request, Then<Request> then) {
+void KafkaLink::ask(const kafka::Target& target, Request request, Then<Request> then) {
     using kafka::ApiKey;
     constexpr auto kKey = static_cast<ApiKey>(Request::kApiKey);
     kafka::ClusterClient::Plan<Request> plan;

@@ -59,9 +59,10 @@ std::string cursor_text(const std::vector<std::int64_t>& offsets) {
 std::optional<std::vector<std::int64_t>> parse_cursor(std::string_view text) {
     std::vector<std::int64_t> offsets;
     for (const std::string_view part : split_text(text, '.', RecordScan::kPartitionsMax)) {
-        const char* const end = part.data() + part.size();
-        const auto [rest, error] = std::from_chars(part.data(), end, offsets.emplace_back(), 16);
-        if (error != std::errc() || rest != end || offsets.back() < kUnknown) {
+        const auto [rest, error] =
+            std::from_chars(part.data(), part.data() + part.size(), offsets.emplace_back(), 16);
+        if (error != std::errc() || rest != part.data() + part.size() ||
+            offsets.back() < kUnknown) {
             return std::nullopt;
         }
     }

@@ -345,6 +345,7 @@ void show_group(Call& call, const ClusterState& state) {
     using PositionEntry = std::pair<const kafka::TopicPartition, Position>;
     const bool by_lag = call.sort_field() == "lag";
     std::vector<Row> rows;
+    rows.reserve(positions.size());
     for (const PositionEntry& one : positions) {
         rows.push_back({one.first.topic, &one, one.first.partition.value(),
                         by_lag ? static_cast<double>(state.lag_of(one.first, one.second)) : 0});

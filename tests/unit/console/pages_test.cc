@@ -196,24 +196,29 @@ Bytes batch_of(std::int64_t offset, std::int64_t time, std::string_view value) {
     return builder.build();
 }
 
+// Partition 0 has one match at the given time. Partition 1 has one among 40 records, at the time 120.
+json hurried_page(const ScanOptions& options, std::int64_t time) {
+    RecordScan scan(options, {{0, 1, 0, 1}, {1, 1, 0, 40}});
+    scan.hurry();
+    while (!scan.wanted(1).empty()) {
+        const auto one = scan.wanted(1).front();
+        const std::int64_t at = one.fetch_offset;
+        scan.take(one.partition, one.partition == 0
+                                     ? batch_of(0, time, "hit")
+                                     : batch_of(at, 100 + at, at == 20 ? "hit" : "miss"));
+    }
+    return page_of(scan);
+}
+
 TEST_CASE("Hurried pages are in the order of time across partitions") {
-    // Partition 0 has one record, which lies beyond the only match among the 40 of partition 1.
+    // The record of partition 0 lies beyond the match in partition 1.
     const bool is_backward = GENERATE(false, true);
     ScanOptions options{
         .from = is_backward ? From::newest : From::oldest, .filter = "hit", .limit = 5};
     std::vector<int> partitions;
     for (int pages = 0; partitions.size() < 2; ++pages) {
         REQUIRE(pages < 50);
-        RecordScan scan(options, {{0, 1, 0, 1}, {1, 1, 0, 40}});
-        scan.hurry();
-        while (!scan.wanted(1).empty()) {
-            const auto one = scan.wanted(1).front();
-            const std::int64_t at = one.fetch_offset;
-            scan.take(one.partition, one.partition == 0
-                                         ? batch_of(0, is_backward ? 1 : 999, "hit")
-                                         : batch_of(at, 100 + at, at == 20 ? "hit" : "miss"));
-        }
-        const json page = page_of(scan);
+        const json page = hurried_page(options, is_backward ? 1 : 999);
         for (const json& record : page["records"]) {
             partitions.insert(is_backward ? partitions.begin() : partitions.end(),
                               record["partition"].get<int>());
