@@ -17,6 +17,7 @@ from harness import java_tools
 from harness.cli_runs import BIN
 from harness.kafka_servers import Checks
 from harness.tool_comparison import LOGBACK, Comparison
+from harness.waiting import eventually
 from harness.zk_servers import SKIPPED, Server, java_jars
 
 SAMPLE = pathlib.Path(sys.argv[2]).resolve()
@@ -59,15 +60,21 @@ def by_number(files):
 def make_files(folder):
     """The sample of every kind of transaction, with snapshots on the way."""
     server = Server([BIN / "millrace-coordinator"], folder, folder / "data", ["snapCount=20"])
+    files = folder / "data" / "version-2"
+
+    def snapshots():
+        return {file for file in files.glob("snapshot.*") if file.suffix != ".tmp"}
+
     try:
         server.start()
         for part in ("/first", "/second", "/third"):
+            before = snapshots()
             subprocess.run([SAMPLE, "write", server.address, part], stdout=subprocess.DEVNULL, check=True)
+            eventually(lambda before=before: snapshots() - before, what="a snapshot is complete")
             server.kill()
             server.start()
     finally:
         server.kill()
-    files = folder / "data" / "version-2"
     for unfinished in files.glob("*.tmp"):
         unfinished.unlink()
     return files
