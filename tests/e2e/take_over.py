@@ -174,7 +174,7 @@ class TakeOver:
 
     def switch_features(self):
         def levels():
-            features = self.space.get("kafkacluster", self.cluster)["status"].get("features", {})
+            features = self.space.get("kcl", self.cluster)["status"].get("features", {})
             return [features.get(name, 0) for name in ("groupVersion", "shareVersion", "transactionVersion", "lowering")]
 
         assert not any(levels()), levels()
