@@ -52,7 +52,7 @@ Result<api::ListenerSpec> console_listener(const ClusterInput& input) {
                         spec.user.empty() ? "authentication; set spec.console.user to a KafkaUser"
                                           : "no authentication; remove spec.console.user"));
     }
-    return std::move(*found);
+    return *found;
 }
 
 // The local mode has no Service addresses, but it resolves the names of pods.
