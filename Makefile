@@ -48,14 +48,15 @@ run: build
 install: build
 	@scripts/install.sh "$(DESTDIR)$(PREFIX)" $(BIN)
 
+# Most of these tests wait for timers more than they compute, so three share two cores.
 test: test-packages
 	@scripts/build.sh $(PRESET) $(JOBS) all
-	@scripts/test.sh $(PRESET) --label-exclude long
+	@scripts/test.sh $(PRESET) --label-exclude long --parallel 3
 
 interop: test-packages
 	@scripts/install_packages.sh interop cross
 	@scripts/build.sh $(PRESET) $(JOBS) all
-	@scripts/test.sh $(PRESET) --label-regex long
+	@scripts/test.sh $(PRESET) --label-regex long --parallel 2
 
 proof: test-packages
 	@scripts/proof.py $(PARTS) --jobs $(JOBS) $(OPTIONS)

@@ -8,4 +8,4 @@ tests/support/java_artifacts.sh zookeeper >/dev/null
 tests/support/java_artifacts.sh kafka >/dev/null
 PATH=$(tests/support/kubernetes_tools.sh):$PATH
 export PATH
-scripts/ctest_twice.sh "build/$preset" --parallel 2 --timeout 600 "$@"
+scripts/ctest_twice.sh "build/$preset" --timeout 600 "$@"
