@@ -50,7 +50,14 @@ void plan_features(const ClusterInput& input, ClusterPlan& plan) {
         return report.controller_id == report.broker_id;
     });
     const BrokerReport* controller = found == input.reports.end() ? nullptr : &*found;
-    if (controller != nullptr) {
+    // A report may be older than the last change. People rely on "off" before they start Apache
+    // Kafka or an earlier release, so only the controller's answer to the lowering may establish it.
+    const bool awaits_answer = controller != nullptr &&
+                               input.cluster.spec.features == api::kFeaturesNone &&
+                               controller->features == api::FeaturesStatus();
+    if (awaits_answer) {
+        plan.status.features = input.cluster.status.features;
+    } else if (controller != nullptr) {
         plan.status.features = controller->features.value_or(api::FeaturesStatus());
     }
     stamp_or_withdraw(plan.status.conditions, kChangingFeatures,

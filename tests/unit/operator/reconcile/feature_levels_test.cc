@@ -76,6 +76,17 @@ TEST_CASE("the operator changes feature levels only if spec.features differs fro
     }
 }
 
+TEST_CASE("a report from before the levels were raised does not show them as lowered") {
+    ClusterInput input = running("None", api::FeaturesStatus());
+    input.cluster.status.features = kRaised;
+    const ClusterPlan plan = plan_cluster(input);
+    REQUIRE(plan.status.features == kRaised);
+    REQUIRE(plan.requests.features == kafka::FeatureLevels());
+
+    input.answers.features = "";
+    REQUIRE(plan_cluster(input).status.features == api::FeaturesStatus());
+}
+
 TEST_CASE("a rollout waits until the feature levels are lowered") {
     ClusterInput input = running("None", kRaised);
     input.cluster.spec.image = "millrace:earlier";
