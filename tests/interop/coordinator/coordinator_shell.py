@@ -124,6 +124,7 @@ SESSION = [
         listquota /limited
         ls -R /zookeeper
         delquota /limited"""),
+    # The shell prints events on another thread, and `sync` waits for that thread.
     ("watch", """
         create /seen
         get -w /seen
@@ -145,6 +146,7 @@ SESSION = [
         create /seen/b
         removewatches /seen -a
         create /seen/c
+        sync /seen
         printwatches off
         printwatches"""),
     ("ensemble", """

@@ -120,6 +120,8 @@ def main():
     require("qemu-aarch64", "kcat")
     sysroot = output_of(ROOT / "scripts/sysroot.sh", "arm64").strip()
     subprocess.run([ROOT / "scripts/build.sh", "cross-arm64", str(os.cpu_count()), "binaries", "unit_tests"], check=True)
+    # After a fork, QEMU 7.2 can deadlock in GLib's slice allocator (QEMU issue 285).
+    os.environ["G_SLICE"] = "always-malloc"
     checks = Checks("arm64")
     check_unit_tests(checks, ["qemu-aarch64", "-L", sysroot])
     check_packages(checks, sysroot)
