@@ -14,8 +14,12 @@ namespace {
 
 using Run = void (*)(Services&, std::shared_ptr<Exchange>, wire::Reader&);
 
+// When ApiVersions names an API. It is served in either case.
+enum class Listed : std::uint8_t { always, with_raised_level };
+
 struct Served {
     std::int16_t key = 0;
+    Listed listed = Listed::always;
     Run run = nullptr;
 };
 
@@ -97,10 +101,10 @@ bool is_refused(const Services& services, const Request& request, const Call<Req
 
 // The handler must implement every version of the schema, since all of them are listed.
 template <class Request, Handler<Request>* handle>
-constexpr Served serve() {
+constexpr Served serve(Listed listed = Listed::always) {
     static_assert(HasGate<Request> || CheckedByHandler<Request> || OpenToAll<Request>,
                   "gate.h must say who may make this request");
-    return {Request::kApiKey,
+    return {Request::kApiKey, listed,
             [](Services& services, std::shared_ptr<Exchange> exchange, wire::Reader& body) {
                 auto request = decode_within_budget<Request>(services, exchange->header, body);
                 if (!request) {
@@ -184,7 +188,9 @@ constexpr std::array kServed{
     serve<kafka::ConsumerGroupHeartbeatRequest, handle_consumer_group_heartbeat>(),
     serve<kafka::ConsumerGroupDescribeRequest, handle_consumer_group_describe>(),
     serve<kafka::ListConfigResourcesRequest, handle_list_config_resources>(),
-    serve<kafka::DescribeTopicPartitionsRequest, handle_describe_topic_partitions>(),
+    // Java's kafka-topics.sh prints other columns once it sees this API.
+    serve<kafka::DescribeTopicPartitionsRequest, handle_describe_topic_partitions>(
+        Listed::with_raised_level),
     serve<kafka::ShareGroupHeartbeatRequest, handle_share_group_heartbeat>(),
     serve<kafka::ShareGroupDescribeRequest, handle_share_group_describe>(),
     serve<kafka::DescribeShareGroupOffsetsRequest, handle_describe_share_group_offsets>(),
@@ -225,6 +231,11 @@ std::vector<kafka::ApiInfo> served_apis() {
         }
     }
     return apis;
+}
+
+bool is_listed(const kafka::ApiInfo& api, const kafka::FeatureLevels& levels) {
+    const Served* served = find_served(api.key);
+    return served != nullptr && (served->listed == Listed::always || levels.is_any_raised());
 }
 
 void dispatch(Services& services, std::shared_ptr<Exchange> exchange, wire::Reader body) {

@@ -12,6 +12,8 @@ namespace millrace::broker::api {
 
 // The APIs this broker serves, ascending by key.
 std::vector<kafka::ApiInfo> served_apis();
+// Whether ApiVersions names the API in a cluster with these levels.
+bool is_listed(const kafka::ApiInfo& api, const kafka::FeatureLevels& levels);
 
 // Decodes the body and runs the handler, which answers through the exchange now or later. An API that is not served, a version
 // out of range and a malformed body are refused (the connection closes, as Kafka does); ApiVersions of an unknown version is

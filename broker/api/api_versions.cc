@@ -25,11 +25,8 @@ void handle_api_versions(Services& services, kafka::ApiVersionsRequest request,
         call.respond(response);
         return;
     }
-    for (const kafka::ApiInfo& api : served_apis()) {
-        // Java's kafka-topics.sh prints other columns once it sees this API, so a cluster
-        // without a raised level does not list it.
-        if (api.key != kafka::DescribeTopicPartitionsRequest::kApiKey ||
-            services.features.levels().is_any_raised()) {
+    for (const kafka::ApiInfo& api : kafka::all_apis()) {
+        if (is_listed(api, services.features.levels())) {
             response.api_keys.push_back({api.key, api.min_version, api.max_version});
         }
     }

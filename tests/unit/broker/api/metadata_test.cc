@@ -1,6 +1,7 @@
 // Metadata of a broker that has not heard from a controller yet, pages of partitions, and topic ids.
 #include <catch2/catch.hpp>
 
+#include "broker/api/api_dispatch.h"
 #include "tests/support/lone_broker.h"
 
 namespace metadata_test {
@@ -48,6 +49,14 @@ TEST_CASE("Metadata on a listener that no broker advertises does not wait") {
     LoneBroker broker;
     tell_of_cluster(broker, "OTHER");
     REQUIRE(broker.ask(kafka::MetadataRequest{}, 9));
+}
+
+TEST_CASE("ApiVersions names DescribeTopicPartitions only while a level is raised") {
+    for (const kafka::ApiInfo& served : broker::api::served_apis()) {
+        REQUIRE(broker::api::is_listed(served, kafka::FeatureLevels::highest()));
+        REQUIRE(broker::api::is_listed(served, kafka::FeatureLevels()) ==
+                (served.key != kafka::DescribeTopicPartitionsRequest::kApiKey));
+    }
 }
 
 TEST_CASE("DescribeTopicPartitions returns every partition once, in pages of a bounded size") {
