@@ -14,6 +14,8 @@ namespace {
 constexpr std::int16_t kFindTyped = 1;
 // Later versions take a batch of keys.
 constexpr std::int16_t kFindOne = 3;
+// Below version 4 of Metadata, a request cannot forbid the creation of its topics.
+constexpr VersionRange kWithoutCreation{4, kDefaultMaxVersion<MetadataRequest>};
 
 // Why no broker is known for a target although the metadata is fresh.
 std::string describe_missing(const ClusterView& view, const Target& target) {
@@ -163,8 +165,6 @@ void ClusterClient::ask_metadata(const CallPtr& call) {
     if (const auto* const of = std::get_if<LeaderOf>(&call->target)) {
         request.topics->emplace_back().name = of->partition.topic;
     }
-    // Below version 4 the field cannot be sent, and a broker may create the topic.
-    constexpr VersionRange kVersions{4, kDefaultMaxVersion<MetadataRequest>};
     const auto take = [this, alive = std::weak_ptr(x_alive),
                        call](const Result<MetadataResponse>& response) {
         if (alive.expired()) {
@@ -179,7 +179,7 @@ void ClusterClient::ask_metadata(const CallPtr& call) {
             }
             return;
         }
-        x_view.merge(*response);
+        take_metadata(*response);
         drop_idle_clients();
         if (Client* const client = resolve(call->target)) {
             try_on(call, *client);
@@ -187,7 +187,55 @@ void ClusterClient::ask_metadata(const CallPtr& call) {
             retry(call, {Errc::not_found, describe_missing(x_view, call->target)});
         }
     };
-    any_client()->send<MetadataRequest>(std::move(request), kVersions, take);
+    any_client()->send<MetadataRequest>(std::move(request), kWithoutCreation, take);
+}
+
+void ClusterClient::take_metadata(const MetadataResponse& response) {
+    x_view.merge(response);
+    if (x_verifications_open == 0) {
+        verify_epochs(x_view.kept_against(response));
+    }
+}
+
+// A lower epoch comes from a broker that is cut off, or from a cluster that was restored from a
+// backup. Only after a restore do all brokers name one. Waiting would not tell the two apart, and
+// neither would the controller, since a broker that is cut off may take itself for the controller.
+void ClusterClient::verify_epochs(std::vector<ClusterView::KeptEpoch> kept) {
+    x_doubted = std::move(kept);
+    if (x_doubted.empty()) {
+        return;
+    }
+    MetadataRequest request;
+    request.allow_auto_topic_creation = false;
+    auto& topics = request.topics.emplace();
+    for (const ClusterView::KeptEpoch& doubted : x_doubted) {
+        if (topics.empty() || topics.back().name != doubted.of.topic) {
+            topics.emplace_back().name = doubted.of.topic;
+        }
+    }
+    const auto take = [this,
+                       alive = std::weak_ptr(x_alive)](const Result<MetadataResponse>& response) {
+        if (!alive.expired()) {
+            take_verification(response);
+        }
+    };
+    x_verifications_open = x_view.brokers().size();
+    for (const auto& [broker, endpoint] : x_view.brokers()) {
+        client_to(endpoint).send<MetadataRequest>(MetadataRequest(request), kWithoutCreation, take);
+    }
+}
+
+void ClusterClient::take_verification(const Result<MetadataResponse>& response) {
+    ClusterView told;
+    if (response) {
+        told.merge(*response);
+    }
+    std::erase_if(x_doubted, [&told](const auto& doubted) { return !told.is_behind(doubted); });
+    if (--x_verifications_open == 0) {
+        for (const ClusterView::KeptEpoch& doubted : x_doubted) {
+            x_view.give_up(doubted);
+        }
+    }
 }
 
 void ClusterClient::ask_coordinator(const CallPtr& call, const CoordinatorOf& wanted) {
@@ -254,7 +302,7 @@ void ClusterClient::refresh(std::optional<std::vector<std::string>> topics,
                 then(fail(response.error()));
                 return;
             }
-            x_view.merge(*response);
+            take_metadata(*response);
             then({});
         },
         std::move(plan));

@@ -123,6 +123,9 @@ class ClusterClient {
     Client* any_client();
     Client& client_to(const runtime::Endpoint& endpoint);
     void ask_metadata(const CallPtr& call);
+    void take_metadata(const MetadataResponse& response);
+    void verify_epochs(std::vector<ClusterView::KeptEpoch> kept);
+    void take_verification(const Result<MetadataResponse>& response);
     void ask_coordinator(const CallPtr& call, const CoordinatorOf& wanted);
     void take_coordinator(const CallPtr& call, const CoordinatorOf& wanted,
                           const Result<FindCoordinatorResponse>& response);
@@ -134,6 +137,8 @@ class ClusterClient {
     std::vector<runtime::Endpoint> x_bootstrap;
     ClusterClientOptions x_options;
     ClusterView x_view;
+    std::vector<ClusterView::KeptEpoch> x_doubted;  // every broker so far has named a lower epoch
+    std::size_t x_verifications_open = 0;
     std::map<CoordinatorOf, runtime::Endpoint> x_coordinators;
     std::map<runtime::Endpoint, std::unique_ptr<Client>> x_clients;
     std::size_t x_next_bootstrap = 0;

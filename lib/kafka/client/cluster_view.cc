@@ -94,6 +94,45 @@ BrokerId ClusterView::leader(const TopicPartition& of) const {
     return found == known->partitions.end() ? kNoBroker : found->second.newest_leader;
 }
 
+std::vector<ClusterView::KeptEpoch> ClusterView::kept_against(
+    const MetadataResponse& response) const {
+    std::vector<KeptEpoch> kept;
+    for (const auto& told : response.topics) {
+        const auto known = told.name ? x_topics.find(*told.name) : x_topics.end();
+        if (known == x_topics.end()) {
+            continue;
+        }
+        for (const auto& [number, partition] : known->second.partitions) {
+            if (partition.newest_epoch > partition.leader_epoch) {
+                kept.push_back({{known->first, number}, known->second.id, partition.newest_epoch});
+            }
+        }
+    }
+    return kept;
+}
+
+bool ClusterView::is_behind(const KeptEpoch& kept) const {
+    const Topic* const known = topic(kept.of.topic);
+    if (known == nullptr || known->id != kept.topic_id) {
+        return false;
+    }
+    const auto found = known->partitions.find(kept.of.partition);
+    return found != known->partitions.end() && found->second.leader_epoch != kNoLeaderEpoch &&
+           found->second.leader_epoch < kept.epoch;
+}
+
+void ClusterView::give_up(const KeptEpoch& kept) {
+    const auto known = x_topics.find(kept.of.topic);
+    if (known == x_topics.end() || known->second.id != kept.topic_id) {
+        return;
+    }
+    const auto found = known->second.partitions.find(kept.of.partition);
+    if (found != known->second.partitions.end() && found->second.newest_epoch == kept.epoch) {
+        found->second.newest_leader = found->second.leader;
+        found->second.newest_epoch = found->second.leader_epoch;
+    }
+}
+
 std::optional<runtime::Endpoint> ClusterView::endpoint(BrokerId broker) const {
     const auto found = x_brokers.find(broker);
     if (found == x_brokers.end()) {

@@ -35,6 +35,13 @@ class ClusterView {
         bool is_forgotten = false;  // kept only for its epochs
     };
 
+    // An epoch that is higher than the one in the latest response.
+    struct KeptEpoch {
+        TopicPartition of;
+        Uuid topic_id;
+        LeaderEpoch epoch = kNoLeaderEpoch;
+    };
+
     // Takes brokers, controller and cluster id as they are, and replaces the topics named.
     void merge(const MetadataResponse& response);
 
@@ -48,9 +55,15 @@ class ClusterView {
     const Topic* topic(const std::string& name) const;
     // Null when no known topic has the id. It looks at every topic.
     const std::string* name_of(const Uuid& topic_id) const;
-    // kNoBroker when unknown or when there is none. It never returns to the leader of an earlier
-    // epoch: a broker that is cut off from the controller still names itself, and lacks later records.
+    // kNoBroker when unknown or when there is none. It keeps the leader of the highest epoch: a
+    // broker that is cut off from the controller still names itself, and lacks later records.
     BrokerId leader(const TopicPartition& of) const;
+    // The epochs that were kept against a response that has just been merged.
+    std::vector<KeptEpoch> kept_against(const MetadataResponse& response) const;
+    // Whether the latest response names a lower epoch for that partition of the same topic.
+    bool is_behind(const KeptEpoch& kept) const;
+    // Returns to the leader of the latest response, unless another epoch is kept by now.
+    void give_up(const KeptEpoch& kept);
     std::optional<runtime::Endpoint> endpoint(BrokerId broker) const;
 
  private:

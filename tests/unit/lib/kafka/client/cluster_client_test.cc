@@ -250,4 +250,37 @@ TEST_CASE("Requests never return to the leader of an earlier epoch of the same t
     REQUIRE(leader_after(2, 0, 8) == 2);
 }
 
+TEST_CASE("An earlier epoch is accepted only when every broker names one, as after a restore") {
+    World world;
+    // Broker 2 leads from epoch 5 on, and broker 1 before. Refreshes go to broker 1.
+    std::map<std::string, std::int32_t> epochs{{"one", 5}, {"two", 5}};
+    world.brokers.on<MetadataRequest>([&](const MetadataRequest&, const FakeBrokers::Seen& seen) {
+        MetadataResponse response;
+        response.brokers.push_back({1, kOne.host, kOne.port, std::nullopt});
+        response.brokers.push_back({2, kTwo.host, kTwo.port, std::nullopt});
+        response.controller_id = 1;
+        auto& topic = response.topics.emplace_back();
+        topic.name = "t";
+        if (const auto epoch = epochs.find(seen.at.host); epoch != epochs.end()) {
+            topic.topic_id.bytes[0] = std::byte{7};
+            topic.partitions.emplace_back().leader_id = epoch->second >= 5 ? 2 : 1;
+            topic.partitions.back().leader_epoch = epoch->second;
+        }
+        return response;
+    });
+    const auto leader_after_refresh = [&world] {
+        world.client->refresh(std::vector<std::string>{"t"}, [](const Status&) {});
+        world.loop.run_until_idle();
+        return world.client->view().leader(kPartition.partition).value();
+    };
+    REQUIRE(leader_after_refresh() == 2);
+    REQUIRE(world.who_saw(ApiKey::metadata) == "one");
+    epochs["one"] = 3;
+    REQUIRE(leader_after_refresh() == 2);
+    epochs.erase("two");  // it has restarted, and knows nothing yet
+    REQUIRE(leader_after_refresh() == 2);
+    epochs["two"] = 3;
+    REQUIRE(leader_after_refresh() == 1);
+}
+
 }  // namespace cluster_client_test
