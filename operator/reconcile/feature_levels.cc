@@ -7,13 +7,29 @@
 namespace millrace::kube_operator::reconcile {
 namespace {
 
+// A controller that is cut off still names itself. In doubt, the levels count as raised.
+const BrokerReport* controller_report(const ClusterInput& input) {
+    const BrokerReport* chosen = nullptr;
+    for (const BrokerReport& report : input.reports) {
+        const bool is_raised = report.features && *report.features != api::FeaturesStatus();
+        if (report.controller_id == report.broker_id && (chosen == nullptr || is_raised)) {
+            chosen = &report;
+        }
+    }
+    return chosen;
+}
+
 // The condition for levels that are not as wanted yet, or nothing.
 std::optional<api::Condition> change_features(const ClusterInput& input,
                                               const BrokerReport* controller, ClusterPlan& plan) {
     const bool is_raising = input.cluster.spec.features == api::kFeaturesAll;
     const api::FeaturesStatus wanted{is_raising ? kafka::FeatureLevels::highest()
                                                 : kafka::FeatureLevels()};
-    if (input.cluster.spec.features.empty() || plan.status.features == wanted) {
+    // An earlier request to raise the levels may have taken effect without an answer.
+    const bool may_be_raised =
+        !is_raising && (controller == nullptr || controller->features.has_value()) &&
+        api::find_condition(input.cluster.status.conditions, kChangingFeatures) != nullptr;
+    if (input.cluster.spec.features.empty() || (plan.status.features == wanted && !may_be_raised)) {
         return std::nullopt;
     }
     const auto changing = [](const char* reason, const std::string& message) {
@@ -46,10 +62,7 @@ bool starts_with_features(const api::KafkaCluster& cluster) {
 }
 
 void plan_features(const ClusterInput& input, ClusterPlan& plan) {
-    const auto found = std::ranges::find_if(input.reports, [](const BrokerReport& report) {
-        return report.controller_id == report.broker_id;
-    });
-    const BrokerReport* controller = found == input.reports.end() ? nullptr : &*found;
+    const BrokerReport* controller = controller_report(input);
     // A report may be older than the last change. People rely on "off" before they start Apache
     // Kafka or an earlier release, so only the controller's answer to the lowering may establish it.
     const bool awaits_answer = controller != nullptr &&

@@ -302,6 +302,8 @@ class ClusterPass : public std::enable_shared_from_this<ClusterPass> {
         send_requests(link, requests,
                       static_cast<std::size_t>(cluster.spec.move_limits.moves_per_broker),
                       [self = shared_from_this()](reconcile::BrokerAnswers answers) {
+                          // A request may have changed what brokers report, even without an answer.
+                          self->x_world.probe.outdate();
                           self->x_input.answers = std::move(answers);
                           self->x_risk_questions = self->make_plan().risk_questions;
                           self->ask_restart_risks();

@@ -87,6 +87,35 @@ TEST_CASE("a report from before the levels were raised does not show them as low
     REQUIRE(plan_cluster(input).status.features == api::FeaturesStatus());
 }
 
+TEST_CASE("after a raise without an answer, only an answer shows that the levels are lowered") {
+    ClusterInput input = running("All", api::FeaturesStatus());
+    input.cluster.status = plan_cluster(input).status;
+    input.cluster.spec.features = "None";
+    REQUIRE(plan_cluster(input).requests.features == kafka::FeatureLevels());
+    REQUIRE(changing(plan_cluster(input)) == "FeaturesWaiting");
+
+    ClusterInput silent = input;
+    silent.reports.clear();
+    REQUIRE(changing(plan_cluster(silent)) == "NoController");
+
+    ClusterInput earlier_release = input;
+    for (BrokerReport& report : earlier_release.reports) {
+        report.features.reset();
+    }
+    REQUIRE(changing(plan_cluster(earlier_release)).empty());
+
+    input.answers.features = "";
+    REQUIRE(changing(plan_cluster(input)).empty());
+}
+
+TEST_CASE("a former controller that is cut off does not hide raised levels") {
+    ClusterInput input = running("", kRaised);
+    input.reports.front().controller_id = input.reports.front().broker_id;
+    input.reports.front().features = api::FeaturesStatus();
+    input.reports.back().controller_id = input.reports.back().broker_id;
+    REQUIRE(plan_cluster(input).status.features == kRaised);
+}
+
 TEST_CASE("a rollout waits until the feature levels are lowered") {
     ClusterInput input = running("None", kRaised);
     input.cluster.spec.image = "millrace:earlier";
