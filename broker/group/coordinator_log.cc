@@ -88,6 +88,11 @@ Status Coordinator::replay(std::int32_t partition, const LoadedRecord& record) {
     if (record.value) {
         OffsetValue value = TRY(decode_offset_value(*record.value));
         offsets.emplace(*offset, CommittedOffset{std::move(value), record.batch_offset});
+    } else if (!record.transactional) {
+        // As in Kafka 4 and after compaction, a later commit marker does not bring the offset back.
+        for (auto& [producer_id, pending] : loading.transactional) {
+            pending.erase(*offset);
+        }
     }
     return {};
 }

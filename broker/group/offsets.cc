@@ -108,22 +108,23 @@ FetchResponse Offsets::fetch(const FetchRequest& request) const {
 std::vector<TopicPartition> Offsets::remove(const std::vector<TopicPartition>& partitions) {
     std::vector<TopicPartition> removed;
     for (const TopicPartition& at : partitions) {
-        x_staged.erase(at);
+        std::size_t records = x_committed.erase(at) + x_staged.erase(at);
         for (auto producer = x_transactional.begin(); producer != x_transactional.end();) {
-            producer->second.erase(at);
+            records += producer->second.erase(at);
             producer = producer->second.empty() ? x_transactional.erase(producer) : ++producer;
         }
-        if (x_committed.erase(at) > 0) {
+        if (records > 0) {
             removed.push_back(at);
         }
     }
     return removed;
 }
 
-std::vector<TopicPartition> Offsets::remove_topics(const std::set<std::string>& topics) {
+std::vector<TopicPartition> Offsets::remove_where(
+    const std::function<bool(const TopicPartition&)>& is_affected) {
     std::vector<TopicPartition> affected;
     const auto note = [&](const TopicPartition& at) {
-        if (topics.contains(at.topic)) {
+        if (is_affected(at)) {
             affected.push_back(at);
         }
     };
@@ -141,16 +142,12 @@ std::vector<TopicPartition> Offsets::remove_topics(const std::set<std::string>& 
     return remove(affected);
 }
 
+std::vector<TopicPartition> Offsets::remove_topics(const std::set<std::string>& topics) {
+    return remove_where([&](const TopicPartition& at) { return topics.contains(at.topic); });
+}
+
 std::vector<TopicPartition> Offsets::remove_all() {
-    std::vector<TopicPartition> committed;
-    committed.reserve(x_committed.size());
-    for (const auto& [at, offset] : x_committed) {
-        committed.push_back(at);
-    }
-    x_committed.clear();
-    x_staged.clear();
-    x_transactional.clear();
-    return committed;
+    return remove_where([](const TopicPartition&) { return true; });
 }
 
 std::vector<TopicPartition> Offsets::remove_expired(const ExpiryRule& rule, WallTime now,

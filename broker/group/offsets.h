@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -46,7 +47,8 @@ class Offsets {
     void restore_tombstone(const TopicPartition& at) { x_committed.erase(at); }
 
     FetchResponse fetch(const FetchRequest& request) const;
-    // Forgets these, staged ones as well. Returns those that were committed, which need tombstones.
+    // Forgets these offsets. Returns those that need tombstones: the committed ones, and also those
+    // that are staged or wait for a marker, because the log gets their records all the same.
     std::vector<TopicPartition> remove(const std::vector<TopicPartition>& partitions);
     std::vector<TopicPartition> remove_topics(const std::set<std::string>& topics);
     std::vector<TopicPartition> remove_all();
@@ -69,6 +71,8 @@ class Offsets {
     };
     bool unstable(const TopicPartition& at) const;
     bool unstage(std::int64_t producer_id, const TopicPartition& at, const OffsetValue& value);
+    std::vector<TopicPartition> remove_where(
+        const std::function<bool(const TopicPartition&)>& is_affected);
 
     std::map<TopicPartition, CommittedOffset> x_committed;
     std::multimap<TopicPartition, Pending> x_staged;  // every commit whose append is under way

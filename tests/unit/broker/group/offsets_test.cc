@@ -284,6 +284,31 @@ TEST_CASE("single offsets of an empty group can be deleted") {
     REQUIRE(world.fetch().offset == -1);
 }
 
+TEST_CASE("a deleted offset gets a tombstone even if its commit does not count yet") {
+    const bool is_in_log = GENERATE(false, true);
+    const int way = GENERATE(0, 1, 2);
+    World world;
+    Coordinator& core = world.coordinator;
+    const Effect commit =
+        core.commit_transactional(Token(50), {world.request(9), 77, 0}, world.at)[0];
+    if (is_in_log) {
+        world.persist(commit);
+    }
+    std::vector<Effect> effects;
+    if (way == 0) {
+        effects = core.delete_group(Token(60), "g", world.at);
+    } else if (way == 1) {
+        effects = core.delete_offsets(Token(60), {"g", {kFirst}}, world.at);
+    } else {
+        effects = core.forget_topics({"orders"}, world.at);
+    }
+    REQUIRE(effects.size() == 1);
+    const auto& records = std::get<Append>(effects[0]).records;
+    REQUIRE(records.size() == 1);
+    REQUIRE(records[0].key == encode_offset_key({"g", kFirst}));
+    REQUIRE_FALSE(records[0].value);
+}
+
 TEST_CASE("loading replays commits, tombstones and transactions") {
     World world;
     const std::int32_t partition = world.coordinator.partition_of("g");
@@ -310,6 +335,12 @@ TEST_CASE("loading replays commits, tombstones and transactions") {
     }
     SECTION("a tombstone removes") {
         REQUIRE(world.coordinator.replay(partition, {13, false, -1, first, std::nullopt}));
+        (void)world.coordinator.finish_load(partition, world.at);
+        REQUIRE(world.fetch().offset == -1);
+    }
+    SECTION("a tombstone also removes the offset of an open transaction") {
+        REQUIRE(world.coordinator.replay(partition, {13, false, -1, first, std::nullopt}));
+        world.coordinator.replay_marker(partition, 78, true);
         (void)world.coordinator.finish_load(partition, world.at);
         REQUIRE(world.fetch().offset == -1);
     }
