@@ -179,8 +179,8 @@ Status ConsumerRoster::restore_metadata(const std::string& id, BytesView value, 
 
 void ConsumerRoster::restore(const StoredRecords& records, Step& step) {
     Step unwritten{step.at, step.random, step.out, step.cluster};
-    std::multimap<std::int32_t, std::pair<ConsumerMember*, CurrentAssignment>, std::greater<>>
-        by_epoch;
+    using Rank = std::pair<std::int32_t, std::int32_t>;
+    std::multimap<Rank, std::pair<ConsumerMember*, CurrentAssignment>, std::greater<>> by_epoch;
     // Members come before their assignments and regular expressions in the order of the keys.
     const auto restore_one = [&](const ModernKey& key, BytesView value) -> Status {
         ConsumerMember* member = find(key.name);
@@ -189,9 +189,10 @@ void ConsumerRoster::restore(const StoredRecords& records, Step& step) {
         }
         if (key.type == kConsumerAssignmentRecord) {
             CurrentAssignment current = TRY(decode_current_assignment(value));
-            const std::int32_t epoch = current.epoch;
+            // A static member that has left has epoch -2, and had reached at least its previous one.
+            const Rank rank{std::max(current.epoch, current.previous_epoch), current.epoch};
             member = member != nullptr ? member : &add(key.name, unwritten);
-            by_epoch.emplace(epoch, std::pair(member, std::move(current)));
+            by_epoch.emplace(rank, std::pair(member, std::move(current)));
         } else if (key.type == kConsumerTargetRecord && member != nullptr) {
             member->target = TRY(decode_target_assignment(value));
             member->has_target = true;
@@ -213,7 +214,7 @@ void ConsumerRoster::restore(const StoredRecords& records, Step& step) {
     }
     // A load that races with compaction can miss the record that freed a partition (KAFKA-19862).
     // The member with the higher epoch got it later, and keeps it.
-    for (auto& [epoch, entry] : by_epoch) {
+    for (auto& [rank, entry] : by_epoch) {
         CurrentAssignment& current = entry.second;
         if (!current.revoking.empty() && current.state != MemberState::unknown) {
             current.state = MemberState::unrevoked;

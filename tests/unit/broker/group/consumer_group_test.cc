@@ -443,6 +443,22 @@ TEST_CASE("A load repairs what compaction, a torn write or Kafka 3.9 has left") 
     }
 }
 
+TEST_CASE("A static member that has left keeps a partition that an older record also claims") {
+    const std::int32_t other_epoch = GENERATE(2, 3);
+    ConsumerWorld world;
+    join_two(world);
+    const HeldPartitions claimed{{{world.topic_id, 2}, 0}};
+    world.log.push_back({encode_modern_key("g", {8, "a"}),
+                         encode_current_assignment({other_epoch, 2, {}, claimed})});
+    world.log.push_back({encode_modern_key("g", {8, "b"}),
+                         encode_current_assignment({kStaticLeaveEpoch, 3, {}, claimed})});
+    world.load();
+    const auto* group =
+        static_cast<const ConsumerGroup*>(world.core->find("g", GroupType::consumer).group);
+    // If the epochs do not tell, the member that may be consuming keeps the partition.
+    REQUIRE(group->roster().find(other_epoch == 2 ? "b" : "a")->current.assigned.size() == 1);
+}
+
 TEST_CASE("A classic group is converted up and down while its member keeps consuming") {
     ConsumerWorld world;
     JoinResponse old = start_classic(world);
