@@ -130,6 +130,13 @@ std::string_view import_member(const Member& from, const Membership& classic, st
         // An interrupted round has cleared the assignments, but a cooperative member consumes on.
         held = held_from_names(subscription->owned_partitions, epoch, step.cluster);
     }
+    Subscription topics{sorted_distinct(std::move(subscription->topics)), ""};
+    // The coordinator has not yet counted the members that were converted before this one.
+    const std::size_t room =
+        step.subscription_room - std::min(step.subscription_room, roster.subscriptions().bytes());
+    if (check_subscription(roster.subscriptions(), topics, room)) {
+        return "its members subscribe to too many topics";
+    }
     ConsumerMember& member = roster.add(from.id, step);
     roster.set_metadata(
         member,
@@ -139,7 +146,7 @@ std::string_view import_member(const Member& from, const Membership& classic, st
          .client_host = from.client_host,
          .rebalance_timeout_ms = static_cast<std::int32_t>(to_millis(from.rebalance_timeout)),
          .classic = ClassicProtocols{from.session_timeout, from.protocols}},
-        Subscription{sorted_distinct(std::move(subscription->topics)), ""}, step);
+        std::move(topics), step);
     roster.set_current(member, {epoch, epoch, MemberState::stable, std::move(held)}, step);
     roster.set_target(member, by_topic(member.current.assigned), step);
     return {};
@@ -164,7 +171,7 @@ ClassicJoin join_as_classic(ConsumerGroup& group, const JoinRequest& request,
         return result;
     }
     std::optional subscription = Subscription{sorted_distinct(std::move(said->topics)), ""};
-    response.error = check_subscription(roster.subscriptions(), *subscription).error;
+    response.error = check_subscription(roster.subscriptions(), *subscription, step.subscription_room).error;
     if (response.error != ErrorCode::none) {
         return result;
     }

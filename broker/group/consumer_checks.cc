@@ -140,7 +140,8 @@ Sender check_sender(ConsumerRoster& roster, const kafka::ConsumerGroupHeartbeatR
     return sender;
 }
 
-GroupError check_subscription(const Subscriptions& present, const Subscription& wanted) {
+GroupError check_subscription(const Subscriptions& present, const Subscription& wanted,
+                              std::size_t room) {
     std::size_t bytes = 0;
     for (const std::string& name : wanted.names) {
         bytes += name.size() + 2;
@@ -162,6 +163,11 @@ GroupError check_subscription(const Subscriptions& present, const Subscription& 
                 fmt::format("The subscriptions of a group can name {} different topics, and {} in "
                             "all. Subscribe to fewer topics, or give the members equal lists.",
                             Subscriptions::kTopicsMax, Subscriptions::kNamesMax)};
+    }
+    if (!present.has_memory_for(wanted, room)) {
+        return {ErrorCode::group_max_size_reached,
+                "The subscriptions of all groups on this coordinator have reached their memory "
+                "limit. Subscribe to fewer topics, or give the members equal lists."};
     }
     return {};
 }

@@ -35,8 +35,9 @@ Sender identify(ConsumerRoster& roster, const std::string& member_id,
 // Also checks the epoch and the size of the group. The request's epoch is not negative.
 Sender check_sender(ConsumerRoster& roster, const kafka::ConsumerGroupHeartbeatRequest& request,
                     std::size_t size_max);
-// Whether the group has room for the subscription.
-GroupError check_subscription(const Subscriptions& present, const Subscription& wanted);
+// Whether the group has room for the subscription. `room` is the memory that the broker has left.
+GroupError check_subscription(const Subscriptions& present, const Subscription& wanted,
+                              std::size_t room);
 // Compiles the regular expression. Any thread may call it.
 Status check_regex(const std::string& regex);
 // Refuses the request's regular expression if it is new to the group and does not compile.

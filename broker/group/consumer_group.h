@@ -30,6 +30,7 @@ class ConsumerGroup final : public ModernGroup {
     GroupType type() const override { return GroupType::consumer; }
     std::string_view state() const override;
     std::size_t size() const override { return x_roster.members().size(); }
+    std::size_t subscription_bytes() const override { return x_roster.subscriptions().bytes(); }
     void restore(const StoredRecords& records, Step& step) override;
     void start_sessions(Step& step) override;
     std::optional<Instant> next_deadline() const override { return x_wake; }

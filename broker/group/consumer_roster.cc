@@ -189,7 +189,7 @@ void ConsumerRoster::restore(const StoredRecords& records, Step& step) {
         }
         if (key.type == kConsumerAssignmentRecord) {
             CurrentAssignment current = TRY(decode_current_assignment(value));
-            // A static member that has left has epoch -2, and had reached at least its previous one.
+            // A static member that has left has epoch -2, but it had reached its previous epoch.
             const Rank rank{std::max(current.epoch, current.previous_epoch), current.epoch};
             member = member != nullptr ? member : &add(key.name, unwritten);
             by_epoch.emplace(rank, std::pair(member, std::move(current)));

@@ -77,6 +77,11 @@ Coordinator::Coordinator(const CoordinatorConfig& config, Random& random,
                          const ClusterView& cluster)
     : x_config(config), x_random(random), x_cluster(cluster) {}
 
+Step Coordinator::step(Moment at) {
+    const std::size_t limit = x_config.subscription_bytes_max;
+    return {at, x_random, x_out, x_cluster, limit - std::min(x_subscription_bytes, limit)};
+}
+
 ErrorCode Coordinator::check_group(const std::string& group_id, bool empty_allowed) const {
     if (group_id.empty() && !empty_allowed) {
         return ErrorCode::invalid_group_id;
@@ -130,6 +135,7 @@ void Coordinator::erase_group(Groups::iterator group) {
     if (group->second.filed) {
         x_deadlines.erase({*group->second.filed, group->first});
     }
+    x_subscription_bytes -= group->second.counted_bytes;
     x_groups.erase(group);
 }
 

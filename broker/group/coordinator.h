@@ -30,6 +30,8 @@ struct CoordinatorConfig {
     Duration retention_check_interval =
         std::chrono::minutes(10);                       // offsets.retention.check.interval.ms
     Duration commit_timeout = std::chrono::seconds(5);  // offsets.commit.timeout.ms
+    // The memory for the subscriptions of all consumer groups and share groups. A load ignores it.
+    std::size_t subscription_bytes_max = 512 << 20;
 };
 
 // The length of a string as Java counts it.
@@ -182,7 +184,7 @@ class Coordinator {
     ErrorCode check_group(const std::string& group_id, bool empty_allowed) const;
     ErrorCode check_change(const std::string& group_id, bool is_modern) const;
     bool is_modern(const std::string& group_id) const;
-    Step step(Moment at) { return {at, x_random, x_out, x_cluster}; }
+    Step step(Moment at);
     std::vector<Effect> finish(const std::string& group_id, Step& step);
     void send_queued(Queues::iterator queue, Moment at, std::vector<Effect>& effects);
     std::vector<Effect> queue_appended(const std::string& group_id, Ticket ticket, ErrorCode error,
@@ -207,6 +209,7 @@ class Coordinator {
     const ClusterView& x_cluster;
     Outbox x_out;
     Groups x_groups;
+    std::size_t x_subscription_bytes = 0;  // of x_groups
     Queues x_queues;                    // only those that hold records; one can outlive its group
     std::optional<Instant> x_retry_at;  // of the queues that are failing
     std::set<std::pair<Instant, std::string>> x_deadlines;

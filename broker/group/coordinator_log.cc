@@ -156,7 +156,7 @@ std::vector<Effect> Coordinator::finish_load(std::int32_t partition, Moment at) 
 }
 
 // Ends a step of one group, which may be gone: queues its records, holds its answers back behind
-// them, files its deadline, and returns the effects.
+// them, files its deadline, counts its subscriptions, and returns the effects.
 std::vector<Effect> Coordinator::finish(const std::string& group_id, Step& step) {
     if (!x_next_expiry) {
         x_next_expiry = step.at.now + x_config.retention_check_interval;
@@ -188,6 +188,10 @@ std::vector<Effect> Coordinator::finish(const std::string& group_id, Step& step)
     }
     if (const auto group = x_groups.find(group_id); group != x_groups.end()) {
         file_deadline(group);
+        const ModernGroup* modern = group->second.modern();
+        x_subscription_bytes -= group->second.counted_bytes;
+        group->second.counted_bytes = modern == nullptr ? 0 : modern->subscription_bytes();
+        x_subscription_bytes += group->second.counted_bytes;
     }
     return effects;
 }

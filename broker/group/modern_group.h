@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <limits>
 #include <map>
 #include <optional>
 #include <string>
@@ -51,6 +52,8 @@ struct Step {
     Random& random;
     Outbox& out;
     const ClusterView& cluster;
+    // The bytes that the broker has left for the subscriptions of all its groups.
+    std::size_t subscription_room = std::numeric_limits<std::size_t>::max();
     // The changes that the step has made in memory. The coordinator writes them in this order, and
     // repeats a write that fails.
     std::vector<GroupRecord> records = {};
@@ -68,6 +71,8 @@ class ModernGroup {
     virtual std::string_view state() const = 0;
     // The number of members.
     virtual std::size_t size() const = 0;
+    // An estimate of the memory that the members' subscriptions take.
+    virtual std::size_t subscription_bytes() const = 0;
 
     // Fills a new group from the log. Any record may be missing or unreadable. start_sessions follows.
     virtual void restore(const StoredRecords& records, Step& step) = 0;

@@ -46,6 +46,7 @@ class ShareGroup final : public ModernGroup {
     GroupType type() const override { return GroupType::share; }
     std::string_view state() const override { return x_members.empty() ? "Empty" : "Stable"; }
     std::size_t size() const override { return x_members.size(); }
+    std::size_t subscription_bytes() const override { return x_subscriptions.bytes(); }
     void restore(const StoredRecords& records, Step& step) override;
     void start_sessions(Step& step) override;
     std::optional<Instant> next_deadline() const override { return x_deadline; }

@@ -4,6 +4,19 @@
 #include <utility>
 
 namespace millrace::broker::group {
+namespace {
+
+// Each text is kept twice: in its subscription, and in a node of x_topics or x_regexes.
+std::size_t memory_of(const Subscription& subscription) {
+    constexpr std::size_t kNameOverhead = 160;
+    std::size_t bytes = 2 * subscription.regex.size();
+    for (const std::string& name : subscription.names) {
+        bytes += 2 * name.size() + kNameOverhead;
+    }
+    return bytes;
+}
+
+}  // namespace
 
 Subscriptions::Handle Subscriptions::acquire(Subscription subscription,
                                              const ClusterView& cluster) {
@@ -13,6 +26,7 @@ Subscriptions::Handle Subscriptions::acquire(Subscription subscription,
     }
     add_topics(handle->first.names, cluster);
     x_names += handle->first.names.size();
+    x_bytes += memory_of(handle->first);
     if (!handle->first.regex.empty()) {
         ++x_with_regex;
         x_unresolved += x_regexes[handle->first.regex].subscriptions++ == 0 ? 1 : 0;
@@ -26,6 +40,7 @@ bool Subscriptions::release(Handle handle) {
     }
     remove_topics(handle->first.names);
     x_names -= handle->first.names.size();
+    x_bytes -= memory_of(handle->first);
     const auto regex = x_regexes.find(handle->first.regex);
     x_entries.erase(handle);
     if (regex == x_regexes.end()) {
@@ -57,6 +72,12 @@ bool Subscriptions::has_room_for_names(const Subscription& subscription) const {
     const std::size_t room = kTopicsMax - std::min(x_topics.size(), kTopicsMax);
     const auto is_new = [this](const std::string& name) { return !x_topics.contains(name); };
     return names.size() <= room || std::cmp_less_equal(std::ranges::count_if(names, is_new), room);
+}
+
+bool Subscriptions::has_memory_for(const Subscription& subscription, std::size_t room) const {
+    const std::size_t needed = memory_of(subscription);
+    return needed <= room || x_bytes + needed <= kSmallGroupBytes ||
+           x_entries.contains(subscription);
 }
 
 void Subscriptions::add_topics(const std::vector<std::string>& names, const ClusterView& cluster) {

@@ -37,6 +37,8 @@ class Subscriptions {
     // take many times the memory of their bytes in a request, and need not exist.
     static constexpr std::size_t kTopicsMax = 200'000;
     static constexpr std::size_t kNamesMax = 2'000'000;
+    // So much is granted to every group, so that huge subscriptions cannot lock ordinary ones out.
+    static constexpr std::size_t kSmallGroupBytes = 64 << 10;
 
     // Valid from acquire() to the matching release(). Its `first` is the subscription.
     using Handle = std::map<Subscription, Entry>::iterator;
@@ -46,6 +48,10 @@ class Subscriptions {
     bool release(Handle handle);
     bool has_room_for_regex(const Subscription& subscription) const;
     bool has_room_for_names(const Subscription& subscription) const;
+    // `room` is what the broker has left for subscriptions. A small group needs none.
+    bool has_memory_for(const Subscription& subscription, std::size_t room) const;
+    // An upper estimate of the memory of all subscriptions, without the matches of expressions.
+    std::size_t bytes() const { return x_bytes; }
 
     // The subscribed topics that exist, sorted. The address is the same for equal subscriptions.
     const std::vector<kafka::Uuid>& topic_ids(Handle handle, const ClusterView& cluster);
@@ -83,6 +89,7 @@ class Subscriptions {
     std::map<std::string, Regex> x_regexes;
     std::map<std::string, Topic> x_topics;
     std::size_t x_names = 0;       // in x_entries
+    std::size_t x_bytes = 0;       // of x_entries
     std::size_t x_with_regex = 0;  // of x_entries
     std::size_t x_unresolved = 0;  // of x_regexes
     std::uint64_t x_hash = 0;

@@ -264,6 +264,40 @@ TEST_CASE("The subscriptions of a group name a limited number of topics") {
     REQUIRE(join("c", 199'998, 2));
 }
 
+TEST_CASE("The subscriptions of all groups share a limit, which spares small groups") {
+    ConsumerWorld world;
+    world.config.subscription_bytes_max = 250'000;  // for one list of 1,000 names
+    world.load();
+    const auto join = [&](const std::string& group, const std::string& id, int count) {
+        HeartbeatFields request = ConsumerWorld::joining(id);
+        request.group_id = group;
+        for (int i = 1; i < count; ++i) {
+            request.subscribed_topic_names->push_back(std::to_string(i));
+        }
+        auto outcome = world.core->consumer_heartbeat(world.token(), {request}, world.at);
+        return world.answer<ConsumerHeartbeatResponse>(std::move(outcome.effects)).error;
+    };
+    REQUIRE(join("g", "a", 1000) == ErrorCode::none);
+    REQUIRE(join("h", "a", 1000) == ErrorCode::group_max_size_reached);
+    SECTION("a member that leaves makes room") {
+        REQUIRE(world.beat("a", -1) == "-1");
+        REQUIRE(join("h", "a", 1000) == ErrorCode::none);
+    }
+    SECTION("a partition that moves away makes room") {
+        world.take(world.core->unload(0, 2, world.at));
+        REQUIRE(world.core->begin_load(0, 3));
+        world.take(world.core->finish_load(0, world.at));
+        REQUIRE(join("h", "a", 1000) == ErrorCode::none);
+    }
+    SECTION("a load may exceed the limit") {
+        world.config.subscription_bytes_max = 1;
+        world.load();
+        REQUIRE(join("g", "b", 1000) == ErrorCode::none);
+        REQUIRE(join("g", "c", 999) == ErrorCode::group_max_size_reached);
+        REQUIRE(join("h", "a", 300) == ErrorCode::none);
+    }
+}
+
 TEST_CASE("A commit with an older epoch passes for partitions held since then (KIP-1251)") {
     using enum ErrorCode;
     struct Case {
@@ -507,6 +541,15 @@ TEST_CASE("A classic group that cannot be converted stays as it is") {
     }
     SECTION("a malformed subscription") {
         request.protocols[0].metadata.resize(3);
+    }
+    SECTION("more topics than the broker has room for") {
+        world.config.subscription_bytes_max = 100'000;
+        world.load();
+        kafka::ConsumerProtocolSubscription subscription;
+        for (int i = 0; i < 1000; ++i) {
+            subscription.topics.push_back(std::to_string(i));
+        }
+        request.protocols[0].metadata = kafka::encode_versioned(subscription, 1);
     }
     SECTION("user data in an assignment") {
         assignment.user_data = to_bytes("x");
