@@ -365,7 +365,7 @@ void Coordinator::store_commit(Token token, const CommitRequest& request, Append
         }
         append.records.push_back(
             {encode_offset_key({group.id(), each.at}), encode_offset_value(value)});
-        pending.staged.emplace_back(each.at, std::move(value));
+        pending.staged.insert_or_assign(each.at, std::move(value));
     }
     if (pending.staged.empty()) {
         x_out.respond(token, CommitResponse{std::move(pending.errors)});

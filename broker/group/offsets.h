@@ -29,7 +29,8 @@ struct ExpiryRule {
 
 class Offsets {
  public:
-    using Staged = std::vector<std::pair<TopicPartition, OffsetValue>>;
+    // The offsets of one commit. If it names a partition more than once, only the last one is here.
+    using Staged = std::map<TopicPartition, OffsetValue>;
 
     // The producer id is -1 for a commit outside a transaction.
     void stage(std::int64_t producer_id, const Staged& offsets);

@@ -206,6 +206,22 @@ TEST_CASE("a commit that fails does not undo another one for the same partition"
     REQUIRE(world.fetch(true).offset == 9);
 }
 
+TEST_CASE("commits that repeat one partition take linear time, and the last offset wins") {
+    World world;
+    const auto send = [&](std::int64_t first) {
+        CommitRequest request = world.request(first);
+        for (std::int64_t i = 1; i < 100'000; ++i) {
+            request.offsets.push_back({kFirst, first + i, 5, "", std::nullopt});
+        }
+        return std::move(world.commit(request)[0]);
+    };
+    const Effect stored = send(0);
+    // A search of the first commit's offsets for each of these would take minutes.
+    world.persist(send(100'000), ErrorCode::message_too_large);
+    world.persist(stored);
+    REQUIRE(world.fetch(true).offset == 99'999);
+}
+
 TEST_CASE("a repeated marker leaves the offsets behind it to the next transaction") {
     World world;
     const std::int32_t partition = world.coordinator.partition_of("g");
