@@ -171,7 +171,8 @@ ClassicJoin join_as_classic(ConsumerGroup& group, const JoinRequest& request,
         return result;
     }
     std::optional subscription = Subscription{sorted_distinct(std::move(said->topics)), ""};
-    response.error = check_subscription(roster.subscriptions(), *subscription, step.subscription_room).error;
+    response.error =
+        check_subscription(roster.subscriptions(), *subscription, step.subscription_room).error;
     if (response.error != ErrorCode::none) {
         return result;
     }

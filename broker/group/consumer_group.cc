@@ -83,7 +83,8 @@ ConsumerHeartbeatResponse ConsumerGroup::heartbeat(const ConsumerHeartbeat& hear
     Sender sender = check_sender(x_roster, request, configs.consumer_size_max);
     std::optional<Subscription> subscription = changed_subscription(request, sender.member);
     if (!sender.refusal && subscription) {
-        sender.refusal = check_subscription(x_roster.subscriptions(), *subscription, step.subscription_room);
+        sender.refusal =
+            check_subscription(x_roster.subscriptions(), *subscription, step.subscription_room);
     }
     if (!sender.refusal) {
         sender.refusal = check_new_regex(x_roster.subscriptions(), heartbeat);

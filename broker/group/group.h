@@ -67,7 +67,7 @@ class Group {
 
     std::optional<std::string> invariants() const;
 
-    std::optional<Instant> filed;  // the deadline under which the coordinator has filed the group
+    std::optional<Instant> filed;   // the deadline under which the coordinator has filed the group
     std::size_t counted_bytes = 0;  // its share of the coordinator's sum of subscriptions
 
  private:

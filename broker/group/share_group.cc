@@ -85,7 +85,8 @@ kafka::ShareGroupHeartbeatResponse ShareGroup::refusal(
     }
     if (epoch == 0 || epoch == found->second.epoch || epoch == found->second.previous_epoch) {
         const auto& names = request.subscribed_topic_names;
-        GroupError full = names ? check_subscription(x_subscriptions, {sorted_distinct(*names), ""}, step.subscription_room)
+        GroupError full = names ? check_subscription(x_subscriptions, {sorted_distinct(*names), ""},
+                                                     step.subscription_room)
                                 : GroupError();
         return full ? share_error(full.error, std::move(full.message))
                     : kafka::ShareGroupHeartbeatResponse();
