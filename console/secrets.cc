@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <nlohmann/json.hpp>
+#include <utility>
 
 #include "lib/base/json.h"
 #include "lib/base/text.h"
@@ -34,9 +35,29 @@ bool has_url_password(std::string_view text) {
     return false;
 }
 
+// A key cannot be replaced, so an object with a secret in one of its keys is hidden as a whole.
+bool is_hidden_whole(const json& value) {
+    if (!value.is_object()) {
+        return value.is_string() && embeds_secret(value.get_ref<const std::string&>());
+    }
+    for (auto field = value.begin(); field != value.end(); ++field) {
+        const std::string& key = field.key();
+        if (has_url_password(key) || (key.contains('=') && names_secret(key))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+// Whether an element of an array announces a secret, as in ["--password", "..."].
+bool names_next_secret(const json& element) {
+    const auto* const text = element.get_ptr<const std::string*>();
+    return text != nullptr && text->find_first_of("=:") == std::string::npos && names_secret(*text);
+}
+
 // Returns whether it has replaced anything. read_json limits the depth of the recursion.
 bool hide_in(json& value) {
-    if (value.is_string() && embeds_secret(value.get_ref<const std::string&>())) {
+    if (is_hidden_whole(value)) {
         value = kHidden;
         return true;
     }
@@ -44,19 +65,20 @@ bool hide_in(json& value) {
         return false;
     }
     // A setting may also have the form {"name": "password", "value": "..."}.
-    const bool is_secret_entry =
-        value.contains("value") && std::any_of(value.begin(), value.end(), [](const json& field) {
-            return field.is_string() && names_secret(field.get_ref<const std::string&>());
-        });
+    const bool is_secret_entry = std::any_of(value.begin(), value.end(), [](const json& field) {
+        return field.is_string() && names_secret(field.get_ref<const std::string&>());
+    });
     bool has_changed = false;
+    bool follows_name = false;
     for (auto field = value.begin(); field != value.end(); ++field) {
-        if (value.is_object() &&
-            (names_secret(field.key()) || (is_secret_entry && field.key() == "value"))) {
+        const bool is_secret =
+            value.is_array() ? std::exchange(follows_name, names_next_secret(*field))
+                             : names_secret(field.key()) ||
+                                   (is_secret_entry && lower_case(field.key()).ends_with("value"));
+        if (is_secret) {
             *field = kHidden;
-            has_changed = true;
-        } else {
-            has_changed |= hide_in(*field);
         }
+        has_changed |= is_secret || hide_in(*field);
     }
     return has_changed;
 }
@@ -83,11 +105,12 @@ bool names_secret(std::string_view name) {
 
 bool embeds_secret(std::string_view value) {
     // The name of a listener, as in "SCRAM_SHA_512://host:9092", is followed by no secret.
-    const std::size_t colon = value.find(':');
-    const bool is_endpoint = colon != std::string_view::npos &&
-                             value.substr(colon).starts_with("://") &&
-                             value.find_first_of("/?=; \n", colon + 3) == std::string_view::npos;
-    const bool assigns = !is_endpoint && value.find_first_of("=:< ") != std::string_view::npos;
+    const std::size_t separator = value.find_first_of("=:< ");
+    const bool has_separator = separator != std::string_view::npos;
+    const bool is_endpoint =
+        has_separator && value.substr(separator).starts_with("://") &&
+        value.find_first_of("/?=; \n", separator + 3) == std::string_view::npos;
+    const bool assigns = has_separator && !is_endpoint;
     return has_url_password(value) || (assigns && names_secret(value));
 }
 

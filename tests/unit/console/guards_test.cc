@@ -103,6 +103,12 @@ TEST_CASE("Secrets in znodes are hidden") {
          {"/app", R"({"pass\u0077ord":"hunter2"})"},
          {"/app", R"({"a":"password=hunter2","a":1})"},
          {"/app", R"([{"name":"API_KEY","value":"hunter2"}])"},
+         {"/app", R"([{"Name":"db.password","Value":"hunter2"}])"},
+         {"/app", R"({"ParameterKey":"DbPassword","ParameterValue":"hunter2"})"},
+         {"/app", R"({"args":["--use-token","--password","hunter2"]})"},
+         {"/app", R"({"db":"password=hunter2;url=tcp://db:5432"})"},
+         {"/app", R"({"weights":{"postgres://ann:hunter2@db":1}})"},
+         {"/app", R"({"host=db password=hunter2":true})"},
          {"/app", R"({"secrets":{"db":["hunter2"]}})"},
          {"/app", std::string("t\0o\0k\0e\0n\0=hunter2", 18)}}));
     CAPTURE(data);
@@ -116,6 +122,8 @@ TEST_CASE("What is no secret is shown") {
             R"({"password":"[hidden]","user":"ann"})");
     REQUIRE(screen_znode("/brokers/ids/0", R"({"endpoints":["TOKEN://a:1"]})") ==
             R"({"endpoints":["TOKEN://a:1"]})");
+    REQUIRE(screen_znode("/app", R"(["TOKEN://a:1","B://a:2","--token","x","-v"])") ==
+            R"(["TOKEN://a:1","B://a:2","--token","[hidden]","-v"])");
     REQUIRE(screen_acl_id("digest", "ann:aGFzaA==") == "ann:[hidden]");
     REQUIRE(screen_acl_id("sasl", "ann") == "ann");
 }
