@@ -262,6 +262,24 @@ class Walk:
         self.page.fill(key="other")
         self.becomes("an edit withdraws the preview", lambda: self.page.texts(".outcome"), [])
 
+    def login_and_tls(self):
+        folder = self.cluster.folder
+        (folder / "logins").write_text(f"ann:{SECRET}\n")
+        # Chromium does not accept Ed25519 certificates.
+        subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=console",
+                        "-keyout", "key", "-out", "crt"], cwd=folder, check=True, capture_output=True)
+        console = self.start_console("--login-file", folder / "logins", "--tls-certificate", folder / "crt", "--tls-key", folder / "key",
+                                     "--allow-changes")
+        with Browser() as page:
+            page.driver.execute_cdp_cmd("Security.setIgnoreCertificateErrors", {"ignore": True})
+            page.load(console.url.replace("https://", f"https://ann:{SECRET}@"))
+            page.shows("3 of 3")
+            page.load(f"{console.url}#/new-topic")
+            page.fill(name="guarded")
+            page.click("Preview")
+            page.shows("What will happen", "kafka-topics.sh")
+        self.checks.check("a login over TLS opens the pages and the forms", True)
+
     def drill(self):
         page, leader = self.page, self.cluster.brokers[0]
 
@@ -296,8 +314,8 @@ class Walk:
         self.review("unreachable")
 
     def run(self):
-        for step in (self.access, self.overview, self.brokers_and_topics, self.records, self.groups, self.znodes, self.changes, self.drill,
-                     self.read_only_and_unreachable):
+        for step in (self.access, self.overview, self.brokers_and_topics, self.records, self.groups, self.znodes, self.changes,
+                     self.login_and_tls, self.drill, self.read_only_and_unreachable):
             began = time.monotonic()
             try:
                 step()
