@@ -22,7 +22,8 @@ MECHANISM = "SCRAM-SHA-256"
 SECONDS = 900
 SETTINGS = ["zookeeper.session.timeout.ms=6000", "log.segment.bytes=100000000", f"sasl.enabled.mechanisms={MECHANISM}",
             mechanism_line(MECHANISM, "sasl.jaas.config", jaas(MECHANISM)),
-            # As in the suite's own CI: TestShareGroupETL can release a record five times, and still expects it to arrive.
+            # The suite requires this, and its own CI sets it for Apache Kafka. TestShareGroupETL expects every record to arrive, but can
+            # release one five times: at its first delivery, in three polls of a member that releases all, and when that member closes.
             "group.share.delivery.count.limit=10"]
 # The suite goes by the APIs that a broker lists, and Kafka 4's are listed even while their features are off.
 NEED_FEATURES = "Share|848|./848|././848"
