@@ -7,6 +7,7 @@ import contextlib
 import itertools
 import sys
 import tempfile
+import time
 import types
 
 from harness.java_background import PATIENCE_SECONDS, Background
@@ -21,7 +22,16 @@ PARTITIONS = 6
 RECORDS = 60  # to be consumed between two steps
 SETTINGS = ["millrace.new.cluster.features=true", "zookeeper.session.timeout.ms=4000", "share.coordinator.state.topic.num.partitions=6",
             "group.consumer.heartbeat.interval.ms=500", "group.consumer.min.heartbeat.interval.ms=500",
-            "group.share.heartbeat.interval.ms=500", "group.share.min.heartbeat.interval.ms=500"]
+            "group.share.heartbeat.interval.ms=500", "group.share.min.heartbeat.interval.ms=500",
+            "auto.leader.rebalance.enable=false"]  # so that only a kill moves leaders
+# The verifiable producer does not retry. A kill cuts off its requests, and until it knows the new leaders it can reach a broker that does
+# not lead, or one that has restarted and does not know the topic yet.
+ERRORS_OF_A_KILL = {"NetworkException", "NotLeaderOrFollowerException", "UnknownTopicIdException", "UnknownTopicOrPartitionException"}
+
+
+def now_millis():
+    """The time as in the events of the tools."""
+    return time.time_ns() // 1_000_000
 
 
 class Scenario:
@@ -31,13 +41,10 @@ class Scenario:
         self.stack, self.checks, self.cluster, self.name = stack, checks, cluster, name
         self.java = types.SimpleNamespace(jars=jars, logging=kafka_logging(cluster.folder))
         self.members = []
+        self.outage = range(0)  # the milliseconds from the kill until the producer has recovered
         cluster.topics("--create", "--topic", name, "--partitions", str(PARTITIONS), "--replication-factor", "3").check_returncode()
-        # The tool switches retries off, and would then report a record as refused whenever a kill cuts off its request.
-        settings = cluster.folder / "producer.properties"
-        settings.write_text("retries=2147483647\nenable.idempotence=true\n")
         # Repeating keys spread the records over the partitions.
-        self.producer = self.start("VerifiableProducer", "--throughput", "30", "--acks", "-1", "--repeating-keys", "60",
-                                   "--command-config", str(settings))
+        self.producer = self.start("VerifiableProducer", "--throughput", "30", "--acks", "-1", "--repeating-keys", "60")
 
     def start(self, tool, *arguments):
         folder = self.cluster.folder / f"{self.name}-{tool}-{len(self.members)}"
@@ -65,17 +72,30 @@ class Scenario:
 
     def kill_coordinator(self, *members):
         broker = self.coordinator()
+        killed_at = now_millis()
         broker.kill()
         self.wait_for_records("the members go on after their coordinator is killed", *members)
         broker.start()
         self.wait("all replicas are in sync again",
                   lambda: not self.cluster.topics("--describe", "--under-replicated-partitions").stdout.strip())
+        in_sync_at = now_millis()
+        self.wait("the producer writes to every partition again", lambda: len(self.partitions_written_after(in_sync_at)) == PARTITIONS)
+        self.outage = range(killed_at, now_millis() + 1)
+
+    def partitions_written_after(self, millis):
+        return {event["partition"] for event in self.producer.events("producer_send_success") if event["timestamp"] > millis}
+
+    def is_caused_by_kill(self, refusal):
+        return refusal["timestamp"] in self.outage and refusal["exception"].rpartition(".")[2] in ERRORS_OF_A_KILL
 
     def finish(self):
         """Stops all clients once every acknowledged record has been consumed. Returns the records that were consumed."""
+        # These are read first, because the tool can close its producer during a send, which it then reports as refused.
+        refusals = self.producer.events("producer_send_error")
+        self.checks.equal(f"{self.name}: only the kill makes the producer fail ({len(refusals)} records)",
+                          [refusal for refusal in refusals if not self.is_caused_by_kill(refusal)], [])
         self.producer.stop()
         sent = set(self.producer.values("producer_send_success"))
-        self.checks.equal(f"{self.name}: no record was refused", self.producer.values("producer_send_error"), [])
         self.wait(f"each of {len(sent)} records is consumed",
                   lambda: sent <= {value for member in self.members for value in member.values("record_data")})
         for member in self.members:
@@ -92,7 +112,7 @@ def ownerships(member):
                 since[partition] = event["timestamp"]
             else:
                 yield partition, since.pop(partition), event["timestamp"]
-    yield from ((partition, time, float("inf")) for partition, time in since.items())
+    yield from ((partition, start, float("inf")) for partition, start in since.items())
 
 
 def check_consumers(scenario):
