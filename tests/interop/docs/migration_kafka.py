@@ -2,7 +2,8 @@
 """Types docs/migration/kafka.md while a producer writes with acks=all and a group reads: from Apache Kafka to Millrace, through the
 features of Kafka 4 with its clients, and back. Nothing is lost, and nothing is repeated.
 
-Usage: migration_kafka.py PAGE BIN_DIRECTORY RDKAFKA_LOAD. Exit 77 (skipped) without a JDK or Maven.
+Usage: migration_kafka.py PAGE BIN_DIRECTORY RDKAFKA_LOAD. Exit 77 (skipped) without a JDK, Maven, or what
+tests/support/rdkafka_suite.sh needs.
 """
 import os
 import pathlib
@@ -14,6 +15,7 @@ import sys
 from harness.kafka_servers import Checks, RecordLoad, kafka_jars, kafka_logging
 from harness.kraft import kafka_4_jars
 from harness.page_shell import type_page
+from harness.paths import SUPPORT
 from harness.waiting import eventually
 from harness.zk_servers import SKIPPED, java_command
 
@@ -38,6 +40,16 @@ def apache_kafka(home, jars, scripts):
         (home / "bin" / name).write_text(f'#!/usr/bin/env bash\nexec {java} "$@"\n')
         (home / "bin" / name).chmod(0o755)
     return str(home)
+
+
+def updated_producer(folder, program, librdkafka):
+    """The program with the librdkafka that was built in that directory. The page asks for 2.10 or later before a rollback, because older
+    ones fail their records when a starting Apache Kafka answers before it knows the cluster. Only the C library is replaced, since the
+    binary interface of the C++ wrapper changes between versions."""
+    script = folder / "updated-producer"
+    script.write_text(f'#!/usr/bin/env bash\nLD_LIBRARY_PATH="{librdkafka}/src" exec "{program}" "$@"\n')
+    script.chmod(0o755)
+    return script
 
 
 class Group:
@@ -104,14 +116,15 @@ class Payments:
         self.checks.equal("Apache Kafka has read all groups, transactions and notices", complaints, [])
 
 
-def walk(shell, folder, checks, binaries, program):
+def walk(shell, folder, checks, binaries, program, librdkafka):
     """The blocks up to the one that makes the topic come first; all that follows happens under load."""
     steps = iter(shell)
     while TOPIC not in next(steps):
         pass
     group = Group(binaries)
     payments = Payments(folder, checks, binaries)
-    with RecordLoad(program, ADDRESSES, TOPIC, PARTITIONS, folder / "acknowledged") as load:
+    writer = updated_producer(folder, program, librdkafka)
+    with RecordLoad(program, ADDRESSES, TOPIC, PARTITIONS, folder / "acknowledged", writer=writer) as load:
         load.wait_for(READ_EACH_TIME, PROGRESS_SECONDS)
         checks.check("a group reads", group.read())
         for block in steps:
@@ -130,13 +143,19 @@ def main(page, binaries, program):
     if jars is None or jars_4 is None:
         print("skipped: Java's broker cannot be had here")
         return SKIPPED
+    built = subprocess.run([SUPPORT / "rdkafka_suite.sh", "2.15.1"], stdout=subprocess.PIPE, text=True, check=False)
+    if built.returncode == SKIPPED:
+        print("skipped: librdkafka 2.15.1 cannot be built here")
+        return SKIPPED
+    built.check_returncode()
+    librdkafka = built.stdout.strip()
     checks = Checks("migration_kafka")
 
     def homes(folder):
         return {"KAFKA": apache_kafka(folder / "kafka-3", jars, KAFKA_SCRIPTS),
                 "KAFKA4": apache_kafka(folder / "kafka-4", jars_4, KAFKA_4_SCRIPTS),
                 "MILLRACE": str(pathlib.Path(binaries).resolve().parent)}
-    return type_page(checks, page, SECONDS, homes, lambda shell, folder: walk(shell, folder, checks, binaries, program))
+    return type_page(checks, page, SECONDS, homes, lambda shell, folder: walk(shell, folder, checks, binaries, program, librdkafka))
 
 
 if __name__ == "__main__":
