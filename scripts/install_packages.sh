@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Installs the packages of the named sections of packages.txt, if any is missing. Only that needs root, or sudo.
-# With --list, it only prints their names. Usage: scripts/install_packages.sh [--list] build run [test]
+# With --list, it only prints their names. With --plan, it only prints what it would install or upgrade.
+# Usage: scripts/install_packages.sh [--list | --plan] build run [test]
 set -euo pipefail
 cd "$(dirname "$0")"
 
@@ -14,11 +15,19 @@ mapfile -t wanted < <(packages_of "$@")
 
 # A package also counts as installed when another one provides it, as Node's own package does npm.
 installed=$(dpkg-query -W -f '${db:Status-Status} ${Package}, ${Provides}\n' | sed -n 's/^installed //p' | tr ', ' '\n\n')
-missing=()
-for package in "${wanted[@]}"; do
-  grep -qxF "$package" <<<"$installed" || missing+=("$package")
-done
+missing_of() { packages_of "$@" | grep -vxFf <(echo "$installed") || true; }
+mapfile -t missing < <(missing_of "$@")
 [ "${#missing[@]}" -gt 0 ] || exit 0
+
+# The packages for tests may require newer C headers, and everything would be compiled again after that. Those headers are upgraded
+# together with the compiler. The simulation leaves out what is installed, because a package conflicts with one that provides it.
+plan() {
+  printf '%s\n' "${missing[@]}"
+  [[ " $* " == *" build "* ]] || return 0
+  missing_of build run test image | xargs apt-get --simulate install --no-install-recommends 2>/dev/null |
+    awk '$1 == "Inst" && $2 ~ /-dev$/ && $3 ~ /^\[/ { print $2 }' || true
+}
+[ "$1" != --plan ] || { plan "$@"; exit 0; }
 
 if [ "$(id -u)" -ne 0 ]; then
   echo "Installing Debian packages needs root; nothing else does. These are missing: ${missing[*]}"
@@ -54,14 +63,10 @@ apt_get() {
 
 echo "Installing ${#missing[@]} Debian packages and what they depend on"
 apt_get update
-# The packages for tests may require newer C headers, and everything would be compiled again after that. Upgrade those headers first.
-mapfile -t later < <(packages_of build run test image)
-mapfile -t headers < <(apt-get --simulate install --no-install-recommends "${later[@]}" 2>/dev/null |
-  awk '$1 == "Inst" && $2 ~ /-dev$/ && $3 ~ /^\[/ { print $2 }')
-[[ " $* " == *" build "* ]] || headers=()
+mapfile -t planned < <(plan "$@")
 
 units() { [ ! -d /etc/systemd/system ] || find /etc/systemd/system -path '*.wants/*' -type l | sort; }
 enabled=$(units)
-apt_get install -y --no-install-recommends "${missing[@]}" "${headers[@]}"
+apt_get install -y --no-install-recommends "${planned[@]}"
 # The services of the new packages do not start at the next boot either.
 comm -13 <(echo "$enabled") <(units) | xargs -r rm -f

@@ -6,6 +6,7 @@ add_test(NAME tidy/rules COMMAND python3 ${CMAKE_SOURCE_DIR}/tests/tidy/tidy_tes
 add_test(NAME tidy/tree COMMAND python3 ${CMAKE_SOURCE_DIR}/tests/tidy/tidy.py)
 add_test(NAME tidy/python_imports COMMAND python3 ${CMAKE_SOURCE_DIR}/tests/tidy/python_imports.py)
 add_test(NAME tidy/ctest_twice COMMAND python3 ${CMAKE_SOURCE_DIR}/tests/tidy/ctest_twice_test.py)
+add_test(NAME tidy/install_packages COMMAND python3 ${CMAKE_SOURCE_DIR}/tests/tidy/install_packages_test.py)
 add_test(NAME tidy/lint COMMAND python3 ${CMAKE_SOURCE_DIR}/tests/tidy/lint_test.py)
 foreach(checker clang_format clang_tidy ruff shellcheck mypy biome tsc)
   add_test(NAME lint/${checker} COMMAND ${CMAKE_SOURCE_DIR}/scripts/lint.py ${checker} --build ${CMAKE_BINARY_DIR} --jobs 1)

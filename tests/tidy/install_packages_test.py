@@ -1,0 +1,41 @@
+#!/usr/bin/env python3
+"""scripts/install_packages.sh upgrades the C headers before the first build, so that `make test` need not compile the product again.
+Stand-ins for dpkg-query and apt-get play a machine whose Node.js comes from another source and provides npm."""
+import os
+import pathlib
+import subprocess
+import sys
+import tempfile
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+PROGRAMS = {
+    "dpkg-query": "echo 'installed nodejs, npm'; echo 'installed cmake, '; echo 'config-files ccache, '",
+    "apt-get": """[[ " $* " != *" npm "* ]] || { echo 'nodejs : Conflicts: npm'; exit 100; }
+                  [[ " $* " != *" libclang-rt-19-dev "* ]] || echo 'Inst libc6-dev [2.36-9] (2.36-10 Debian)'
+                  echo 'Inst libfuse3-dev (3.14.0-4 Debian)'""",
+}
+# For the sections: the packages that the plan must have, and those that it must not have.
+EXPECTED = {
+    "build run": ({"clang-19", "ccache", "libc6-dev"}, {"cmake", "libfuse3-dev", "chromium"}),
+    "test": ({"chromium"}, {"npm", "libc6-dev"}),
+}
+
+
+def main():
+    failures = 0
+    with tempfile.TemporaryDirectory(prefix="packages-") as folder:
+        for name, text in PROGRAMS.items():
+            program = pathlib.Path(folder, name)
+            program.write_text(f"#!/usr/bin/env bash\n{text}\n")
+            program.chmod(0o755)
+        for sections, (wanted, unwanted) in EXPECTED.items():
+            planned = set(subprocess.check_output([ROOT / "scripts/install_packages.sh", "--plan", *sections.split()], text=True,
+                                                  env={**os.environ, "PATH": f"{folder}:{os.environ['PATH']}"}).split())
+            if wanted - planned or unwanted & planned:
+                failures += 1
+                print(f"{sections}: the plan lacks {sorted(wanted - planned)}, and wrongly has {sorted(unwanted & planned)}")
+    return 1 if failures else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
