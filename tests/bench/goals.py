@@ -8,7 +8,7 @@ from processes import COMPILERS, WARM_PERCENT
 from results import median, show
 from testbed import KAFKA_4, KAFKAS, OURS
 
-# The titles of the rows that the goals need.
+# The titles of the rows of --headline. The rows of groups and queues would make it take more than 25 minutes.
 THREE_BROKERS = "three brokers, full rate"
 STATE_LOOP = "one broker with threads, batches of 16 KiB"
 BUSY_PARTITIONS = "slow disk, 500 busy"
@@ -16,8 +16,8 @@ LARGE_BATCHES = "slow disk, batches of 128 KiB"
 COLD_READERS = "slow disk, cold readers"
 SEARCH = "slow disk, search by time"
 COORDINATORS = "coordinators, sets on three"
-ROWS = (THREE_BROKERS, STATE_LOOP, BUSY_PARTITIONS, LARGE_BATCHES, COLD_READERS, SEARCH, COORDINATORS, CHANGING_GROUP, QUEUE)
-ROWS_WITH_KAFKA = (THREE_BROKERS, COLD_READERS, CHANGING_GROUP, QUEUE)
+ROWS = (THREE_BROKERS, STATE_LOOP, BUSY_PARTITIONS, LARGE_BATCHES, COLD_READERS, SEARCH, COORDINATORS)
+ROWS_WITH_KAFKA = (THREE_BROKERS, COLD_READERS)
 
 JAVA = "Java"  # the other system of a row with only two
 SHARE_OF_DISK = "share of what the disk can write"

@@ -301,7 +301,7 @@ def main():
     parser.add_argument("--tools", type=pathlib.Path, help="the directory of the load programs; default: ../tests, seen from --bin")
     parser.add_argument("--zookeeper", help="the directory of ZooKeeper's jars; default: fetched with Maven")
     parser.add_argument("--kafka", help="the directory of the jars of Kafka 3.9; default: fetched with Maven")
-    parser.add_argument("--headline", action="store_true", help="run the rows of the goals, in addition to those of --only")
+    parser.add_argument("--headline", action="store_true", help="run the rows of the main goals, in addition to those of --only")
     parser.add_argument("--only", help="rows in whose title this regular expression is found")
     parser.add_argument("--pairs", type=int, help="default: 5, or 3 with --headline")
     parser.add_argument("--quick", action="store_true", help="short runs and no warm-up, for a first look")
