@@ -7,6 +7,8 @@
 namespace millrace::kube_operator::reconcile {
 namespace {
 
+constexpr const char* kFeaturesWaiting = "FeaturesWaiting";
+
 // A controller that is cut off still names itself. In doubt, the levels count as raised.
 const BrokerReport* controller_report(const ClusterInput& input) {
     const BrokerReport* chosen = nullptr;
@@ -46,10 +48,10 @@ std::optional<api::Condition> change_features(const ClusterInput& input,
     const std::optional<std::string>& answer = input.answers.features;
     if (!answer) {
         plan.requests.features = wanted.levels;
-        return changing("FeaturesWaiting", "the controller has not answered");
+        return changing(kFeaturesWaiting, "the controller has not answered");
     }
     if (!answer->empty()) {
-        return changing("FeaturesWaiting", *answer);
+        return changing(kFeaturesWaiting, *answer);
     }
     plan.status.features = wanted;
     return std::nullopt;
@@ -79,8 +81,11 @@ void plan_features(const ClusterInput& input, ClusterPlan& plan) {
 }
 
 bool awaits_lowering(const ClusterInput& input, const ClusterPlan& plan) {
+    // An unanswered raise may have taken effect, although the status does not show it.
+    const auto* changing = api::find_condition(plan.status.conditions, kChangingFeatures);
+    const bool awaits_answer = changing != nullptr && changing->reason == kFeaturesWaiting;
     return input.cluster.spec.features == api::kFeaturesNone &&
-           plan.status.features != api::FeaturesStatus();
+           (plan.status.features != api::FeaturesStatus() || awaits_answer);
 }
 
 }  // namespace millrace::kube_operator::reconcile

@@ -132,4 +132,14 @@ TEST_CASE("a rollout waits until the feature levels are lowered") {
     REQUIRE(plan.status.rollout.waiting_for != "the feature levels to be lowered");
 }
 
+TEST_CASE("a rollout also waits for the lowering after a raise without an answer") {
+    ClusterInput input = running("All", api::FeaturesStatus());
+    input.cluster.status = plan_cluster(input).status;
+    input.cluster.spec.features = "None";
+    input.cluster.spec.image = "millrace:earlier";
+    REQUIRE(plan_cluster(input).status.rollout.waiting_for == "the feature levels to be lowered");
+    input.answers.features = "";
+    REQUIRE(plan_cluster(input).status.rollout.waiting_for != "the feature levels to be lowered");
+}
+
 }  // namespace feature_levels_test
