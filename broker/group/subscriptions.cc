@@ -76,7 +76,8 @@ bool Subscriptions::has_room_for_names(const Subscription& subscription) const {
 
 bool Subscriptions::has_memory_for(const Subscription& subscription, std::size_t room) const {
     const std::size_t needed = memory_of(subscription);
-    return needed <= room || x_bytes + needed <= kSmallGroupBytes ||
+    // The two are not added, because the new subscription may replace the present ones.
+    return needed <= room || std::max(x_bytes, needed) <= kSmallGroupBytes ||
            x_entries.contains(subscription);
 }
 

@@ -295,6 +295,9 @@ TEST_CASE("The subscriptions of all groups share a limit, which spares small gro
         REQUIRE(join("g", "b", 1000) == ErrorCode::none);
         REQUIRE(join("g", "c", 999) == ErrorCode::group_max_size_reached);
         REQUIRE(join("h", "a", 300) == ErrorCode::none);
+        REQUIRE(join("h", "a", 299) == ErrorCode::none);
+        REQUIRE(join("h", "b", 298) == ErrorCode::none);
+        REQUIRE(join("h", "c", 297) == ErrorCode::group_max_size_reached);
     }
 }
 
