@@ -42,7 +42,8 @@ bool is_hidden_whole(const json& value) {
     }
     for (auto field = value.begin(); field != value.end(); ++field) {
         const std::string& key = field.key();
-        if (has_url_password(key) || (key.contains('=') && names_secret(key))) {
+        if (has_url_password(key) ||
+            ((key.contains('=') || key.contains(": ")) && names_secret(key))) {
             return true;
         }
     }
@@ -52,7 +53,7 @@ bool is_hidden_whole(const json& value) {
 // Whether an element of an array announces a secret, as in ["--password", "..."].
 bool names_next_secret(const json& element) {
     const auto* const text = element.get_ptr<const std::string*>();
-    return text != nullptr && text->find_first_of("=:") == std::string::npos && names_secret(*text);
+    return text != nullptr && names_secret(*text) && text->find_first_of("=:") >= text->size() - 1;
 }
 
 // Returns whether it has replaced anything. read_json limits the depth of the recursion.

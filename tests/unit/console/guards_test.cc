@@ -109,6 +109,8 @@ TEST_CASE("Secrets in znodes are hidden") {
          {"/app", R"({"db":"password=hunter2;url=tcp://db:5432"})"},
          {"/app", R"({"weights":{"postgres://ann:hunter2@db":1}})"},
          {"/app", R"({"host=db password=hunter2":true})"},
+         {"/app", R"({"token: hunter2":true})"},
+         {"/app", R"(["password:","hunter2"])"},
          {"/app", R"({"secrets":{"db":["hunter2"]}})"},
          {"/app", std::string("t\0o\0k\0e\0n\0=hunter2", 18)}}));
     CAPTURE(data);
