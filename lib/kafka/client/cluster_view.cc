@@ -103,7 +103,10 @@ std::vector<ClusterView::KeptEpoch> ClusterView::kept_against(
             continue;
         }
         for (const auto& [number, partition] : known->second.partitions) {
-            if (partition.newest_epoch > partition.leader_epoch) {
+            // A broker that is cut off may not list the newer leader, which then cannot be asked.
+            const bool can_be_asked =
+                partition.newest_leader == kNoBroker || x_brokers.contains(partition.newest_leader);
+            if (partition.newest_epoch > partition.leader_epoch && can_be_asked) {
                 kept.push_back({{known->first, number}, known->second.id, partition.newest_epoch});
             }
         }

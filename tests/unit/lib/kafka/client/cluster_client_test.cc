@@ -254,10 +254,13 @@ TEST_CASE("An earlier epoch is accepted only when every broker names one, as aft
     World world;
     // Broker 2 leads from epoch 5 on, and broker 1 before. Refreshes go to broker 1.
     std::map<std::string, std::int32_t> epochs{{"one", 5}, {"two", 5}};
+    bool lists_second = true;
     world.brokers.on<MetadataRequest>([&](const MetadataRequest&, const FakeBrokers::Seen& seen) {
         MetadataResponse response;
         response.brokers.push_back({1, kOne.host, kOne.port, std::nullopt});
-        response.brokers.push_back({2, kTwo.host, kTwo.port, std::nullopt});
+        if (lists_second) {
+            response.brokers.push_back({2, kTwo.host, kTwo.port, std::nullopt});
+        }
         response.controller_id = 1;
         auto& topic = response.topics.emplace_back();
         topic.name = "t";
@@ -277,6 +280,9 @@ TEST_CASE("An earlier epoch is accepted only when every broker names one, as aft
     REQUIRE(world.who_saw(ApiKey::metadata) == "one");
     epochs["one"] = 3;
     REQUIRE(leader_after_refresh() == 2);
+    lists_second = false;  // broker 1 was cut off while broker 2 was down
+    REQUIRE(leader_after_refresh() == 2);
+    lists_second = true;
     epochs.erase("two");  // it has restarted, and knows nothing yet
     REQUIRE(leader_after_refresh() == 2);
     epochs["two"] = 3;
