@@ -77,6 +77,10 @@ Status FileQueue::rename_folder(std::string path) {
     });
 }
 
+Status FileQueue::sync_folder() {
+    return run([this](runtime::FileSystem& files) { return files.sync_directory(x_disk_folder); });
+}
+
 Status FileQueue::in_folder(const std::function<Status(const std::string&)>& work) {
     const std::lock_guard moving(x_moving);
     return work(x_disk_folder);

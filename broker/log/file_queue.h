@@ -50,6 +50,8 @@ class FileQueue : public std::enable_shared_from_this<FileQueue> {
     Status rename(std::string from, std::string to);
     Status remove(std::string name);
     Status rename_folder(std::string path);
+    // Makes the names that the earlier operations have changed durable.
+    Status sync_folder();
     // Other logs may wait behind the operation, so it must be short.
     Status run(Operation operation);
     // Calls then in a later turn, when all that is queued now has been performed or has failed.

@@ -78,11 +78,27 @@ void after_cut(LogState& state, std::int64_t end_offset) {
     state.high_watermark = std::clamp(state.high_watermark, state.log_start, state.log_end);
 }
 
+// The output of a compaction may hold what is dropped now, and a crash would bring that back.
+Status give_up_replacement(LogState& state) {
+    const auto replacement = std::exchange(state.replacement, nullptr);
+    return replacement ? replacement->remove_files() : Status{};
+}
+
+// The last segment goes first, and each is gone from the disk before the one before it changes.
+// Otherwise a crash could leave a gap below the recovery point, where recovery does not look.
+Status drop_segments_behind(LogState& state, std::int64_t base_offset) {
+    TRY(give_up_replacement(state));
+    while (state.active().base_offset() > base_offset) {
+        TRY(drop_segments(state, std::prev(state.segments.end()), state.segments.end()));
+        TRY(state.queue->sync_folder());
+    }
+    return {};
+}
+
 Status cut_files(LogState& state, CutPlan plan) {
     const std::int64_t new_end = plan.end_offset;
     leave_journal(state, new_end);
-    TRY(drop_segments(state, state.segments.upper_bound(plan.active->base_offset()),
-                      state.segments.end()));
+    TRY(drop_segments_behind(state, plan.active->base_offset()));
     TRY(state.active().take_cut(*plan.active));
     state.log_end = new_end;
     state.log_start = std::min(state.log_start, new_end);
@@ -106,10 +122,7 @@ SegmentMap::const_iterator end_of_retention(const LogState& state) {
 
 Status drop_segments(LogState& state, SegmentMap::iterator first, SegmentMap::iterator last,
                      Duration delay) {
-    if (const auto replacement = std::exchange(state.replacement, nullptr)) {
-        // It may hold what is dropped now, and a crash would bring that back.
-        TRY(replacement->remove_files());
-    }
+    TRY(give_up_replacement(state));
     std::vector<std::shared_ptr<Segment>> dropped;
     for (auto at = first; at != last; ++at) {
         TRY(at->second->change_suffix(std::string(kDeletedSuffix)));
@@ -136,6 +149,9 @@ Status apply_cut(LogState& log, CutPlan plan) {
 
 Status restart_log_at(LogState& state, std::int64_t offset) {
     leave_journal(state, offset);
+    if (!state.segments.empty() && offset <= state.segments.begin()->first) {
+        TRY(drop_segments_behind(state, state.segments.begin()->first));
+    }
     TRY(drop_segments(state, state.segments.begin(), state.segments.end()));
     TRY(remove_snapshots(state, [](std::int64_t) { return true; }));
     auto segment = TRY(Segment::create(*state.queue, offset, state.now_millis()));

@@ -362,6 +362,37 @@ TEST_CASE("A segment that was made anew after a cut does not count as compacted"
     REQUIRE(world.open(small_segments())->log_end_offset() == second - 1);
 }
 
+TEST_CASE("A crash at any step of a cut through several segments leaves no gap") {
+    const std::int64_t end_offset = GENERATE(5, 0);
+    const bool loses_power = GENERATE(false, true);
+    for (int steps = 0, taken = 0; taken >= steps; ++steps) {
+        World world;
+        auto log = world.open(small_segments());
+        fill(*log, 50);
+        log->sync_soon();
+        world.settle();
+        const Bytes whole = read_all(world, *log, 0);
+        taken = 0;
+        world.files.set_fault([&](std::string_view, const std::string&) {
+            return taken++ < steps ? std::nullopt : std::optional(Error{Errc::io_error, "killed"});
+        });
+        (void)world.truncate(*log, end_offset);
+        log.reset();
+        world.settle();
+        world.files.set_fault(nullptr);
+        world.writer->open_files()->close_all();
+        if (loses_power) {
+            world.crash();
+        }
+        log = world.open(small_segments(), {.recovery_point = 50});
+        const std::size_t bytes =
+            whole.size() / 50 * static_cast<std::size_t>(log->log_end_offset());
+        REQUIRE(log->log_start_offset() == 0);
+        REQUIRE(log->log_end_offset() >= end_offset);
+        REQUIRE(std::ranges::equal(read_all(world, *log, 0), BytesView(whole).first(bytes)));
+    }
+}
+
 // Its followers begin segments at the first offset that they append.
 TEST_CASE("Holes between the segments of a Java broker that died are kept") {
     const bool is_preallocated = GENERATE(false, true);
