@@ -15,6 +15,12 @@ bool is_dispensable(const PartitionLog& log, const PartitionLog& other) {
            (!log.topic_id() || log.topic_id() == other.topic_id());
 }
 
+Status remove_empty(LogDirectory& directory, const PartitionLog& other) {
+    log_warning("log", "{} holds no record and is removed, because {} has the replica",
+                directory.find(other.partition())->directory(), other.directory());
+    return directory.remove(other.partition());
+}
+
 }  // namespace
 
 Status remove_empty_copies(std::span<const std::unique_ptr<LogDirectory>> directories) {
@@ -32,10 +38,19 @@ Status remove_empty_copies(std::span<const std::unique_ptr<LogDirectory>> direct
             } else if (!is_dispensable(*log, *kept->find(partition))) {
                 continue;
             }
-            log_warning("log",
-                        "{} has never held a record and is removed, because {} has the replica",
-                        empty->find(partition)->directory(), kept->path());
-            TRY(empty->remove(partition));
+            TRY(remove_empty(*empty, *kept->find(partition)));
+        }
+    }
+    // After a crash between the two renames of a move, the future log is the only one with the
+    // records. Beside an empty current log it would pass for an outdated copy, and be cleared.
+    for (const auto& directory : directories) {
+        for (const PartitionLog* future : directory->futures()) {
+            const auto holder = holders.find(future->partition());
+            if (holder != holders.end() && future->size_bytes() > 0 &&
+                is_dispensable(*holder->second->find(holder->first), *future)) {
+                TRY(remove_empty(*holder->second, *future));
+                holders.erase(holder);
+            }
         }
     }
     return {};

@@ -32,14 +32,15 @@ Status LogDirectory::create_future(const PartitionLog& current) {
     return {};
 }
 
-Status LogDirectory::remove_future(const TopicPartition& partition) {
+Status LogDirectory::remove_future(const TopicPartition& partition,
+                                   std::optional<std::string> stray_reason) {
     State& state = *x_state;
     if (!state.futures.contains(partition) && !state.leaving_futures.contains(partition)) {
         return {};
     }
     TRY(state.check_online());
     if (state.futures.contains(partition)) {
-        TRY(state.remove(state.futures, partition));
+        TRY(state.remove(state.futures, partition, std::move(stray_reason)));
     }
     return fail(Errc::busy, fmt::format("its copy in {} is being deleted", path()));
 }

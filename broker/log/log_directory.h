@@ -114,8 +114,9 @@ class LogDirectory {
     std::vector<PartitionLog*> futures();
     Status create_future(const PartitionLog& current);
     // Nothing happens when there is none. Errc::busy means that the removal is not durable yet, so
-    // the current log must not be deleted.
-    Status remove_future(const TopicPartition& partition);
+    // the current log must not be deleted. With a reason it is set aside, as by remove.
+    Status remove_future(const TopicPartition& partition,
+                         std::optional<std::string> stray_reason = std::nullopt);
     // Makes it the current log; no directory has one.
     void promote_future(const TopicPartition& partition);
     // The future log has all records of the paused log in source, and has synced them. Renames both

@@ -145,12 +145,21 @@ Mover::Mover(std::vector<LogDirectory*> directories) {
                             future->directory(), partition.to_string());
                 directory->promote_future(partition);
             }
-        } else if (is_first && source != directory &&
-                   (!future->topic_id() ||
-                    future->topic_id() == source->find(partition)->topic_id())) {
-            x_state->add(*source, *directory, partition);
-        } else {
+            continue;
+        }
+        const PartitionLog& current = *source->find(partition);
+        const bool is_of_topic = !future->topic_id() || future->topic_id() == current.topic_id();
+        // A move would cut the future log to the end of the current one.
+        const bool is_rescued = current.is_suspect() && end > current.log_end_offset() &&
+                                (is_of_topic || !current.topic_id());
+        if (is_rescued) {
+            (void)directory->remove_future(
+                partition, "an unfinished move has copied records that the current log has lost");
+        }
+        if (!is_first || source == directory || !is_of_topic) {
             (void)directory->remove_future(partition);
+        } else if (!is_rescued || directory->create_future(current)) {
+            x_state->add(*source, *directory, partition);
         }
     }
 }

@@ -438,7 +438,7 @@ TEST_CASE("A partition in two directories is refused") {
                 .message.starts_with("/logs/t-0 and /others/t-0 hold the same partition"));
 }
 
-TEST_CASE("Of two copies of a partition, one that has never held a record is removed") {
+TEST_CASE("Of two copies of a partition, one that holds no record is removed") {
     World world;
     std::vector<std::unique_ptr<LogDirectory>> directories;
     directories.push_back(open(world));

@@ -2,6 +2,8 @@
 #include "broker/log/mover.h"
 
 #include "broker/log/cleaner.h"
+#include "broker/log/empty_copies.h"
+#include "broker/log/file_names.h"
 #include "tests/unit/broker/log/fixture.h"
 
 namespace mover_test {
@@ -36,6 +38,10 @@ struct TwoDisks : World {
             *directory = options.path == broken ? LogDirectory::offline_entry(runtime, options)
                                                 : LogDirectory::open(runtime, options).value();
         }
+        std::array both{std::move(a), std::move(b)};
+        REQUIRE(remove_empty_copies(both));
+        a = std::move(both[0]);
+        b = std::move(both[1]);
         mover.emplace(std::vector{a.get(), b.get()});
         mover->set_rate(2000);
         mover->resume();
@@ -249,9 +255,10 @@ TEST_CASE("The log serves on when the destination fails, up to its last rename")
 
 TEST_CASE("A crash at any point of a move loses nothing that was synced") {
     const bool loses_power = GENERATE(false, true);
+    const bool has_empty_copy = GENERATE(false, true);
     int promotions = 0;
     for (int fatal = 0, operations = 1; operations > fatal; ++fatal) {
-        CAPTURE(loses_power, fatal);
+        CAPTURE(loses_power, has_empty_copy, fatal);
         TwoDisks world;
         world.mover->set_rate(std::nullopt);
         operations = 0;
@@ -266,9 +273,15 @@ TEST_CASE("A crash at any point of a move loses nothing that was synced") {
             }
             world.run(10ms);
         }
-        promotions += !world.files.exists("/a/t-0") && !world.files.exists("/b/t-0") ? 1 : 0;
         if (loses_power) {
             world.files.crash();
+        }
+        const bool is_promoted = !world.files.exists("/a/t-0") && !world.files.exists("/b/t-0");
+        promotions += is_promoted ? 1 : 0;
+        if (is_promoted && has_empty_copy) {  // from a disk that failed while t-0 was created on it
+            world.files.set_fault(nullptr);
+            REQUIRE(world.files.remove_tree("/a"));
+            world.files.put("/a/t-0/00000000000000000000.log", {});
         }
         world.start();
         REQUIRE(world.a->all().size() + world.b->all().size() == 1);
@@ -277,6 +290,30 @@ TEST_CASE("A crash at any point of a move loses nothing that was synced") {
         operations += operations > fatal ? 1 : 0;  // until one run has met no fault
     }
     REQUIRE(promotions > 0);
+}
+
+TEST_CASE("A future log is set aside if it has records that the current log has lost") {
+    TwoDisks world;
+    world.copy_a_part();
+    world.mover->stop();
+    world.b->find_future(kId)->sync_soon();
+    world.settle();
+    const Bytes copied = read_all(world, *world.b->find_future(kId), 0);
+    const Bytes metadata = world.files.contents("/a/t-0/partition.metadata");
+    REQUIRE(world.files.remove_tree("/a"));
+    world.files.put("/a/t-0/00000000000000000000.log", {});
+    world.files.put("/a/t-0/partition.metadata", metadata);
+    world.files.put("/a/replication-offset-checkpoint", as_bytes("0\n1\nt 0 40\n"));
+    world.start();
+    world.run(5s);
+    REQUIRE(world.b->find(kId)->is_suspect());
+    const auto entries = *world.files.list("/b");
+    const auto stray = std::ranges::find_if(
+        entries, [](const auto& entry) { return is_stray_folder(entry.name); });
+    REQUIRE(stray != entries.end());
+    const Bytes kept = world.files.contents("/b/" + stray->name + "/00000000000000000000.log");
+    REQUIRE_FALSE(kept.empty());
+    REQUIRE(to_hex(copied).starts_with(to_hex(kept)));
 }
 
 TEST_CASE("A move ends at damage and leaves the log where it is") {
