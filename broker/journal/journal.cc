@@ -10,8 +10,8 @@ namespace {
 
 // A log with this much in one round syncs its own file: writing it twice would cost more.
 constexpr std::uint64_t kBypassBytes = 64 << 10;
-// Writes to segments are postponed only if frames serve eight logs or more, which saves many system
-// calls. The number falls with the bypass limit, so that small journals take the same paths.
+// Eight logs in a frame count as many. The number falls with the bypass limit, so that small
+// journals take the same paths.
 constexpr std::uint64_t kBypassBytesPerLog = kBypassBytes / 8;
 constexpr Duration kTick = 100ms;
 // A journal that lasts this long between two syncs of a log is large enough.
@@ -79,7 +79,11 @@ void Journal::appended(const LogPtr& log, const Stretch& stretch,
 
 bool Journal::make_durable(const LogPtr& log, std::int64_t end_offset) {
     log->x_member.want(end_offset);
-    return update(log) && x_logs_in_last_frame >= x_bypass_bytes / kBypassBytesPerLog;
+    return update(log);
+}
+
+bool Journal::serves_many_logs() const {
+    return x_logs_in_last_frame >= x_bypass_bytes / kBypassBytesPerLog;
 }
 
 void Journal::sync_began(const LogPtr& log, const ActiveSegment& segment, std::int64_t end_offset) {

@@ -60,9 +60,11 @@ class Journal {
     void appended(const LogPtr& log, const Stretch& stretch, std::span<const BytesView> pieces);
     void sync_began(const LogPtr& log, const ActiveSegment& segment, std::int64_t end_offset);
     void sync_ended(const LogPtr& log);
-    // Makes the log durable up to its end, by a frame or by LogHooks::sync. Returns whether the
-    // write to the segment should wait for further appends.
+    // Makes the log durable up to its end, by a frame or by LogHooks::sync. Returns false if it
+    // takes a sync.
     bool make_durable(const LogPtr& log, std::int64_t end_offset);
+    // Whether the last frame had the appends of many logs.
+    bool serves_many_logs() const;
 
     // The first step before a file of the log is cut or its directory is renamed. If
     // oldest_replayed_segment() has a value, the change must wait: the log syncs the segment

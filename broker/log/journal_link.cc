@@ -3,6 +3,7 @@
 #include "broker/journal/journal.h"
 #include "broker/log/log_file.h"
 #include "broker/log/read_queue.h"
+#include "lib/kafka/topic_name.h"
 
 namespace millrace::broker::log {
 
@@ -33,12 +34,12 @@ journal::ActiveSegment active_segment_of(const LogState& state) {
 // A segment that retention has dropped must stay away, since it may lack its end.
 void queue_sync_of_segment(LogState& state, std::int64_t base_offset) {
     const auto found = state.segments.find(base_offset);
-    const auto file = found == state.segments.end() ? nullptr : found->second->log_file();
-    (void)state.queue->run([file, queue = state.queue.get()](runtime::FileSystem& files) {
-        return file ? file->sync_written() : queue->in_folder([&](const std::string& folder) {
-            return files.sync_directory(folder);
-        });
-    });
+    if (found == state.segments.end()) {
+        (void)state.queue->sync_folder();
+        return;
+    }
+    (void)state.queue->run(
+        [file = found->second->log_file()](runtime::FileSystem&) { return file->sync_written(); });
 }
 
 }  // namespace
@@ -64,7 +65,13 @@ void want_durable(LogState& state) {
         want_sync(state);
         return;
     }
-    state.flushing.may_gather = state.context.journal->make_durable(log, state.log_end);
+    // A postponed write to the segment saves a system call and two changes of thread, but tools that
+    // read the files of a running broker see the records later. So it is kept for the times when
+    // many logs are busy, and for the many tiny appends of the coordinators.
+    journal::Journal& journal = *state.context.journal;
+    state.flushing.may_gather =
+        journal.make_durable(log, state.log_end) &&
+        (journal.serves_many_logs() || kafka::is_internal_topic(state.partition.topic));
     want_turn(state);
 }
 

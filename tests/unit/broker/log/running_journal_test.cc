@@ -168,6 +168,29 @@ TEST_CASE("While few logs are busy, their segments are written at once", "[journ
     REQUIRE(broker.log(0).written_end_offset() == 3);
 }
 
+TEST_CASE("The appends of a coordinator are durable at once, and share a write to their segment",
+          "[journal]") {
+    Broker broker(1, 8 << 20);
+    broker.fill_journal();
+    const TopicPartition id{"__consumer_offsets", 0};
+    PartitionLog& log = **broker.directory().create(id, kafka::Uuid{{std::byte{2}}});
+    for (std::int64_t end = 1; end <= 4; ++end) {
+        REQUIRE(append(log, make_batch()).ok());
+        log.make_durable_soon();
+        broker.settle();
+        REQUIRE(log.durable_end_offset() == end);
+    }
+    REQUIRE(log.written_end_offset() == 1);
+    SECTION("within a second") {
+        broker.run(1s);
+        REQUIRE(log.written_end_offset() == 4);
+    }
+    SECTION("or at the replay after a crash") {
+        broker.crash(Crash::process);
+        REQUIRE(broker.directory().find(id)->log_end_offset() == 4);
+    }
+}
+
 TEST_CASE("Large appends bypass the journal, and do not create one", "[journal]") {
     Broker broker(1, 128 << 20);
     broker.round(70'000);
