@@ -67,22 +67,31 @@ std::int64_t last_segment_needed(LogState& log, std::int64_t offset) {
     return at->first;
 }
 
-// Lists the batches of a stretch, and shortens the records to those that it has listed.
-Status list_batches(const ReadResult& read, std::int64_t offset, Records& records) {
-    std::ranges::sort(records.aborted, {}, &AbortedTransaction::first_offset);
-    auto next_aborted = records.aborted.begin();
-    std::set<std::int64_t> aborting;  // producers whose open transaction will be aborted
+// The first batches of a stretch that no check has passed through.
+Result<std::vector<BatchPlace>> find_places(const ReadResult& read) {
     BatchCursor walk(read.file, read.position, read.position + read.size, kListingWindow);
-    std::vector<ListedBatch>& batches = records.batches;
-    while (!walk.at_end() && batches.size() < kListedBatchesMax) {
+    std::vector<BatchPlace> places;
+    while (!walk.at_end() && places.size() < kListedBatchesMax) {
         const auto found = walk.next();
-        if (!found && batches.empty()) {
+        if (!found && places.empty()) {
             return fail(found.error());
         }
         if (!found) {
             break;  // the next read begins here, and meets the error if it lasts
         }
-        const BatchHeader& header = **found;
+        places.push_back({**found, walk.batch_position()});
+    }
+    return places;
+}
+
+// Lists the batches, and shortens the records to them.
+void list_batches(std::span<const BatchPlace> places, std::int64_t offset, Records& records) {
+    std::ranges::sort(records.aborted, {}, &AbortedTransaction::first_offset);
+    auto next_aborted = records.aborted.begin();
+    std::set<std::int64_t> aborting;  // producers whose open transaction will be aborted
+    std::vector<ListedBatch>& batches = records.batches;
+    batches.reserve(places.size());
+    for (const auto& [header, position] : places) {
         for (; next_aborted != records.aborted.end() &&
                next_aborted->first_offset <= header.last_offset();
              ++next_aborted) {
@@ -95,14 +104,13 @@ Status list_batches(const ReadResult& read, std::int64_t offset, Records& record
         const bool has_base = header.magic >= 2 || !header.compressed();
         batches.push_back(
             {has_base ? header.base_offset : offset, header.next_offset(),
-             static_cast<std::uint32_t>(walk.batch_position() - read.position), header.size,
+             static_cast<std::uint32_t>(position - records.position), header.size,
              header.transactional() && aborting.contains(header.producer_id),
              header.control() || (header.magic >= 2 && header.size == kBatchHeaderBytes)});
         offset = header.next_offset();
     }
     records.size = batches.back().position + batches.back().size;
     records.end_offset = offset;
-    return {};
 }
 
 // Blocks, except in a NoWaitScope, where it also refuses to verify much.
@@ -111,12 +119,14 @@ Result<Records> collect_records(LogState& log, const RecordRequest& request) {
     if (read.size == 0) {
         return Records{.end_offset = read.end_offset};
     }
+    std::vector<BatchPlace> places;
     if (const auto check = read.check) {
+        const std::size_t places_max = request.lists_batches ? kListedBatchesMax : 0;
         if (!NoWaitScope::is_active()) {
-            check->run();
+            places = check->run(places_max);
         } else if (request.may_verify_on_loop && read.size <= kVerifiedOnLoopMax) {
             const NoWaitScope from_file(false);
-            check->run();
+            places = check->run(places_max);
         } else {
             return would_block();
         }
@@ -131,7 +141,10 @@ Result<Records> collect_records(LogState& log, const RecordRequest& request) {
         records.aborted = TRY(std::move(aborted));
     }
     if (request.lists_batches) {
-        TRY(list_batches(read, request.range.offset, records));
+        if (places.empty()) {
+            places = TRY(find_places(read));
+        }
+        list_batches(places, request.range.offset, records);
     }
     LogFile& file = *log.segments.at(read.segment_base_offset)->log_file();
     LogFile::Parts parts =

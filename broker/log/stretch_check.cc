@@ -18,17 +18,26 @@ StretchCheck::StretchCheck(LogState& log, ReadResult stretch)
     x_segment_end = log.end_of_segment(at);
 }
 
-void StretchCheck::run() {
-    x_status = walk();
+std::vector<BatchPlace> StretchCheck::run(std::size_t places_max) {
+    std::vector<BatchPlace> places;
+    x_status = walk(places, places_max);
+    return places;
 }
 
-Status StretchCheck::walk() {
+Status StretchCheck::walk(std::vector<BatchPlace>& places, std::size_t places_max) {
     // The cursor may look at the header behind the stretch to judge the last offset in it.
     BatchCursor cursor(x_stretch.file, x_stretch.position, x_segment_bytes,
                        std::min(x_stretch.size + kBatchHeaderBytes, kWindowBytesMax));
     cursor.expect_offsets(x_stretch.base_offset, x_segment_end);
     cursor.verify_checksums();
-    while (cursor.position() < x_stretch.position + x_stretch.size && TRY(cursor.next_intact())) {
+    while (cursor.position() < x_stretch.position + x_stretch.size) {
+        const auto header = TRY(cursor.next_intact());
+        if (!header) {
+            break;
+        }
+        if (places.size() < places_max) {
+            places.push_back({*header, cursor.batch_position()});
+        }
     }
     x_fault = cursor.fault();
     return {};

@@ -4,20 +4,21 @@
 
 #include <memory>
 #include <optional>
+#include <vector>
 
 #include "broker/log/batch_header.h"
 #include "broker/log/partition_log.h"
+#include "broker/log/segment.h"
 
 namespace millrace::broker::log {
-
-class Segment;
 
 class StretchCheck {
  public:
     StretchCheck(LogState& log, ReadResult stretch);
 
-    // Reads the stretch. It blocks, and may run on any thread.
-    void run();
+    // Reads the stretch. It blocks, and may run on any thread. The first batches that are intact
+    // are returned, up to the given number.
+    std::vector<BatchPlace> run(std::size_t places_max = 0);
     // On the loop, after run: returns the stretch, shortened to the batches before any damage,
     // which is recorded in the log. Errors: malformed (the first batch is damaged), conflict (the
     // log was truncated meanwhile), io_error (the log directory is offline now), would_block (it
@@ -25,7 +26,7 @@ class StretchCheck {
     Result<ReadResult> finish();
 
  private:
-    Status walk();
+    Status walk(std::vector<BatchPlace>& places, std::size_t places_max);
 
     std::weak_ptr<LogState> x_log;
     std::weak_ptr<Segment> x_segment;
