@@ -21,13 +21,13 @@ void count_name(std::map<std::string, std::size_t>& counts, const std::string& n
 }  // namespace
 
 ConsumerMember* ConsumerRoster::find(std::string_view id) {
-    const auto found = x_members.find(id);
-    return found == x_members.end() ? nullptr : &found->second;
+    const auto found = x_by_id.find(id);
+    return found == x_by_id.end() ? nullptr : found->second;
 }
 
 const ConsumerMember* ConsumerRoster::find(std::string_view id) const {
-    const auto found = x_members.find(id);
-    return found == x_members.end() ? nullptr : &found->second;
+    const auto found = x_by_id.find(id);
+    return found == x_by_id.end() ? nullptr : found->second;
 }
 
 ConsumerMember* ConsumerRoster::find_static(const std::optional<std::string>& instance_id) {
@@ -105,6 +105,7 @@ ConsumerMember& ConsumerRoster::add(std::string id, Step& step) {
     const auto [entry, is_new] = x_members.try_emplace(id);
     CHECK(is_new, "a member id has one member");
     entry->second.id = std::move(id);
+    x_by_id.emplace(entry->first, &entry->second);
     entry->second.subscription = x_subscriptions.acquire({}, step.cluster);
     return entry->second;
 }
@@ -114,17 +115,20 @@ void ConsumerRoster::remove(ConsumerMember& member, Step& step) {
     index(member, false);
     release_partitions(member);
     release_subscription(member.subscription, step);
+    x_by_id.erase(member.id);
     x_members.erase(x_members.find(member.id));
 }
 
 ConsumerMember& ConsumerRoster::replace(ConsumerMember& member, std::string id, Step& step) {
     write_member_tombstones(member.id, step);
     index(member, false);
+    x_by_id.erase(member.id);
     auto node = x_members.extract(member.id);
     node.key() = node.mapped().id = std::move(id);
     const auto inserted = x_members.insert(std::move(node));
     CHECK(inserted.inserted, "a member id has one member");
     ConsumerMember& next = inserted.position->second;
+    x_by_id.emplace(inserted.position->first, &next);
     index(next, true);
     next.current.epoch = next.current.previous_epoch = 0;
     next.has_target = true;
@@ -159,9 +163,14 @@ void ConsumerRoster::set_target(ConsumerMember& member, Assignment target, Step&
 }
 
 void ConsumerRoster::set_current(ConsumerMember& member, CurrentAssignment current, Step& step) {
-    release_partitions(member);
-    for (HeldPartitions* held : {&current.assigned, &current.revoking}) {
-        std::erase_if(*held, [this](const auto& one) { return !x_taken.insert(one.first).second; });
+    // In a large group, nearly all members only move on to the next epoch.
+    if (current.assigned != member.current.assigned ||
+        current.revoking != member.current.revoking) {
+        release_partitions(member);
+        for (HeldPartitions* held : {&current.assigned, &current.revoking}) {
+            std::erase_if(*held,
+                          [this](const auto& one) { return !x_taken.insert(one.first).second; });
+        }
     }
     member.current = std::move(current);
     write({kConsumerAssignmentRecord, member.id}, encode_current_assignment(member.current), step);
@@ -243,6 +252,10 @@ std::optional<std::string> ConsumerRoster::invariants() const {
             }
         }
         classic_members += member.profile.classic ? 1 : 0;
+    }
+    const auto is_found = [this](const auto& entry) { return find(entry.first) == &entry.second; };
+    if (x_by_id.size() != x_members.size() || !std::ranges::all_of(x_members, is_found)) {
+        return "the index of ids differs from the members";
     }
     if (held != x_taken) {
         return "the index of partitions differs from what the members hold";

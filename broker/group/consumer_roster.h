@@ -7,6 +7,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <unordered_map>
 
 #include "broker/group/consumer_records.h"
 
@@ -86,6 +87,8 @@ class ConsumerRoster {
 
     std::string x_group_id;
     Members x_members;
+    // Every heartbeat looks its member up. The keys are those of x_members.
+    std::unordered_map<std::string_view, ConsumerMember*> x_by_id;
     Subscriptions x_subscriptions;
     std::set<PartitionKey> x_taken;
     std::map<std::string, std::string> x_static;           // member ids by instance id

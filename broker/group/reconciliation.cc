@@ -62,9 +62,12 @@ CurrentAssignment move_toward_target(const CurrentAssignment& current,
         }
         for (const std::int32_t partition : partitions) {
             const PartitionKey key{topic, partition};
+            if (next.assigned.contains(key)) {
+                continue;
+            }
             if (!goal.taken.contains(key) || current.revoking.contains(key)) {
                 next.assigned.emplace(key, goal.epoch);
-            } else if (!next.assigned.contains(key)) {
+            } else {
                 next.state = MemberState::unreleased;
             }
         }
