@@ -88,7 +88,7 @@ Status give_up_replacement(LogState& state) {
 // Otherwise a crash could leave a gap below the recovery point, where recovery does not look.
 Status drop_segments_behind(LogState& state, std::int64_t base_offset) {
     TRY(give_up_replacement(state));
-    while (state.active().base_offset() > base_offset) {
+    while (!state.segments.empty() && state.active().base_offset() > base_offset) {
         TRY(drop_segments(state, std::prev(state.segments.end()), state.segments.end()));
         TRY(state.queue->sync_folder());
     }
@@ -150,7 +150,7 @@ Status apply_cut(LogState& log, CutPlan plan) {
 Status restart_log_at(LogState& state, std::int64_t offset) {
     leave_journal(state, offset);
     if (!state.segments.empty() && offset <= state.segments.begin()->first) {
-        TRY(drop_segments_behind(state, state.segments.begin()->first));
+        TRY(drop_segments_behind(state, offset - 1));
     }
     TRY(drop_segments(state, state.segments.begin(), state.segments.end()));
     TRY(remove_snapshots(state, [](std::int64_t) { return true; }));
