@@ -206,6 +206,10 @@ Status LogDirectory::State::find_suspects(const OffsetCheckpoint& watermarks) {
             log->set_suspect(true);
         }
     }
+    // A partial copy becomes the log if the current one is lost. The end of a move clears the mark.
+    for (const auto& [partition, future] : futures) {
+        future->set_suspect(true);
+    }
     return {};
 }
 

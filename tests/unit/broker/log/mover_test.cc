@@ -292,6 +292,20 @@ TEST_CASE("A crash at any point of a move loses nothing that was synced") {
     REQUIRE(promotions > 0);
 }
 
+TEST_CASE("A future log is suspect if it becomes the log before its move has ended") {
+    const bool is_source_lost = GENERATE(false, true);
+    TwoDisks world;
+    world.copy_a_part();
+    if (is_source_lost) {
+        REQUIRE(world.files.remove_tree("/a"));
+    }
+    for (int starts = 0; starts < 2; ++starts) {
+        world.start();
+        world.run(5s);
+        REQUIRE(world.b->find(kId)->is_suspect() == is_source_lost);
+    }
+}
+
 TEST_CASE("A future log is set aside if it has records that the current log has lost") {
     TwoDisks world;
     world.copy_a_part();
