@@ -184,6 +184,11 @@ int verify(const std::string& address, const std::string& topic, int partitions,
     std::ifstream file(path);
     for (std::int64_t number = 0, offset = 0; file >> number >> offset;) {
         ++acknowledged;
+        // librdkafka reports no offset if the response was lost and that of a later batch implies
+        // the success. Without gaps and repetitions, a number can be at only one offset.
+        if (offset == RdKafka::Topic::OFFSET_INVALID) {
+            offset = number / partitions;
+        }
         const Numbers& numbers = found[static_cast<std::size_t>(number % partitions)];
         const bool there = offset >= 0 && offset < static_cast<std::int64_t>(numbers.size()) &&
                            numbers[static_cast<std::size_t>(offset)] == number;
