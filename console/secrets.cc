@@ -129,7 +129,10 @@ std::optional<std::string> screen_znode(std::string_view path, std::string_view 
     if (!is_suspect && !data.contains('\\')) {
         return std::string(data);
     }
-    json document = data.size() <= kScreenedJsonBytesMax ? json_or_null(data) : json();
+    // The reader of JSON stops at a zero byte, so it would drop the data that follows one.
+    const bool is_read_whole = !trim_text(data, std::string_view("\0", 1)).contains('\0');
+    json document =
+        is_read_whole && data.size() <= kScreenedJsonBytesMax ? json_or_null(data) : json();
     if (!document.is_structured()) {
         return is_suspect ? std::nullopt : std::optional(std::string(data));
     }

@@ -121,6 +121,12 @@ TEST_CASE("Secrets in znodes are hidden") {
     REQUIRE_FALSE(screen_znode(path, data).value_or("").contains("hunter2"));
 }
 
+TEST_CASE("A znode that goes on after JSON and a zero byte is not shown in part") {
+    const std::string json = std::string(R"({"user":"ann","token":"x"})") + '\0';
+    REQUIRE(screen_znode("/app", json) == R"({"token":"[hidden]","user":"ann"})");
+    REQUIRE_FALSE(screen_znode("/app", json + "more"));
+}
+
 TEST_CASE("What is no secret is shown") {
     REQUIRE(screen_znode("/brokers/topics/tokens/partitions/0/state", R"({"leader": 1})") ==
             R"({"leader": 1})");
