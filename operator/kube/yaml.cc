@@ -391,8 +391,13 @@ void write_block(const Json& value, std::size_t indent, std::string& out) {
         }
         return;
     }
+    // YAML allows a key of more than 1024 characters only after a question mark.
+    constexpr std::size_t kImplicitKeyBytesMax = 1000;
+    const std::string margin(indent, ' ');
     for (const auto& [key, member] : value.items()) {
-        out += std::string(indent, ' ') + (is_plain(key) ? key : to_text(key)) + ':';
+        const std::string text = is_plain(key) ? key : to_text(key);
+        out += text.size() > kImplicitKeyBytesMax ? fmt::format("{0}? {1}\n{0}:", margin, text)
+                                                  : margin + text + ':';
         write_member(member, indent, out);
     }
 }

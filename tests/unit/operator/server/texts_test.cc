@@ -36,6 +36,8 @@ TEST_CASE("what is written as YAML reads back equal") {
     const json value = {
         {"texts", {"", "true", "No", "1.5", "a b", "x: y", "-", "~", "a\nb", "plain"}},
         {"nested", {{{"k", {1, 2}}, {"m", json::object()}}, json::array(), nullptr}},
+        {"long keys", {{{std::string(1025, 'k'), {1, 2}}, {std::string(200, '\1'), {{"k", 1}}}}}},
+        {std::string(1025, 'k'), "v"},
         {"n: m", false}};
     REQUIRE(kube::parse_yaml_documents(kube::to_yaml(value))->front() == value);
     for (const api::Kind& kind : api::all_kinds()) {
