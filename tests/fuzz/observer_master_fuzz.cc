@@ -61,6 +61,9 @@ class Follower {
         } else if (action == 6) {
             const auto type = static_cast<PacketType>(x_input.choice(21));
             const std::int64_t zxid = any_zxid();
+            if (type == PacketType::ack_epoch) {
+                observer.last = zxid;  // The server sends what follows the zxid that it is told.
+            }
             say(observer, type, zxid, x_input.piece());
         } else {
             hear(observer);
