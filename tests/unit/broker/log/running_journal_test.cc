@@ -409,6 +409,22 @@ TEST_CASE("A closed segment is compacted only when replay would not write to it"
     REQUIRE(compacted.size() == make_batch({.value_bytes = 100}).size());
 }
 
+TEST_CASE("A loss of power during a cut keeps the earlier records that were in the journal only",
+          "[journal]") {
+    const int steps = GENERATE(range(0, 12));
+    CAPTURE(steps);
+    Broker broker(1);
+    broker.fill_journal();
+    broker.round();
+    broker.log(0).truncate_to(2, [](const Status&) {});
+    for (int step = 0; step < steps; ++step) {
+        broker.process->loop.run_until_idle();
+        broker.process->disk.run_one();
+    }
+    broker.crash(Crash::power);
+    REQUIRE(broker.log(0).log_end_offset() >= 2);
+}
+
 TEST_CASE("A crash at any point keeps what was durable, and brings nothing back that was cut",
           "[journal]") {
     const std::uint64_t seed = GENERATE(range(0U, 150U));
