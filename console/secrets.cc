@@ -129,15 +129,17 @@ std::optional<std::string> screen_znode(std::string_view path, std::string_view 
     if (!is_suspect && !data.contains('\\')) {
         return std::string(data);
     }
-    // The reader of JSON stops at a zero byte, so it would drop the data that follows one.
-    const bool is_read_whole = !trim_text(data, std::string_view("\0", 1)).contains('\0');
-    json document =
-        is_read_whole && data.size() <= kScreenedJsonBytesMax ? json_or_null(data) : json();
+    json document = data.size() <= kScreenedJsonBytesMax ? json_or_null(data) : json();
     if (!document.is_structured()) {
         return is_suspect ? std::nullopt : std::optional(std::string(data));
     }
     // The original text of a suspect document may have a duplicate key that the parser dropped.
-    return hide_in(document) || is_suspect ? document.dump() : std::string(data);
+    if (!hide_in(document) && !is_suspect) {
+        return std::string(data);
+    }
+    // The reader of JSON stops at a zero byte, so the document lacks the data that follows one.
+    const bool is_whole = !trim_text(data, std::string_view("\0", 1)).contains('\0');
+    return is_whole ? std::optional(document.dump()) : std::nullopt;
 }
 
 std::string screen_acl_id(std::string_view scheme, std::string_view id) {

@@ -125,6 +125,7 @@ TEST_CASE("A znode that goes on after JSON and a zero byte is not shown in part"
     const std::string json = std::string(R"({"user":"ann","token":"x"})") + '\0';
     REQUIRE(screen_znode("/app", json) == R"({"token":"[hidden]","user":"ann"})");
     REQUIRE_FALSE(screen_znode("/app", json + "more"));
+    REQUIRE_FALSE(screen_znode("/app", std::string(R"({"t\u006fken":"x"})") + '\0' + "more"));
 }
 
 TEST_CASE("What is no secret is shown") {
