@@ -37,18 +37,24 @@ bool read_number(const json& value, std::int64_t& into, std::int64_t most) {
     return value.is_null() || (into >= 0 && into <= most);
 }
 
-bool read_pairs(const json& value, bool are_headers, ChangeRequest& change) {
-    if (are_headers ? !value.is_array() : !value.is_object()) {
+bool read_headers(const json& value, ChangeRequest& change) {
+    if (!value.is_array()) {
+        return value.is_null();
+    }
+    return std::all_of(value.begin(), value.end(), [&change](const json& header) {
+        auto& [key, text] = change.headers.emplace_back();
+        return header.contains("key") && read_name(header["key"], key) &&
+               (!header.contains("value") || read_text(header["value"], text, SIZE_MAX));
+    });
+}
+
+bool read_settings(const json& value, ChangeRequest& change) {
+    if (!value.is_object()) {
         return value.is_null();
     }
     for (auto item = value.begin(); item != value.end(); ++item) {
-        auto& [key, text] = change.pairs.emplace_back();
-        const bool is_valid =
-            are_headers
-                ? item->contains("key") && read_name((*item)["key"], key) &&
-                      (!item->contains("value") || read_text((*item)["value"], text, SIZE_MAX))
-                : read_name(item.key(), key) && read_text(*item, text) && text;
-        if (!is_valid) {
+        auto& [name, text] = change.settings.emplace_back();
+        if (!read_name(item.key(), name) || item->is_null() || !read_name(*item, text)) {
             return false;
         }
     }
@@ -87,8 +93,11 @@ bool read_field(const std::string& name, const json& value, ChangeRequest& chang
     if (name == "key" || name == "value") {
         return read_text(value, name == "key" ? change.key : change.value, SIZE_MAX);
     }
-    if (name == "headers" || name == "settings") {
-        return read_pairs(value, name == "headers", change);
+    if (name == "headers") {
+        return read_headers(value, change);
+    }
+    if (name == "settings") {
+        return read_settings(value, change);
     }
     if (name == "offsets") {
         return read_offsets(value, change.offsets);
@@ -100,7 +109,7 @@ bool read_field(const std::string& name, const json& value, ChangeRequest& chang
 // The first of the candidates that occurs nowhere in the record.
 std::string unused_separator(const ChangeRequest& change, std::string_view plain, char letter) {
     std::string all = change.key.value_or("") + '\0' + change.value.value_or("");
-    for (const auto& [key, value] : change.pairs) {
+    for (const auto& [key, value] : change.headers) {
         all += '\0' + key + '\0' + value.value_or("");
     }
     std::string separator(plain);
@@ -192,19 +201,19 @@ std::string send_command(const ChangeRequest& change, std::string_view connectio
         options += " --property " + shell_word(name + ("=" + value));
         return value;
     };
-    const bool has_null = !change.value || std::ranges::any_of(change.pairs, [](const auto& pair) {
-        return !pair.second;
-    });
+    const bool has_null =
+        !change.value ||
+        std::ranges::any_of(change.headers, [](const auto& pair) { return !pair.second; });
     const std::string null =
         has_null ? property("null.marker", unused_separator(change, "NULL", 'n')) : "";
     std::string line;
-    if (!change.pairs.empty()) {
+    if (!change.headers.empty()) {
         property("parse.headers", "true");
         const std::string between =
             property("headers.separator", unused_separator(change, ",", 's'));
         const std::string within =
             property("headers.key.separator", unused_separator(change, ":", 'w'));
-        for (const auto& [key, value] : change.pairs) {
+        for (const auto& [key, value] : change.headers) {
             line.append(line.empty() ? "" : between)
                 .append(key)
                 .append(within)
@@ -227,8 +236,8 @@ std::string create_command(const ChangeRequest& change, std::string_view connect
     command += change.partitions < 0 ? "" : " --partitions " + std::to_string(change.partitions);
     command +=
         change.replication < 0 ? "" : " --replication-factor " + std::to_string(change.replication);
-    for (const auto& [name, value] : change.pairs) {
-        command += " --config " + shell_word(name + "=" + *value);
+    for (const auto& [name, value] : change.settings) {
+        command += " --config " + shell_word(name + "=" + value);
     }
     return command;
 }

@@ -29,7 +29,8 @@ struct ChangeRequest {
     std::int64_t at = kUnknown;
     std::optional<std::string> key;
     std::optional<std::string> value;
-    std::vector<std::pair<std::string, std::optional<std::string>>> pairs;  // headers or settings
+    std::vector<std::pair<std::string, std::optional<std::string>>> headers;
+    std::vector<std::pair<std::string, std::string>> settings;
     std::vector<std::int64_t> offsets;  // that the preview of a reset has shown, in its order
 
     SettingsOwner owner() const;

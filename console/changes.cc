@@ -89,6 +89,9 @@ void Changes::send_record(const CallPtr& call, const ChangePtr& change) {
     if (kafka::is_internal_topic(change->topic)) {
         return call->fail(Trouble::invalid, "Only the brokers write to an internal topic.");
     }
+    if (!change->settings.empty()) {
+        return call->fail(Trouble::invalid, "A record has no settings. Use the field 'headers'.");
+    }
     x_link.locate(
         call, change->topic, change->partition, kUnknown, [=, this](std::vector<Extent>& extents) {
             // The partition is chosen as by the Java producer. It is random for a record without a key.
@@ -134,7 +137,7 @@ void Changes::produce(const CallPtr& call, const ChangePtr& change, const Extent
     kafka::Record record{.timestamp = x_loop.wall_now().millis,
                          .key = optional_bytes(change->key),
                          .value = optional_bytes(change->value)};
-    for (const auto& [key, value] : change->pairs) {
+    for (const auto& [key, value] : change->headers) {
         record.headers.push_back({key, optional_bytes(value)});
     }
     kafka::RecordBatchBuilder builder({});
@@ -168,13 +171,16 @@ void Changes::create_topic(const CallPtr& call, const ChangePtr& change) {
     if (const Status name = kafka::check_topic_name(change->name); !name) {
         return call->fail(Trouble::invalid, name.error().message + ".");
     }
+    if (!change->headers.empty()) {
+        return call->fail(Trouble::invalid, "A topic has no headers. Use the field 'settings'.");
+    }
     kafka::CreateTopicsRequest request{.timeout_ms = kChangeTimeoutMs,
                                        .validate_only = !change->applies};
     request.topics.push_back(
         {.name = change->name,
          .num_partitions = static_cast<std::int32_t>(change->partitions),
          .replication_factor = static_cast<std::int16_t>(change->replication)});
-    for (const auto& [name, value] : change->pairs) {
+    for (const auto& [name, value] : change->settings) {
         request.topics[0].configs.push_back({name, value});
     }
     // The request is not retried, so it goes to the controller that the latest sample names.

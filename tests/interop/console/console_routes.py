@@ -102,7 +102,10 @@ class Routes:
         self.equal("reading and previews create no topic",
                    [self.get("records", topic="orders")["error"]["kind"], self.get("topics")["topics"]["total"]], ["not_found", 0])
         self.equal("a refusal is passed on", self.change("create-topic", name="wide", replication=9)["error"]["kind"], "invalid")
+        self.equal("headers are no settings",
+                   self.change("create-topic", name="odd", headers=[{"key": "retention.ms", "value": "5"}])["error"]["kind"], "invalid")
         self.change("create-topic", name="orders", **topic)
+        self.equal("settings are no headers", self.change("send-record", topic="orders", settings={"a": "b"})["error"]["kind"], "invalid")
         self.run_preview("create-topic", name="twin", **topic)
         self.change("change-setting", topic="orders", name="cleanup.policy", value="delete,compact")
         self.run_preview("change-setting", topic="twin", name="cleanup.policy", value="delete,compact")
