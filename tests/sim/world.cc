@@ -275,6 +275,10 @@ void World::crash_in_change(const std::string& name, std::uint64_t number, Crash
         }
         // Not in the turn of the loop that goes.
         x_events.after(0s, [this, name, kind, then] {
+            // A scenario may have changed the files while no program ran, and the disk is dead now.
+            if (kind == CrashKind::process && !running(name)) {
+                disk(name).crash(kind);
+            }
             crash(name, kind);
             then();
         });
