@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "lib/base/json.h"
+#include "lib/base/text.h"
 #include "lib/base/time.h"
 #include "lib/base/unicode.h"
 
@@ -136,19 +137,27 @@ SettingsOwner ChangeRequest::owner() const {
                          : SettingsOwner{SettingsOwner::group, group};
 }
 
-Result<ChangeRequest> parse_change(std::string_view body) {
-    const json fields = TRY(read_json(body));
-    if (!fields.is_object()) {
+Result<ChangeRequest> parse_change(std::string_view body, std::string_view fields) {
+    const json given = TRY(read_json(body));
+    if (!given.is_object()) {
         return fail(Errc::invalid_argument, "it is not a JSON object");
     }
     ChangeRequest change;
-    for (auto field = fields.begin(); field != fields.end(); ++field) {
+    const auto names = split_text(fields, ' ');
+    for (auto field = given.begin(); field != given.end(); ++field) {
         if (!read_field(field.key(), *field, change)) {
             return fail(
                 Errc::invalid_argument,
                 fmt::format(
                     "the field '{}' is unknown, or its value has the wrong type or is out of range",
                     unicode::excerpt(field.key(), 40)));
+        }
+        const bool is_read = fields.empty() || field.key() == "apply" ||
+                             std::ranges::find(names, field.key()) != names.end();
+        if (!is_read && !field->is_null()) {
+            return fail(
+                Errc::invalid_argument,
+                fmt::format("this route has no field '{}', only: {} apply", field.key(), fields));
         }
     }
     return change;

@@ -37,7 +37,9 @@ struct ChangeRequest {
 };
 
 // Errors: those of read_json, and invalid_argument for a field that is unknown or has a wrong type.
-Result<ChangeRequest> parse_change(std::string_view body);
+// `fields` names the fields that the route reads besides "apply", separated by spaces. If it is not
+// empty, any other field must be null.
+Result<ChangeRequest> parse_change(std::string_view body, std::string_view fields = {});
 
 // The new offset of each partition. Previewed offsets are kept, or refused if they no longer fit.
 std::expected<std::vector<std::int64_t>, Trouble> reset_targets(const ChangeRequest& change,

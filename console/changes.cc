@@ -89,9 +89,6 @@ void Changes::send_record(const CallPtr& call, const ChangePtr& change) {
     if (kafka::is_internal_topic(change->topic)) {
         return call->fail(Trouble::invalid, "Only the brokers write to an internal topic.");
     }
-    if (!change->settings.empty()) {
-        return call->fail(Trouble::invalid, "A record has no settings. Use the field 'headers'.");
-    }
     x_link.locate(
         call, change->topic, change->partition, kUnknown, [=, this](std::vector<Extent>& extents) {
             // The partition is chosen as by the Java producer. It is random for a record without a key.
@@ -170,9 +167,6 @@ void Changes::produce(const CallPtr& call, const ChangePtr& change, const Extent
 void Changes::create_topic(const CallPtr& call, const ChangePtr& change) {
     if (const Status name = kafka::check_topic_name(change->name); !name) {
         return call->fail(Trouble::invalid, name.error().message + ".");
-    }
-    if (!change->headers.empty()) {
-        return call->fail(Trouble::invalid, "A topic has no headers. Use the field 'settings'.");
     }
     kafka::CreateTopicsRequest request{.timeout_ms = kChangeTimeoutMs,
                                        .validate_only = !change->applies};

@@ -34,12 +34,17 @@ constexpr auto kViews =
         {"members", show_members},
     });
 
-constexpr auto kChanges = std::to_array<
-    std::pair<std::string_view, void (Changes::*)(const CallPtr&, const Changes::ChangePtr&)>>({
-    {"send-record", &Changes::send_record},
-    {"create-topic", &Changes::create_topic},
-    {"change-setting", &Changes::change_setting},
-    {"reset-offsets", &Changes::reset_offsets},
+struct ChangeRoute {
+    std::string_view name;
+    std::string_view fields;
+    void (Changes::*make)(const CallPtr&, const Changes::ChangePtr&);
+};
+
+constexpr auto kChanges = std::to_array<ChangeRoute>({
+    {"send-record", "topic partition key value headers", &Changes::send_record},
+    {"create-topic", "name partitions replication settings", &Changes::create_topic},
+    {"change-setting", "topic group broker name value", &Changes::change_setting},
+    {"reset-offsets", "group topic partition to at offsets", &Changes::reset_offsets},
 });
 
 // Every response has these headers, also a refusal.
@@ -146,11 +151,11 @@ class Server final : public Console {
     }
 
     bool change(std::string_view route, const CallPtr& call, std::string_view body) {
-        for (const auto& [name, make] : kChanges) {
+        for (const auto& [name, fields, make] : kChanges) {
             if (name != route) {
                 continue;
             }
-            if (auto parsed = parse_change(body)) {
+            if (auto parsed = parse_change(body, fields)) {
                 (x_changes.*make)(call, std::make_shared<const ChangeRequest>(std::move(*parsed)));
             } else {
                 call->fail(Trouble::invalid,

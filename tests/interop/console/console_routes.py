@@ -105,7 +105,9 @@ class Routes:
         self.equal("headers are no settings",
                    self.change("create-topic", name="odd", headers=[{"key": "retention.ms", "value": "5"}])["error"]["kind"], "invalid")
         self.change("create-topic", name="orders", **topic)
-        self.equal("settings are no headers", self.change("send-record", topic="orders", settings={"a": "b"})["error"]["kind"], "invalid")
+        for route, fields in (("send-record", {"settings": {"a": "b"}}), ("change-setting", {"name": "retention.ms", "settings": {}}),
+                              ("reset-offsets", {"group": "none", "to": "latest", "partitions": 1})):
+            self.equal(f"{route} refuses a foreign field", self.change(route, topic="orders", **fields)["error"]["kind"], "invalid")
         self.run_preview("create-topic", name="twin", **topic)
         self.change("change-setting", topic="orders", name="cleanup.policy", value="delete,compact")
         self.run_preview("change-setting", topic="twin", name="cleanup.policy", value="delete,compact")
