@@ -31,6 +31,7 @@ class Row:
     load: Callable
     systems: tuple = (OURS, *KAFKAS)
     warm_up_seconds: int = 40  # at most, for each Java system
+    quiet_rounds: int = 1  # under a light load, the compilers can rest for one round and then go on
 
 
 def full_rate(messages, in_flight, seconds=5, **options):
@@ -45,8 +46,8 @@ ROWS = [
     *(Row(f"three brokers, fixed rate of {rate}", THREE, functools.partial(loads.fixed_rate, rate=rate), warm_up_seconds=20)
       for rate in FIXED_RATES),
     Row("three tuned brokers", TUNED, full_rate(128, 2, seconds=10), warm_up_seconds=240),
-    Row(group_loads.CHANGING_GROUP, WITH_FEATURES, group_loads.changing_group, (OURS, KAFKA_4), 240),
-    Row(group_loads.QUEUE, WITH_FEATURES, group_loads.queue, (OURS, KAFKA_4), 240),
+    Row(group_loads.CHANGING_GROUP, WITH_FEATURES, group_loads.changing_group, (OURS, KAFKA_4), 900, quiet_rounds=3),
+    Row(group_loads.QUEUE, WITH_FEATURES, group_loads.queue, (OURS, KAFKA_4), 900, quiet_rounds=3),
     Row("one broker, 100 B", ONE, full_rate(1000, 2, size=100), (OURS, UNSYNCED, *KAFKAS), 90),
     Row(goals.STATE_LOOP, THREADED, full_rate(16, 5), (OURS, UNSYNCED)),
     *(Row(f"one broker with threads, batches of {size} KiB", THREADED, full_rate(size, 5), (OURS, UNSYNCED)) for size in (1, 128)),
@@ -118,7 +119,7 @@ class Comparison:
             rounds = row.load(bed)
             if not self.options.quick:
                 began = time.monotonic()
-                warm_up(rounds, self.options.warm_up or row.warm_up_seconds)
+                warm_up(rounds, self.options.warm_up or row.warm_up_seconds, row.quiet_rounds)
                 if bed.is_java:
                     print(f"({row.title}: {system.name} warmed up for {time.monotonic() - began:.0f} s)", flush=True)
             yield {}

@@ -100,11 +100,14 @@ class Meter:
         return Usage(seconds, servers, by_name, kernel, clients, idle)
 
 
-def warm_up(rounds, seconds):
-    """Discards figures from the iterator until the JVM's compilers take less than WARM_PERCENT of its CPU, or the time is up."""
-    deadline = time.monotonic() + seconds
-    while next(rounds).get(COMPILERS, 0) >= WARM_PERCENT and time.monotonic() < deadline:
-        pass
+def warm_up(rounds, seconds, quiet_rounds=1):
+    """Discards figures from the iterator until the JVM's compilers take less than WARM_PERCENT of its CPU in `quiet_rounds` consecutive
+    rounds, or the time is up. A system without compilers runs one round."""
+    deadline, quiet = time.monotonic() + seconds, 0
+    while (percent := next(rounds).get(COMPILERS)) is not None:
+        quiet = quiet + 1 if percent < WARM_PERCENT else 0
+        if quiet == quiet_rounds or time.monotonic() >= deadline:
+            return
 
 
 def status_mib(pid, field):

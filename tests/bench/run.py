@@ -310,7 +310,7 @@ def main():
     shipped = parser.add_argument_group("rows that compare the brokers as shipped")
     shipped.add_argument("--setting", action="append", default=[], metavar="KEY=VALUE", help="a setting of our brokers")
     shipped.add_argument("--seconds", type=float, help="the length of each measurement")
-    shipped.add_argument("--warm-up", type=float, metavar="SECONDS", help="the longest warm-up of a JVM; default: up to 240, by row")
+    shipped.add_argument("--warm-up", type=float, metavar="SECONDS", help="the longest warm-up of a JVM; default: up to 900, by row")
     shipped.add_argument("--file-system", choices=MAKE_FILE_SYSTEM, default="ext4", help="of the slow disk; default: ext4")
     arguments = parser.parse_args()
     arguments.tools = arguments.tools or arguments.bin.parent / "tests"
