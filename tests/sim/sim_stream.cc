@@ -73,6 +73,7 @@ void SimStream::show() {
     if (x_phase != Phase::open || x_paused || x_handler == nullptr) {
         if (x_phase == Phase::draining) {
             x_rest.clear();
+            x_taken = 0;
             window_opened();
         }
         return;
@@ -87,7 +88,13 @@ void SimStream::show() {
         x_destroyed = nullptr;
         CHECK(consumed <= x_rest.size(), "a handler consumed more than it was shown");
         x_rest.erase(x_rest.begin(), x_rest.begin() + static_cast<std::ptrdiff_t>(consumed));
-        if (consumed > 0) {
+        x_taken -= std::min(x_taken, consumed);
+        // A frame can be larger than the window, so a reader that waits for its rest empties the window.
+        const bool is_window_full = !x_paused && x_rest.size() - x_taken >= kWindowBytes;
+        if (is_window_full) {
+            x_taken = x_rest.size();
+        }
+        if (consumed > 0 || is_window_full) {
             window_opened();
         }
         if (x_phase != Phase::open) {
@@ -174,8 +181,9 @@ void SimStream::flush() {
         finish(fail(std::move(*x_failure)), Segment::Kind::reset);
         return;
     }
+    const SimStream* const reader = other().stream;
     const std::size_t on_the_way =
-        other().flight_bytes + (other().stream == nullptr ? 0 : other().stream->x_rest.size());
+        other().flight_bytes + (reader == nullptr ? 0 : reader->x_rest.size() - reader->x_taken);
     std::size_t room = kWindowBytes - std::min(kWindowBytes, on_the_way);
     while (room > 0 && x_queued > 0) {
         if (const Status read = gather(); !read) {

@@ -64,8 +64,9 @@ class SimStream : public runtime::Stream {
     Phase x_phase = Phase::open;
     std::deque<Piece> x_output;
     std::size_t x_queued = 0;
-    Bytes x_ready;  // read from files already, next to be sent
-    Bytes x_rest;   // received and not consumed
+    Bytes x_ready;            // read from files already, next to be sent
+    Bytes x_rest;             // received and not consumed
+    std::size_t x_taken = 0;  // bytes at the start of x_rest that no longer occupy the window
     bool x_unseen = false;
     bool x_paused = false;
     bool x_end_seen = false;
