@@ -12,6 +12,8 @@ add_test(NAME sim/ensembles COMMAND sim_test --ensemble --first 1 --seeds 70)
 add_test(NAME sim/replicas COMMAND sim_test --brokers 3 --replicas 3 --first 1 --seeds 40 --expect-replays)
 add_test(NAME sim/transactions COMMAND sim_test --transactions --first 1 --seeds 40)
 add_test(NAME sim/regressions COMMAND sim_test --regressions)
+# In this seed a new replica gets a response that is larger than the window of its connection.
+add_test(NAME sim/large_frame COMMAND sim_test --brokers 3 --replicas 3 --repeated 0 --seed 841185084669)
 add_test(NAME sim/determinism COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/determinism.py $<TARGET_FILE:sim_test> 1 4)
 add_test(NAME sim/negative_control COMMAND sim_test --lying-disks --seeds 20)
 add_test(NAME sim/ensembles_determinism
@@ -26,6 +28,8 @@ function(millrace_short_world name seeds)
   set_tests_properties(sim/${name} PROPERTIES LABELS world TIMEOUT 300)
 endfunction()
 millrace_short_world(retention 4 --storage retention)
+# In this seed a consumer is out of range before the disk has renamed the expired segment.
+add_test(NAME sim/retention_before_rename COMMAND sim_test --storage retention --repeated 0 --seed 841185084748)
 millrace_short_world(two_disks 4 --storage two-disks)
 millrace_short_world(missing_files 4 --storage missing-files)
 millrace_short_world(missing_files_transactions 4 --storage missing-files --transactions)

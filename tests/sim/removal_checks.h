@@ -28,7 +28,7 @@ class RemovalChecks {
     RemovalChecks(World& world, KafkaWorkload& workload) : x_world(world), x_workload(workload) {}
 
     void watch(const std::string& broker);
-    void set_retention(Retention retention) { x_retention = retention; }
+    void set_retention(Retention retention);
     // The broker may drop what another broker holds, in order to copy it again.
     void expect_damage(const std::string& broker) { x_damaged.insert(broker); }
 
@@ -55,6 +55,7 @@ class RemovalChecks {
     };
     using Batches = std::map<std::int64_t, Batch>;  // by base offset
 
+    void review_retention(std::int32_t partition, std::int64_t offset);
     void before_removal(const std::string& broker, const Removal& removal);
     void judge(const std::string& broker, const Removal& removal, const StoredSegment& segment);
     // Erases the batches that the broker holds outside the given path.
