@@ -155,9 +155,9 @@ Result<ChangeRequest> parse_change(std::string_view body, std::string_view field
         const bool is_read = fields.empty() || field.key() == "apply" ||
                              std::ranges::find(names, field.key()) != names.end();
         if (!is_read && !field->is_null()) {
-            return fail(
-                Errc::invalid_argument,
-                fmt::format("this route has no field '{}', only: {} apply", field.key(), fields));
+            return fail(Errc::invalid_argument,
+                        fmt::format("this route has no field '{}'; its fields are {} and apply",
+                                    field.key(), fmt::join(names, ", ")));
         }
     }
     return change;

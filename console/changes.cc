@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <nlohmann/json.hpp>
 
 #include "console/secrets.h"
@@ -206,6 +207,13 @@ void Changes::change_setting(const CallPtr& call, const ChangePtr& change) {
     if (change->name.empty() || change->value.value_or("").size() > INT16_MAX) {
         return call->fail(Trouble::invalid,
                           "A setting needs a name, and its value may have at most 32,767 bytes.");
+    }
+    if (std::ranges::count(
+            std::array{!change->topic.empty(), !change->group.empty(), change->broker >= 0}, true) >
+        1) {
+        return call->fail(
+            Trouble::invalid,
+            "A setting belongs to one topic, group or broker. Name only one of them.");
     }
     describe_settings(
         x_link, call, change->owner(), [=, this](const std::vector<Setting>& settings) {

@@ -106,6 +106,7 @@ class Routes:
                    self.change("create-topic", name="odd", headers=[{"key": "retention.ms", "value": "5"}])["error"]["kind"], "invalid")
         self.change("create-topic", name="orders", **topic)
         for route, fields in (("send-record", {"settings": {"a": "b"}}), ("change-setting", {"name": "retention.ms", "settings": {}}),
+                              ("change-setting", {"broker": 1, "name": "log.retention.ms", "value": "5"}),
                               ("reset-offsets", {"group": "none", "to": "latest", "partitions": 1})):
             self.equal(f"{route} refuses a foreign field", self.change(route, topic="orders", **fields)["error"]["kind"], "invalid")
         self.run_preview("create-topic", name="twin", **topic)
