@@ -105,11 +105,6 @@ class PartitionReader {
 
     bool take(const kafka::FetchResponseTopicPartition& partition, std::int64_t floor) {
         const ErrorCode error = kafka::error_from_wire(partition.error_code);
-        // A broker raises its log start offset before its disk renames the expired segments.
-        if (error == ErrorCode::offset_out_of_range &&
-            x_next >= x_workload.deletable_end[x_partition]) {
-            x_workload.review_retention(x_partition, x_next);
-        }
         const std::int64_t deletable_end = x_workload.deletable_end[x_partition];
         if (error == ErrorCode::offset_out_of_range && x_next < deletable_end) {
             x_next = deletable_end;

@@ -1,7 +1,6 @@
 // Producers, consumers, group members and the makers of topics, and a reader of the final state.
 #pragma once
 
-#include <functional>
 #include <map>
 #include <set>
 #include <string>
@@ -57,8 +56,6 @@ struct KafkaWorkload {
     std::set<kafka::BrokerId> knows_queue_settings;
     // By partition: retention or DeleteRecords has ordered the deletion of the records below it.
     std::map<std::int32_t, std::int64_t> deletable_end;
-    // Raises deletable_end if retention may delete the segment that has this partition and offset.
-    std::function<void(std::int32_t, std::int64_t)> review_retention = [](auto, auto) {};
     std::set<std::int32_t> reassigned;  // partitions that were ordered to move to other brokers
     // When the latest request of a client that was answered with success was sent.
     std::map<std::string, Instant> answered_since;

@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <functional>
+#include <utility>
 
 #include "tests/sim/sim_inode.h"
 #include "tests/sim/stored_journal.h"
@@ -14,24 +14,6 @@ void RemovalChecks::watch(const std::string& broker) {
     x_brokers.insert(broker);
     x_world.disk(broker).observe_removals(
         [this, broker](const Removal& removal) { before_removal(broker, removal); });
-}
-
-void RemovalChecks::set_retention(Retention retention) {
-    x_retention = retention;
-    x_workload.review_retention = std::bind_front(&RemovalChecks::review_retention, this);
-}
-
-void RemovalChecks::review_retention(std::int32_t partition, std::int64_t offset) {
-    for (const std::string& broker : x_brokers) {
-        for (const StoredSegment& segment :
-             stored_segments(x_world.disk(broker), "/data", partition)) {
-            const std::vector<kafka::BatchView> batches = segment.batches();
-            const std::int64_t end = batches.empty() ? 0 : batches.back().next_offset().value();
-            if (segment.base_offset <= offset && offset < end && is_expired(broker, segment, 0s)) {
-                x_workload.allow_deletion(partition, end);
-            }
-        }
-    }
 }
 
 void RemovalChecks::committed(const broker::log::TopicPartition& partition,
@@ -47,6 +29,21 @@ void RemovalChecks::stored(const std::string& broker, const broker::log::TopicPa
     if (partition.topic == kTopic) {
         std::int64_t& known = x_stored_ends[broker][partition.partition];
         known = std::max(known, end);
+    }
+}
+
+void RemovalChecks::starts_at(const std::string& broker, std::int32_t partition,
+                              std::int64_t start) {
+    if (std::exchange(x_starts[broker][partition], start) == start ||
+        start <= x_workload.deletable_end[partition]) {
+        return;
+    }
+    for (const StoredSegment& segment : stored_segments(x_world.disk(broker), "/data", partition)) {
+        const std::vector<kafka::BatchView> batches = segment.batches();
+        const std::int64_t end = batches.empty() ? 0 : batches.back().next_offset().value();
+        if (end <= start && is_expired(broker, segment, 0s)) {
+            x_workload.allow_deletion(partition, end);
+        }
     }
 }
 

@@ -28,7 +28,8 @@ class RemovalChecks {
     RemovalChecks(World& world, KafkaWorkload& workload) : x_world(world), x_workload(workload) {}
 
     void watch(const std::string& broker);
-    void set_retention(Retention retention);
+    void set_retention(Retention retention) { x_retention = retention; }
+    bool has_retention() const { return x_retention.bytes >= 0 || x_retention.millis >= 0; }
     // The broker may drop what another broker holds, in order to copy it again.
     void expect_damage(const std::string& broker) { x_damaged.insert(broker); }
 
@@ -37,6 +38,8 @@ class RemovalChecks {
     // The broker has made durable the offsets below the end and knows that they are committed.
     void stored(const std::string& broker, const broker::log::TopicPartition& partition,
                 std::int64_t end);
+    // The broker serves no offsets below the start. Its disk renames their segments only later.
+    void starts_at(const std::string& broker, std::int32_t partition, std::int64_t start);
     std::int64_t stored_end(const std::string& broker, std::int32_t partition) {
         return x_stored_ends[broker][partition];
     }
@@ -55,7 +58,6 @@ class RemovalChecks {
     };
     using Batches = std::map<std::int64_t, Batch>;  // by base offset
 
-    void review_retention(std::int32_t partition, std::int64_t offset);
     void before_removal(const std::string& broker, const Removal& removal);
     void judge(const std::string& broker, const Removal& removal, const StoredSegment& segment);
     // Erases the batches that the broker holds outside the given path.
@@ -69,6 +71,7 @@ class RemovalChecks {
     std::set<std::string> x_damaged;
     std::map<std::int32_t, Batches> x_committed;
     std::map<std::string, std::map<std::int32_t, std::int64_t>> x_stored_ends;
+    std::map<std::string, std::map<std::int32_t, std::int64_t>> x_starts;
     std::size_t x_checked = 0;
 };
 

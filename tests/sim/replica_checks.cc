@@ -44,6 +44,17 @@ void ReplicaChecks::look(const std::string& machine, broker::server::Node& node)
     (void)x_world.disk(machine).take_wait_time();  // these reads are not the broker's
 }
 
+void ReplicaChecks::note_starts(const std::string& machine, broker::server::Node& node) {
+    if (!x_removals.has_retention() || node.replicas() == nullptr) {
+        return;
+    }
+    for (std::int32_t number = 0; number < kPartitions; ++number) {
+        if (Partition* partition = node.replicas()->find(kTopic, number)) {
+            x_removals.starts_at(machine, number, partition->log().log_start_offset());
+        }
+    }
+}
+
 ReplicaChecks::Leader ReplicaChecks::latest_leader(const kafka::Uuid& topic_id,
                                                    std::int32_t partition) const {
     const Key key{topic_id.to_string(), partition};

@@ -22,6 +22,8 @@ class ReplicaChecks {
     void begins(const std::string& machine);
     // Looks at what has been committed since the last look.
     void look(const std::string& machine, broker::server::Node& node);
+    // Called after every turn, so that the removal checks know a log start offset before clients do.
+    void note_starts(const std::string& machine, broker::server::Node& node);
 
     // The files of the machine are damaged on purpose: what was read once is not read again.
     void expect_damage(const std::string& machine) { x_damaged.insert(machine); }

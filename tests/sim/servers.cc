@@ -141,6 +141,7 @@ class BrokerProgram : public Program {
     }
     void check() override {
         x_checks.check_cores();
+        x_replica_checks.note_starts(x_name, x_node);
         if (x_node.services() != nullptr) {
             x_node.services()->transactions.core().set_first_epoch(x_first_epoch);
         }

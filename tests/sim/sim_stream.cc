@@ -89,7 +89,7 @@ void SimStream::show() {
         CHECK(consumed <= x_rest.size(), "a handler consumed more than it was shown");
         x_rest.erase(x_rest.begin(), x_rest.begin() + static_cast<std::ptrdiff_t>(consumed));
         x_taken -= std::min(x_taken, consumed);
-        // A frame can be larger than the window, so a reader that waits for its rest empties the window.
+        // A frame can be larger than the window, so an incomplete frame must not keep it full.
         const bool is_window_full = !x_paused && x_rest.size() - x_taken >= kWindowBytes;
         if (is_window_full) {
             x_taken = x_rest.size();
