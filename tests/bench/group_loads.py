@@ -36,7 +36,7 @@ def checked(what, response):
 
 
 def working_seconds(usage):
-    """The CPU time of the servers without a JVM's compilers, which these light loads keep busy for longer than a warm-up can last."""
+    """The CPU time of the servers without a JVM's compilers, which become busy again under these light loads even after a warm-up."""
     return usage.servers * (1 - usage.compiler_percent / 100)
 
 

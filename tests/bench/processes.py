@@ -102,7 +102,7 @@ class Meter:
 
 def warm_up(rounds, seconds, quiet_rounds=1):
     """Discards figures from the iterator until the JVM's compilers take less than WARM_PERCENT of its CPU in `quiet_rounds` consecutive
-    rounds, or the time is up. A system without compilers runs one round."""
+    rounds, or the time is up. Figures without a share of compilers end the warm-up at once."""
     deadline, quiet = time.monotonic() + seconds, 0
     while (percent := next(rounds).get(COMPILERS)) is not None:
         quiet = quiet + 1 if percent < WARM_PERCENT else 0
