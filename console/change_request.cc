@@ -246,7 +246,7 @@ std::string create_command(const ChangeRequest& change, std::string_view connect
     command +=
         change.replication < 0 ? "" : " --replication-factor " + std::to_string(change.replication);
     for (const auto& [name, value] : change.settings) {
-        command += " --config " + shell_word(name + "=" + value);
+        command += " --config " + shell_word(fmt::format("{}={}", name, value));
     }
     return command;
 }
