@@ -63,6 +63,9 @@ class BadLine:
             return
         server.settimeout(None)
         self.ends |= {client, server}
+        if self.is_cut:  # cut() ran while this connection was being made, and did not see its ends
+            self.shut(client)
+            self.shut(server)
         threading.Thread(target=self.carry, args=(client, server, self.breaks), daemon=True).start()
         threading.Thread(target=self.carry, args=(server, client, self.waits), daemon=True).start()
 
