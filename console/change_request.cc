@@ -152,8 +152,8 @@ Result<ChangeRequest> parse_change(std::string_view body, std::string_view field
                     "the field '{}' is unknown, or its value has the wrong type or is out of range",
                     unicode::excerpt(field.key(), 40)));
         }
-        const bool is_read = fields.empty() || field.key() == "apply" ||
-                             std::ranges::find(names, field.key()) != names.end();
+        const bool is_read =
+            field.key() == "apply" || std::ranges::find(names, field.key()) != names.end();
         if (!is_read && !field->is_null()) {
             return fail(Errc::invalid_argument,
                         fmt::format("this route has no field '{}'; its fields are {} and apply",

@@ -36,10 +36,15 @@ struct ChangeRequest {
     SettingsOwner owner() const;
 };
 
-// Errors: those of read_json, and invalid_argument for a field that is unknown or has a wrong type.
-// `fields` names the fields that the route reads besides "apply", separated by spaces. If it is not
-// empty, any other field must be null.
-Result<ChangeRequest> parse_change(std::string_view body, std::string_view fields = {});
+// The fields that each kind of change reads besides "apply".
+inline constexpr std::string_view kRecordFields = "topic partition key value headers";
+inline constexpr std::string_view kTopicFields = "name partitions replication settings";
+inline constexpr std::string_view kSettingFields = "topic group broker name value";
+inline constexpr std::string_view kResetFields = "group topic partition to at offsets";
+
+// Errors: those of read_json, and invalid_argument for a field that is unknown, has a wrong type,
+// or has a value although it is not among `fields`.
+Result<ChangeRequest> parse_change(std::string_view body, std::string_view fields);
 
 // The new offset of each partition. Previewed offsets are kept, or refused if they no longer fit.
 std::expected<std::vector<std::int64_t>, Trouble> reset_targets(const ChangeRequest& change,

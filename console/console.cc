@@ -41,10 +41,10 @@ struct ChangeRoute {
 };
 
 constexpr auto kChanges = std::to_array<ChangeRoute>({
-    {"send-record", "topic partition key value headers", &Changes::send_record},
-    {"create-topic", "name partitions replication settings", &Changes::create_topic},
-    {"change-setting", "topic group broker name value", &Changes::change_setting},
-    {"reset-offsets", "group topic partition to at offsets", &Changes::reset_offsets},
+    {"send-record", kRecordFields, &Changes::send_record},
+    {"create-topic", kTopicFields, &Changes::create_topic},
+    {"change-setting", kSettingFields, &Changes::change_setting},
+    {"reset-offsets", kResetFields, &Changes::reset_offsets},
 });
 
 // Every response has these headers, also a refusal.

@@ -25,11 +25,12 @@ void check_headers(const std::vector<std::string_view>& parts) {
 }
 
 void check_change(std::string_view body) {
-    (void)parse_change(body, "topic name");
-    if (auto change = parse_change(body)) {
-        (void)send_command(*change, "");
-        (void)create_command(*change, "");
-        (void)setting_command(*change, "");
+    for (const auto fields : {kRecordFields, kTopicFields, kSettingFields, kResetFields}) {
+        if (auto change = parse_change(body, fields)) {
+            (void)send_command(*change, "");
+            (void)create_command(*change, "");
+            (void)setting_command(*change, "");
+        }
     }
 }
 

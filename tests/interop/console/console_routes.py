@@ -106,9 +106,10 @@ class Routes:
                    self.change("create-topic", name="odd", headers=[{"key": "retention.ms", "value": "5"}])["error"]["kind"], "invalid")
         self.change("create-topic", name="orders", **topic)
         for route, fields in (("send-record", {"settings": {"a": "b"}}), ("change-setting", {"name": "retention.ms", "settings": {}}),
-                              ("change-setting", {"broker": 1, "name": "log.retention.ms", "value": "5"}),
                               ("reset-offsets", {"group": "none", "to": "latest", "partitions": 1})):
             self.equal(f"{route} refuses a foreign field", self.change(route, topic="orders", **fields)["error"]["kind"], "invalid")
+        refusal = self.change("change-setting", topic="orders", broker=1, name="log.retention.ms", value="5")["error"]
+        self.equal("a setting has one owner", "Name only one of them" in refusal["message"], True)
         self.run_preview("create-topic", name="twin", **topic)
         self.change("change-setting", topic="orders", name="cleanup.policy", value="delete,compact")
         self.run_preview("change-setting", topic="twin", name="cleanup.policy", value="delete,compact")

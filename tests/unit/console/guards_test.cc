@@ -148,13 +148,15 @@ TEST_CASE("A change with a wrong field is refused") {
                  R"({"at":18446744073709551615})", R"({"replication":40000})", R"({"topic":1})",
                  R"({"offsets":[null]})", R"({"offsets":[-1]})", R"({"offsets":1})",
                  R"({"headers":[1]})", R"({"headers":{}})", R"({"settings":{"a":null}})");
-    CAPTURE(body);
-    REQUIRE_FALSE(parse_change(body));
+    for (const auto fields : {kRecordFields, kTopicFields, kSettingFields, kResetFields}) {
+        CAPTURE(body, fields);
+        REQUIRE_FALSE(parse_change(body, fields));
+    }
 }
 
 TEST_CASE("A reset commits the offsets of its preview, or nothing") {
     const auto targets = [](const char* body) {
-        return reset_targets(*parse_change(body), {{0, 1, 5, 20}, {1, 1, 0, 30}});
+        return reset_targets(*parse_change(body, kResetFields), {{0, 1, 5, 20}, {1, 1, 0, 30}});
     };
     REQUIRE(targets(R"({"to":"latest"})").value() == std::vector<std::int64_t>{20, 30});
     REQUIRE(targets(R"({"to":"latest","offsets":[10,30]})").value() ==
@@ -179,18 +181,21 @@ TEST_CASE("A change is not called failed if the broker may have made it") {
 }
 
 TEST_CASE("A command takes a hidden value from a variable that must be set") {
-    REQUIRE(
-        setting_command(*parse_change(R"({"broker":0,"name":"a b","value":"hunter2"})"), "C", true)
-            .ends_with(R"(--add-config 'a b='"[${SETTING_VALUE:?}]")"));
+    REQUIRE(setting_command(
+                *parse_change(R"({"broker":0,"name":"a b","value":"hunter2"})", kSettingFields),
+                "C", true)
+                .ends_with(R"(--add-config 'a b='"[${SETTING_VALUE:?}]")"));
 }
 
 TEST_CASE("Commands quote what users have typed") {
     REQUIRE(
-        setting_command(*parse_change(R"({"group":"a'b $c","name":"n","value":"x,y"})"), "C") ==
+        setting_command(
+            *parse_change(R"({"group":"a'b $c","name":"n","value":"x,y"})", kSettingFields), "C") ==
         R"(kafka-configs.sh C --alter --entity-type groups --entity-name 'a'\''b $c' --add-config 'n=[x,y]')");
     REQUIRE(
         reset_command(
-            *parse_change(R"({"group":"g","topic":"t","partition":2,"to":"time","at":1007})"),
+            *parse_change(R"({"group":"g","topic":"t","partition":2,"to":"time","at":1007})",
+                          kResetFields),
             false, "C") ==
         "kafka-consumer-groups.sh C --group g --reset-offsets --topic t:2 --to-datetime 1970-01-01T00:00:01.007Z --execute");
 }
