@@ -17,7 +17,9 @@ skip() {
 mkdir -p "$(dirname "$folder")"
 exec 8>"$folder.lock"
 flock 8
-[ -e "$folder/.complete" ] && { echo "$folder"; exit 0; }
+# A suite that another version of this script has built may lack some of the changes below.
+mark=$folder/.complete-$(sha256sum <"$0" | cut -c1-16)
+[ -e "$mark" ] && { echo "$folder"; exit 0; }
 
 # Without these the suite would be built all the same, and skip tests.
 for package in g++ rapidjson-dev libcurl4-openssl-dev libssl-dev zlib1g-dev libzstd-dev; do
@@ -44,17 +46,20 @@ case $version in
 esac
 rm ./*.tgz
 
-# Two changes to the suite. A test fails on any broken connection, and with TEST_BROKERS_DIE set it does not.
+# Three changes to the suite. A test fails on any broken connection, and with TEST_BROKERS_DIE set it does not.
 sed -i '/^test_error_cb(/a if (getenv("TEST_BROKERS_DIE") && (err == RD_KAFKA_RESP_ERR__TRANSPORT || err == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN)) return;' \
   tests/test.c
 # The test with a consumer of Java's in the group is skipped whenever sasl.mechanism has a value, which it always has. It stays
 # skipped with the consumer protocol, because it waits for a callback that only a classic rebalance causes.
 sed -i 's/if (\*test_conf_get(NULL, "sasl.mechanism") != .*/if (test_needs_auth() || !test_consumer_group_protocol_classic())/' \
   tests/0113-cooperative_rebalance.cpp
+# If a consumer is deleted without close() while an assignment waits for its rebalance callback, librdkafka stays in the state
+# WAIT_ASSIGN_CALL forever, also with Kafka and with its own mock. Test 0113 now closes every consumer that has such a callback.
+sed -i 's/^    if (i & 1)$/    if ((i \& 1) || use_rebalance_cb)/' tests/0113-cooperative_rebalance.cpp
 
 {
   ./configure --no-download --disable-optimization --disable-debug-symbols --disable-gssapi --enable-ssl --enable-zlib --enable-zstd --enable-curl &&
     make -j"$(nproc)" libs && make -j"$(nproc)" -C tests build && make -C tests/java KAFKA_JARS="$jars"
 } >build.log 2>&1 || { tail -n 40 build.log >&2; exit 1; }
-touch .complete
+touch "$mark"
 echo "$folder"
