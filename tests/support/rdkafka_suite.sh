@@ -6,7 +6,8 @@
 set -euo pipefail
 
 version=${1:-2.8.0}
-folder=${MILLRACE_CACHE:-$HOME/.cache/millrace}/clients/librdkafka-$version
+# This script changes the suite, so each version of the script has a folder of its own.
+folder=${MILLRACE_CACHE:-$HOME/.cache/millrace}/clients/librdkafka-$version-$(sha256sum <"$0" | cut -c1-8)
 
 skip() {
   echo "rdkafka_suite.sh: $1" >&2
@@ -17,9 +18,7 @@ skip() {
 mkdir -p "$(dirname "$folder")"
 exec 8>"$folder.lock"
 flock 8
-# A suite that another version of this script has built may lack some of the changes below.
-mark=$folder/.complete-$(sha256sum <"$0" | cut -c1-16)
-[ -e "$mark" ] && { echo "$folder"; exit 0; }
+[ -e "$folder/.complete" ] && { echo "$folder"; exit 0; }
 
 # Without these the suite would be built all the same, and skip tests.
 for package in g++ rapidjson-dev libcurl4-openssl-dev libssl-dev zlib1g-dev libzstd-dev; do
@@ -61,5 +60,5 @@ sed -i 's/^    if (i & 1)$/    if ((i \& 1) || use_rebalance_cb)/' tests/0113-co
   ./configure --no-download --disable-optimization --disable-debug-symbols --disable-gssapi --enable-ssl --enable-zlib --enable-zstd --enable-curl &&
     make -j"$(nproc)" libs && make -j"$(nproc)" -C tests build && make -C tests/java KAFKA_JARS="$jars"
 } >build.log 2>&1 || { tail -n 40 build.log >&2; exit 1; }
-touch "$mark"
+touch .complete
 echo "$folder"
