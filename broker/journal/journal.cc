@@ -173,7 +173,7 @@ void Journal::schedule() {
 
 // Runs only while there are files.
 void Journal::tick() {
-    x_is_ticking = false;
+    x_tick = runtime::TimerId::none;
     if (has_work() && x_files.phase() == FileSet::Phase::removing && !x_files.is_busy()) {
         x_files.remove();
     }
@@ -192,8 +192,8 @@ void Journal::advance() {
         write_frame();
         make_room();
     }
-    if (has_work() && phase != FileSet::Phase::absent && !std::exchange(x_is_ticking, true)) {
-        x_loop.run_after(kTick, x_life.guard([this] { tick(); }));
+    if (has_work() && phase != FileSet::Phase::absent && x_tick == runtime::TimerId::none) {
+        x_tick = x_loop.run_after(kTick, x_life.guard([this] { tick(); }));
     }
     if (x_on_stopped && !x_is_writing && !x_files.is_busy() && !has_work()) {
         std::exchange(x_on_stopped, nullptr)();
@@ -271,6 +271,10 @@ void Journal::frame_written(Frame& frame, const Status& status) {
     x_figures.written_bytes += frame.bytes;
     if (x_write_times != nullptr && !frame.appends.empty()) {
         x_write_times->add(x_loop.now() - frame.begun, x_loop.now());
+    }
+    if (!frame.appends.empty()) {
+        // advance() does the work of a tick and sets a new one, so a busy journal never ticks.
+        x_loop.cancel(std::exchange(x_tick, runtime::TimerId::none));
     }
     schedule();
     for (Forget& forget : frame.forgets) {

@@ -130,7 +130,7 @@ class Journal {
 
     bool x_is_writing = false;
     bool x_is_scheduled = false;
-    bool x_is_ticking = false;
+    runtime::TimerId x_tick = runtime::TimerId::none;
     bool x_is_confirmed = true;  // a frame follows the last one with entries
     bool x_is_stopped = false;
     Instant x_last_append{};

@@ -161,6 +161,24 @@ TEST_CASE("One journal write makes the appends of all logs durable", "[journal]"
     REQUIRE_FALSE(broker.has_journal());
 }
 
+TEST_CASE("An empty frame confirms the last append 100 ms after it was written", "[journal]") {
+    Broker broker(1, 8 << 20);
+    broker.fill_journal();
+    const auto frames_within = [&](Duration time) {
+        const std::uint64_t before = broker.figures().writes;
+        broker.process->loop.advance(time);
+        broker.settle();
+        return broker.figures().writes - before;
+    };
+    for (int i = 0; i < 5; ++i) {
+        REQUIRE(frames_within(30ms) == 0);
+        broker.round();
+    }
+    REQUIRE(frames_within(99ms) == 0);
+    REQUIRE(frames_within(1ms) == 1);
+    REQUIRE(frames_within(1s) == 0);
+}
+
 TEST_CASE("While few logs are busy, their segments are written at once", "[journal]") {
     Broker broker(2, 8 << 20);
     broker.fill_journal();
