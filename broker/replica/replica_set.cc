@@ -13,31 +13,42 @@ namespace {
 // Preferences beyond this are forgotten. Tools ask again until the replica is there, and it is moved then.
 constexpr std::size_t kPreferredMax = 10'000;
 
-// Finds a partition without a copy of its topic's name.
-struct Name {
-    std::string_view topic;
-    std::int32_t partition = 0;
-
-    std::strong_ordering operator<=>(const log::TopicPartition& id) const {
-        const int order = topic.compare(id.topic);
-        return order != 0 ? order <=> 0 : partition <=> id.partition;
-    }
-};
-
 }  // namespace
 
 ReplicaSet::ReplicaSet(std::vector<log::LogDirectory*> directories, Surroundings around)
     : x_directories(std::move(directories)), x_around(std::move(around)), x_mover(x_directories) {
     for (log::LogDirectory* directory : x_directories) {
         for (log::PartitionLog* log : directory->all()) {
-            x_partitions[log->partition()] = std::make_unique<Partition>(*log, x_around);
+            add(*log);
         }
     }
 }
 
+// A partition that is destroyed tells its watchers, which may still look partitions up.
+ReplicaSet::~ReplicaSet() {
+    x_by_name.clear();
+    x_partitions.clear();
+}
+
+std::size_t ReplicaSet::NameHash::operator()(const Name& name) const {
+    return std::hash<std::string_view>{}(name.topic) + static_cast<std::uint32_t>(name.partition);
+}
+
+Partition* ReplicaSet::add(log::PartitionLog& log) {
+    const auto& [id, partition] =
+        *x_partitions.insert_or_assign(log.partition(), std::make_unique<Partition>(log, x_around))
+             .first;
+    return x_by_name[{id.topic, id.partition}] = partition.get();
+}
+
+void ReplicaSet::remove(const log::TopicPartition& id) {
+    x_by_name.erase({id.topic, id.partition});
+    x_partitions.erase(id);
+}
+
 Partition* ReplicaSet::find(std::string_view topic, std::int32_t partition) {
-    const auto found = x_partitions.find(Name{topic, partition});
-    return found == x_partitions.end() ? nullptr : found->second.get();
+    const auto found = x_by_name.find({topic, partition});
+    return found == x_by_name.end() ? nullptr : found->second;
 }
 
 std::vector<Partition*> ReplicaSet::all() {
@@ -87,7 +98,7 @@ Result<Partition*> ReplicaSet::obtain(const log::TopicPartition& id, const kafka
     log::PartitionLog* log =
         TRY(directory->create(id, topic_id.is_zero() ? std::nullopt : std::optional(topic_id)));
     x_preferred.erase(id);
-    return (x_partitions[id] = std::make_unique<Partition>(*log, x_around)).get();
+    return add(*log);
 }
 
 // Forgets a replica whose directory has failed before it was created there. Returns whether it did.
@@ -97,7 +108,7 @@ bool ReplicaSet::drop_uncreated(const log::TopicPartition& id) {
     }
     (void)x_mover.cancel(id);  // a log without files is never in the middle of its renames
     x_partitions.at(id)->stop();
-    x_partitions.erase(id);
+    remove(id);
     x_mover.directory_of(id)->forget_uncreated(id);
     return true;
 }
@@ -145,7 +156,7 @@ Status ReplicaSet::stop(const log::TopicPartition& id, bool delete_files,
         return fail(Errc::io_error, "its log directory is offline");
     }
     TRY(x_mover.cancel(id));
-    x_partitions.erase(found);
+    remove(id);
     return directory->remove(id, std::move(stray_reason));
 }
 

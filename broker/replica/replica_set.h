@@ -6,6 +6,7 @@
 #include <memory>
 #include <span>
 #include <string_view>
+#include <unordered_map>
 #include <vector>
 
 #include "broker/log/log_directory.h"
@@ -20,6 +21,7 @@ class ReplicaSet {
     ReplicaSet(std::vector<log::LogDirectory*> directories, Surroundings around);
     ReplicaSet(const ReplicaSet&) = delete;
     ReplicaSet& operator=(const ReplicaSet&) = delete;
+    ~ReplicaSet();
 
     // nullptr: this broker does not hold it.
     Partition* find(std::string_view topic, std::int32_t partition);
@@ -59,6 +61,18 @@ class ReplicaSet {
     bool lacks(const log::TopicPartition& id) const;
 
  private:
+    struct Name {
+        std::string_view topic;
+        std::int32_t partition = 0;
+
+        bool operator==(const Name&) const = default;
+    };
+    struct NameHash {
+        std::size_t operator()(const Name& name) const;
+    };
+
+    Partition* add(log::PartitionLog& log);
+    void remove(const log::TopicPartition& id);
     bool drop_uncreated(const log::TopicPartition& id);
     bool some_offline() const;
     // Of those online; nullptr: none is.
@@ -68,7 +82,9 @@ class ReplicaSet {
     const Surroundings x_around;
     log::Mover x_mover;
     std::map<log::TopicPartition, log::LogDirectory*> x_preferred;  // at most kPreferredMax
-    std::map<log::TopicPartition, std::unique_ptr<Partition>, std::less<>> x_partitions;
+    std::map<log::TopicPartition, std::unique_ptr<Partition>> x_partitions;
+    // Every request looks its partitions up. The names point into the keys of x_partitions.
+    std::unordered_map<Name, Partition*, NameHash> x_by_name;
 };
 
 }  // namespace millrace::broker::replica
