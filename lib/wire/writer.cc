@@ -10,7 +10,8 @@
 namespace millrace::wire {
 namespace {
 
-constexpr std::size_t kFirstCapacity = 32;
+// The response to a heartbeat and the key of a group's record usually fit without growing.
+constexpr std::size_t kFirstCapacity = 64;
 // Room is filled with zeros, so only this much of the capacity is turned into room at a time.
 constexpr std::size_t kRoomAhead = 1024;
 
