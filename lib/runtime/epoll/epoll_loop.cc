@@ -37,6 +37,14 @@ std::uint32_t watch_generation(WatchId id) {
     return static_cast<std::uint32_t>(static_cast<std::uint64_t>(id) >> 32);
 }
 
+void run_and_clear(std::vector<Task>& tasks) {
+    for (Task& task : tasks) {
+        task();
+        task = nullptr;
+    }
+    tasks.clear();
+}
+
 }  // namespace
 
 EpollLoop::EpollLoop()
@@ -139,7 +147,8 @@ bool EpollLoop::fall_asleep() {
 }
 
 void EpollLoop::serve_events(int wait) {
-    std::array<epoll_event, kEventsPerWait> events{};
+    // Only the events that the kernel fills in are read. Clearing all would touch 3 KiB in each turn.
+    std::array<epoll_event, kEventsPerWait> events;
     const int count = ::epoll_wait(x_epoll.get(), events.data(), kEventsPerWait,
                                    wait > 0 && fall_asleep() ? wait : 0);
     CHECK(count >= 0 || errno == EINTR, "epoll_wait failed");
@@ -165,20 +174,18 @@ void EpollLoop::serve_going_on(const std::vector<WatchId>& batch) {
 }
 
 void EpollLoop::run_posted() {
-    std::vector<Task> here = std::exchange(x_posted_here, {});
-    std::vector<Task> elsewhere;
+    // The lists are local while they run, because a task may throw or run a turn itself.
+    std::vector<Task> here = std::exchange(x_spare_here, {});
+    std::vector<Task> elsewhere = std::exchange(x_spare_elsewhere, {});
+    here.swap(x_posted_here);
     {
         const std::lock_guard lock(x_mutex);
         elsewhere.swap(x_posted_elsewhere);
     }
-    for (Task& task : here) {
-        task();
-        task = nullptr;
-    }
-    for (Task& task : elsewhere) {
-        task();
-        task = nullptr;
-    }
+    run_and_clear(here);
+    run_and_clear(elsewhere);
+    x_spare_here = std::move(here);
+    x_spare_elsewhere = std::move(elsewhere);
 }
 
 void EpollLoop::run_timers() {
@@ -196,11 +203,7 @@ void EpollLoop::run_timers() {
 void EpollLoop::end_turn() {
     while (!x_turn_end.empty() || !x_flushing.empty()) {
         x_tasks_now.swap(x_turn_end);
-        for (Task& task : x_tasks_now) {
-            task();
-            task = nullptr;
-        }
-        x_tasks_now.clear();
+        run_and_clear(x_tasks_now);
         // Flushes come when no task of this round can add to them, so that each stream needs one system call.
         if (!x_turn_end.empty()) {
             continue;

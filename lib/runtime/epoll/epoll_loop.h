@@ -100,6 +100,9 @@ class EpollLoop final : public Loop {
     // What end_turn works on; members to keep their memory.
     std::vector<WatchId> x_flushing_now;
     std::vector<Task> x_tasks_now;
+    // Empty lists whose memory takes the next posted tasks.
+    std::vector<Task> x_spare_here;
+    std::vector<Task> x_spare_elsewhere;
     std::vector<Task> x_posted_here;  // by this loop's own thread
     TimerHeap x_timers;
     Instant x_now{};

@@ -142,7 +142,11 @@ Result<std::size_t> OutputQueue::send_bytes(int socket) {
     message.msg_iovlen = used;
     // More follows at once: the kernel may hold back the last, short segment and fill it from the file.
     const int flags = MSG_NOSIGNAL | (next < x_pieces.size() ? MSG_MORE : 0);
-    const ssize_t count = retry_interrupted([&] { return ::sendmsg(socket, &message, flags); });
+    // With send, the kernel need not copy a header and a vector.
+    const ssize_t count = retry_interrupted([&] {
+        return used == 1 ? ::send(socket, vector[0].iov_base, vector[0].iov_len, flags)
+                         : ::sendmsg(socket, &message, flags);
+    });
     if (count < 0) {
         if (is_full(errno)) {
             return std::size_t{0};

@@ -1,8 +1,9 @@
 #include "lib/runtime/posix/thread_disk_pool.h"
 
 #include <pthread.h>
+#include <semaphore.h>
 
-#include <condition_variable>
+#include <cerrno>
 #include <deque>
 #include <list>
 #include <string>
@@ -21,6 +22,26 @@ constexpr std::size_t kThreadNameMax = 15;
 struct PoolPiece {
     Task work;
     Task then;
+};
+
+// A thread that glibc's condition variable has woken makes another system call when it releases the
+// mutex. A semaphore avoids that call.
+class WorkerSignal {
+ public:
+    WorkerSignal() { CHECK(::sem_init(&x_semaphore, 0, 0) == 0); }
+    WorkerSignal(const WorkerSignal&) = delete;
+    WorkerSignal& operator=(const WorkerSignal&) = delete;
+    ~WorkerSignal() { ::sem_destroy(&x_semaphore); }
+
+    void send() { CHECK(::sem_post(&x_semaphore) == 0); }
+    void wait() {
+        while (::sem_wait(&x_semaphore) != 0) {
+            CHECK(errno == EINTR);
+        }
+    }
+
+ private:
+    sem_t x_semaphore{};
 };
 
 }  // namespace
@@ -68,7 +89,7 @@ class ThreadDiskPool::Group {
         while (x_joined < x_workers.size()) {
             Worker& worker = x_workers[x_joined++];
             lock.unlock();
-            worker.signal.notify_one();
+            worker.signal.send();
             worker.thread.join();
             lock.lock();
         }
@@ -84,7 +105,7 @@ class ThreadDiskPool::Group {
         PoolPiece piece;
     };
     struct Worker {
-        std::condition_variable signal;
+        WorkerSignal signal;
         bool is_woken = true;
         std::thread thread;
     };
@@ -103,7 +124,7 @@ class ThreadDiskPool::Group {
         }
         lock.unlock();
         if (woken != nullptr) {
-            woken->signal.notify_one();
+            woken->signal.send();
         }
     }
 
@@ -151,7 +172,9 @@ class ThreadDiskPool::Group {
                 return;
             }
             x_idle.push_back(&worker);
-            worker.signal.wait(lock, [&] { return worker.is_woken || x_is_closing; });
+            lock.unlock();
+            worker.signal.wait();
+            lock.lock();
         }
     }
 

@@ -76,7 +76,7 @@ class Trial:
         self.checks.check("in plain text one answer has it all", len(self.answer) > len(LINES))
 
     def counts(self):
-        """Connections by the kernel's count and by the broker's, and bytes of write and sendfile; those of sendmsg do not count."""
+        """Connections by the kernel's count and by the broker's, and bytes of write and sendfile; send and sendmsg do not count."""
         statistics = pathlib.Path("/proc/net/tls_stat")
         return (number_in(statistics.read_text(), "TlsTxSw") if statistics.exists() else 0,
                 number_in(self.broker.admin("/metrics"), "millrace_broker_ktls_connections_total"),

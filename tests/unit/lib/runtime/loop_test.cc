@@ -99,6 +99,21 @@ TEST_CASE("tasks posted by another thread run on the loop in the order of the ca
     REQUIRE(std::ranges::is_sorted(seen));
 }
 
+TEST_CASE("a posted task may run turns itself, and every task runs once") {
+    EpollLoop loop;
+    std::vector<int> seen;
+    loop.post([&] {
+        loop.post([&] { seen.push_back(1); });
+        loop.run_turn(0ms);
+        loop.run_turn(0ms);
+        seen.push_back(2);
+    });
+    loop.post([&] { seen.push_back(3); });
+    loop.run_turn(0ms);
+    loop.run_turn(0ms);
+    REQUIRE(seen == std::vector{1, 2, 3});
+}
+
 TEST_CASE("a post from another thread ends a wait") {
     EpollLoop loop;
     std::atomic<bool> waiting = false;
