@@ -28,6 +28,11 @@ Result<Bytes> read_load_slice(log::PartitionLog& view, std::int64_t offset, std:
     return slice;
 }
 
+bool is_part_of_transaction(BytesView batch) {
+    const auto header = log::parse_batch_header(batch);
+    return header && header->transactional() && !header->control();
+}
+
 }  // namespace
 
 void CoordinatorLogs::append(const log::TopicPartition& to, BytesView batch, Duration timeout,
@@ -35,6 +40,12 @@ void CoordinatorLogs::append(const log::TopicPartition& to, BytesView batch, Dur
     replica::Partition* partition = x_replicas.find(to.topic, to.partition);
     if (partition != nullptr && partition->leads() &&
         (partition->log().is_blocked() || x_paused.contains(to))) {
+        // The marker of its transaction could overtake a batch that waits. A retry is verified again.
+        if (is_part_of_transaction(batch)) {
+            x_loop.post(x_life.guard(
+                [then = std::move(then)] { then(ErrorCode::coordinator_load_in_progress, -1); }));
+            return;
+        }
         postpone(*partition, {Bytes(batch.begin(), batch.end()), timeout,
                               partition->leadership().leader_epoch, std::move(then), bumps_epoch});
         return;

@@ -24,7 +24,8 @@ class CoordinatorLogs {
     CoordinatorLogs& operator=(const CoordinatorLogs&) = delete;
 
     using Appended = std::function<void(kafka::ErrorCode, std::int64_t base_offset)>;
-    // then runs once, after this call has returned. Errors: not_leader_or_follower, request_timed_out, those of Partition::append.
+    // then runs once, after this call has returned. Errors: not_leader_or_follower, request_timed_out, those of Partition::append,
+    // and coordinator_load_in_progress for records of a transaction while the log is blocked.
     // bumps_epoch: as in log::LeaderAppend.
     void append(const log::TopicPartition& to, BytesView batch, Duration timeout, Appended then,
                 bool bumps_epoch = false);

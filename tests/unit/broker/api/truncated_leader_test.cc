@@ -76,6 +76,34 @@ TEST_CASE("a coordinator waits for the checkpoint of a truncation") {
     REQUIRE(offset == 1);
 }
 
+TEST_CASE("offsets of a transaction do not land behind a marker that waited before them") {
+    TruncatedLeader broker;
+    api::CoordinatorLogs markers(broker.loop, *broker.replicas);
+    api::CoordinatorLogs groups(broker.loop, *broker.replicas);
+    const kafka::ProducerId producer(7);
+    const kafka::ProducerEpoch epoch(0);
+    kafka::RecordBatchBuilder offsets({.producer_id = producer,
+                                       .producer_epoch = epoch,
+                                       .base_sequence = 0,
+                                       .transactional = true});
+    offsets.add({.timestamp = broker.loop.wall_now().millis, .key = as_bytes("k")});
+    const Bytes abort =
+        kafka::end_transaction_batch({.producer_id = producer,
+                                      .producer_epoch = epoch,
+                                      .coordinator_epoch = kafka::CoordinatorEpoch(0),
+                                      .commit = false,
+                                      .timestamp = broker.loop.wall_now().millis});
+    std::optional<ErrorCode> of_marker;
+    std::optional<ErrorCode> of_offsets;
+    markers.append({"t", 0}, abort, 5s, [&](ErrorCode error, auto) { of_marker = error; });
+    groups.append({"t", 0}, offsets.build(), 5s,
+                  [&](ErrorCode error, auto) { of_offsets = error; });
+    broker.write_checkpoint();
+    REQUIRE(of_marker == ErrorCode::none);
+    REQUIRE(of_offsets == ErrorCode::coordinator_load_in_progress);
+    REQUIRE(broker.log().log_end_offset() == 2);
+}
+
 TEST_CASE("an append that does not wait for the checkpoint of a truncation can be retried") {
     TruncatedLeader broker;
     const log::AppendResult result = broker.replicas->find("t", 0)->append(
