@@ -161,7 +161,10 @@ Status LogDirectory::State::open_logs(std::vector<Folder>& folders) {
         Folder& folder = folders[index];
         LogContext context = log_context();
         context.save_suspect = [this](const TopicPartition& partition) {
-            runtime::run_exclusively([&] { save_suspect(partition); });
+            Status saved;
+            runtime::run_exclusively(
+                [&] { saved = add_suspects(runtime.files, options.path, {partition}); });
+            return saved;
         };
         folder.log = TRY(PartitionLog::open(std::move(context), folder.partition, folder.path,
                                             configs.at(folder.partition.topic), folder.hints));
@@ -184,14 +187,6 @@ Status LogDirectory::State::open_logs(std::vector<Folder>& folders) {
         (folder.is_future ? futures : logs)[folder.partition] = std::move(folder.log);
     }
     return by_volume ? volume->sync() : Status{};
-}
-
-// A failure does not stop the start, which writes the file again at its end.
-void LogDirectory::State::save_suspect(const TopicPartition& partition) {
-    if (const Status written = add_suspects(runtime.files, options.path, {partition}); !written) {
-        log_warning("log", "cannot write {}: {}", path_of(kSuspectFile),
-                    written.error().to_string());
-    }
 }
 
 Status LogDirectory::State::find_suspects(const OffsetCheckpoint& watermarks) {
@@ -270,7 +265,11 @@ Status LogDirectory::State::load() {
                           std::ranges::any_of(starts, is_gone) ||
                           std::ranges::any_of(watermarks, is_gone) ||
                           std::ranges::any_of(cleaned, is_past);
-    if (has_gone) {
+    // Recovery does not verify what lies below the checkpoint, so nothing may be appended there.
+    const auto is_shortened = [&](const PartitionLog* log) {
+        return log->log_end_offset() < known(*recovery_points, log->partition());
+    };
+    if (has_gone || (recovery_points && std::ranges::any_of(logs_and_futures(), is_shortened))) {
         return checkpoints.write_all();
     }
     // From now on the absence of this file means that it was lost, and not that all logs are new.
@@ -283,8 +282,8 @@ Status LogDirectory::State::load() {
     const bool has_recovered = std::ranges::any_of(folders, [](const Folder& folder) {
         return !folder.hints.clean || folder.hints.recovery_point == kUnknownRecoveryPoint;
     });
-    // A log that has become shorter must not keep its recovery point, nor forget that it is suspect.
     if (has_recovered || std::ranges::any_of(logs_and_futures(), &PartitionLog::is_suspect)) {
+        // No log ends below its recovery point, so a full disk need not stop the start.
         if (const Status written = checkpoints.write_all(); !written) {
             log_warning("log", "{}: cannot write the checkpoints: {}", options.path,
                         written.error().to_string());

@@ -63,7 +63,6 @@ struct LogDirectory::State {
                                std::int64_t checkpoint_millis);
     Status find_strays();
     Status open_logs(std::vector<Folder>& folders);
-    void save_suspect(const TopicPartition& partition);
     Status find_suspects(const OffsetCheckpoint& watermarks);
 
     // These two queue their changes to the files.

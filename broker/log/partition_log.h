@@ -52,7 +52,7 @@ struct LogContext {
     std::function<void(runtime::Task then)> save_recovery_points = nullptr;
     // Records on the disk that a log is suspect. Blocks, and may be called by any thread that loads
     // a log. If it is null, nothing is recorded.
-    std::function<void(const TopicPartition&)> save_suspect = nullptr;
+    std::function<Status(const TopicPartition&)> save_suspect = nullptr;
     DiskThreads threads = {};
     std::shared_ptr<journal::Journal> journal = nullptr;  // null if it is switched off
 };

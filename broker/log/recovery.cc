@@ -234,7 +234,7 @@ class Recovery {
             log_warning("log", "{}: the {} bytes from position {} on are zeros, and are cut off",
                         segment.path(kLogSuffix), segment.size() - fault.position, fault.position);
             if (last == x_state.segments.end()) {
-                mark_suspect(x_state);
+                TRY(mark_suspect(x_state));
             }
         } else {
             const std::string stray = TRY(set_records_aside(x_state, at, fault.position, last));

@@ -63,10 +63,11 @@ Status copy_piece(runtime::FileSystem& files, Segment& segment, const Piece& pie
 
 }  // namespace
 
-void mark_suspect(LogState& state) {
+Status mark_suspect(LogState& state) {
     if (!std::exchange(state.is_suspect, true) && state.context.save_suspect) {
-        state.context.save_suspect(state.partition);
+        return state.context.save_suspect(state.partition);
     }
+    return {};
 }
 
 Result<std::string> set_records_aside(LogState& state, SegmentMap::iterator first,
@@ -81,7 +82,7 @@ Result<std::string> set_records_aside(LogState& state, SegmentMap::iterator firs
     const auto new_path = [&](std::int64_t base_offset) {
         return runtime::join_path(folder, segment_file_name(base_offset, kLogSuffix));
     };
-    mark_suspect(state);
+    TRY(mark_suspect(state));
     TRY(files.make_durable_directories(folder));
     if (position < first->second->size()) {
         const auto next = std::next(first);

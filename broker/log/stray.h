@@ -9,8 +9,8 @@
 namespace millrace::broker::log {
 
 // To be called before a start removes records that may have been acknowledged. The mark is stored
-// first, because after a crash the shortened log would look intact.
-void mark_suspect(LogState& state);
+// first, because after a crash the shortened log would look intact. Errors: io_error, disk_full.
+Status mark_suspect(LogState& state);
 
 // Copies the segment `first` from a position on, and moves the segments between it and `last` out
 // of the log. The caller cuts `first`. The log becomes suspect. Blocks until all is durable, and

@@ -1,4 +1,5 @@
 // Records are deleted only on an order: what a start does about lost and damaged files.
+#include "broker/log/checkpoints.h"
 #include "broker/log/file_names.h"
 #include "tests/unit/broker/log/fixture.h"
 
@@ -81,6 +82,13 @@ struct Disk : World {
         change(file_of(offset / 10 * 10), [&](Bytes& bytes) {
             const auto at = static_cast<std::size_t>(offset % 10) * batch_bytes;
             std::ranges::fill(std::span(bytes).subspan(at, batch_bytes), std::byte{0});
+        });
+    }
+    void refuse_writes_of(std::string_view name) {
+        files.set_fault([name](std::string_view operation, const std::string& path) {
+            return operation == "write" && path.contains(name)
+                       ? std::optional(Error{Errc::disk_full, "full"})
+                       : std::nullopt;
         });
     }
     bool can_read(std::int64_t offset) {
@@ -259,6 +267,35 @@ TEST_CASE("A log stays suspect when the start that shortened it does not finish"
     disk.start();
     REQUIRE(disk.log().log_end_offset() == 32);
     REQUIRE(disk.log().is_suspect());
+}
+
+TEST_CASE("A start that cannot store the mark of a suspect log does not shorten the log") {
+    Disk disk;
+    disk.fill(35);
+    disk.stop(false);
+    disk.files.put("/logs/replication-offset-checkpoint", as_bytes("0\n1\nt 0 5\n"));
+    // A hole above the recovery point is set aside, and zeros at the end below it are cut off.
+    const bool has_hole = GENERATE(false, true);
+    disk.files.put("/logs/recovery-point-offset-checkpoint",
+                   as_bytes(has_hole ? "0\n1\nt 0 5\n" : "0\n1\nt 0 35\n"));
+    disk.zero_batch(has_hole ? 32 : 34);
+    disk.refuse_writes_of(kSuspectFile);
+    REQUIRE_FALSE(LogDirectory::open(disk.runtime, disk.options));
+    REQUIRE(disk.files.contents(file_of(30)).size() == 5 * disk.batch_bytes);
+    disk.files.set_fault(nullptr);
+    disk.start();
+    REQUIRE(disk.log().is_suspect());
+}
+
+TEST_CASE("A start fails without its checkpoint only if a log ends below its recovery point") {
+    Disk disk;
+    disk.fill(35);
+    disk.stop(false);
+    const int point = GENERATE(33, 35, 36);
+    disk.files.put("/logs/recovery-point-offset-checkpoint",
+                   as_bytes("0\n1\nt 0 " + std::to_string(point) + "\n"));
+    disk.refuse_writes_of(kRecoveryPointFile);
+    REQUIRE(LogDirectory::open(disk.runtime, disk.options).has_value() == (point <= 35));
 }
 
 TEST_CASE("Intact batches that are set aside lie at the start of a file, where tools find them") {
