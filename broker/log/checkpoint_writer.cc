@@ -1,5 +1,6 @@
 #include "broker/log/checkpoint_writer.h"
 
+#include <algorithm>
 #include <array>
 
 #include "broker/log/checkpoints.h"
@@ -55,6 +56,11 @@ runtime::Task CheckpointWriter::while_working(runtime::Task work) {
 
 void CheckpointWriter::note_stored(std::string_view name, std::string text) {
     x_stored[name] = std::move(text);
+}
+
+bool CheckpointWriter::is_stored(std::string_view name) const {
+    const auto stored = x_stored.find(name);
+    return stored != x_stored.end() && stored->second == text_of(name);
 }
 
 std::string CheckpointWriter::text_of(std::string_view name) const {
@@ -153,11 +159,11 @@ void CheckpointWriter::log_removed(const TopicPartition& partition, std::size_t 
     if (const auto [first, end] = x_leaving.equal_range(partition); first != end) {
         x_leaving.erase(first);
     }
+    x_removed.insert(partition);
     if (log_count <= kLogsWithoutPause) {
         save_all_soon();
         return;
     }
-    x_removed.insert(partition);
     if (std::exchange(x_is_removal_due, true)) {
         return;
     }
@@ -174,14 +180,23 @@ void CheckpointWriter::log_created(const TopicPartition& partition) {
     }
 }
 
+bool CheckpointWriter::may_describe_earlier_log(const TopicPartition& partition) const {
+    const auto has_it = [&](const auto& removed) { return removed.contains(partition); };
+    return has_it(x_leaving) || has_it(x_removed) || std::ranges::any_of(x_erasing, has_it) ||
+           !x_postponed.empty();
+}
+
 void CheckpointWriter::save_all_soon() {
     if (std::exchange(x_saves_all, true)) {
         return;
     }
     x_runtime.loop.at_turn_end(while_working([this] {
         x_saves_all = false;
-        x_removed.clear();
         save(kCheckpointFiles);
+        if (!x_removed.empty()) {
+            x_erasing.push_back(std::exchange(x_removed, {}));
+            when_idle(x_life.guard([this] { x_erasing.pop_front(); }));
+        }
     }));
 }
 
@@ -192,7 +207,7 @@ void CheckpointWriter::save_recovery_points(runtime::Task then) {
         return;
     }
     x_runtime.loop.at_turn_end(while_working([this] {
-        save(std::array{kRecoveryPointFile, kCleanerFile});
+        save(kCheckpointFiles);
         when_idle(while_working([this, waiting = std::exchange(x_waiting, {})]() mutable {
             release(std::move(waiting));
         }));

@@ -2,6 +2,7 @@
 // when its text has changed, on the disk pool, and again later when no descriptor was free.
 #pragma once
 
+#include <deque>
 #include <functional>
 #include <map>
 #include <set>
@@ -29,6 +30,8 @@ class CheckpointWriter {
 
     // Notes the text that a file has on the disk. Names are the constants of checkpoints.h.
     void note_stored(std::string_view name, std::string text);
+    // Whether the last text of a file is what it would be now.
+    bool is_stored(std::string_view name) const;
     // Writes all files now. Blocks. If a volume is given, one sync of it covers the new files and the
     // logs, before any file gets its name. Errors: io_error, disk_full, busy.
     Status write_all(runtime::Volume* volume = nullptr);
@@ -43,7 +46,10 @@ class CheckpointWriter {
     // grows with their number, or as soon as such a new log is created.
     void log_removed(const TopicPartition& partition, std::size_t log_count);
     void log_created(const TopicPartition& partition);
-    // Saves the recovery points at the end of this turn, and calls then when they are durable.
+    // Whether the files on the disk may have entries of a log of this name that has left.
+    bool may_describe_earlier_log(const TopicPartition& partition) const;
+    // Saves the recovery points and the other files at the end of this turn, and calls then when
+    // they are durable.
     void save_recovery_points(runtime::Task then);
     // Saves the recovery points after a pause that grows with the number of logs, as the cost does.
     void save_recovery_points_paced(std::size_t log_count);
@@ -68,7 +74,8 @@ class CheckpointWriter {
     bool x_is_pacing = false;
     // The entries of each leaving log by file name. Logs of the same name leave in order.
     std::multimap<TopicPartition, std::map<std::string_view, std::int64_t>> x_leaving;
-    std::set<TopicPartition> x_removed;  // logs whose entries are still in the files
+    std::set<TopicPartition> x_removed;              // logs whose entries are still in the files
+    std::deque<std::set<TopicPartition>> x_erasing;  // x_removed of each write in flight
     bool x_is_removal_due = false;
     runtime::Life x_life;
 };

@@ -48,6 +48,18 @@ Status refuse_broken_links(const std::string& directory,
     return {};
 }
 
+// A full disk stops the start only if the mark of a suspect log cannot be stored, because a running
+// broker destroys the evidence for it.
+Status save_after_recovery(CheckpointWriter& checkpoints, const std::string& directory) {
+    Status written = checkpoints.write_all();
+    if (written || !checkpoints.is_stored(kSuspectFile)) {
+        return written;
+    }
+    log_warning("log", "{}: cannot write the checkpoints: {}", directory,
+                written.error().to_string());
+    return {};
+}
+
 }  // namespace
 
 struct LogDirectory::State::Folder {
@@ -283,11 +295,7 @@ Status LogDirectory::State::load() {
         return !folder.hints.clean || folder.hints.recovery_point == kUnknownRecoveryPoint;
     });
     if (has_recovered || std::ranges::any_of(logs_and_futures(), &PartitionLog::is_suspect)) {
-        // No log ends below its recovery point, so a full disk need not stop the start.
-        if (const Status written = checkpoints.write_all(); !written) {
-            log_warning("log", "{}: cannot write the checkpoints: {}", options.path,
-                        written.error().to_string());
-        }
+        return save_after_recovery(checkpoints, options.path);
     }
     return {};
 }

@@ -116,7 +116,7 @@ struct LogDirectory::State::Replacement : std::enable_shared_from_this<Replaceme
         copy->discard();
         state.logs.insert(old.logs.extract(partition));
         old.remove_folder_later(gone, current.config().file_delete_delay_ms);
-        old.checkpoints.save_all_soon();
+        old.checkpoints.log_removed(partition, 0);
         state.checkpoints.save_all_soon();
         end(old, state, {});
     }

@@ -191,6 +191,9 @@ Status create_log(LogState& state) {
     state.unsynced_since = state.context.loop.now();
     state.flushing.parent_dirty = true;
     TRY(start_segment(state, 0));
+    if (state.context.has_stale_checkpoints) {
+        await_checkpoints(state);
+    }
     return save_epochs_now(state);
 }
 

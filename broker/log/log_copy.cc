@@ -60,6 +60,9 @@ Status follow_bounds(const PartitionLog& current, PartitionLog& copy) {
     if (copy.log_end_offset() < current.log_start_offset()) {
         TRY(clear_copy(current, copy));
     }
+    if (current.is_suspect()) {  // the checkpoint before the renames must have the mark
+        copy.set_suspect(true);
+    }
     copy.set_high_watermark(current.high_watermark());
     return copy.advance_log_start_offset(current.log_start_offset());
 }

@@ -21,7 +21,7 @@ void read_piece(PartitionLog& log, std::int64_t offset, std::uint32_t max_bytes,
 Status clear_copy(const PartitionLog& current, PartitionLog& copy);
 // The offset from which on the copy differs from the current log, as far as leader epochs tell.
 std::int64_t common_end(const PartitionLog& current, const PartitionLog& copy);
-// Takes over the log start offset and the high watermark.
+// Takes over the log start offset, the high watermark and the mark of a suspect log.
 Status follow_bounds(const PartitionLog& current, PartitionLog& copy);
 // Appends whole batches that were read from the copy's log end on.
 Status append_to_copy(PartitionLog& copy, BytesView batches);

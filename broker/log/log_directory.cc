@@ -140,7 +140,9 @@ Result<PartitionLog*> LogDirectory::State::create(Logs& into, const TopicPartiti
             return {};
         });
     };
-    auto log = TRY(PartitionLog::create(log_context(), partition, folder,
+    LogContext context = log_context();
+    context.has_stale_checkpoints = checkpoints.may_describe_earlier_log(partition);
+    auto log = TRY(PartitionLog::create(std::move(context), partition, folder,
                                         options.config_of(partition.topic), make_folder));
     if (topic_id) {
         TRY(log->set_topic_id(*topic_id));

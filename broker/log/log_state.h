@@ -48,7 +48,7 @@ struct FlushState {
     bool turn_scheduled = false;   // the end of this turn writes and syncs
     bool sync_wanted = false;      // by the end of the turn, or when the sync that runs is over
     std::uint64_t generation = 0;  // goes up when the log is cut
-    bool cut_unsaved = false;      // the recovery point in the checkpoint is above that of the log
+    bool cut_unsaved = false;      // the checkpoints may have higher offsets than the log
     bool folder_dirty = false;     // files were made or renamed since the last sync
     bool parent_dirty = false;     // the folder itself is new
     bool epochs_dirty = false;     // the leader epochs differ from their file
@@ -162,6 +162,8 @@ void wake_blocked_appends(LogState& state);
 // Blocks; no sync may be in flight.
 Status sync_all(LogState& state, SyncBy sync_by);
 
+// The log is not settled until the checkpoints of its directory have been written.
+void await_checkpoints(LogState& state);
 Status restart_log_at(LogState& state, std::int64_t offset);
 // Takes segments out of the log: renamed at once, removed after a delay. A cut has none: beside a new segment of the same name a
 // .deleted file says that it was compacted.

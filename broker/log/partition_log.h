@@ -55,6 +55,7 @@ struct LogContext {
     std::function<Status(const TopicPartition&)> save_suspect = nullptr;
     DiskThreads threads = {};
     std::shared_ptr<journal::Journal> journal = nullptr;  // null if it is switched off
+    bool has_stale_checkpoints = false;  // they may still describe an earlier log of this name
 };
 
 // A producer as DescribeProducers shows it.

@@ -42,29 +42,12 @@ void remove_later(LogState& state, const std::vector<std::shared_ptr<Segment>>& 
     });
 }
 
-// As LogManager.truncateTo: the checkpoint falls before anything is appended.
-void save_recovery_point(LogState& state) {
-    if (!state.context.save_recovery_points || std::exchange(state.flushing.cut_unsaved, true)) {
-        return;
-    }
-    const auto saved = [weak = state.self, generation = state.flushing.generation] {
-        const auto alive = weak.lock();
-        if (!alive) {
-            return;
-        }
-        alive->flushing.cut_unsaved = false;
-        if (alive->flushing.generation == generation) {
-            wake_blocked_appends(*alive);
-            tell_progress(*alive);
-        } else {  // the file may have been written before the next cut
-            save_recovery_point(*alive);
-        }
-    };
-    state.context.save_recovery_points(saved);
-}
-
-void after_cut(LogState& state, std::int64_t end_offset) {
+void after_cut(LogState& state, std::int64_t start_offset, std::int64_t end_offset) {
     ++state.flushing.generation;
+    // A higher start in the checkpoint would hide the records that follow after a crash.
+    if (start_offset < std::exchange(state.log_start, start_offset)) {
+        await_checkpoints(state);
+    }
     state.positions.clear();
     state.flushing.marks.clear();
     state.written_end = std::min(state.written_end, state.log_end);
@@ -74,7 +57,7 @@ void after_cut(LogState& state, std::int64_t end_offset) {
     }
     if (end_offset < state.recovery_point) {
         state.recovery_point = end_offset;
-        save_recovery_point(state);
+        await_checkpoints(state);
     }
     state.high_watermark = std::clamp(state.high_watermark, state.log_start, state.log_end);
 }
@@ -102,11 +85,10 @@ Status cut_files(LogState& state, CutPlan plan) {
     TRY(drop_segments_behind(state, plan.active->base_offset()));
     TRY(state.active().take_cut(*plan.active));
     state.log_end = new_end;
-    state.log_start = std::min(state.log_start, new_end);
     if (state.epochs.truncate_end(new_end)) {
         save_epochs(state);
     }
-    after_cut(state, new_end);
+    after_cut(state, std::min(state.log_start, new_end), new_end);
     state.producers = std::move(plan.producers);
     state.producers.on_high_watermark(state.high_watermark);
     return remove_snapshots(state,
@@ -120,6 +102,26 @@ SegmentMap::const_iterator end_of_retention(const LogState& state) {
 }
 
 }  // namespace
+
+void await_checkpoints(LogState& state) {
+    if (!state.context.save_recovery_points || std::exchange(state.flushing.cut_unsaved, true)) {
+        return;
+    }
+    const auto saved = [weak = state.self, generation = state.flushing.generation] {
+        const auto alive = weak.lock();
+        if (!alive) {
+            return;
+        }
+        alive->flushing.cut_unsaved = false;
+        if (alive->flushing.generation == generation) {
+            wake_blocked_appends(*alive);
+            tell_progress(*alive);
+        } else {  // the file may have been written before the next cut
+            await_checkpoints(*alive);
+        }
+    };
+    state.context.save_recovery_points(saved);
+}
 
 Status drop_segments(LogState& state, SegmentMap::iterator first, SegmentMap::iterator last,
                      Duration delay) {
@@ -157,12 +159,11 @@ Status restart_log_at(LogState& state, std::int64_t offset) {
     TRY(remove_snapshots(state, [](std::int64_t) { return true; }));
     auto segment = TRY(Segment::create(*state.queue, offset, state.now_millis()));
     state.segments[offset] = std::move(segment);
-    state.log_start = offset;
     state.log_end = offset;
     state.producers.clear();
     state.epochs.clear();
     save_epochs(state);
-    after_cut(state, offset);
+    after_cut(state, offset, offset);
     state.recovery_point = offset;
     state.high_watermark = offset;
     return {};

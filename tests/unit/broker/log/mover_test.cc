@@ -1,6 +1,7 @@
 // A log moves from the directory /a to /b.
 #include "broker/log/mover.h"
 
+#include "broker/log/checkpoints.h"
 #include "broker/log/cleaner.h"
 #include "broker/log/empty_copies.h"
 #include "broker/log/file_names.h"
@@ -324,6 +325,52 @@ TEST_CASE("A future log is suspect if it becomes the log before its move has end
         world.run(5s);
         REQUIRE(world.b->find(kId)->is_suspect() == is_source_lost);
     }
+}
+
+TEST_CASE("A start fails if it cannot store that a future log is suspect") {
+    TwoDisks world;
+    world.copy_a_part();
+    world.mover.reset();
+    world.b.reset();
+    world.settle();
+    world.fail_when([](std::string_view operation, const std::string& path) {
+        return operation == "write" && path.contains(kSuspectFile);
+    });
+    LogDirectoryOptions options;
+    options.path = "/b";
+    options.config_of = [&](const std::string&) { return world.config; };
+    REQUIRE_FALSE(LogDirectory::open(world.runtime, options));
+}
+
+TEST_CASE("A suspect log stays suspect after a crash at any point of its move") {
+    for (int fatal = 0, operations = 1; operations > fatal; ++fatal) {
+        CAPTURE(fatal);
+        TwoDisks world;
+        world.log().set_suspect(true);
+        REQUIRE(world.a->write_checkpoints());
+        world.mover->set_rate(std::nullopt);
+        operations = 0;
+        world.fail_when(
+            [&](std::string_view, const std::string&) { return operations++ >= fatal; });
+        (void)world.mover->move(kId, *world.b);
+        world.run(100ms);
+        world.start();
+        REQUIRE(world.log().is_suspect());
+        operations += operations > fatal ? 1 : 0;  // until one run has met no fault
+    }
+}
+
+TEST_CASE("A new log waits until the checkpoints have forgotten the log that moved away") {
+    TwoDisks world;
+    world.disk.hold(world.a->threads().background);
+    REQUIRE(world.mover->move(kId, *world.b));
+    world.run(5s);
+    REQUIRE(world.b->find(kId) != nullptr);
+    const PartitionLog* again = *world.a->create(kId, std::nullopt);
+    REQUIRE_FALSE(again->is_settled());
+    world.disk.release(world.a->threads().background);
+    world.settle();
+    REQUIRE(again->is_settled());
 }
 
 TEST_CASE("A future log is set aside if it has records that the current log has lost") {
