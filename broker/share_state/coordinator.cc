@@ -114,6 +114,10 @@ void Coordinator::submit(Token token, const Request& request, bool is_known) {
         // What was replayed may not be committed. It is, once a record behind it is.
         if (!x_has_committed && is_stored && outcome.error == ErrorCode::none) {
             change(entry, Unwritten::update);
+        } else if (!x_has_committed && operation == Operation::remove && x_log_end > 0) {
+            // A replayed tombstone leaves no entry, and may be just as uncommitted.
+            entry = x_entries.try_emplace(request.key).first;
+            change(entry, Unwritten::snapshot);
         }
     }
     if (outcome.error != ErrorCode::none || entry == x_entries.end()) {

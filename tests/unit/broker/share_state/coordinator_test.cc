@@ -224,6 +224,19 @@ TEST_CASE("The share coordinator answers nothing that is not committed") {
     REQUIRE(shard.core->take_answers().at(0).outcome.error == ErrorCode::not_coordinator);
 }
 
+TEST_CASE("A removal that is repeated after a load waits until a tombstone is committed") {
+    Shard shard;
+    shard.ask(initialize);
+    shard.ask(Operation::remove);
+    shard.load();
+    shard.core->submit(1, {Operation::remove, key_of(0)}, true);
+    REQUIRE(shard.core->take_answers().empty());
+    shard.begin_append();
+    REQUIRE((shard.appending.size() == 1 && !shard.appending.front().value));
+    shard.end_append();
+    REQUIRE(shard.core->take_answers().at(0).outcome.error == ErrorCode::none);
+}
+
 TEST_CASE("Pruning passes an idle share partition only after its new snapshot is committed") {
     Shard shard;
     shard.ask(initialize, {0, 0, 42}, 1);
