@@ -209,6 +209,11 @@ replica::Partition* FetchReader::admit(const AskedTopic& topic, const AskedParti
         return nullptr;
     }
     const log::PartitionLog& log = served.partition->log();
+    // A broker that missed the deletion of a topic still has its log under the name of the new one.
+    if (x_call.version() >= kTopicIdsFrom &&
+        log.topic_id().value_or(topic.topic_id) != topic.topic_id) {
+        return refuse(ErrorCode::inconsistent_topic_id);
+    }
     if (x_call.version() < kMessageSetsBelow && !log.config().down_conversion) {
         return refuse(ErrorCode::unsupported_version);
     }

@@ -121,7 +121,9 @@ void IsrChanges::answered(const Proposals& asked,
     for (const auto& [id, waiting] : asked) {
         const auto found = answers.find({waiting.topic_id, id.partition});
         Partition* partition = x_replicas.find(id.topic, id.partition);
-        if (partition != nullptr) {
+        // The epochs of a topic that was created again meanwhile can be the same.
+        if (partition != nullptr &&
+            partition->log().topic_id().value_or(kafka::Uuid{}) == waiting.topic_id) {
             // Left out of the answer: it is asked for again.
             partition->isr_answered(
                 waiting.proposal, found == answers.end()

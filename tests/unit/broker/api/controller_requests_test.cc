@@ -117,6 +117,26 @@ TEST_CASE("a partition with another topic's id, or with no name of a topic, is r
     REQUIRE(broker.replicas->size() == 1);
 }
 
+TEST_CASE("a fetch by topic id is not served from the log of a deleted topic of the same name") {
+    LoneBroker broker;
+    const auto leading = leader_of("t", 2, 0);
+    REQUIRE(broker.ask(leading, 7)->error_code == 0);
+    const bool is_same_topic = GENERATE(false, true);
+    auto known = metadata_of(1, 2);
+    auto& told = known.topic_states.emplace_back();
+    told.topic_name = "t";
+    told.topic_id.bytes[0] = is_same_topic ? std::byte{1} : std::byte{9};
+    auto& state = told.partition_states.emplace_back();
+    state.leader = kLoneBrokerId;
+    state.replicas = state.isr = {kLoneBrokerId};
+    broker.metadata.apply(known);
+    kafka::FetchRequest fetch;
+    fetch.topics.emplace_back().topic_id = told.topic_id;
+    fetch.topics.back().partitions.emplace_back().partition_max_bytes = 1000;
+    REQUIRE(broker.ask(fetch, 13)->topics.at(0).partitions.at(0).error_code ==
+            code(is_same_topic ? ErrorCode::none : ErrorCode::inconsistent_topic_id));
+}
+
 TEST_CASE("while a log directory is offline, only new partitions are made") {
     LoneBroker broker;
     auto lost = log::LogDirectory::offline_entry(broker.runtime, {.path = "/lost"});
