@@ -69,6 +69,25 @@ Result<OwnedDescriptor> open_descriptor(const std::string& path, int flags) {
     return OwnedDescriptor(descriptor);
 }
 
+// Linux keeps the pages that a sync could not write, and marks them clean. Unless they are evicted,
+// the next process reads them as if they were on the disk, and its own sync succeeds.
+void evict_file(int descriptor) {
+    (void)::posix_fadvise(descriptor, 0, 0, POSIX_FADV_DONTNEED);
+}
+
+// Evicts the files below a directory, as far as they can be opened.
+void evict_tree(const std::string& directory) {
+    namespace fs = std::filesystem;
+    std::error_code error;
+    fs::recursive_directory_iterator at(directory, fs::directory_options::skip_permission_denied,
+                                        error);
+    for (; at != fs::end(at); at.increment(error)) {
+        if (at->is_regular_file(error)) {
+            evict_file(OwnedDescriptor(::open(at->path().c_str(), O_RDONLY | O_CLOEXEC)).get());
+        }
+    }
+}
+
 class PosixFile final : public File {
  public:
     PosixFile(OwnedDescriptor descriptor, std::string path)
@@ -125,7 +144,9 @@ class PosixFile final : public File {
     Status sync_data() override {
         note_blocking_call("sync", x_path);
         if (retry_interrupted([&] { return ::fdatasync(x_descriptor.get()); }) < 0) {
-            return fail_file_errno(errno, "sync", x_path);
+            const int cause = errno;
+            evict_file(x_descriptor.get());
+            return fail_file_errno(cause, "sync", x_path);
         }
         return {};
     }
@@ -212,7 +233,9 @@ class PosixVolume final : public Volume {
         note_blocking_call("sync", x_path);
         if (::syncfs(x_directory.get()) < 0 ||
             retry_interrupted([&] { return ::fsync(x_directory.get()); }) < 0) {
-            return fail_file_errno(errno, "sync the file system of", x_path);
+            const int cause = errno;
+            evict_tree(x_path);  // the error does not say which files it concerns
+            return fail_file_errno(cause, "sync the file system of", x_path);
         }
         return {};
     }

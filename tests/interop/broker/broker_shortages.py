@@ -1,11 +1,13 @@
-"""A cluster that is short of brokers for its offsets topic, and one whose partition leader is short of disk space.
+"""A cluster that is short of brokers for its offsets topic, and brokers that are short of disk space.
 
 Usage: broker_shortages.py BIN_DIRECTORY
 """
 import contextlib
 import re
 import sys
+import time
 
+from harness import thin_disk
 from harness.kafka_asker import batch
 from harness.kafka_messages import errors_of, values_of
 from harness.kafka_servers import Checks
@@ -36,9 +38,10 @@ def check_too_few_brokers(checks, binaries):
                      [sorted(partition["replica_nodes"]) for partition in partitions_of(first, OFFSETS)], [[0, 1]] * 3)
 
 
-def is_acknowledged(broker, number):
+def is_acknowledged(broker, number, size=5000, partitions=1):
     """The record is larger than a page, so it always needs new space on the disk."""
-    topics = [{"name": "events", "partitions": [{"index": 0, "records": batch(value=b"record-%d;" % number + bytes(5000))}]}]
+    records = batch(value=b"record-%d;" % number + b"." * size)
+    topics = [{"name": "events", "partitions": [{"index": index, "records": records} for index in range(partitions)]}]
     with contextlib.suppress(ConnectionError):
         return not errors_of(call(broker, "Produce", 7, acks=-1, timeout_ms=1000 * SECONDS, topics=topics))
     return False
@@ -77,10 +80,44 @@ def check_full_disk_of_leader(checks, binaries):
         checks.equal("it has every acknowledged record, in order", [n for n in stored_numbers(follower) if n != 10], [*range(10), 11])
 
 
+def check_failed_sync(checks, binaries, partitions, message):
+    """Linux keeps the pages of a failed sync in its cache. A broker that restarts must not serve them as stored records."""
+    settings = ["zookeeper.session.timeout.ms=4000", "millrace.journal.enable=false"]
+    with plain_cluster(binaries, 1, settings) as (_, (broker,)), thin_disk.ThinDisk(broker.data) as disk:
+        def served_after_start():
+            broker.start()
+            return eventually(lambda: stored_numbers(broker), SECONDS)
+
+        broker.start()
+        call(broker, "CreateTopics", 4, topics=[{"name": "events", "num_partitions": partitions, "replication_factor": 1}])
+        checks.check("a broker on a thin volume acknowledges a record", eventually(lambda: is_acknowledged(broker, 0), SECONDS))
+        time.sleep(2)  # after a sync of the file system, the broker prefers to sync single files for a while
+        with disk.exhausted():
+            checks.check("it does not acknowledge a record whose sync fails", not is_acknowledged(broker, 1, 200_000, partitions))
+            checks.equal("it exits after the failed sync", broker.process.wait(SECONDS), EXIT_DISK)
+        checks.check(f"it logs '{message}'", message in broker.log_text(), broker.log_text())
+        try:
+            served = served_after_start()
+        except RuntimeError:
+            # Some kernels cannot read the blocks that were not written until the file system is mounted again.
+            checks.equal("a start that cannot read the segment fails", broker.process.poll(), EXIT_DISK)
+            disk.remount()
+            served = served_after_start()
+        checks.equal("after a restart it serves only the record that is on the disk", served, [0])
+        checks.check("it acknowledges another record", is_acknowledged(broker, 2))
+        broker.stop()
+        disk.remount()
+        checks.equal("the acknowledged records are there without the page cache", served_after_start(), [0, 2])
+        broker.stop()
+
+
 def main(binaries):
     checks = Checks("broker_shortages")
     check_too_few_brokers(checks, binaries)
     check_full_disk_of_leader(checks, binaries)
+    if thin_disk.is_possible():
+        check_failed_sync(checks, binaries, 1, ".log: ")
+        check_failed_sync(checks, binaries, 80, "cannot sync the file system")
     return checks.exit_code()
 
 
