@@ -51,7 +51,7 @@ Refusal refusal_of_read(const Error& error) {
 Subscription::Subscription(std::shared_ptr<Queue> queue, const std::shared_ptr<Waiter>& waiter)
     : x_queue(std::move(queue)),
       x_place(x_queue->x_subscribers.insert(x_queue->x_subscribers.end(), &waiter)) {
-    x_queue->verify_state_epoch();
+    x_queue->verify_stored_state();
     x_queue->schedule();
 }
 
@@ -235,25 +235,29 @@ void Queue::store_start(std::int64_t offset) {
 
 void Queue::open(const share_state::State& stored) {
     x_state.emplace(stored.start_offset, stored.batches);
+    x_stored_end = finished_end(stored);
     configure(x_context.configs.of(*x_group));
     x_was_loaded = true;
     x_wakes_all = true;
 }
 
 // The session of a member that has left its group can keep a queue alive while an administrator
-// changes or deletes the group's offsets. So each new subscription compares the epochs.
-void Queue::verify_state_epoch() {
+// changes or deletes the group's offsets, so each new subscription reads the stored state. A group
+// that is created again repeats its state epochs, so its progress is compared too.
+void Queue::verify_stored_state() {
     if (!x_state || std::exchange(x_is_verifying, true)) {
         return;
     }
-    submit(Operation::read, {}, [this](const Outcome& outcome) {
+    submit(Operation::read, {}, [this, confirmed = x_stored_end](const Outcome& outcome) {
         x_is_verifying = false;
         if (outcome.error == ErrorCode::coordinator_not_available) {
             return;
         }
+        const share_state::State& stored = outcome.state;
         if (outcome.error != ErrorCode::none) {
             close(refusal_of_coordinator(outcome.error));
-        } else if (outcome.state.state_epoch != x_state_epoch || outcome.state.start_offset < 0) {
+        } else if (stored.state_epoch != x_state_epoch || finished_end(stored) < confirmed ||
+                   stored.start_offset > x_state->start_offset()) {
             close(refusal_of_coordinator(ErrorCode::fenced_state_epoch));
         }
     });
@@ -383,8 +387,9 @@ void Queue::write() {
     x_retry_at.reset();
     const Duration lock = x_context.configs.of(*x_group).share_record_lock_duration;
     x_stalled_from = x_stalled_from.value_or(now + lock / 4);
+    const std::int64_t finished = finished_end(next->state);
     submit(Operation::write, std::move(next->state),
-           [this, number = next->number](const Outcome& outcome) {
+           [this, finished, number = next->number](const Outcome& outcome) {
                const Refusal refusal = refusal_of_coordinator(outcome.error);
                x_state->end_write(!refusal);
                for (PendingAcknowledgement& pending : x_pending) {
@@ -394,6 +399,7 @@ void Queue::write() {
                }
                if (!refusal) {
                    x_stalled_from.reset();
+                   x_stored_end = std::max(x_stored_end, finished);
                } else if (refusal.error == ErrorCode::coordinator_not_available) {
                    x_stalled_from = x_context.loop.now();
                    x_retry_at = x_context.loop.now() + kRetryPause;

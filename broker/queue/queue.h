@@ -153,7 +153,7 @@ class Queue : public std::enable_shared_from_this<Queue> {
     void search_start(replica::Partition& partition, std::int64_t timestamp);
     void store_start(std::int64_t offset);
     void open(const share_state::State& stored);
-    void verify_state_epoch();
+    void verify_stored_state();
 
     bool is_stalled() const { return x_stalled_from && *x_stalled_from <= x_context.loop.now(); }
     void write();
@@ -168,6 +168,7 @@ class Queue : public std::enable_shared_from_this<Queue> {
     std::int32_t x_leader_epoch;
     std::int32_t x_state_epoch = -1;
     std::optional<SharePartition> x_state;
+    std::int64_t x_stored_end = 0;  // the highest finished_end that the coordinator has confirmed
     bool x_is_read_committed = false;
     bool x_was_loaded = false;
     Refusal x_closed_by;

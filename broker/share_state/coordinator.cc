@@ -182,7 +182,8 @@ ErrorCode Coordinator::initialize(Entries::iterator entry, const State& wanted) 
 
 ErrorCode Coordinator::write(Entries::iterator entry, const State& written) {
     State& state = *entry->second.state;
-    if (written.state_epoch < state.state_epoch) {
+    // Leaders repeat the epoch that they have read, so a higher one is that of a deleted group.
+    if (written.state_epoch != state.state_epoch) {
         return ErrorCode::fenced_state_epoch;
     }
     State next = updated(state, written);

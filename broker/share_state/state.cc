@@ -12,9 +12,12 @@ namespace {
 constexpr std::int8_t kAcknowledged = 2;
 constexpr std::int8_t kArchived = 4;
 
+bool is_finished(const StateBatch& batch) {
+    return batch.delivery_state == kAcknowledged || batch.delivery_state == kArchived;
+}
+
 std::tuple<bool, std::int16_t, std::int8_t> precedence(const StateBatch& batch) {
-    return {batch.delivery_state == kAcknowledged || batch.delivery_state == kArchived,
-            batch.delivery_count, batch.delivery_state};
+    return {is_finished(batch), batch.delivery_count, batch.delivery_state};
 }
 
 // Gives the offsets from first to last the state of like, and extends the last batch if it can.
@@ -98,6 +101,14 @@ std::vector<StateBatch> merge(std::span<const StateBatch> stored, std::span<cons
     const std::size_t half = added.size() / 2;
     return overlay(merge(stored, added.first(half), start_offset),
                    merge({}, added.subspan(half), start_offset), start_offset);
+}
+
+std::int64_t finished_end(const State& state) {
+    std::int64_t last = state.start_offset - 1;
+    for (const StateBatch& batch : state.batches) {
+        last = is_finished(batch) ? std::max(last, batch.last_offset) : last;
+    }
+    return std::min<std::int64_t>(last, INT64_MAX - 1) + 1;
 }
 
 }  // namespace millrace::broker::share_state

@@ -41,6 +41,9 @@ struct State {
     std::vector<StateBatch> batches = {};
 };
 
+// The offset after the last finished record. What is stored of it never goes back in a state epoch.
+std::int64_t finished_end(const State& state);
+
 // The APIs 83 to 87, in that order.
 enum class Operation : std::uint8_t { initialize, read, write, remove, summarize };
 

@@ -269,6 +269,21 @@ TEST_CASE_METHOD(Queueing, "A queue follows retention and an administrator's res
     }
 }
 
+TEST_CASE_METHOD(Queueing, "A group that is created again does not inherit a loaded queue") {
+    append(10);
+    REQUIRE(shown(poll(a)) == "0:0-9x1 ");
+    REQUIRE(say(a, 0, 4, kAccept) == ErrorCode::none);
+    SECTION("with the same state epoch") {
+        const std::int64_t start = GENERATE(0, 7);
+        stored[0] = {stored[0].state_epoch, -1, start};
+        REQUIRE(shown(poll(b)) == fmt::format("0:{}-9x1 ", start));
+    }
+    SECTION("whereas the same group keeps its locks") {
+        REQUIRE(shown(poll(b)) == "waits");
+        REQUIRE(say(a, 5, 9, kAccept) == ErrorCode::none);
+    }
+}
+
 TEST_CASE_METHOD(Queueing, "Groups can start at a time, and leave out aborted transactions") {
     config.set_group("g", {{"share.isolation.level", "read_committed"},
                            {"share.auto.offset.reset", "by_duration:PT1M"}});

@@ -170,6 +170,7 @@ TEST_CASE("The share coordinator fences old leaders and old state, also after a 
     REQUIRE(shard.ask(read, {.leader_epoch = 2}).error == ErrorCode::fenced_leader_epoch);
     REQUIRE(shard.ask(write, {4, 2, 10}).error == ErrorCode::fenced_leader_epoch);
     REQUIRE(shard.ask(write, {3, 3, 10}).error == ErrorCode::fenced_state_epoch);
+    REQUIRE(shard.ask(write, {5, 3, 10}).error == ErrorCode::fenced_state_epoch);
     REQUIRE(shard.ask(write, {4, 3, 10, 0, {{9, 8, 2, 1}}}).error == ErrorCode::invalid_request);
     REQUIRE(shard.ask(write, {4, 3, 10, 2}).error == ErrorCode::none);
 
