@@ -14,11 +14,19 @@ using kafka::ErrorCode;
 namespace {
 
 constexpr std::size_t kStateJobsMax = 100'000;
+// Each job has a copy of its group id. Longer ids than usual share a limit of their own.
+constexpr std::size_t kUsualGroupIdBytes = 255;
+constexpr std::size_t kLongGroupIdBytesMax = 16 << 20;
 constexpr std::size_t kStateItemsPerRequest = 10'000;  // share partitions and their batches
 constexpr Duration kStateRetryPause = 100ms;
 constexpr Duration kStateRetriesEndAfter = 15s;
 constexpr Duration kStateRequestTimeout = 10s;
 constexpr Duration kStateCreationPause = 1s;
+
+std::size_t long_id_bytes(const share_state::Request& request) {
+    const std::size_t bytes = request.key.group_id.size();
+    return bytes > kUsualGroupIdBytes ? bytes : 0;
+}
 
 }  // namespace
 
@@ -36,12 +44,14 @@ void ShareStateClient::submit_while(std::function<bool()> is_wanted, share_state
     // Administration of many partitions leaves room for the reads and writes of consumers.
     const bool is_for_consumer = request.operation == share_state::Operation::read ||
                                  request.operation == share_state::Operation::write;
-    if (x_open >= (is_for_consumer ? kStateJobsMax : kStateJobsMax / 2)) {
+    if (x_open >= (is_for_consumer ? kStateJobsMax : kStateJobsMax / 2) ||
+        x_long_id_bytes + long_id_bytes(request) > kLongGroupIdBytesMax) {
         x_loop.post(x_life.guard(
             [done = std::move(done)] { done({ErrorCode::coordinator_not_available}); }));
         return;
     }
     ++x_open;
+    x_long_id_bytes += long_id_bytes(request);
     enqueue(std::make_shared<Job>(
         Job{std::move(request), std::move(done), x_loop.now(), std::move(is_wanted)}));
 }
@@ -59,8 +69,7 @@ void ShareStateClient::dispatch() {
         if (!job->is_wanted || job->is_wanted()) {
             due.push_back(std::move(job));
         } else {
-            --x_open;
-            job->done({ErrorCode::not_coordinator});
+            finish(*job, {ErrorCode::not_coordinator});
         }
     }
     if (!due.empty() && x_metadata.topic(kafka::kShareTopic) == nullptr) {
@@ -151,8 +160,13 @@ void ShareStateClient::settle(const std::shared_ptr<Job>& job, share_state::Outc
                     key.to_string(), name_of(error), kafka::kShareTopic, x_local.partition_of(key));
         outcome.error = ErrorCode::coordinator_not_available;
     }
+    finish(*job, std::move(outcome));
+}
+
+void ShareStateClient::finish(const Job& job, share_state::Outcome outcome) {
     --x_open;
-    job->done(std::move(outcome));
+    x_long_id_bytes -= long_id_bytes(job.request);
+    job.done(std::move(outcome));
 }
 
 }  // namespace millrace::broker::api

@@ -46,6 +46,7 @@ class ShareStateClient {
     void wait_for_topic(const Jobs& jobs);
     void transmit(std::int32_t broker_id, Jobs jobs);
     void settle(const std::shared_ptr<Job>& job, share_state::Outcome outcome);
+    void finish(const Job& job, share_state::Outcome outcome);
 
     runtime::Loop& x_loop;
     std::int32_t x_own_id;
@@ -56,6 +57,7 @@ class ShareStateClient {
     Jobs x_due;
     Jobs x_postponed;  // all are tried again by one timer
     std::size_t x_open = 0;
+    std::size_t x_long_id_bytes = 0;  // of the open jobs
     Instant x_next_creation;
     runtime::Life x_life;
 };
