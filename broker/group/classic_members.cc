@@ -1,6 +1,8 @@
 #include "broker/group/classic_members.h"
 
 #include <algorithm>
+#include <map>
+#include <ranges>
 
 #include "lib/kafka/versioned.h"
 
@@ -107,13 +109,34 @@ bool waits_for_others(const ConsumerMember& member, const ConsumerRoster& roster
     return false;
 }
 
+// A member that joined in the present round need not know the protocol of the last one.
+Result<kafka::ConsumerProtocolSubscription> subscription_of(const Member& member,
+                                                            const Membership& classic) {
+    const BytesView chosen = member.metadata(classic.protocol_name().value_or(""));
+    return decode_embedded<kafka::ConsumerProtocolSubscription>(
+        chosen.empty() ? BytesView(member.protocols.front().metadata) : chosen);
+}
+
+// A partition that two members name goes to the one that is converted first. Assignments therefore
+// come before claims, and claims of later generations before those of earlier ones.
+std::vector<const Member*> conversion_order(const Membership& classic) {
+    std::multimap<std::int64_t, const Member*, std::greater<>> ranked;
+    for (const auto& [id, member] : classic.roster().members()) {
+        std::int64_t rank = INT64_MAX;
+        if (member.assignment.empty()) {
+            const auto subscription = subscription_of(member, classic);
+            rank = subscription ? subscription->generation_id : -1;
+        }
+        ranked.emplace(rank, &member);
+    }
+    const auto members = ranked | std::views::values;
+    return {members.begin(), members.end()};
+}
+
 // Returns why the member cannot be converted, or nothing.
 std::string_view import_member(const Member& from, const Membership& classic, std::int32_t epoch,
                                ConsumerRoster& roster, Step& step) {
-    // A member that joined in the present round need not know the protocol of the last one.
-    const BytesView chosen = from.metadata(classic.protocol_name().value_or(""));
-    auto subscription = decode_embedded<kafka::ConsumerProtocolSubscription>(
-        chosen.empty() ? BytesView(from.protocols.front().metadata) : chosen);
+    auto subscription = subscription_of(from, classic);
     const auto assignment =
         from.assignment.empty()
             ? kafka::ConsumerProtocolAssignment{}
@@ -296,9 +319,12 @@ GroupError import_classic_members(const Membership& from, ConsumerGroup& group, 
         obstacle = "the group size exceeds the consumer group maximum size";
     }
     const std::int32_t epoch = std::max(from.generation(), 1);
-    for (const auto& [id, member] : from.roster().members()) {
-        if (obstacle.empty()) {
-            obstacle = import_member(member, from, epoch, group.roster(), step);
+    if (obstacle.empty()) {
+        for (const Member* member : conversion_order(from)) {
+            obstacle = import_member(*member, from, epoch, group.roster(), step);
+            if (!obstacle.empty()) {
+                break;
+            }
         }
     }
     if (!obstacle.empty()) {

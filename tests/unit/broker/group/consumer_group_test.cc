@@ -479,6 +479,21 @@ TEST_CASE("A classic group is converted up and down while its member keeps consu
     REQUIRE(committed(world) == 7);
 }
 
+TEST_CASE("In a conversion, an assignment goes before the claim of a classic newcomer") {
+    ConsumerWorld world;
+    JoinRequest owner = ConsumerWorld::classic("");
+    owner.client_id = "m";
+    const JoinResponse old = join_classic(world, owner);
+    sync_classic(world, old, ConsumerWorld::classic_assignment({0, 1, 2, 3}));
+    JoinRequest newcomer = ConsumerWorld::classic("", {0});
+    newcomer.client_id = GENERATE("a", "z");
+    world.take(world.core->join(world.token(), newcomer, world.at));
+    REQUIRE(world.join("c") == "2 []");
+    const auto* group =
+        static_cast<const ConsumerGroup*>(world.core->find("g", GroupType::consumer).group);
+    REQUIRE(group->roster().find(old.member_id)->current.assigned.size() == 4);
+}
+
 TEST_CASE("A classic group that cannot be converted stays as it is") {
     ConsumerWorld world;
     JoinRequest request = ConsumerWorld::classic("");
