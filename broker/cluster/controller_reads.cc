@@ -336,10 +336,14 @@ void ControllerDriver::perform(const controller::ReadProducerIds&) {
     }
     x_reads->get_data(
         std::string(paths::kProducerIdBlock), {}, [this](const zk::Answer<zk::NodeData>& answer) {
-            const auto block = controller::decode_producer_id_block(answer.value.data);
-            const bool has_block = answer.ok() && block.has_value();
-            perform(x_core.producer_ids_read(has_block ? std::optional(*block) : std::nullopt,
-                                             answer.value.stat.version));
+            const Result<std::int64_t> first =
+                answer.ok() ? controller::first_free_producer_id(answer.value.data)
+                            : fail(Errc::not_found, "the znode does not exist");
+            if (!first) {
+                log_error("controller", "{}: {}; no producer ids are allocated until it is fixed",
+                          paths::kProducerIdBlock, first.error().message);
+            }
+            perform(x_core.producer_ids_read(first, answer.value.stat.version));
         });
 }
 

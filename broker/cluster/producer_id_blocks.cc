@@ -8,7 +8,6 @@ namespace millrace::broker::server {
 
 namespace {
 
-constexpr std::int32_t kProducerIdBlock = 1000;
 constexpr std::size_t kProducerIdWaitersMax = 10'000;
 
 }  // namespace
@@ -43,15 +42,17 @@ void ProducerIdBlocks::fetch_block() {
                 fetch_block();
                 return;
             }
-            const auto present = controller::decode_producer_id_block(answer.value.data);
-            if (!answer.ok() || (!present && !answer.value.data.empty())) {
+            const auto first_free = controller::first_free_producer_id(answer.value.data);
+            if (!answer.ok() || !first_free) {
                 x_fetching_ids = false;
                 serve_waiters(kafka::ErrorCode::coordinator_load_in_progress);
                 return;
             }
-            const std::int64_t first = present ? present->last + 1 : 0;
+            const std::int64_t first = *first_free;
             const controller::ProducerIdBlock block{
-                .broker_id = x_broker_id, .first = first, .last = first + kProducerIdBlock - 1};
+                .broker_id = x_broker_id,
+                .first = first,
+                .last = first + controller::kProducerIdBlockSize - 1};
             x_client->set_data(
                 controller::paths::kProducerIdBlock, controller::encode(block),
                 answer.value.stat.version, [this, block](const zk::Answer<zk::Stat>& written) {

@@ -48,6 +48,9 @@ struct PartitionInfo {
     std::vector<std::int32_t> missing_replicas() const;
 };
 
+// A topic whose writes are refused so often in a row no longer keeps a restarted broker waiting.
+inline constexpr int kRefusedWritesMax = 3;
+
 struct TopicInfo {
     TopicRecord record;
     bool lacks_id = false;  // an older tool has written the record without its id
@@ -60,6 +63,7 @@ struct TopicInfo {
     // Lowered when a write for this topic exceeds jute.maxbuffer.
     std::size_t partitions_per_write = SIZE_MAX;
     bool is_node_too_large = false;  // the last write of its node was refused for its size
+    int refused_writes = 0;          // in a row, each followed by a read
     std::map<std::int32_t, PartitionInfo> partitions;
 };
 

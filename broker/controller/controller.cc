@@ -410,9 +410,9 @@ ControlEffects Controller::allocate_producer_ids(ControlToken token, std::int32_
     return finish();
 }
 
-ControlEffects Controller::producer_ids_read(const std::optional<ProducerIdBlock>& block,
+ControlEffects Controller::producer_ids_read(const Result<std::int64_t>& first_free,
                                              std::int32_t node_version) {
-    x_id_requests.producer_ids_read(block, node_version);
+    x_id_requests.producer_ids_read(first_free, node_version);
     return finish();
 }
 

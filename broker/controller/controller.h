@@ -67,7 +67,7 @@ class Controller {
     ControlEffects preferred_elections_read(
         const std::optional<std::vector<kafka::TopicPartition>>& partitions);
     ControlEffects listed_reassignments_read(std::optional<ListedReassignments> listed);
-    ControlEffects producer_ids_read(const std::optional<ProducerIdBlock>& block,
+    ControlEffects producer_ids_read(const Result<std::int64_t>& first_free,
                                      std::int32_t node_version);
     // An empty record stands for a missing znode.
     ControlEffects levels_read(const Result<LevelsRecord>& record);

@@ -91,6 +91,17 @@ void LiveBrokers::remove_dead_brokers() {
     }
 }
 
+// After a write that failed or got no answer, a read of the topic decides whether it is repeated.
+bool LiveBrokers::has_unsettled_partitions(std::int32_t broker_id) const {
+    const std::set<kafka::TopicPartition>& hosted = x_context.state.partitions_on(broker_id);
+    return x_context.state.is_writing_for(broker_id) ||
+           std::ranges::any_of(x_context.topic_reads, [&](const std::string& topic) {
+               const auto first = hosted.lower_bound({topic, kafka::PartitionId(0)});
+               return first != hosted.end() && first->topic == topic &&
+                      x_context.state.topic(topic)->refused_writes < kRefusedWritesMax;
+           });
+}
+
 // A restarted broker's failure is written first, or its leader epochs would not rise.
 void LiveBrokers::add_fresh_brokers() {
     if (!x_context.dirty.empty()) {
@@ -98,7 +109,7 @@ void LiveBrokers::add_fresh_brokers() {
     }
     std::set<std::int32_t> fresh;
     for (const auto& [id, broker] : *x_read_brokers) {
-        if (!x_context.state.brokers.contains(id) && !x_context.state.is_writing_for(id) &&
+        if (!x_context.state.brokers.contains(id) && !has_unsettled_partitions(id) &&
             admits(id, broker)) {
             fresh.insert(id);
         }

@@ -97,6 +97,7 @@ void PartitionStates::finished(const PendingTopicId& pending, zk::ErrorCode erro
         return;
     }
     topic->node_being_written = false;
+    count_refusal(pending.topic, *topic, error);
     if (error == zk::kRequestTooLarge) {
         topic->is_node_too_large = true;
         x_context.dirty.insert(pending.topic);
@@ -206,6 +207,18 @@ void PartitionStates::state_written(const std::string& name, std::int32_t number
     }
 }
 
+// Writes that fail together count once. One that can still be made smaller does not count.
+void PartitionStates::count_refusal(const std::string& name, TopicInfo& topic,
+                                    zk::ErrorCode error) const {
+    const bool can_shrink = error == zk::kRequestTooLarge && topic.partitions_per_write > 1;
+    if (error == zk::ErrorCode::ok) {
+        topic.refused_writes = 0;
+    } else if (error != zk::ErrorCode::connection_loss && !can_shrink &&
+               !x_context.topic_reads.contains(name)) {
+        topic.refused_writes = std::min(topic.refused_writes + 1, kRefusedWritesMax);
+    }
+}
+
 void PartitionStates::finished(const PendingStates& pending, zk::ErrorCode error) {
     TopicInfo* topic = x_context.state.topic(pending.topic);
     if (topic == nullptr) {
@@ -218,6 +231,7 @@ void PartitionStates::finished(const PendingStates& pending, zk::ErrorCode error
             state_written(pending.topic, number, *std::move(state));
         }
     }
+    count_refusal(pending.topic, *topic, error);
     if (error == zk::kRequestTooLarge) {
         topic->partitions_per_write = std::max<std::size_t>(pending.partitions.size() / 2, 1);
     }
@@ -277,6 +291,7 @@ void PartitionStates::finished(const PendingMoves& pending, zk::ErrorCode error)
         }
         stop_replicas({pending.topic, kafka::PartitionId(number)}, left);
     }
+    count_refusal(pending.topic, *topic, error);
     if (error == zk::kRequestTooLarge) {
         // Half as many moves are tried next. If one is too many, the node itself is too large.
         topic->is_node_too_large = pending.assignments.size() == 1;

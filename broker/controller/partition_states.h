@@ -40,6 +40,7 @@ class PartitionStates {
     std::uint64_t unclean_elections() const { return x_unclean_elections; }
 
  private:
+    void count_refusal(const std::string& name, TopicInfo& topic, zk::ErrorCode error) const;
     // Returns nullopt when the partition's state needs no change.
     std::optional<PartitionState> wanted_state(const TopicInfo& topic,
                                                const PartitionInfo& partition) const;

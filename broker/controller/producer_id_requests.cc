@@ -8,12 +8,6 @@ namespace millrace::broker::controller {
 
 using kafka::ErrorCode;
 
-namespace {
-
-constexpr std::int32_t kProducerIdBlockSize = 1000;
-
-}  // namespace
-
 void ProducerIdRequests::allocate_producer_ids(ControlToken token, std::int32_t broker_id,
                                                std::int64_t broker_epoch) {
     ProducerIdsAnswer refusal;
@@ -38,20 +32,16 @@ void ProducerIdRequests::allocate_producer_ids(ControlToken token, std::int32_t 
     }
 }
 
-void ProducerIdRequests::producer_ids_read(const std::optional<ProducerIdBlock>& block,
+void ProducerIdRequests::producer_ids_read(const Result<std::int64_t>& first_free,
                                            std::int32_t node_version) {
     if (!x_ids_under_way || x_id_requests.empty()) {
         return;
     }
-    const std::int64_t first = block ? block->last + 1 : 0;
-    if (first > INT64_MAX - kProducerIdBlockSize) {
-        x_context.effects.emplace_back(
-            Answer{x_id_requests.front().token,
-                   ProducerIdsAnswer{ErrorCode::unknown_server_error, -1, 0}});
-        x_id_requests.pop_front();
-        x_ids_under_way = false;
+    if (!first_free) {
+        refuse_all(ErrorCode::unknown_server_error);
         return;
     }
+    const std::int64_t first = *first_free;
     const ProducerIdBlock next{x_id_requests.front().broker_id, first,
                                first + kProducerIdBlockSize - 1};
     x_context.write({x_context.epoch_check(), zk::SetDataOp{std::string(paths::kProducerIdBlock),
@@ -79,9 +69,12 @@ void ProducerIdRequests::finished(const PendingProducerIds& pending, zk::ErrorCo
 }
 
 void ProducerIdRequests::resign() {
+    refuse_all(ErrorCode::not_controller);
+}
+
+void ProducerIdRequests::refuse_all(ErrorCode error) {
     for (const IdRequest& request : std::exchange(x_id_requests, {})) {
-        x_context.effects.emplace_back(
-            Answer{request.token, ProducerIdsAnswer{ErrorCode::not_controller, -1, 0}});
+        x_context.effects.emplace_back(Answer{request.token, ProducerIdsAnswer{error, -1, 0}});
     }
     x_ids_under_way = false;
 }

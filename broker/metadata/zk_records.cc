@@ -455,6 +455,17 @@ Result<ProducerIdBlock> decode_producer_id_block(BytesView bytes) {
     return ProducerIdBlock{*broker, *first, *last};
 }
 
+Result<std::int64_t> first_free_producer_id(BytesView bytes) {
+    if (bytes.empty()) {
+        return 0;
+    }
+    const std::int64_t last = TRY(decode_producer_id_block(bytes)).last;
+    if (last >= INT64_MAX - kProducerIdBlockSize) {
+        return fail(Errc::too_large, "all producer ids have been used");
+    }
+    return last + 1;
+}
+
 Bytes encode(const FeatureRecord& record) {
     Json features = Json::object();
     for (const auto& [name, level] : record.features) {

@@ -145,6 +145,9 @@ struct ProducerIdBlock {
 };
 Bytes encode(const ProducerIdBlock& record);
 Result<ProducerIdBlock> decode_producer_id_block(BytesView json);
+inline constexpr std::int32_t kProducerIdBlockSize = 1000;
+// Where the next block begins; an empty znode gives 0. Errors: malformed, too_large (no ids are left).
+Result<std::int64_t> first_free_producer_id(BytesView json);
 
 // /feature. A cluster of inter.broker.protocol.version 3.3 and above writes version 2; version 1 has ranges in the place of levels.
 struct FeatureRecord {

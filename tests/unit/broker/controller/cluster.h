@@ -219,9 +219,7 @@ inline void Host::perform(const ControlEffect& effect) {
                                        .node_version = at->second.version})));
     } else if (std::holds_alternative<ReadProducerIds>(effect)) {
         const Node& node = zk.nodes.at(std::string(paths::kProducerIdBlock));
-        const auto block = decode_producer_id_block(node.data);
-        take(controller.producer_ids_read(block ? std::optional(*block) : std::nullopt,
-                                          node.version));
+        take(controller.producer_ids_read(first_free_producer_id(node.data), node.version));
     } else if (std::holds_alternative<ReadLevels>(effect)) {
         take(controller.levels_read(zk.levels()));
     } else if (const auto* write = std::get_if<Write>(&effect)) {

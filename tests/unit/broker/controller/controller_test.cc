@@ -137,6 +137,50 @@ TEST_CASE("a broker that came back before its death was noticed dies first") {
     REQUIRE(one.position("disconnect 2") < one.position("orders-1 leader=2 epoch=2"));
 }
 
+TEST_CASE("a broker that came back stays dead while the write of its death has no outcome") {
+    Cluster cluster;
+    Host& one = cluster.start(1);
+    cluster.run();
+    Host& two = cluster.start(2);
+    cluster.start(3);
+    cluster.run();
+    cluster.create("orders",
+                   R"({"version":3,"topic_id":"CbYPrXjGRc6cjM5MdPgbEA","partitions":{"0":[2,3]}})");
+    cluster.run();
+    REQUIRE(cluster.zk.state("orders", 0)->leader == 2);
+    SECTION("only the answer is lost") {
+        cluster.loses_next_write = true;
+    }
+    SECTION("the write fails") {
+        cluster.is_too_large = [is_first = true](const Write&) mutable {
+            return std::exchange(is_first, false);
+        };
+    }
+    one.log.clear();
+    cluster.reg(two);
+    cluster.run();
+    REQUIRE_FALSE(one.sent("LeaderAndIsr orders-0 leader=2"));
+    REQUIRE(cluster.zk.state("orders", 0)->leader == 3);
+    REQUIRE(one.sent("send 2 LeaderAndIsr orders-0 leader=3 epoch=1 isr=3"));
+}
+
+TEST_CASE("a topic whose state can never be written does not keep a restarted broker out") {
+    Cluster cluster;
+    Host& one = cluster.start(1);
+    cluster.run();
+    Host& two = cluster.start(2);
+    cluster.create("orders", kOrders);
+    cluster.run();
+    cluster.zk.nodes.erase(paths::partition_state("orders", 1));
+    one.log.clear();
+    cluster.reg(two);
+    for (int effects = 0; effects < 100; ++effects) {
+        one.step();
+    }
+    REQUIRE(one.sent("disconnect 2"));
+    REQUIRE(one.controller.state().brokers.contains(2));
+}
+
 TEST_CASE("a successor finishes the creation that its predecessor began") {
     for (int effects = 1; effects < 60; ++effects) {
         Cluster cluster;
@@ -201,6 +245,23 @@ TEST_CASE("producer ids are given in blocks of a thousand, each once") {
     REQUIRE(one.sent("answer 4 producer ids error=BROKER_ID_NOT_REGISTERED"));
     REQUIRE(to_text(cluster.zk.nodes.at("/latest_producer_id_block").data) ==
             R"({"version":1,"broker":2,"block_start":"1000","block_end":"1999"})");
+}
+
+TEST_CASE("producer ids do not begin again at 0 when their znode is damaged") {
+    Cluster cluster;
+    Host& one = cluster.start(1);
+    cluster.run();
+    const std::string stored =
+        GENERATE(R"({"version":1,"broker":1,"block_start":"5000")",
+                 R"({"version":1,"broker":1,"block_start":"0","block_end":"9223372036854775807"})");
+    cluster.zk.nodes.at("/latest_producer_id_block").data = to_bytes(stored);
+    const std::int64_t epoch = one.controller.state().brokers.at(1).epoch;
+    one.take(one.controller.allocate_producer_ids(ControlToken(1), 1, epoch));
+    one.take(one.controller.allocate_producer_ids(ControlToken(2), 1, epoch));
+    cluster.run();
+    REQUIRE(one.sent("answer 1 producer ids error=UNKNOWN_SERVER_ERROR"));
+    REQUIRE(one.sent("answer 2 producer ids error=UNKNOWN_SERVER_ERROR"));
+    REQUIRE(to_text(cluster.zk.nodes.at("/latest_producer_id_block").data) == stored);
 }
 
 TEST_CASE("a shutdown with single replicas is granted at once") {
