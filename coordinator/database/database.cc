@@ -104,6 +104,7 @@ Status Database::open(const std::function<void(std::string)>& on_progress) {
         storage::open_data_directory(x_runtime.files, x_options.data_dir, x_options.data_log_dir));
     storage::RecoveryOptions how = recovery_options();
     how.create_empty = x_options.create_empty || TRY(x_runtime.files.is_present(initialize_file()));
+    how.on_snapshot = [this](std::int64_t zxid) { x_history.reset(zxid); };
     how.on_txn = [&](const tree::TxnEntry& entry) {
         tell_progress();
         remember(entry);
@@ -313,6 +314,10 @@ void Database::durable(std::int64_t zxid, const Status& status) {
     }
     if (x_events.synced) {
         x_events.synced(zxid);
+    }
+    // A quorum of other servers may have committed everything while this log was full.
+    if (x_events.settled) {
+        x_events.settled();
     }
 }
 

@@ -38,7 +38,7 @@ class Database {
         std::function<void(std::int64_t zxid)> synced;
         // After each transaction that commit() applies.
         std::function<void(const tree::Txn&, const tree::Outcome&)> applied;
-        // The last one of a commit() is applied.
+        // The last one of a commit() is applied, or a sync has made room in the log.
         std::function<void()> settled;
         // If set, it is called after each log(), and the role has to call flush(). Otherwise the
         // log is flushed at the end of the turn.

@@ -26,10 +26,14 @@ class SnapshotsOnTheWay {
  public:
     SnapshotsOnTheWay(const std::vector<SnapshotFile>& snapshots, std::int64_t behind)
         : x_next(std::ranges::upper_bound(snapshots, behind, {}, &SnapshotFile::zxid)),
-          x_end(snapshots.end()) {}
+          x_end(snapshots.end()),
+          x_oldest(snapshots.empty() ? 0 : snapshots.front().zxid) {}
 
-    // False: the log has passed over one.
-    bool pass(std::int64_t zxid) {
+    // False: the log has passed over one, or may have passed over one that has been purged.
+    bool pass(std::int64_t previous, std::int64_t zxid) {
+        if (previous < x_oldest && zab::epoch_of(previous) != zab::epoch_of(zxid)) {
+            return false;
+        }
         while (x_next != x_end && x_next->zxid == zxid) {
             ++x_next;
         }
@@ -39,6 +43,7 @@ class SnapshotsOnTheWay {
  private:
     std::vector<SnapshotFile>::const_iterator x_next;
     std::vector<SnapshotFile>::const_iterator x_end;
+    std::int64_t x_oldest;
 };
 
 }  // namespace
@@ -49,8 +54,16 @@ Result<std::optional<Bytes>> read_section(runtime::FileSystem& files, const Fold
     if (snapshot_share < 0) {
         return std::nullopt;
     }
+    // Counter 0 is the beginning of an epoch, where no transaction stands. Any later epoch can
+    // follow it, so only the name of the first log shows whether transactions have been purged.
+    const bool begins_epoch = zab::counter_of(section.behind) == 0;
+    const std::vector<LogFile> logs =
+        logs_behind(TRY(list_logs(files, folders.logs)), section.behind);
+    if (begins_epoch && (logs.empty() || logs.front().first_zxid > section.behind + 1)) {
+        return std::nullopt;
+    }
     std::uint64_t to_read = 0;
-    for (const LogFile& log : logs_behind(TRY(list_logs(files, folders.logs)), section.behind)) {
+    for (const LogFile& log : logs) {
         to_read += log.bytes;
     }
     if (to_read > read_max) {
@@ -59,8 +72,6 @@ Result<std::optional<Bytes>> read_section(runtime::FileSystem& files, const Fold
     const std::vector<SnapshotFile> snapshots = TRY(list_snapshots(files, folders.snapshots));
     const std::size_t allowed = bytes_allowed(snapshots, snapshot_share);
     SnapshotsOnTheWay on_the_way(snapshots, section.behind);
-    // Counter 0 is the beginning of an epoch, where no transaction stands.
-    const bool begins_epoch = zab::counter_of(section.behind) == 0;
     LogCursor cursor = TRY(
         LogCursor::open(files, folders.logs, begins_epoch ? section.behind : section.behind - 1));
     if (!begins_epoch && (!TRY(cursor.next()) || cursor.zxid() != section.behind)) {
@@ -68,8 +79,9 @@ Result<std::optional<Bytes>> read_section(runtime::FileSystem& files, const Fold
     }
     wire::Writer out;
     while (cursor.zxid() < section.up_to) {
+        const std::int64_t previous = cursor.zxid();
         const std::optional<tree::TxnEntry> txn = TRY(cursor.next());
-        if (!txn || !on_the_way.pass(cursor.zxid()) || out.size() > allowed) {
+        if (!txn || !on_the_way.pass(previous, cursor.zxid()) || out.size() > allowed) {
             return std::nullopt;
         }
         zab::encode_transaction(zab::PacketType::proposal, *txn, out);

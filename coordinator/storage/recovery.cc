@@ -51,6 +51,8 @@ Result<Recovered> Recovery::run() {
     x_logs = TRY(list_logs(x_files, x_options.log_directory));
     if (!TRY(load_newest_snapshot())) {
         TRY(start_without_snapshot());
+    } else if (x_options.on_snapshot) {
+        x_options.on_snapshot(x_result.snapshot_zxid);
     }
     x_logs = logs_behind(std::move(x_logs), x_result.snapshot_zxid);
     for (const LogFile& log : x_logs) {

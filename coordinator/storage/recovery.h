@@ -19,6 +19,8 @@ struct RecoveryOptions {
     bool create_empty = true;           // db.autocreate, or the file dataDir/initialize is there
     SnapshotSections sections;          // of the first snapshot of an empty directory
     SnapshotCompression compression = SnapshotCompression::none;  // the same
+    // Gets the zxid of the loaded snapshot, before any transaction is replayed.
+    std::function<void(std::int64_t zxid)> on_snapshot;
     // Sees every replayed transaction after it was applied; borrowed for the call.
     std::function<void(const tree::TxnEntry&)> on_txn;
 };

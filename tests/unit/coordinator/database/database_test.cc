@@ -25,6 +25,38 @@ TEST_CASE("who waits for the disk waits for a history that is being cut, though 
     member.database->invariants();
 }
 
+TEST_CASE("after a restart the history begins at the snapshot, also if a new epoch follows it") {
+    constexpr std::int64_t kSecondEpoch = std::int64_t{2} << 32;
+    constexpr std::int64_t kThirdEpoch = std::int64_t{3} << 32;
+    Member member;
+    member.log(kSecondEpoch + 1);
+    member.pool.run_until_idle();
+    member.database->commit(kSecondEpoch + 1);
+    member.database->snapshot([](const auto& written) { REQUIRE(written); });
+    member.pool.run_until_idle();
+    member.log(kThirdEpoch + 1);
+    member.pool.run_until_idle();
+    member.files.put("/data/version-2/currentEpoch", as_bytes("3"));
+    member.files.put("/data/version-2/acceptedEpoch", as_bytes("3"));
+    member.open();
+    const zab::History& history = member.database->history();
+    REQUIRE(history.plan_sync(kSecondEpoch, history.last()).kind == zab::SyncPlan::Kind::snapshot);
+    REQUIRE(history.plan_sync(kSecondEpoch + 1, history.last()).kind == zab::SyncPlan::Kind::diff);
+}
+
+TEST_CASE("clients that wait for a full log are told of a sync that commits nothing") {
+    Member member;
+    int settled = 0;
+    member.database->set_events({.synced = [](std::int64_t) {},
+                                 .applied = [](const tree::Txn&, const tree::Outcome&) {},
+                                 .settled = [&] { ++settled; }});
+    member.log(1);
+    member.database->commit(1);
+    REQUIRE(settled == 1);
+    member.pool.run_until_idle();
+    REQUIRE(settled == 2);
+}
+
 TEST_CASE("a reconfiguration is proposed when it is logged, and in force when it is committed") {
     Member member;
     int told = 0;

@@ -58,11 +58,30 @@ TEST_CASE("a learner whose last transaction the log lacks has another history") 
     REQUIRE_FALSE(read_section(server.files, {kData, kData}, {zxid_of(1, 4), zxid_of(2, 2)}, 0));
 }
 
+TEST_CASE("logs do not serve a learner at the beginning of an epoch that has been purged") {
+    Files server;
+    REQUIRE(server.read(zxid_of(1, 0), zxid_of(2, 2))->size() == 9);
+    for (const std::int64_t first : {zxid_of(1, 1), zxid_of(1, 6)}) {
+        REQUIRE(server.files.remove(kData + "/" + log_file_name(first)));
+    }
+    REQUIRE(server.read(zxid_of(1, 0), zxid_of(2, 2)) == std::nullopt);
+    REQUIRE(server.read(zxid_of(2, 0), zxid_of(2, 1)) == Zxids{zxid_of(2, 1)});
+}
+
 TEST_CASE("logs that a leader's snapshot has bridged between two epochs have a gap") {
     Files server;
     REQUIRE(server.read(zxid_of(1, 7), zxid_of(2, 1)) == Zxids{zxid_of(2, 1)});
     server.files.put(kData + "/" + snapshot_file_name(zxid_of(1, 20), SnapshotCompression::none),
                      {});
+    REQUIRE(server.read(zxid_of(1, 7), zxid_of(2, 1)) == std::nullopt);
+    REQUIRE(server.read(zxid_of(2, 1), zxid_of(2, 2)) == Zxids{zxid_of(2, 2)});
+}
+
+TEST_CASE("a change of epoch before the oldest snapshot may hide a gap") {
+    Files server;
+    server.history.snapshot();
+    REQUIRE(server.read(zxid_of(1, 7), zxid_of(2, 1)) == Zxids{zxid_of(2, 1)});
+    REQUIRE(server.files.remove(kData + "/" + snapshot_file_name(0, SnapshotCompression::none)));
     REQUIRE(server.read(zxid_of(1, 7), zxid_of(2, 1)) == std::nullopt);
     REQUIRE(server.read(zxid_of(2, 1), zxid_of(2, 2)) == Zxids{zxid_of(2, 2)});
 }
