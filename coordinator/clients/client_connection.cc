@@ -319,6 +319,7 @@ void ClientConnection::on_close_session(Slot slot) {
         end();
         return;
     }
+    x_is_closing = true;
     slot.kind = Kind::close;
     slot.is_ready = x_service.processor().close_session(x_session, slot.xid);
     push(std::move(slot));
@@ -391,7 +392,7 @@ void ClientConnection::run(const Slot& slot, BytesView body) {
 void ClientConnection::answer_slot_read(const Slot& slot, BytesView body) {
     const auto op = static_cast<OpCode>(slot.op);
     const std::int64_t zxid = x_service.nodes().last_zxid();
-    if (!x_service.processor().is_open(x_session)) {
+    if (!x_is_closing && !x_service.processor().is_open(x_session)) {
         reply_error(slot, zxid, code(ErrorCode::session_expired));
         return;
     }

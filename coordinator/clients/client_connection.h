@@ -156,6 +156,7 @@ class ClientConnection final : public runtime::StreamHandler {
     wire::Writer x_out;
     std::size_t x_usual_bytes = 0;  // x_out begins with this capacity
     bool x_dirty = false;
+    bool x_is_closing = false;  // reads that came before its closeSession are still answered
     bool x_ended = false;
     // Reading stands still for any of these: too much is under way in the server, the client does not read, or this client's
     // requests wait for each other.

@@ -190,6 +190,18 @@ TEST_CASE("closeSession is logged with the client's own request number") {
     REQUIRE(cxid == 4'711);
 }
 
+TEST_CASE("a read between a write and closeSession is answered") {
+    ServerWorld world;
+    TestClient client = world.client();
+    client.create("/node");
+    client.exists("/node");
+    client.ask_bare(9, static_cast<std::int32_t>(OpCode::close_session));
+    world.run();
+    for (int reply = 0; reply < 3; ++reply) {
+        REQUIRE(client.next().value().error == 0);
+    }
+}
+
 TEST_CASE("a backup takes the place of everything, and clients that have seen more come back") {
     ServerWorld world;
     TestClient client = world.client();
