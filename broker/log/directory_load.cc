@@ -48,8 +48,8 @@ Status refuse_broken_links(const std::string& directory,
     return {};
 }
 
-// A full disk stops the start only if the mark of a suspect log cannot be stored, because a running
-// broker destroys the evidence for it.
+// Recovery can be repeated, so a failure to save its result is only logged. The mark of a suspect
+// log must be stored, because a running broker destroys the evidence for it.
 Status save_after_recovery(CheckpointWriter& checkpoints, const std::string& directory) {
     Status written = checkpoints.write_all();
     if (written || !checkpoints.is_stored(kSuspectFile)) {

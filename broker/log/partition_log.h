@@ -141,8 +141,8 @@ class PartitionLog {
     // Calls then in a later turn when the changes that are queued now have reached the files.
     void after_queued(std::move_only_function<void(const Status&)> then);
     Status drain();  // performs the queued changes now, and blocks
-    // False after a truncation until the lower recovery point is on the disk: what follows may be appended only then. A crash would
-    // begin its recovery behind records that were never synced. The owner is told of progress when it is true again.
+    // False while the checkpoints on the disk may describe records that were truncated, or an earlier log of this name. A crash could
+    // then hide new records or leave them unverified, so appends wait. The owner is told of progress when it is true again.
     bool is_settled() const;
 
     // Told on the loop at the end of each turn in which something was appended or asked for, after every sync, and when the log
