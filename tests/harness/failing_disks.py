@@ -17,13 +17,19 @@ KEEP_NOTHING = struct.pack("I", 2)  # not even what waits for the journal
 BYTES = 4 << 30  # each takes as much memory as is in it
 
 
+def make_mounts_private():
+    """What this process and its children mount from here on ends with them. Returns False if this user may not do that."""
+    if ctypes.CDLL(None).unshare(NEW_MOUNTS) != 0:
+        return False
+    run("mount", "--make-rprivate", "/")
+    return True
+
+
 @contextlib.contextmanager
 def folder_of_images():
-    """In memory. What this process and its children mount from here on ends with them. Ends the test as skipped where this user may not
-    mount a file."""
-    if ctypes.CDLL(None).unshare(NEW_MOUNTS) != 0:
+    """In memory. Ends the test as skipped where this user may not mount a file."""
+    if not make_mounts_private():
         skip("this user may have no mounts of its own")
-    run("mount", "--make-rprivate", "/")
     with tempfile.TemporaryDirectory(prefix="disks-") as folder:
         run("mount", "-t", "tmpfs", "disks", folder)
         try:

@@ -4,6 +4,8 @@ import os
 import shutil
 import subprocess
 
+from harness.failing_disks import make_mounts_private
+
 VOLUME_MEBIBYTES = 64
 
 
@@ -11,8 +13,9 @@ def run(*command):
     subprocess.run(command, check=True, stdout=subprocess.DEVNULL)
 
 
-def is_possible():
-    if os.geteuid() == 0 and os.path.exists("/dev/loop-control") and shutil.which("mkfs.ext4"):
+def prepare():
+    """Returns whether this process can mount a thin disk. Its mounts then end with it, also if it is killed."""
+    if os.path.exists("/dev/loop-control") and shutil.which("mkfs.ext4") and make_mounts_private():
         return True
     print("not checked: a failed sync, because that needs root, loop devices and mkfs.ext4", flush=True)
     return False

@@ -115,7 +115,7 @@ def main(binaries):
     checks = Checks("broker_shortages")
     check_too_few_brokers(checks, binaries)
     check_full_disk_of_leader(checks, binaries)
-    if thin_disk.is_possible():
+    if thin_disk.prepare():
         check_failed_sync(checks, binaries, 1, ".log: ")
         check_failed_sync(checks, binaries, 80, "cannot sync the file system")
     return checks.exit_code()
