@@ -127,7 +127,7 @@ Bytes encode_entries(const Entries& entries) {
 }
 
 Result<Entries> decode_entries(BytesView data) {
-    const Result<nlohmann::json> read = read_json(as_text(data));
+    const Result<nlohmann::json> read = read_leading_json(as_text(data));
     Entries entries;
     if (!read) {
         // As in Kafka, data that is not JSON has no ACLs. JSON above a limit may have some.
@@ -168,7 +168,7 @@ Result<ResourcePattern> decode_notice(PatternType folder, BytesView data) {
             pattern.name = text.substr(colon + 1);
         }
     } else {
-        const nlohmann::json json = json_or_null(as_text(data));
+        const nlohmann::json json = TRY(read_leading_json(as_text(data)));
         pattern.type = kafka::acl_word<ResourceType>(TRY(text_of(json, "resourceType")));
         pattern.pattern_type = kafka::acl_word<PatternType>(TRY(text_of(json, "patternType")));
         pattern.name = TRY(text_of(json, "name"));

@@ -46,18 +46,27 @@ void stop_deletions(const std::string& entity, std::string_view why,
     config["retention.ms"] = "-1";
 }
 
+// A value that cannot be read leaves the present one in force, which may be min.insync.replicas.
 controller::ConfigMap read_topic_config(const std::string& entity,
-                                        const controller::ConfigMap& config) {
+                                        const controller::ConfigMap& config,
+                                        const controller::ConfigMap& present) {
     settings::StoredTopicValues stored = settings::read_stored_topic_values(config);
     const auto is_unreadable = [&](const settings::DeletionSetting& setting) {
         const std::string name(setting.topic_name);
         return config.contains(name) && !stored.readable.contains(name);
     };
-    if (std::ranges::any_of(settings::kDeletionSettings, is_unreadable)) {
+    const bool stops_deletions = std::ranges::any_of(settings::kDeletionSettings, is_unreadable);
+    for (const auto& [name, value] : present) {
+        if (config.contains(name)) {
+            stored.readable.try_emplace(name, value);
+        }
+    }
+    if (stops_deletions) {
         stop_deletions(entity, fmt::to_string(fmt::join(stored.remarks, "; ")), stored.readable);
     } else {
         for (const std::string& remark : stored.remarks) {
-            log_warning("config", "settings of {}: {}; using the default", entity, remark);
+            log_warning("config", "settings of {}: {}; using the previous value or the default",
+                        entity, remark);
         }
     }
     return std::move(stored.readable);
@@ -300,7 +309,7 @@ void DynamicConfigs::take(const std::string& entity, const zk::Answer<zk::NodeDa
         config = keeping_all_records(entity, config.error().message);
     }
     if (entity.starts_with(kTopicPrefix)) {
-        x_configs[entity] = read_topic_config(entity, *config);
+        x_configs[entity] = read_topic_config(entity, *config, of(entity));
         x_topics.try_emplace(entity.substr(kTopicPrefix.size()));
     } else if (config->empty()) {
         x_configs.erase(entity);

@@ -28,7 +28,7 @@ Bytes dump(const Json& json) {
 }
 
 Result<ParsedJson> parse(BytesView bytes, std::string_view what) {
-    Result<ParsedJson> json = read_json(as_text(bytes));
+    Result<ParsedJson> json = read_leading_json(as_text(bytes));
     if (!json || !json->is_object()) {
         return fail(Errc::malformed, fmt::format("{} is not a JSON object{}", what,
                                                  json ? "" : ": " + json.error().message));
@@ -321,6 +321,8 @@ Result<TopicRecord> decode_topic(BytesView bytes) {
     TopicRecord record;
     if (const std::optional<std::string> id = text(json, "topic_id")) {
         record.id = TRY(kafka::Uuid::parse(*id));
+    } else if (json.contains("topic_id")) {
+        return fail(lacks(kWhat, "topic_id"));  // a new id would disown the topic's logs
     }
     const std::optional<ReplicaLists> partitions = replica_lists(json, "partitions");
     std::optional<ReplicaLists> adding = replica_lists(json, "adding_replicas");

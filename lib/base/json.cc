@@ -139,6 +139,25 @@ Result<Json> read_json(std::string_view text) {
     return value;
 }
 
+Result<Json> read_leading_json(std::string_view text) {
+    const bool is_object = text.find('{') < text.find('[');
+    std::size_t depth = 0;
+    bool is_quoted = false;
+    for (std::size_t at = 0; is_object && at < text.size(); ++at) {
+        if (is_quoted) {
+            is_quoted = text[at] != '"';
+            at += text[at] == '\\' ? 1 : 0;
+        } else if (text[at] == '}' && depth == 1) {
+            return read_json(text.substr(0, at + 1));
+        } else {
+            is_quoted = text[at] == '"';
+            depth += text[at] == '{' ? 1 : 0;
+            depth -= text[at] == '}' && depth > 0 ? 1 : 0;
+        }
+    }
+    return read_json(text);
+}
+
 Json json_or_null(std::string_view text) {
     Result<Json> value = read_json(text);
     return value ? std::move(*value) : Json();

@@ -18,6 +18,9 @@ inline constexpr std::size_t kJsonDepthMax = 128;
 // "line L, column C: " and names the cause. It quotes at most one character of the text.
 Result<nlohmann::json> read_json(std::string_view text);
 
+// The same, but ignores what follows an object at the start of the text, as Kafka does in znodes.
+Result<nlohmann::json> read_leading_json(std::string_view text);
+
 // For callers that only check the shape of the value: null for a text that read_json refuses.
 nlohmann::json json_or_null(std::string_view text);
 

@@ -54,6 +54,13 @@ TEST_CASE("data that is not JSON has no ACLs; JSON of another shape is refused")
     }
 }
 
+TEST_CASE("text after the JSON of a znode does not void its ACLs") {
+    kafka::AclEntry entry = kAlice;
+    entry.principal = R"(User:a\"}{\)";
+    const std::string data = to_text(encode_entries({entry})) + GENERATE("}", "\n'", "{}");
+    REQUIRE(decode_entries(as_bytes(data)).value() == Entries{entry});
+}
+
 TEST_CASE("ACLs that are nested too deeply are refused, not taken for none") {
     const std::string deep = std::string(200'000, '[') + std::string(200'000, ']');
     REQUIRE_FALSE(decode_entries(to_bytes(R"({"version":1,"acls":[],"note":)" + deep + "}")));

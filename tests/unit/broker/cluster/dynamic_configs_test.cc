@@ -192,6 +192,17 @@ TEST_CASE("a topic with an unreadable cleanup policy keeps its records and its o
                                                                 {"segment.ms", "7"}});
 }
 
+TEST_CASE("a setting of a topic that becomes unreadable keeps its value") {
+    Rig rig;
+    rig.put("/config/topics/t", R"("min.insync.replicas":"2","segment.ms":"7")");
+    rig.attach();
+    rig.serve();
+    rig.put("/config/topics/t", R"("min.insync.replicas":"3.0")");
+    rig.notify("config_change_0000000001", "topics/t", rig.loop.wall_now().millis);
+    rig.fire();
+    REQUIRE(rig.configs.of("topics/t") == controller::ConfigMap{{"min.insync.replicas", "2"}});
+}
+
 TEST_CASE("defaults of brokers that cannot be read delete no records") {
     Rig rig;
     const std::string path = GENERATE(true, false) ? std::string(kAll) : "/config/brokers/1";
