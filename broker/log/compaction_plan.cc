@@ -28,7 +28,7 @@ CompactionPlan plan_compaction(std::span<const SegmentFacts> segments, const Log
         }
         const bool is_young =
             is_dirty && config.min_compaction_lag_ms > 0 &&
-            segment.largest_timestamp > bounds.now_millis - config.min_compaction_lag_ms;
+            segment.newest_millis() > bounds.now_millis - config.min_compaction_lag_ms;
         is_open = is_open && !is_young && segment.end_offset <= bounds.stable_end;
         if (is_open) {
             plan.end = segment.end_offset;

@@ -15,9 +15,8 @@ std::string_view reason_to_drop(const SegmentFacts& segment, const LogConfig& co
     if (!config.cleanup_delete) {
         return {};
     }
-    const std::int64_t time =
-        segment.largest_timestamp >= 0 ? segment.largest_timestamp : segment.modified_millis;
-    if (config.retention_ms >= 0 && bounds.now_millis - time > config.retention_ms) {
+    if (config.retention_ms >= 0 &&
+        bounds.now_millis - segment.newest_millis() > config.retention_ms) {
         return "retention.ms has passed";
     }
     const auto bytes_max =

@@ -18,6 +18,10 @@ struct SegmentFacts {
     std::int64_t modified_millis = 0;
     std::int64_t first_timestamp = -1;  // of the first batch; -1: unknown
     std::uint64_t index_bytes = 0;      // of the larger of its indexes
+
+    std::int64_t newest_millis() const {
+        return largest_timestamp >= 0 ? largest_timestamp : modified_millis;
+    }
 };
 
 // The base offsets of segments whose files are missing. They age by their last known file time.

@@ -133,6 +133,17 @@ TEST_CASE("A log is due when enough of it is new, up to what may change") {
     REQUIRE(plan_compaction(segments, config, bounds).end == 20);
 }
 
+TEST_CASE("A segment without timestamps is as young as its file") {
+    auto segments = four_segments();
+    const LogConfig config{.min_compaction_lag_ms = 100};
+    const CompactionBounds bounds{.log_start = 0, .stable_end = 40, .now_millis = kNow};
+    segments[1].largest_timestamp = -1;
+    segments[1].modified_millis = kNow - 99;
+    REQUIRE(plan_compaction(segments, config, bounds).end == 10);
+    segments[1].modified_millis = kNow - 100;
+    REQUIRE(plan_compaction(segments, config, bounds).end == 30);
+}
+
 TEST_CASE("Neighbours become one segment as far as they fit") {
     const auto segments = four_segments();
     REQUIRE(group_segments(segments, {.segment_bytes = 200}) == std::vector<std::size_t>{2, 2});
