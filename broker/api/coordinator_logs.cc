@@ -36,7 +36,7 @@ bool is_part_of_transaction(BytesView batch) {
 }  // namespace
 
 void CoordinatorLogs::append(const log::TopicPartition& to, BytesView batch, Duration timeout,
-                             Appended then, bool bumps_epoch) {
+                             Appended then, CoordinatorAppend how) {
     replica::Partition* partition = x_replicas.find(to.topic, to.partition);
     if (partition != nullptr && partition->leads() &&
         (partition->log().is_blocked() || x_paused.contains(to))) {
@@ -47,7 +47,7 @@ void CoordinatorLogs::append(const log::TopicPartition& to, BytesView batch, Dur
             return;
         }
         postpone(*partition, {Bytes(batch.begin(), batch.end()), timeout,
-                              partition->leadership().leader_epoch, std::move(then), bumps_epoch});
+                              partition->leadership().leader_epoch, std::move(then), how});
         return;
     }
     struct Outcome {
@@ -71,8 +71,8 @@ void CoordinatorLogs::append(const log::TopicPartition& to, BytesView batch, Dur
         partition->append({.records = batch,
                            .leader_epoch = partition->leadership().leader_epoch,
                            .origin = log::AppendOrigin::coordinator,
-                           .bumps_epoch = bumps_epoch},
-                          replica::Acks::all, report_once);
+                           .bumps_epoch = how.bumps_epoch},
+                          how.acks, report_once);
     outcome->offset = result.first_offset;
     if (!result.ok()) {
         x_loop.post([report_once, error = result.error] { report_once(error); });
@@ -103,8 +103,7 @@ void CoordinatorLogs::resume(const log::TopicPartition& id, bool is_too_late) {
     const std::int32_t epoch = partition == nullptr ? -1 : partition->leadership().leader_epoch;
     for (Postponed& waiting : paused.mapped().appends) {
         if (!is_too_late && waiting.leader_epoch == epoch) {
-            append(id, waiting.batch, waiting.timeout, std::move(waiting.then),
-                   waiting.bumps_epoch);
+            append(id, waiting.batch, waiting.timeout, std::move(waiting.then), waiting.how);
             continue;
         }
         const ErrorCode error =

@@ -14,6 +14,11 @@
 
 namespace millrace::broker::api {
 
+struct CoordinatorAppend {
+    bool bumps_epoch = false;  // as in log::LeaderAppend
+    replica::Acks acks = replica::Acks::all;
+};
+
 // No callback runs after the destructor.
 class CoordinatorLogs {
  public:
@@ -26,9 +31,8 @@ class CoordinatorLogs {
     using Appended = std::function<void(kafka::ErrorCode, std::int64_t base_offset)>;
     // then runs once, after this call has returned. Errors: not_leader_or_follower, request_timed_out, those of Partition::append,
     // and coordinator_load_in_progress for records of a transaction while the log is blocked.
-    // bumps_epoch: as in log::LeaderAppend.
     void append(const log::TopicPartition& to, BytesView batch, Duration timeout, Appended then,
-                bool bumps_epoch = false);
+                CoordinatorAppend how = {});
 
     struct Replay {
         // Asked before each slice; false ends the replay without on_end.
@@ -49,7 +53,7 @@ class CoordinatorLogs {
         Duration timeout;
         std::int32_t leader_epoch = 0;
         Appended then;
-        bool bumps_epoch = false;
+        CoordinatorAppend how;
     };
     struct Paused {
         std::vector<Postponed> appends;  // what arrives within one time-out

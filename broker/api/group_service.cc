@@ -82,11 +82,12 @@ void GroupService::append(const group::Append& append) {
              .key = BytesView(record.key),
              .value = record.value ? std::optional(BytesView(*record.value)) : std::nullopt});
     }
-    x_logs.append({std::string(kafka::kGroupTopic), append.partition}, builder.build(),
-                  x_commit_timeout,
-                  [this, ticket = append.ticket](ErrorCode error, std::int64_t offset) {
-                      perform(x_core.appended(ticket, error, offset, moment()));
-                  });
+    x_logs.append(
+        {std::string(kafka::kGroupTopic), append.partition}, builder.build(), x_commit_timeout,
+        [this, ticket = append.ticket](ErrorCode error, std::int64_t offset) {
+            perform(x_core.appended(ticket, error, offset, moment()));
+        },
+        {.acks = append.is_deletion ? replica::Acks::all_after_append : replica::Acks::all});
 }
 
 void GroupService::lead(replica::Partition& partition) {

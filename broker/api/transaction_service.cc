@@ -269,7 +269,7 @@ void TransactionService::write_marker(const kafka::TopicPartition& to, const txn
             }
             then(error);
         },
-        marker.version >= txn::kVersion2);
+        {.bumps_epoch = marker.version >= txn::kVersion2});
 }
 
 }  // namespace millrace::broker::api

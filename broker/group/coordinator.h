@@ -162,6 +162,7 @@ class Coordinator {
         std::map<std::string, LoadedGroup> groups;
         std::map<OffsetKey, CommittedOffset> offsets;
         std::map<std::int64_t, std::map<OffsetKey, CommittedOffset>> transactional;
+        std::set<std::string> deleted_topics;  // since the load began
     };
     struct PendingCommit {
         Token token;
@@ -197,6 +198,8 @@ class Coordinator {
     void store_commit(Token token, const CommitRequest& request, Append append, Group& group);
     void commit_appended(const std::string& group_id, PendingCommit commit, ErrorCode error,
                          std::int64_t base_offset);
+    std::vector<Effect> delete_offsets_of(Groups::iterator group,
+                                          const std::set<std::string>& topics, Moment at);
     std::vector<Effect> delete_with_tombstones(Groups::iterator group,
                                                const std::vector<TopicPartition>& offsets,
                                                PendingDeletion pending, bool may_remove_group,

@@ -165,6 +165,9 @@ std::vector<Effect> Coordinator::finish_load(std::int32_t partition, Moment at) 
             erase_group(group);
         }
         append_effects(effects, finish(id, now));
+        if (const auto kept = x_groups.find(id); kept != x_groups.end()) {
+            append_effects(effects, delete_offsets_of(kept, loading.deleted_topics, at));
+        }
     }
     return effects;
 }
@@ -386,6 +389,7 @@ std::vector<Effect> Coordinator::delete_with_tombstones(Groups::iterator group,
     Append append;
     append.partition = partition_of(group->first);
     append.timestamp = at.wall;
+    append.is_deletion = true;
     for (const TopicPartition& each : offsets) {
         append.records.push_back({encode_offset_key({group->first, each}), std::nullopt});
     }
@@ -411,17 +415,24 @@ std::vector<Effect> Coordinator::delete_with_tombstones(Groups::iterator group,
 }
 
 std::vector<Effect> Coordinator::forget_topics(const std::set<std::string>& topics, Moment at) {
+    for (auto& [partition, loading] : x_loading) {
+        loading.deleted_topics.insert(topics.begin(), topics.end());
+    }
     std::vector<Effect> effects;
     for (auto next = x_groups.begin(); next != x_groups.end();) {
-        const auto group = next++;
-        const std::vector<TopicPartition> removed = group->second.offsets().remove_topics(topics);
-        if (!removed.empty()) {
-            append_effects(effects,
-                           delete_with_tombstones(group, removed, {},
-                                                  group->second.type() == GroupType::classic, at));
-        }
+        append_effects(effects, delete_offsets_of(next++, topics, at));
     }
     return effects;
+}
+
+std::vector<Effect> Coordinator::delete_offsets_of(Groups::iterator group,
+                                                   const std::set<std::string>& topics, Moment at) {
+    const std::vector<TopicPartition> removed = group->second.offsets().remove_topics(topics);
+    if (removed.empty()) {
+        return {};
+    }
+    return delete_with_tombstones(group, removed, {}, group->second.type() == GroupType::classic,
+                                  at);
 }
 
 void Coordinator::end_transaction(std::int32_t partition, std::int64_t producer_id, bool commit) {

@@ -37,6 +37,9 @@ struct Append {
     std::vector<GroupRecord> records;
     std::int64_t producer_id = -1;  // set for a transactional batch
     std::int16_t producer_epoch = -1;
+    // Tombstones of offsets that memory no longer has. Nobody could repeat them, so they are
+    // written even while too few replicas are in sync.
+    bool is_deletion = false;
 };
 
 using Effect = std::variant<Respond, Append>;

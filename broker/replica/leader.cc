@@ -71,7 +71,7 @@ std::vector<Leader::Done> Leader::resign(ErrorCode why) {
 }
 
 void Leader::await(std::int64_t end, Acks acks, Answer answer) {
-    std::deque<Waiting>& queue = acks == Acks::all ? x_for_all : x_for_leader;
+    std::deque<Waiting>& queue = acks == Acks::leader ? x_for_leader : x_for_all;
     const auto behind = std::ranges::upper_bound(queue, end, {}, &Waiting::end);
     // An empty deque would insert at its front, which allocates a block each time.
     if (behind == queue.end()) {

@@ -20,8 +20,9 @@
 
 namespace millrace::broker::replica {
 
-// Whose copy an append waits for.
-enum class Acks { leader, all };
+// Whose copy an append waits for. With `all`, it is refused if the ISR is below its minimum; with
+// `all_after_append`, it is written first and fails only then.
+enum class Acks { leader, all, all_after_append };
 
 class Leader {
  public:

@@ -383,6 +383,26 @@ TEST_CASE("the appends of a coordinator wait in order while a move pauses their 
     REQUIRE(offsets == std::vector<std::int64_t>{-1, 0, 1});
 }
 
+TEST_CASE("tombstones of offsets reach the log while too few replicas are in sync") {
+    LoneBroker broker;
+    broker.lead("__consumer_offsets", 1, {kLoneBrokerId, 2});
+    replica::Partition& partition = *broker.replicas->find("__consumer_offsets", 0);
+    log::LogConfig config = partition.log().config();
+    config.in_sync_min = 2;
+    partition.log().set_config(config);
+    REQUIRE(partition.apply({.leader = kLoneBrokerId,
+                             .leader_epoch = 1,
+                             .partition_epoch = 1,
+                             .isr = {kLoneBrokerId},
+                             .replicas = {kLoneBrokerId, 2}}));
+    const bool is_deletion = GENERATE(false, true);
+    broker.groups->perform({group::Append{.timestamp = broker.loop.wall_now(),
+                                          .records = {{to_bytes("k"), std::nullopt}},
+                                          .is_deletion = is_deletion}});
+    broker.disk.run_until_idle();
+    REQUIRE(partition.log().log_end_offset() == (is_deletion ? 1 : 0));
+}
+
 TEST_CASE("a deletion whose rename fails is answered with an error") {
     LoneBroker broker;
     REQUIRE(broker.ask(leader_of("t", 2, 1), 7)->error_code == 0);

@@ -286,6 +286,7 @@ TEST_CASE("offsets go with their topic") {
     world.committed(1);
     const auto effects = world.checked(world.coordinator.forget_topics({"orders"}, world.at));
     REQUIRE(std::get<Append>(effects[0]).records.size() == 1);
+    REQUIRE(std::get<Append>(effects[0]).is_deletion);
     REQUIRE(world.fetch().offset == -1);
 }
 
@@ -348,6 +349,12 @@ TEST_CASE("loading replays commits, tombstones and transactions") {
         REQUIRE(world.fetch(true, kSecond).offset == 6);
         world.coordinator.end_transaction(partition, 78, true);
         REQUIRE(world.fetch(true).offset == 6);
+    }
+    SECTION("a topic that is deleted meanwhile takes its offsets along") {
+        REQUIRE(world.coordinator.forget_topics({"orders"}, world.at).empty());
+        const auto effects = world.checked(world.coordinator.finish_load(partition, world.at));
+        REQUIRE(std::get<Append>(effects.at(0)).records.size() == 2);
+        REQUIRE(world.fetch().offset == -1);
     }
     SECTION("a tombstone removes") {
         REQUIRE(world.coordinator.replay(partition, {13, false, -1, first, std::nullopt}));
