@@ -205,7 +205,7 @@ void ClientConnection::on_connect(BytesView frame) {
         return;
     }
     x_session = request.session_id;
-    x_service.processor().resume_session(x_session, x_timeout_ms, x_id);
+    x_service.resume_session(x_session, x_timeout_ms, x_id);
 }
 
 void ClientConnection::answer_connect() {

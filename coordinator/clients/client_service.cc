@@ -186,6 +186,15 @@ std::int64_t ClientService::new_session(ClientConnection& connection) {
     return session;
 }
 
+// A write that the former connection delivered later could overtake the reads of the new one.
+void ClientService::resume_session(std::int64_t session, std::int32_t timeout_ms,
+                                   tree::WatcherId connection) {
+    if (const auto former = x_by_session.find(session); former != x_by_session.end()) {
+        former->second->end();
+    }
+    processor().resume_session(session, timeout_ms, connection);
+}
+
 void ClientService::attach(std::int64_t session, ClientConnection& connection) {
     ClientConnection*& present = x_by_session[session];
     if (present != nullptr && present != &connection) {

@@ -91,6 +91,8 @@ class ClientService {
     bool read_only() const { return x_processor != nullptr && x_processor->read_only(); }
     // An id for the session that the connection is going to open.
     std::int64_t new_session(ClientConnection& connection);
+    // Closes the session's present connection, and asks the role whether the session lives.
+    void resume_session(std::int64_t session, std::int32_t timeout_ms, tree::WatcherId connection);
     // The session lives on this connection from now on; a former one is closed.
     void attach(std::int64_t session, ClientConnection& connection);
     // Whether a connection with these identities may learn of the change (ZOOKEEPER-4799).

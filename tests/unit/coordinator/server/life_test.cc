@@ -202,6 +202,21 @@ TEST_CASE("a read between a write and closeSession is answered") {
     }
 }
 
+TEST_CASE("the former connection writes nothing while its session is being resumed") {
+    ServerWorld world;
+    TestClient client = world.client();
+    client.create("/early");
+    TestClient again = world.open();
+    again.connect(client.session, client.password);
+    world.run_loop();
+    client.create("/late");
+    world.run();
+    REQUIRE(again.connected().has_value());
+    again.exists("/late");
+    world.run();
+    REQUIRE(again.must().error == std::to_underlying(zk::ErrorCode::no_node));
+}
+
 TEST_CASE("a backup takes the place of everything, and clients that have seen more come back") {
     ServerWorld world;
     TestClient client = world.client();
