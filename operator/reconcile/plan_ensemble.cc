@@ -122,16 +122,15 @@ std::string member_roll_blocker(const EnsembleInput& input, std::span<const Node
     if (!input.roll_blocked_by.empty() || members.size() == 1) {
         return input.roll_blocked_by;
     }
-    if (std::string unsynced = sync_blocker(input, members); !unsynced.empty()) {
-        return unsynced;
-    }
+    return sync_blocker(input, members);
+}
+
+// The leader usually goes last, but a request to restart it can make it the first.
+Turn turn_of_member(const EnsembleInput& input, std::span<const Node> members, const Node* next) {
     const MemberReport* leader = leader_of(input);
-    const bool is_last = std::ranges::none_of(members, [&](const Node& node) {
-        const PodView* pod = find_pod(input.pods, node.name());
-        return node.id != leader->node_id && pod != nullptr &&
-               pod->settings_hash != node.settings_hash();
-    });
-    return is_last ? succession_blocker(input, members, *leader) : "";
+    const bool leads = leader != nullptr && leader->node_id == next->id;
+    return {.nodes = {next},
+            .blocked_by = leads ? succession_blocker(input, members, *leader) : ""};
 }
 
 // Pods of members and observers that the ensemble has left out.
@@ -336,7 +335,10 @@ void roll_members(const EnsembleInput& input, const std::vector<Node>& nodes, En
          .before = &ensemble.status.rollout,
          .now = input.environment.now,
          .is_new_spec = ensemble.status.observed_generation != ensemble.metadata.generation,
-         .evicts = !are_evictions_held(ensemble.status.conditions)});
+         .evicts = !are_evictions_held(ensemble.status.conditions),
+         .choose = [&](const NodeList& in_turn, const NodeList&) {
+             return turn_of_member(input, voting(nodes), in_turn.front());
+         }});
     // One after the other: the members that a restart counts on must not change under it.
     if (takes_down(roll.actions, input.pods)) {
         plan.change.reset();

@@ -378,7 +378,13 @@ TopicPlan plan_topic(const TopicInput& input) {
         } else {
             plan_missing(input, plan, ready);
         }
-        plan.status.applied_generation = topic.metadata.generation;
+        // A resource that has neither seen nor created its topic adopts one that appears later.
+        const bool creates = std::ranges::any_of(plan.actions, [](const TopicAction& action) {
+            return std::holds_alternative<CreateTopic>(action);
+        });
+        if (input.observed || creates || api::applied_generation(topic.status) != 0) {
+            plan.status.applied_generation = topic.metadata.generation;
+        }
     }
     if (blocked(input).type.empty()) {
         follow_rebalances(input, plan, ready);

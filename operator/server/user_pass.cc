@@ -109,7 +109,7 @@ class UserPass : public std::enable_shared_from_this<UserPass> {
                 : reconcile::acl_refusal(*x_cluster, x_user);
         if (!refusal.empty() && !x_user.metadata.deleting()) {
             finish("NotAllowed", refusal);
-        } else if (!is_held()) {
+        } else if (!is_held() && !x_status.username.empty()) {
             hold(true);
         } else if (reconcile::is_retired(x_user)) {
             observe();
@@ -324,6 +324,12 @@ class UserPass : public std::enable_shared_from_this<UserPass> {
 
     void observe() {
         if (!connect()) {
+            return;
+        }
+        // The finalizer removes the user from the brokers, also one that others have created. It is
+        // therefore set only now, when nothing else keeps the resource from taking effect.
+        if (!is_held()) {
+            hold(true);
             return;
         }
         if (x_status.username.empty()) {

@@ -217,6 +217,19 @@ TEST_CASE("the leader is restarted when those that stay can elect another one") 
     REQUIRE(deleted_pods(plan_ensemble(input)) == std::vector<std::string>{pod_of(1)});
 }
 
+TEST_CASE("a requested restart of the leader also waits until the others can elect one") {
+    EnsembleInput input = settled(fresh(3), 1);
+    input.ensemble.spec.rollout.strategy = "OnDelete";
+    input.ensemble.spec.config["tickTime"] = "1900";
+    pod(input, 1).is_restart_requested = true;
+    reported(input, 2).linked = {1};
+    reported(input, 3).linked = {1};
+    REQUIRE(deleted_pods(plan_ensemble(input)).empty());
+    reported(input, 2).linked = {1, 3};
+    reported(input, 3).linked = {1, 2};
+    REQUIRE(deleted_pods(plan_ensemble(input)) == std::vector<std::string>{pod_of(1)});
+}
+
 TEST_CASE("a roll waits for a leader that answers") {
     EnsembleInput input = settled(fresh(3), 1);
     input.ensemble.spec.config["tickTime"] = "1900";

@@ -1,4 +1,5 @@
 #include "operator/reconcile/plan_topic.h"
+#include "operator/reconcile/progress.h"
 
 #include "operator/reconcile/conditions.h"
 
@@ -54,6 +55,19 @@ TEST_CASE("a new topic waits for brokers that start for the first time, but not 
     REQUIRE(ready_reason(plan_topic(input)) == "Creating");
     input.environment.now.millis += 301'000;
     REQUIRE(find<CreateTopic>(plan_topic(input)) != nullptr);
+}
+
+TEST_CASE("a topic that somebody else creates while its resource waits is adopted") {
+    TopicInput input = input_of(std::nullopt);
+    stamp(input.cluster->status.conditions, condition("Ready", false, "Starting", ""), 1,
+          input.environment.now);
+    input.new_broker = "demo-zone-c-5";
+    input.topic.status = plan_topic(input).status;
+    mark_progress(input.topic.status, input.topic.metadata.generation, input.environment.now);
+    input.observed = ObservedTopic{"id", 6, 1, {{"cleanup.policy", "compact"}}};
+    const TopicPlan plan = plan_topic(input);
+    REQUIRE(find<AlterTopicConfig>(plan) == nullptr);
+    REQUIRE(plan.status.adopted_config.at("cleanup.policy") == "compact");
 }
 
 TEST_CASE("a topic as declared is in sync and nothing is done") {

@@ -73,6 +73,24 @@ TEST_CASE("coordinators and brokers are looked after while all topics wait for a
     REQUIRE(ended);
 }
 
+TEST_CASE("a KafkaUser that never reached the brokers removes nothing from them") {
+    Fixture f;
+    f.api.put(resource("KafkaCluster", "demo", {{"coordinator", {{"connect", "zoo:2181"}}}}));
+    f.api.put({{"apiVersion", "v1"},
+               {"kind", "Secret"},
+               {"metadata", {{"name", "alice"}, {"namespace", "n"}}}});
+    f.api.put(resource(
+        "KafkaUser", "alice",
+        {{"clusterRef", {{"name", "demo"}}}, {"authentication", {{"type", "scram-sha-512"}}}}));
+    Node node({f.loop, f.network, f.files, f.disk}, f.api, f.metrics, f.options());
+    node.start();
+    f.loop.advance(5s);
+    const json& user = f.api.objects.at("KafkaUser/n/alice");
+    INFO(user.dump());
+    REQUIRE(user.dump().contains("NameTaken"));
+    REQUIRE_FALSE(user.at("metadata").contains("finalizers"));
+}
+
 TEST_CASE("a member that serves is not restarted while its disruption budget is used up") {
     Fixture f;
     Node node({f.loop, f.network, f.files, f.disk}, f.api, f.metrics, f.options());
