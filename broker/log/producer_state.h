@@ -82,6 +82,7 @@ class ProducerState {
     const std::map<std::int64_t, ProducerEntry>& producers() const { return x_producers; }
     // Whether a known producer has begun or ended a transaction.
     bool has_transactions() const;
+    bool has_open_transaction() const { return !x_ongoing.empty(); }
     // The highest offset that it knows of; -1 when it knows none.
     std::int64_t last_offset() const;
     // Adds a producer as a snapshot holds it.

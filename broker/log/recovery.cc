@@ -149,11 +149,13 @@ class Recovery {
     Status run() {
         // Before the scan trims the indexes. A copy of the .log files alone has none.
         x_may_have_holes = TRY(was_left_by_java(x_state)) || !x_content.has_indexes;
-        auto at = first_to_recover(x_state, x_bounds);
-        TRY(rebuild_producers(x_state, at->first));
-        TRY(recall_batches(x_state, at->first));
+        const auto first = first_to_recover(x_state, x_bounds);
         bool has_damage = false;
-        for (; at != x_state.segments.end(); ++at) {
+        for (auto at = first; at != x_state.segments.end(); ++at) {
+            if (at == first || may_have_missed_marker(at->first)) {
+                TRY(rebuild_producers(x_state, at->first));
+                TRY(recall_batches(x_state, at->first));
+            }
             TRY(recover(at));
             has_damage |= at->second->damage().has_value();
         }
@@ -165,6 +167,12 @@ class Recovery {
     }
 
  private:
+    // Compaction removes markers, so a snapshot knows better than the scan what is open at its offset.
+    bool may_have_missed_marker(std::int64_t offset) const {
+        return x_state.producers.has_open_transaction() && offset <= x_bounds.synced_end &&
+               x_state.snapshots.contains(offset);
+    }
+
     // Takes the later segments out of the log when this one is its end.
     Status recover(SegmentMap::iterator at) {
         Segment& segment = *at->second;

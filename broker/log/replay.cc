@@ -42,7 +42,7 @@ Result<std::int64_t> load_newest_snapshot(LogState& state, std::int64_t offset) 
     return state.log_start;
 }
 
-// Calls visit with the cursor and the header of each batch that begins in [from, end_offset).
+// Calls visit with the cursor and the header of each batch that has offsets in [from, end_offset).
 template <class Visit>
 Status visit_batches(LogState& state, std::int64_t from, std::int64_t end_offset, Visit visit) {
     for (auto at = state.floor_segment(from);
@@ -63,7 +63,7 @@ Status visit_batches(LogState& state, std::int64_t from, std::int64_t end_offset
             if (header->base_offset >= end_offset) {
                 return {};
             }
-            if (header->base_offset >= from) {
+            if (header->next_offset() > from) {
                 TRY(visit(walk.cursor(), *header));
             }
         }

@@ -1,4 +1,4 @@
-// What the compaction of a log keeps of its transactions.
+// What a log keeps of its transactions when records are compacted or deleted.
 #include "tests/unit/broker/log/fixture.h"
 
 namespace compacted_transactions_test {
@@ -9,12 +9,11 @@ using namespace millrace::broker::log::testing;
 
 namespace {
 
-void compact_all(World& world, PartitionLog& log) {
+void compact_all(World& world, PartitionLog& log, LogConfig config = {}) {
     REQUIRE(log.roll());
     log.sync_soon();
     world.settle();
     log.set_high_watermark(log.log_end_offset());
-    LogConfig config;
     config.cleanup_delete = false;
     config.cleanup_compact = true;
     log.set_config(config);
@@ -78,6 +77,52 @@ TEST_CASE("A later record of a key supersedes a committed one only if it is comm
     compact_all(world, *log);
 
     REQUIRE(record_offsets(world, *log) == std::vector<std::int64_t>{commits ? 2 : 0});
+}
+
+TEST_CASE("Recovery does not reopen a transaction whose marker has been compacted away") {
+    World world;
+    auto log = world.open();
+    REQUIRE(append(*log, make_batch({}, {9, 0, 0, true})).ok());
+    REQUIRE(append(*log, make_batch({.records = 50, .value_bytes = 100})).ok());
+    REQUIRE(log->roll());
+    REQUIRE(append(*log, make_marker(9, 0, false), 0, AppendOrigin::coordinator).ok());
+    const LogConfig keeps_first_apart{.segment_bytes = 2000};
+    // The first run removes the records, the second dates the marker, and the third removes it.
+    for (int run = 0; run < 3; ++run) {
+        world.loop.advance(std::chrono::hours(48));
+        log->expire_producers(1);
+        REQUIRE(append(*log, make_batch()).ok());
+        compact_all(world, *log, keeps_first_apart);
+    }
+    const std::int64_t end = log->log_end_offset();
+    log.reset();
+    world.settle();
+    world.crash();
+
+    log = world.open(
+        {},
+        {.recovery_point = end, .log_start_offset = 0, .high_watermark = end, .cleaned_to = end});
+
+    REQUIRE(log->last_stable_offset() == end);
+}
+
+TEST_CASE("A truncation keeps a transaction open whose batch contains the log start") {
+    World world;
+    const auto log = world.open();
+    REQUIRE(append(*log, make_batch({.records = 10}, {9, 0, 0, true})).ok());
+    REQUIRE(append(*log, make_batch({.records = 2})).ok());
+    log->sync_soon();
+    world.settle();
+    log->set_high_watermark(10);
+    REQUIRE(log->advance_log_start_offset(5));
+
+    REQUIRE(world.truncate(*log, 10));
+
+    world.settle();
+    REQUIRE(log->last_stable_offset() == 5);
+    REQUIRE(append(*log, make_marker(9, 0, false), 0, AppendOrigin::coordinator).ok());
+    world.settle();
+    REQUIRE(log->aborted_transactions(5, 11).value().size() == 1);
 }
 
 }  // namespace compacted_transactions_test
