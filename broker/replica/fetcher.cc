@@ -300,11 +300,16 @@ void Fetcher::answered(const Result<kafka::FetchResponse>& response) {
         return;
     }
     x_reconnects.succeeded();
+    bool has_missed_news = false;
     for (const auto& topic : response->topics) {
         const std::string* by_id = x_session.name_of(topic.topic_id);
         for (const auto& partition : topic.partitions) {
-            take(by_id == nullptr ? topic.topic : *by_id, partition);
+            const bool is_outdated = !take(by_id == nullptr ? topic.topic : *by_id, partition);
+            has_missed_news |= is_outdated && partition.error_code == 0;
         }
+    }
+    if (has_missed_news) {
+        x_session.lost();  // a session sends each high watermark and log start only once
     }
     list_due(x_runtime.loop.now());
     pump();
@@ -326,18 +331,21 @@ void Fetcher::lost(const std::string& why) {
     pump_at(x_reconnects.until());
 }
 
-void Fetcher::take(const std::string& topic, const kafka::FetchResponse::Topic::Partition& answer) {
+bool Fetcher::take(const std::string& topic, const kafka::FetchResponse::Topic::Partition& answer) {
     const auto found = x_followed.find(log::TopicPartition{topic, answer.partition_index});
     if (found == x_followed.end()) {
-        return;
+        return true;
     }
     list(*found);
     Partition* partition = followed_partition(*found);
+    if (partition == nullptr) {
+        return true;
+    }
     // Meant for an earlier leader epoch, or for a log that was something else then.
-    if (partition == nullptr || partition->log().is_paused() ||
+    if (partition->log().is_paused() ||
         partition->leadership().leader_epoch != found->second.leader_epoch ||
         partition->log().log_end_offset() != found->second.offset) {
-        return;
+        return false;
     }
     const log::EpochEnd diverging{answer.diverging_epoch.epoch, answer.diverging_epoch.end_offset};
     const ErrorCode error = kafka::error_from_wire(answer.error_code);
@@ -353,6 +361,7 @@ void Fetcher::take(const std::string& topic, const kafka::FetchResponse::Topic::
     } else {
         perform(step, *found, *partition);
     }
+    return true;
 }
 
 void Fetcher::append(Entry& entry, Partition& partition,

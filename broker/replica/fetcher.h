@@ -89,7 +89,8 @@ class Fetcher {
     Partition* followed_partition(const log::TopicPartition& id);
     Partition* followed_partition(const Entry& entry);
     void answered(const Result<kafka::FetchResponse>& response);
-    void take(const std::string& topic, const kafka::FetchResponse::Topic::Partition& answer);
+    // Returns false if the answer for a partition that is still followed had to be dropped.
+    bool take(const std::string& topic, const kafka::FetchResponse::Topic::Partition& answer);
     void append(Entry& entry, Partition& partition,
                 const kafka::FetchResponse::Topic::Partition& answer);
     void perform(const Follower::Step& step, Entry& entry, Partition& partition);

@@ -104,6 +104,23 @@ TEST_CASE("a follower says once what it wants, and then how far it has come") {
     REQUIRE(world.replicas->find("t", 0)->high_watermark() == 1);
 }
 
+TEST_CASE("a follower that had to drop an answer begins a new session") {
+    World world(17);
+    world.leader.on<kafka::FetchRequest>([&](const kafka::FetchRequest& request,
+                                             const auto&) -> std::optional<kafka::FetchResponse> {
+        world.asked.push_back(request);
+        if (world.asked.size() == 2) {
+            world.fetcher->follow({"t", 0});  // a new controller repeats LeaderAndIsr
+        }
+        return world.asked.size() <= 2 ? std::optional(world.answer(0)) : std::nullopt;
+    });
+    world.follow();
+    REQUIRE(world.asked.size() == 3);
+    REQUIRE(world.asked[1].session_epoch == 1);
+    REQUIRE(world.asked[2].session_epoch == 0);
+    REQUIRE(world.asked[2].topics.size() == 1);
+}
+
 TEST_CASE("a follower runs ahead of its disk by one response, and only if the leader has more") {
     const bool has_more = GENERATE(false, true);
     World world(17);
