@@ -142,16 +142,18 @@ Ids ids_in(std::string_view list) {
     return ids;
 }
 
-// The members that an ensemble begins with: those of an earlier one of its name that left its data, or as many as are wanted. Most claims
-// say who they were; those of members that it had left out say something else.
+// The members that an ensemble begins with: those of an earlier one of its name that left its data, or as many as are wanted. Their claims
+// say who they were. Removed members keep an older list, which can have a majority too; then the list of the wanted size is taken.
 Ids founders(const EnsembleInput& input) {
     std::map<std::string, std::int64_t> lists;
     for (const auto& [name, claim] : input.known.claims) {
-        const bool counts = !claim.members.empty() && claim.node_id < api::kFirstObserver;
-        lists[claim.members] += counts ? 1 : 0;
+        lists[claim.members] += std::ranges::count(ids_in(claim.members), claim.node_id);
     }
-    const auto most = std::ranges::max_element(lists, {}, [](const auto& list) {
-        return std::tuple(2 * list.second > std::ssize(ids_in(list.first)), list.second);
+    const auto most = std::ranges::max_element(lists, {}, [&input](const auto& list) {
+        const std::int64_t size = std::ssize(ids_in(list.first));
+        const bool has_majority = 2 * list.second > size;
+        return std::tuple(has_majority, has_majority && size == input.ensemble.spec.members,
+                          list.second);
     });
     if (most != lists.end() && !most->first.empty()) {
         return ids_in(most->first);

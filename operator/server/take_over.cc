@@ -79,8 +79,9 @@ class TakeOverStep : public std::enable_shared_from_this<TakeOverStep> {
             [self = shared_from_this(), kind, take](const Result<kube::JsonPtr>& answer) {
                 if (answer) {
                     ((*self).*take)(value_at(**answer, {"items"}));
-                } else if (kind == "Secret" && answer.error().code == Errc::invalid_argument) {
-                    // An operator without the right to read Secrets has no use for them.
+                } else if (kind == "Secret" && answer.error().code == Errc::invalid_argument &&
+                           !self->x_world.caches.has_kind(kind)) {
+                    // With --no-secrets the operator has neither the right to them nor a use for them.
                     self->patch_next();
                 } else {
                     self->give_up(fmt::format("{}s cannot be listed", kind), answer.error());

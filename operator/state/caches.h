@@ -42,6 +42,7 @@ class Caches {
     // The watched namespaces for which is_unread holds.
     const std::set<std::string>& unread() const { return x_unread; }
 
+    bool has_kind(std::string_view kind) const { return x_informers.contains(kind); }
     // Null when absent or when the kind is not cached.
     kube::JsonPtr find(std::string_view kind, const kube::ObjectName& name) const;
     // The objects of a namespace that have the label of a cluster, by name. An empty text selects all.

@@ -123,6 +123,17 @@ TEST_CASE(
     input.known.claims.insert(
         {claim(1, "1,2,3"), claim(3, "1,2,3"), claim(4, "1,2,3,4,5"), claim(5, "1,2,3,4,5")});
     REQUIRE(plan_ensemble(input).status.member_ids == std::vector<std::int64_t>{1, 2, 3});
+    // The members that were removed may outnumber the ones that stayed.
+    input.known.claims.clear();
+    input.known.claims.insert({claim(1, "1"), claim(2, "1,2,3"), claim(3, "1,2,3")});
+    input.ensemble.spec.members = 1;
+    REQUIRE(plan_ensemble(input).status.member_ids == std::vector<std::int64_t>{1});
+    // A growth that has not marked all claims looks the same, except for the spec.
+    input.ensemble.spec.members = 3;
+    REQUIRE(plan_ensemble(input).status.member_ids.size() == 3);
+    input.known.claims.clear();
+    input.known.claims.insert({claim(1, "1,2,3"), claim(2, "1"), claim(3, "1")});
+    REQUIRE(plan_ensemble(input).status.member_ids.size() == 3);
     // One of three decides nothing alone.
     input.known.claims.clear();
     input.known.claims.insert(claim(1, "1,2,3"));

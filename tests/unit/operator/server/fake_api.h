@@ -28,6 +28,7 @@ class FakeApi : public kube::Client {
         calls;  // writes: "apply Kind name", "force …", "status …", "delete …", "try …"
     std::optional<Error> next_error;  // of the next write
     bool watches_lag = false;         // they hear of no change
+    std::string unlistable_kind;      // lists of it are refused, as with the status 401
 
     static std::string key(const std::string& kind, const kube::ObjectName& name) {
         return kind + "/" + name.to_string();
@@ -49,6 +50,10 @@ class FakeApi : public kube::Client {
                std::move(reply));
     }
     void list(const kube::ResourceType& type, const kube::ListScope&, Reply reply) override {
+        if (type.kind == unlistable_kind) {
+            answer(fail(Errc::invalid_argument, "Unauthorized"), std::move(reply));
+            return;
+        }
         json items = json::array();
         for (const auto& [name, object] : objects) {
             if (name.starts_with(type.kind + "/")) {

@@ -91,6 +91,36 @@ TEST_CASE("a KafkaUser that never reached the brokers removes nothing from them"
     REQUIRE_FALSE(user.at("metadata").contains("finalizers"));
 }
 
+TEST_CASE("a take-over does not leave Strimzi's Secrets behind when their list is refused") {
+    Fixture f;
+    Node node({f.loop, f.network, f.files, f.disk}, f.api, f.metrics, f.options());
+    node.start();
+    f.loop.run_until_idle();
+    // No watch reports it, because it does not have the operator's labels.
+    f.api.objects["PersistentVolumeClaim/n/data-0"] = {
+        {"kind", "PersistentVolumeClaim"},
+        {"metadata",
+         {{"name", "data-0"}, {"namespace", "n"}, {"labels", {{"strimzi.io/cluster", "demo"}}}}},
+        {"status", {{"phase", "Bound"}}}};
+    f.api.unlistable_kind = "Secret";
+    f.api.put(resource("KafkaCluster", "demo",
+                       {{"coordinator", {{"connect", "zoo:2181"}}}, {"chroot", "/"}}));
+    const json claim = {{"name", "data-0"}, {"nodeId", 0}, {"directory", "kafka-log0"}};
+    f.api.put(resource("BrokerPool", "main",
+                       {{"clusterRef", {{"name", "demo"}}},
+                        {"replicas", 1},
+                        {"takeOver", {{"claims", json::array({claim})}}}}));
+    const auto is_labelled = [&f] {
+        return std::ranges::count(f.api.calls, "patch PersistentVolumeClaim data-0") > 0;
+    };
+    f.loop.advance(5s);
+    REQUIRE_FALSE(is_labelled());
+    f.api.unlistable_kind.clear();
+    f.loop.advance(60s);
+    INFO(f.api.objects.at("KafkaCluster/n/demo").dump());
+    REQUIRE(is_labelled());
+}
+
 TEST_CASE("a member that serves is not restarted while its disruption budget is used up") {
     Fixture f;
     Node node({f.loop, f.network, f.files, f.disk}, f.api, f.metrics, f.options());
