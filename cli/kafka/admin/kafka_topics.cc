@@ -255,6 +255,11 @@ Status alter_topics(TopicCommand& command) {
     }
     kafka::CreatePartitionsRequest request{.timeout_ms = command.timeout_ms};
     for (const auto& topic : TRY(matching_topics(command))) {
+        if (command.by_zookeeper() && topic.is_internal) {
+            return invalid(
+                fmt::format("The number of partitions for the internal topic {} cannot be changed.",
+                            topic.name.value_or("")));
+        }
         auto& item = request.topics.emplace_back();
         item.name = topic.name.value_or("");
         item.count = count.value_or(0);
@@ -284,6 +289,12 @@ Status alter_topics(TopicCommand& command) {
 Status delete_topics(TopicCommand& command) {
     kafka::DeleteTopicsRequest request{.timeout_ms = command.timeout_ms};
     for (const auto& topic : TRY(matching_topics(command))) {
+        // Scripts for the old tool rely on this refusal when they delete by a pattern.
+        if (command.by_zookeeper() && topic.is_internal) {
+            return invalid(fmt::format(
+                "Topic {} is a kafka internal topic and is not allowed to be marked for deletion.",
+                topic.name.value_or("")));
+        }
         request.topic_names.push_back(topic.name.value_or(""));
     }
     if (request.topic_names.empty()) {

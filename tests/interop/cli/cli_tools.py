@@ -203,6 +203,13 @@ class Topics(unittest.TestCase):
                          "\tTopic: old\tPartition: 1\tLeader: 1\tReplicas: 1\tIsr: 1\n")
         self.assertIn("Topic old is marked for deletion.\n", old("--delete", "--topic", "old"))
 
+        old("--create", "--if-not-exists", "--topic", "__transaction_state", "--partitions", "1", "--replication-factor", "1")
+        eventually(lambda: "__transaction_state\n" in old("--list"), PATIENCE, what="the internal topic is listed")
+        for words in (["--delete"], ["--alter", "--partitions", "99"]):
+            refused = run("kafka-topics.sh", "--zookeeper", SERVERS.zk, "--topic", "__trans.*", *words)
+            self.assertEqual(refused.returncode, 1, refused)
+            self.assertIn("internal topic", refused.stdout + refused.stderr)
+
     def test_a_blank_in_a_setting(self):
         self.assertEqual(topics("--create", "--topic", "blank", "--config", "retention.ms= 604800000").returncode, 0)
         self.assertIn("Configs: retention.ms=604800000\n", topics("--describe", "--topic", "blank").stdout)
