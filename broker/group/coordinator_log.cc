@@ -165,7 +165,8 @@ std::vector<Effect> Coordinator::finish_load(std::int32_t partition, Moment at) 
             erase_group(group);
         }
         append_effects(effects, finish(id, now));
-        if (const auto kept = x_groups.find(id); kept != x_groups.end()) {
+        const auto kept = loading.deleted_topics.empty() ? x_groups.end() : x_groups.find(id);
+        if (kept != x_groups.end()) {
             append_effects(effects, delete_offsets_of(kept, loading.deleted_topics, at));
         }
     }
