@@ -210,7 +210,7 @@ void TlsStream::set_limits(const runtime::StreamLimits& limits) {
 }
 
 std::size_t TlsStream::on_bytes(BytesView bytes) {
-    if (x_phase >= Phase::draining || x_input_ended) {
+    if (x_phase >= Phase::draining || x_input_ended || (x_closing && x_phase == Phase::open)) {
         return bytes.size();
     }
     if (const Result<bool> passes = pass_gate(bytes); !passes) {
@@ -304,11 +304,19 @@ void TlsStream::update_reading() {
         x_loop.post(x_life.guard([this] { finish(x_outcome); }));
     } else if (x_paused) {
         x_below->pause_reading();
-    } else {
+    } else if (x_input.empty() && !x_input_ended) {
         x_below->resume_reading();
-        if (!x_input.empty() || x_input_ended) {
-            x_loop.post(x_life.guard([this] { deliver(); }));
-        }
+    } else {
+        // The handler may pause again, and then nothing more must be read.
+        x_loop.post(x_life.guard([this] {
+            auto read_on = x_life.guard([this] {
+                if (!x_paused && x_phase != Phase::ended) {
+                    x_below->resume_reading();
+                }
+            });
+            deliver();
+            read_on();
+        }));
     }
 }
 

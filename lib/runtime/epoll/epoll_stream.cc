@@ -124,19 +124,21 @@ void EpollStream::read_and_show() {
 }
 
 bool EpollStream::read_once() {
-    BytesView bytes = x_rest.view();
-    bool fresh = std::exchange(x_rest_unseen, false) && !bytes.empty();
+    // What a pause has held back is shown first. Otherwise a handler that takes a little and pauses
+    // again would not slow its peer down, and the rest would grow beyond its limit.
+    if (std::exchange(x_rest_unseen, false) && !x_rest.empty() && !x_failure &&
+        (!show(x_rest.view()) || x_paused || x_handler == nullptr)) {
+        return false;
+    }
+    std::optional<BytesView> received;
     if (x_readable) {
-        if (const auto received = x_rest.empty() ? receive_without_rest() : receive_behind_rest()) {
-            bytes = *received;
-            fresh = true;
-        }
+        received = x_rest.empty() ? receive_without_rest() : receive_behind_rest();
     }
     if (x_failure) {
         finish(fail(std::move(*x_failure)));
         return false;
     }
-    return !fresh || show(bytes);
+    return !received || show(*received);
 }
 
 void EpollStream::end_input() {

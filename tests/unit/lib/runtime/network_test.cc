@@ -305,6 +305,25 @@ TEST_CASE_METHOD(NetworkFixture,
     REQUIRE(server.closed->has_value());
 }
 
+TEST_CASE_METHOD(NetworkFixture,
+                 "a handler that pauses after every few bytes slows its peer down") {
+    connect();
+    server.consume = [&](BytesView bytes) {
+        const BytesView taken = bytes.first(std::min<std::size_t>(bytes.size(), 4096));
+        server.received += as_text(taken);
+        server.stream->pause_reading();
+        return taken.size();
+    };
+    const std::string sent = pattern(4 << 20);
+    client.stream->write(to_bytes(sent));
+    run([&] {
+        server.stream->resume_reading();
+        return server.closed || server.received.size() == sent.size();
+    });
+    REQUIRE_FALSE(server.closed);
+    REQUIRE((server.received == sent));
+}
+
 TEST_CASE_METHOD(NetworkFixture, "a reset by the peer is an error, also while reading is paused") {
     OwnedDescriptor raw = connect_raw();
     server.stream->pause_reading();

@@ -22,6 +22,10 @@ struct End : runtime::HalfCloseHandler {
         if (!consumes) {
             return 0;
         }
+        if (pauses_after > 0) {
+            bytes = bytes.first(std::min(bytes.size(), pauses_after));
+            stream->pause_reading();
+        }
         received += as_text(bytes);
         return bytes.size();
     }
@@ -36,6 +40,7 @@ struct End : runtime::HalfCloseHandler {
     std::string received;
     std::optional<Status> closed;
     bool consumes = true;
+    std::size_t pauses_after = 0;  // bytes
     bool input_ended = false;
     int writable = 0;
 };
@@ -251,6 +256,33 @@ TEST_CASE_METHOD(Link, "the end of the input is told behind the bytes that a pau
     server.stream->resume_reading();
     until([&] { return server.input_ended; });
     REQUIRE(server.received == "pinglast");
+}
+
+TEST_CASE_METHOD(Link, "a handler that pauses after every few bytes slows its peer down") {
+    open();
+    server.pauses_after = 4096;
+    constexpr std::size_t kSize = 4 << 20;
+    client.stream->write(Bytes(kSize));
+    until([&] {
+        REQUIRE_FALSE(server.closed);
+        server.stream->resume_reading();
+        return server.received.size() == kSize;
+    });
+}
+
+TEST_CASE_METHOD(Link, "a closing stream whose peer does not read keeps none of its input") {
+    open();
+    exchange();
+    client.stream->pause_reading();
+    server.stream->write(Bytes(32 << 20));
+    server.stream->close();
+    server.stream->set_limits({.input_bytes_max = 64 << 20});
+    server.stream->expect_frames(64 << 20);
+    Bytes frame((32 << 20) + 4);
+    frame[0] = std::byte{2};  // its length
+    client.stream->write(std::move(frame));
+    until([&] { return client.stream->queued_bytes() == 0; });
+    REQUIRE(server.stream->origin_of({}).buffer.size() == 0);
 }
 
 TEST_CASE_METHOD(Link, "changed files are loaded for new connections, if they pass the check") {
