@@ -227,7 +227,6 @@ void ClientSession::on_reply(wire::Reader& in) {
         return;
     }
     const auto error = static_cast<ErrorCode>(header->err);
-    x_last_zxid = std::max(x_last_zxid, header->zxid);
     if (header->xid == kNotificationXid) {
         on_notification(header->zxid, in);
     } else if (header->xid == kAuthXid) {
@@ -244,6 +243,8 @@ void ClientSession::on_reply(wire::Reader& in) {
                       "the server requires a login or a certificate; a login is the section Client "
                       "of the file in -Djava.security.auth.login.config");
         }
+        // Only these answers follow all notifications of their zxid. Watches are set again from it.
+        x_last_zxid = std::max(x_last_zxid, header->zxid);
         Sent request = std::move(x_sent.front());
         x_sent.pop_front();
         if (x_state == State::closing && x_sent.empty()) {

@@ -328,6 +328,9 @@ TEST_CASE("watches are set again at the next server, each in the list of its kin
     rig.answer_data(requests[0].xid, "", 0x10);
     rig.send(answer_to(requests[1].xid, 0x10, ErrorCode::no_node));
     rig.send(answer_to(requests[2].xid, 0x10, ErrorCode::ok, GetChildren2Response{{"a"}, {}}));
+    // Further notifications of these zxids may be lost with the connection.
+    rig.send(testing::notification(2, "/other", 0x20));
+    rig.send(answer_to(kSetWatchesXid, 0x21));
     rig.hang_up();
     rig.establish();
     const auto again = rig.requests();
