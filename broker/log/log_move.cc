@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "broker/log/batch_header.h"
 #include "lib/base/log.h"
 
 namespace millrace::broker::log {
@@ -16,6 +17,30 @@ constexpr Duration kMovePauseMax = 16s;
 bool may_repeat(const Error& error) {
     return error.code == Errc::busy || error.code == Errc::conflict ||
            error.code == Errc::shutting_down;
+}
+
+// Damage in the copy does not end the move, so it is reported as a piece without batches.
+void read_copy(PartitionLog& copy, std::int64_t offset, std::uint32_t max_bytes,
+               std::function<void(Result<CopiedPiece>)> then) {
+    read_piece(copy, offset, max_bytes, [then = std::move(then)](Result<CopiedPiece> piece) {
+        const bool is_damaged = !piece && piece.error().code == Errc::malformed;
+        then(is_damaged ? CopiedPiece() : std::move(piece));
+    });
+}
+
+// How far the batches hold every offset from the first one on.
+std::int64_t gapless_end(BytesView batches, std::int64_t first) {
+    std::int64_t end = first;
+    for (auto header = parse_batch_header(batches); header && header->size <= batches.size();
+         header = parse_batch_header(batches)) {
+        // A compressed message of the old formats bears the offset of the last message inside it.
+        if (header->base_offset > end && !(header->magic < 2 && header->compressed())) {
+            break;
+        }
+        end = header->next_offset();
+        batches = batches.subspan(header->size);
+    }
+    return end;
 }
 
 }  // namespace
@@ -82,6 +107,12 @@ Status LogMove::advance(std::uint32_t piece_bytes) {
         return align();
     }
     TRY(follow_bounds(x_current, *x_future));
+    x_unverified_start = std::max(x_unverified_start, x_future->log_start_offset());
+    x_unverified_end = std::min(x_unverified_end, x_future->log_end_offset());
+    if (x_unverified_start < x_unverified_end) {
+        verify(piece_bytes);
+        return {};
+    }
     if (!x_future->is_settled() || !x_future->prepare_append() || x_future->is_backlogged() ||
         x_phase == Phase::checkpointing) {
         return {};
@@ -130,13 +161,35 @@ Status LogMove::compare_last_batches(std::uint64_t truncations) {
         return conclude(false);
     }
     const auto read_original = [this, last, conclude](const Result<CopiedPiece>& copied) {
+        if (copied->batches.empty()) {
+            return conclude(false);
+        }
         const auto compare = [conclude, batch = copied->batches](const Result<CopiedPiece>& piece) {
-            return conclude(!batch.empty() && batch == piece->batches);
+            return conclude(batch == piece->batches);
         };
         read_piece(x_current, last, 1, waiting(compare));
         return Status{};
     };
-    read_piece(*x_future, last, 1, waiting(read_original));
+    read_copy(*x_future, last, 1, waiting(read_original));
+    return {};
+}
+
+// The current log is deleted after the move, so a copy with damage or a gap is made again.
+void LogMove::verify(std::uint32_t piece_bytes) {
+    read_copy(*x_future, x_unverified_start, piece_bytes,
+              waiting([this](const Result<CopiedPiece>& piece) { return take_verified(*piece); }));
+}
+
+Status LogMove::take_verified(const CopiedPiece& piece) {
+    const std::int64_t end = gapless_end(piece.batches, x_unverified_start);
+    if (end > x_unverified_start) {
+        x_unverified_start = end;
+        return {};
+    }
+    log_warning("log", "{} cannot be read at offset {}, so the move starts over",
+                x_future->directory(), x_unverified_start);
+    TRY(clear_copy(x_current, *x_future));
+    x_unverified_end = 0;
     return {};
 }
 

@@ -48,6 +48,8 @@ class LogMove {
     Status advance(std::uint32_t piece_bytes);
     Status align();
     Status compare_last_batches(std::uint64_t truncations);
+    void verify(std::uint32_t piece_bytes);
+    Status take_verified(const CopiedPiece& piece);
     Status copy(std::uint32_t piece_bytes);
     void read(std::uint32_t piece_bytes);
     Status append(const CopiedPiece& piece);
@@ -63,6 +65,9 @@ class LogMove {
     Status x_status;                             // of the work on a thread
     std::optional<std::uint64_t> x_truncations;  // of the current log, when it was compared
     bool x_has_caught_up = false;                // the last piece reached what was the log end then
+    // The part of the copy that an earlier move has left, and that this one has not read yet.
+    std::int64_t x_unverified_start = 0;
+    std::int64_t x_unverified_end = x_future->log_end_offset();
     std::uint64_t x_unsynced_bytes = 0;
     std::uint64_t x_copied_bytes = 0;
     // A pause that lasts longer is given up, and the next one may last twice as long.

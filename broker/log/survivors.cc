@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <limits>
+#include <set>
 
 #include "broker/log/batch_records.h"
 
@@ -169,6 +170,40 @@ Result<Survivors::Kept> Survivors::keep(const BatchHeader& header, BytesView bat
                      ? batch
                      : TRY(write_again(header, batch, selection, begins_horizon));
     return kept;
+}
+
+Bytes empty_aborted_batches(BytesView batches, std::vector<AbortedTransaction> aborted,
+                            const std::function<bool(const BatchHeader&)>& is_last_of_producer) {
+    std::ranges::sort(aborted, {}, &AbortedTransaction::first_offset);
+    auto next = aborted.begin();
+    std::set<std::int64_t> aborting;  // producer ids
+    Bytes result;
+    for (auto header = parse_batch_header(batches);
+         header && header->size <= batches.size() && batch_checksum_ok(batches.first(header->size));
+         header = parse_batch_header(batches)) {
+        BytesView batch = batches.first(header->size);
+        batches = batches.subspan(header->size);
+        for (; next != aborted.end() && next->first_offset <= header->last_offset(); ++next) {
+            aborting.insert(next->producer_id);
+        }
+        Bytes empty;
+        if (header->control()) {
+            aborting.erase(header->producer_id);
+        } else if (header->transactional() && aborting.contains(header->producer_id)) {
+            kafka::BatchOptions options = options_of(*header);
+            options.codec = kafka::Codec::none;
+            if (!is_last_of_producer(*header)) {
+                options = {.base_offset = options.base_offset,
+                           .last_offset = options.last_offset,
+                           .partition_leader_epoch = options.partition_leader_epoch};
+            }
+            empty = kafka::RecordBatchBuilder(options).build();
+            kafka::set_max_timestamp(empty, timestamp_type_of(*header), header->max_timestamp);
+            batch = empty;
+        }
+        result.insert(result.end(), batch.begin(), batch.end());
+    }
+    return result;
 }
 
 }  // namespace millrace::broker::log

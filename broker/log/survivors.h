@@ -3,10 +3,12 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <vector>
 
 #include "broker/log/key_offsets.h"
+#include "broker/log/read.h"
 #include "broker/log/transaction_trail.h"
 #include "lib/base/result.h"
 #include "lib/kafka/record.h"
@@ -73,5 +75,11 @@ class Survivors {
     LastBatches x_last_batches;
     Bytes x_written;
 };
+
+// Takes the batches and the aborted transactions of a fetch with read_committed, and empties each
+// batch of those transactions. Only a producer's last batch keeps its producer, because the marker
+// of another one may have been compacted away. The result ends before a batch that is not intact.
+Bytes empty_aborted_batches(BytesView batches, std::vector<AbortedTransaction> aborted,
+                            const std::function<bool(const BatchHeader&)>& is_last_of_producer);
 
 }  // namespace millrace::broker::log

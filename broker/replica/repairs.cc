@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "broker/log/batch_header.h"
+#include "broker/log/survivors.h"
 #include "lib/base/log.h"
 
 namespace millrace::broker::replica {
@@ -15,10 +16,11 @@ constexpr Duration kLookEvery = 1s;
 constexpr Duration kRetryPause = 2s;
 constexpr Duration kCopyPauseMax = 600s;  // a copy that fails may have written a whole segment
 constexpr std::int32_t kFetchBytes = 1 << 20;
+constexpr std::int8_t kReadCommitted = 1;
 // Followers serve these versions of Fetch too, and they name topics.
 constexpr kafka::VersionRange kFetchVersions{11, 12};
 
-Result<Bytes> records_of(const Result<kafka::FetchResponse>& response) {
+Result<Bytes> records_of(const Result<kafka::FetchResponse>& response, const Partition* own) {
     if (!response) {
         return fail(response.error());
     }
@@ -31,7 +33,26 @@ Result<Bytes> records_of(const Result<kafka::FetchResponse>& response) {
                     fmt::format("the fetch failed with {}",
                                 kafka::name_of(kafka::error_from_wire(answer.error_code))));
     }
-    return Bytes(answer.records.bytes.begin(), answer.records.bytes.end());
+    if (!answer.aborted_transactions || answer.aborted_transactions->empty()) {
+        return Bytes(answer.records.bytes.begin(), answer.records.bytes.end());
+    }
+    std::vector<log::AbortedTransaction> aborted;
+    for (const auto& transaction : *answer.aborted_transactions) {
+        aborted.push_back({transaction.producer_id, transaction.first_offset});
+    }
+    return log::empty_aborted_batches(
+        answer.records.bytes, std::move(aborted), [own](const log::BatchHeader& batch) {
+            const auto known =
+                own != nullptr ? own->log().active_producer(batch.producer_id) : std::nullopt;
+            return known && known->producer_epoch == batch.producer_epoch &&
+                   known->last_sequence == batch.last_sequence();
+        });
+}
+
+// Compaction removes an aborted transaction from the index together with its records. If a replica
+// that has compacted less brought them back, they would count as committed.
+bool may_have_forgotten_aborts(const log::PartitionLog& log, std::int64_t offset) {
+    return (log.config().cleanup_compact || log.cleaned_to()) && offset < log.last_stable_offset();
 }
 
 bool begins_with_intact_batch(BytesView batches) {
@@ -102,12 +123,21 @@ void Repairs::begin(const Partition& partition, const log::SegmentDamage& damage
     fetch(damage.offset, [this](const Result<Bytes>& batches) { probed(batches); });
 }
 
+Partition* Repairs::repaired_partition() {
+    return x_attempt ? x_replicas.find(x_attempt->partition.topic, x_attempt->partition.partition)
+                     : nullptr;
+}
+
 // A fetch of this kind gets committed records only, and does not count as a follower's progress.
 void Repairs::fetch(std::int64_t offset, log::RepairJob::Fetched then) {
     kafka::FetchRequest request;
     request.replica_id = kAnyReplicaReader;
     request.max_wait_ms = 0;
     request.max_bytes = kFetchBytes;
+    if (const Partition* own = repaired_partition();
+        own != nullptr && may_have_forgotten_aborts(own->log(), offset)) {
+        request.isolation_level = kReadCommitted;
+    }
     auto& topic = request.topics.emplace_back();
     topic.topic = x_attempt->partition.topic;
     auto& asked = topic.partitions.emplace_back();
@@ -122,13 +152,12 @@ void Repairs::fetch(std::int64_t offset, log::RepairJob::Fetched then) {
                 fetch(offset, then);
                 return;
             }
-            then(records_of(response));
+            then(records_of(response, repaired_partition()));
         });
 }
 
 void Repairs::probed(const Result<Bytes>& batches) {
-    Partition* partition =
-        x_replicas.find(x_attempt->partition.topic, x_attempt->partition.partition);
+    Partition* partition = repaired_partition();
     if (!batches) {
         end(fail(batches.error()));
         return;

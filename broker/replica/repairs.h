@@ -49,6 +49,7 @@ class Repairs {
 
     void look();
     void begin(const Partition& partition, const log::SegmentDamage& damage, Tries& tries);
+    Partition* repaired_partition();
     void fetch(std::int64_t offset, log::RepairJob::Fetched then);
     void probed(const Result<Bytes>& batches);
     void end(const Status& status);

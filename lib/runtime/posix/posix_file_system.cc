@@ -221,12 +221,35 @@ bool has_reliable_syncfs(int descriptor) {
            (info.f_type == EXT4_SUPER_MAGIC || info.f_type == XFS_SUPER_MAGIC);
 }
 
+// A subdirectory may be a symbolic link to another disk, or a mount point.
+bool is_on_one_file_system(int descriptor, const std::string& directory) {
+    note_blocking_call("list", directory);
+    const std::unique_ptr<DIR, int (*)(DIR*)> listing(::opendir(directory.c_str()), &::closedir);
+    struct stat own{};
+    if (listing == nullptr || ::fstat(descriptor, &own) < 0) {
+        return false;
+    }
+    for (;;) {
+        errno = 0;
+        const dirent* const entry = ::readdir(listing.get());
+        if (entry == nullptr) {
+            return errno == 0;
+        }
+        struct stat info{};
+        if (std::string_view(entry->d_name) != ".." &&
+            (::fstatat(descriptor, entry->d_name, &info, 0) < 0 || info.st_dev != own.st_dev)) {
+            return false;
+        }
+    }
+}
+
 class PosixVolume final : public Volume {
  public:
     PosixVolume(OwnedDescriptor directory, std::string path)
         : x_directory(std::move(directory)),
           x_path(std::move(path)),
-          x_is_reliable(has_reliable_syncfs(x_directory.get())) {}
+          x_is_reliable(has_reliable_syncfs(x_directory.get()) &&
+                        is_on_one_file_system(x_directory.get(), x_path)) {}
 
     // The fsync fails on a file system that has shut itself down, where syncfs may do nothing and succeed.
     Status sync() override {

@@ -16,10 +16,12 @@ from harness.kafka_servers import Checks, kafka_jars
 from harness.waiting import eventually
 from harness.zk_servers import SKIPPED
 
-SETTINGS = ["auto.leader.rebalance.enable=false", "quota.window.num=2"]
+SETTINGS = ["auto.leader.rebalance.enable=false", "quota.window.num=2", "transaction.partition.verification.enable=false",
+            "log.cleaner.enable=false"]
 RECORDS = 60
 PAGE = 4096
 CORRUPT_MESSAGE = 2
+TRANSACTIONAL = 0x10
 FIRST_TIME = 1_700_000_000_000
 
 
@@ -32,10 +34,11 @@ def crc32c(data):
     return crc ^ 0xFFFFFFFF
 
 
-def batch(time):
-    """Returns a batch of one record without a key, with a value of 1,000 bytes."""
-    record = b"\xde\x0f" + b"\0\0\0\x01" + b"\xd0\x0f" + b"v" * 1000 + b"\0"
-    body = struct.pack(">hiqqqhii", 0, 0, time, time, -1, -1, -1, 1) + record
+def batch(time, letter=b"v", producer=None):
+    """Returns a batch of one record with an empty key and a value of 1,000 bytes. With a producer id, it begins a transaction."""
+    record = b"\xde\x0f" + b"\0\0\0\0" + b"\xd0\x0f" + letter * 1000 + b"\0"
+    attributes, sender = (0, (-1, -1, -1)) if producer is None else (TRANSACTIONAL, (producer, 0, 0))
+    body = struct.pack(">hiqqqhii", attributes, 0, time, time, *sender, 1) + record
     return struct.pack(">qiibI", 0, 9 + len(body), -1, 2, crc32c(body)) + body
 
 
@@ -46,10 +49,10 @@ SIZE = len(BATCHES[0])
 class Topic:
     """A topic of one partition whose first segment holds the offsets 0 to 39."""
 
-    def __init__(self, cluster, checks, name, replicas):
+    def __init__(self, cluster, checks, name, replicas, policy="delete"):
         self.cluster, self.checks, self.name = cluster, checks, name
         words = ["--create", "--if-not-exists", "--topic", name, "--replica-assignment", ":".join(map(str, replicas)),
-                 "--config", f"segment.bytes={40 * SIZE}", "--config", "min.insync.replicas=1"]
+                 "--config", f"segment.bytes={40 * SIZE}", "--config", "min.insync.replicas=1", "--config", f"cleanup.policy={policy}"]
         eventually(lambda: cluster.topics(*words).returncode == 0, PROGRESS_SECONDS, 0.2)
         self.becomes("it is created", self.state, (replicas[0], set(replicas), []))
         for records in BATCHES:
@@ -72,7 +75,7 @@ class Topic:
 
     def produce(self, broker, records):
         data = [{"name": self.name, "partitions": [{"index": 0, "records": records}]}]
-        return values_of(self.call(broker, "Produce", 7, acks=-1, timeout_ms=30000, topics=data), "error_code")[0]
+        return values_of(self.call(broker, "Produce", 7, transactional_id="t", acks=-1, timeout_ms=30000, topics=data), "error_code")[0]
 
     def consume(self, broker, offset=0):
         """Reads on like a consumer. Returns the offsets that it got, and the error that stopped it."""
@@ -150,6 +153,20 @@ def repair_under_quota(cluster, checks):
     topic.is_repaired(2)
 
 
+def aborted_records_stay_out(cluster, checks):
+    """A compacted replica may have dropped an aborted transaction from its index, and would take copied records for committed."""
+    topic = Topic(cluster, checks, "aborted", [0, 1], "compact")
+    checks.equal("a transaction begins", topic.produce(0, batch(FIRST_TIME, b"a", producer=7)), 0)
+    abort = {"producer_id": 7, "topics": [{"name": topic.name, "partition_indexes": [0]}]}
+    checks.equal("it is aborted", values_of(topic.call(0, "WriteTxnMarkers", 0, markers=[abort]), "error_code"), [0])
+    path = topic.file(1).with_name(f"{40:020}.log")
+    topic.becomes("the follower has its record", lambda: b"a" * 1000 in path.read_bytes(), True)
+    os.truncate(path, 10 * SIZE)
+    topic.becomes("the damage is found", lambda: topic.consume(1, 50)[1], CORRUPT_MESSAGE)
+    topic.becomes("the segment is repaired", lambda: path.stat().st_size > 20 * SIZE, True)
+    checks.check("the aborted record is not copied", b"a" * 1000 not in path.read_bytes())
+
+
 def damage_deleted(cluster, checks):
     """DeleteRecords lets a new replica get past a batch that it cannot copy (KAFKA-18003)."""
     topic = Topic(cluster, checks, "deleted", [1])
@@ -185,7 +202,8 @@ def main(binaries, *java):
     with tempfile.TemporaryDirectory(prefix="damage-") as folder, Cluster(binaries, folder, SETTINGS, [*map(int, java)], jars) as cluster:
         try:
             cluster.start(controller=0)
-            for scenario in (sole_replica, damaged_leader, both_damaged, repair_under_quota, damage_deleted, other_replica_dead):
+            for scenario in (sole_replica, damaged_leader, both_damaged, repair_under_quota, aborted_records_stay_out, damage_deleted,
+                             other_replica_dead):
                 scenario(cluster, checks)
         except RuntimeError as error:
             checks.check("the test comes to its end", False, f"{error}\n{cluster.report()}")

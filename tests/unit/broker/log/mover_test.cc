@@ -415,6 +415,36 @@ TEST_CASE("A move ends at damage and leaves the log where it is") {
     REQUIRE(world.a->find(kId)->damage().at(0).position == 3 * size);
 }
 
+TEST_CASE("A move that resumes makes the copy again if it is damaged") {
+    TwoDisks world;
+    world.store(30);
+    REQUIRE(world.mover->move(kId, *world.b));
+    world.run(1800ms);
+    const std::string folder = world.b->find_future(kId)->directory();
+    world.mover.reset();
+    REQUIRE(world.b->close());
+    std::vector<std::string> segments;
+    for (const auto& entry : world.files.list(folder).value()) {
+        if (entry.name.ends_with(".log")) {
+            segments.push_back(folder + "/" + entry.name);
+        }
+    }
+    REQUIRE(segments.size() >= 3);
+    SECTION("a changed byte") {
+        REQUIRE((*world.files.open(segments[1], runtime::OpenMode::read_write))
+                    ->write_at(70, as_bytes("?")));
+    }
+    SECTION("a changed byte in the last batch") {
+        const auto file = *world.files.open(segments.back(), runtime::OpenMode::read_write);
+        REQUIRE(file->write_at(*file->size() - 2, as_bytes("?")));
+    }
+    SECTION("a missing segment") {
+        REQUIRE(world.files.remove(segments[1]));
+    }
+    world.start();
+    world.require_arrival();
+}
+
 TEST_CASE("A move that is cancelled without a free descriptor fails no directory") {
     TwoDisks world;
     REQUIRE(world.mover->move(kId, *world.b));

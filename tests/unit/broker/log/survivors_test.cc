@@ -326,6 +326,32 @@ TEST_CASE("Aborted records go at once, markers when nothing is left before them"
     REQUIRE(third.keep(spent).empty());
 }
 
+TEST_CASE("Aborted batches of another replica keep only their offsets") {
+    const Producer writer{.id = 7, .epoch = 0, .sequence = 0, .transactional = true};
+    const Bytes before = batch_of(0, {{"a", "committed"}}, writer);
+    const Bytes aborted = batch_of(2, {{"a", "aborted"}, {"b", "aborted"}}, writer);
+    const Bytes after = batch_of(5, {{"b", "committed"}}, writer);
+    Bytes fetched;
+    for (const Bytes& batch :
+         {before, marker_at(1, 7, true), aborted, marker_at(4, 7, false), after, after}) {
+        fetched.insert(fetched.end(), batch.begin(), batch.end());
+    }
+    fetched.pop_back();  // a response may end within a batch
+    const bool is_last = GENERATE(false, true);
+    const Bytes kept =
+        empty_aborted_batches(fetched, {{7, 2}}, [&](const auto&) { return is_last; });
+    const std::size_t place = before.size() + marker_at(1, 7, true).size();
+    const BytesView rest = BytesView(kept).subspan(place);
+    const BatchHeader empty = parse_batch_header(rest).value();
+    REQUIRE(batch_checksum_ok(rest.first(empty.size)));
+    REQUIRE(std::tuple(empty.base_offset, empty.last_offset(), empty.record_count) ==
+            std::tuple(2, 3, 0));
+    REQUIRE(empty.max_timestamp == parse_batch_header(aborted)->max_timestamp);
+    REQUIRE((empty.has_producer() == is_last && empty.transactional() == is_last));
+    REQUIRE(to_hex(kept).starts_with(to_hex(before)));
+    REQUIRE(to_hex(rest.subspan(empty.size)) == to_hex(marker_at(4, 7, false)) + to_hex(after));
+}
+
 TEST_CASE("Damage is not given a new checksum") {
     Pass pass;
     REQUIRE(pass.keys.note(as_bytes("a"), 50));

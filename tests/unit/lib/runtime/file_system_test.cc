@@ -6,6 +6,7 @@
 
 #include "lib/runtime/posix/posix_error.h"
 #include "lib/runtime/posix/posix_file_system.h"
+#include "lib/runtime/volume.h"
 
 namespace millrace::runtime::file_system_test {
 namespace {
@@ -23,6 +24,20 @@ class FileSystemFixture {
 };
 
 }  // namespace
+
+TEST_CASE_METHOD(FileSystemFixture,
+                 "a directory that reaches another file system is not synced as a whole") {
+    const auto threshold = [this] {
+        return dynamic_cast<Volumes&>(*files).open_volume(at("")).value()->sync_threshold();
+    };
+    const auto of_empty = threshold();
+    REQUIRE(files->make_directories(at("t-0")));
+    REQUIRE(::symlink("t-0", at("t-1").c_str()) == 0);
+    REQUIRE(threshold() == of_empty);
+    REQUIRE(::symlink("/proc/self", at("t-2").c_str()) == 0);
+    REQUIRE_FALSE(threshold());
+    REQUIRE(::unlink(at("t-2").c_str()) == 0);
+}
 
 TEST_CASE_METHOD(FileSystemFixture, "pieces are written one after the other and read back") {
     const auto file = *files->open(at("log"), OpenMode::create_new);
