@@ -14,6 +14,7 @@ GroupService::GroupService(runtime::Loop& loop, replica::ReplicaSet& replicas,
                            const settings::BrokerConfig& config,
                            const controller::MetadataCache& metadata, Features& features)
     : x_loop(loop),
+      x_replicas(replicas),
       x_group_configs(config.groups()),
       x_metadata(metadata),
       x_features(features),
@@ -23,6 +24,21 @@ GroupService::GroupService(runtime::Loop& loop, replica::ReplicaSet& replicas,
     features.add({.feature = kafka::Feature::group,
                   .report = [this](kafka::Dependents& out) { x_core.report_consumer_groups(out); },
                   .clean_up = [this] { perform(x_core.force_classic(moment())); }});
+    for (const kafka::Feature feature : {kafka::Feature::group, kafka::Feature::share}) {
+        features.add({.feature = feature,
+                      .report = [this](kafka::Dependents& out) { report_uncommitted_loads(out); }});
+    }
+}
+
+// A load also reads uncommitted tombstones. The next leader may lack them, and have the group again.
+void GroupService::report_uncommitted_loads(kafka::Dependents& out) const {
+    for (const auto& [number, end] : x_load_ends) {
+        const replica::Partition* partition = x_replicas.find(kafka::kGroupTopic, number);
+        if (partition != nullptr && partition->leads() && partition->high_watermark() < end) {
+            out.leftovers.add(fmt::format("{}-{} has records that are not committed yet",
+                                          kafka::kGroupTopic, number));
+        }
+    }
 }
 
 GroupService::~GroupService() {
@@ -96,6 +112,7 @@ void GroupService::lead(replica::Partition& partition) {
     if (!x_core.begin_load(number, epoch)) {
         return;
     }
+    x_load_ends[number] = partition.log().log_end_offset();
     x_logs.replay(partition,
                   {.is_wanted = [this, number, epoch] { return x_core.is_loading(number, epoch); },
                    .on_record = std::bind_front(&GroupService::replay, this, number),

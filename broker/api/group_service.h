@@ -60,8 +60,10 @@ class GroupService final : public group::ClusterView {
                   const kafka::Record& record);
     void append(const group::Append& append);
     void arm_timer();
+    void report_uncommitted_loads(kafka::Dependents& out) const;
 
     runtime::Loop& x_loop;
+    replica::ReplicaSet& x_replicas;
     const group::GroupConfigs& x_group_configs;
     const controller::MetadataCache& x_metadata;
     const Features& x_features;
@@ -71,6 +73,7 @@ class GroupService final : public group::ClusterView {
     Duration x_commit_timeout;
     std::uint64_t x_next_token = 1;
     std::map<std::uint64_t, Reply> x_waiting;
+    std::map<std::int32_t, std::int64_t> x_load_ends;  // by partition: where its last load ends
     runtime::TimerId x_timer = runtime::TimerId::none;
     std::optional<Instant> x_timer_at;
 };

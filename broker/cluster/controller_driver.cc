@@ -33,6 +33,7 @@ ControllerDriver::~ControllerDriver() {
 void ControllerDriver::start(zk::Client& client, CoordinatorReads& reads) {
     x_client = &client;
     x_reads = &reads;
+    x_awaits_lost_writes = false;
     perform(x_core.start());
 }
 
@@ -177,6 +178,13 @@ void ControllerDriver::perform(const controller::KeptOut& effect) {
 
 void ControllerDriver::perform(const controller::LoweringWaits& effect) {
     log_info("controller", "lowering waits for {}", effect.what);
+}
+
+void ControllerDriver::perform(const controller::UnwritableTopic& effect) {
+    log_error("controller",
+              "writing {} or its partitions keeps failing with {}; they get no new leader, and a "
+              "leader that restarts may lose records; check those znodes and their ACLs",
+              paths::topic(effect.topic), zk::name_of(effect.error));
 }
 
 void ControllerDriver::perform(const controller::Connect& effect) {

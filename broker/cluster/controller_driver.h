@@ -101,6 +101,8 @@ class ControllerDriver {
     static void perform(const controller::GaveUpReplicas& effect);
     static void perform(const controller::KeptOut& effect);
     static void perform(const controller::LoweringWaits& effect);
+    static void perform(const controller::UnwritableTopic& effect);
+    void await_lost_writes();
     void read_feature_reports();
     void balance_leaders_after(Duration delay);
 
@@ -131,6 +133,7 @@ class ControllerDriver {
     // Both of the present session; null without one.
     zk::Client* x_client = nullptr;
     CoordinatorReads* x_reads = nullptr;
+    bool x_awaits_lost_writes = false;
     std::map<std::int32_t, std::unique_ptr<ControlChannel>> x_channels;
     std::uint64_t x_next_token = 1;
     std::map<std::uint64_t, std::function<void(const controller::Answer&)>> x_waiting;

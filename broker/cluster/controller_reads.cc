@@ -395,8 +395,26 @@ void ControllerDriver::perform(controller::Write& effect) {
     }
     x_client->multi(effect.ops,
                     [this, ticket = effect.ticket](const zk::Answer<zk::MultiResults>& answer) {
+                        if (answer.error == ErrorCode::connection_loss) {
+                            await_lost_writes();
+                        }
                         perform(x_core.written(ticket, answer.error, answer.value));
                     });
+}
+
+// The core reads what has become of a write without an answer, and the next server may not have
+// applied it yet. The session's later reads wait for this sync. Without it, a leader could be told
+// that a replica was refused which then enters the stored ISR.
+void ControllerDriver::await_lost_writes() {
+    if (x_client == nullptr || std::exchange(x_awaits_lost_writes, true)) {
+        return;
+    }
+    x_client->sync("/", x_life.guard([this](const zk::Answer<zk::Nothing>& answer) {
+        x_awaits_lost_writes = false;
+        if (answer.error == ErrorCode::connection_loss) {
+            await_lost_writes();
+        }
+    }));
 }
 
 void ControllerDriver::perform(const controller::DeleteTree& effect) {

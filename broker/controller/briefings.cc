@@ -109,8 +109,10 @@ void Briefings::brief_replicas(const Briefing& briefing, const std::string& name
     }
     if (is_concerned && briefing.are_newcomers) {
         x_context.dirty.insert(name);
-        if (deletion != nullptr) {
-            deletion->failed = false;
+        if (deletion != nullptr && std::exchange(deletion->failed, false) &&
+            deletion->step == Deletion::Step::stopping) {
+            deletion->step = Deletion::Step::waiting;
+            deletion->expected.clear();
         }
     }
 }

@@ -88,6 +88,7 @@ struct Lines {
         return fmt::format("kept out {}", kept.broker_id);
     }
     std::string operator()(const LoweringWaits& waits) const { return "lowering " + waits.what; }
+    std::string operator()(const UnwritableTopic& one) const { return "unwritable " + one.topic; }
     std::string operator()(const Write& write) const {
         std::string line = fmt::format("write {}:", write.ticket.value());
         for (const zk::MultiOp& op : write.ops) {

@@ -131,12 +131,18 @@ struct LoweringWaits {
     std::string what;
 };
 
+// The states of a topic cannot be written, so a broker that restarts is no longer held back for it.
+struct UnwritableTopic {
+    std::string topic;
+    zk::ErrorCode error = zk::ErrorCode::ok;
+};
+
 using ControlEffect =
     std::variant<ReadController, ReadBrokers, ReadTopics, ReadTopic, ReadDeletions,
                  ReadPreferredElections, ReadReassignments, ReadProducerIds, ReadLogDirEvents,
                  Write, DeleteTree, ClearNotifications, Connect, Disconnect, Send, Answer, Step,
                  Elected, Resigned, PassedOver, AwaitsReplicas, GaveUpReplicas, ReadLevels,
-                 ReadFeatureReports, KeptOut, LoweringWaits>;
+                 ReadFeatureReports, KeptOut, LoweringWaits, UnwritableTopic>;
 using ControlEffects = std::vector<ControlEffect>;
 
 // One line for logs and test transcripts.

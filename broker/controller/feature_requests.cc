@@ -91,9 +91,9 @@ Result<LevelsRecord> with_changes(const LevelsRecord& record,
     return next;
 }
 
-kafka::Dependents::List brokers_against(const kafka::FeatureLevels& levels,
-                                        const std::map<std::int32_t, LiveBroker>& registered,
-                                        const ClusterState& state) {
+kafka::Dependents::List brokers_against(
+    const kafka::FeatureLevels& levels, const std::map<std::int32_t, LiveBroker>& registered,
+    const ClusterState& state, const std::function<bool(const std::string&)>& is_being_deleted) {
     kafka::Dependents::List against;
     for (const auto& [id, broker] : registered) {
         if (!broker.supports(levels)) {
@@ -101,9 +101,11 @@ kafka::Dependents::List brokers_against(const kafka::FeatureLevels& levels,
         }
     }
     for (const auto& [id, partitions] : state.partitions_by_broker()) {
-        if (!partitions.empty() && !registered.contains(id)) {
-            against.add(fmt::format("broker {} is down and holds a replica of {}", id,
-                                    partitions.begin()->to_string()));
+        const auto held = std::ranges::find_if_not(
+            partitions, [&](const auto& at) { return is_being_deleted(at.topic); });
+        if (held != partitions.end() && !registered.contains(id)) {
+            against.add(
+                fmt::format("broker {} is down and holds a replica of {}", id, held->to_string()));
         }
     }
     return against;

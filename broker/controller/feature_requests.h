@@ -35,9 +35,10 @@ Result<LevelsRecord> with_changes(const LevelsRecord& record,
 
 // The brokers that prevent these levels: registered ones that do not support them, and those that
 // hold replicas and are not registered, since nobody knows what they will run when they return.
-kafka::Dependents::List brokers_against(const kafka::FeatureLevels& levels,
-                                        const std::map<std::int32_t, LiveBroker>& registered,
-                                        const ClusterState& state);
+// Topics that are being deleted do not count, because their replicas cannot be moved away.
+kafka::Dependents::List brokers_against(
+    const kafka::FeatureLevels& levels, const std::map<std::int32_t, LiveBroker>& registered,
+    const ClusterState& state, const std::function<bool(const std::string&)>& is_being_deleted);
 
 // Sums up the reports on one feature. A partition of the feature's internal topic that none of
 // them covers counts as unknown.

@@ -1,6 +1,6 @@
 #include "broker/controller/feature_updates.h"
 
-#include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <iterator>
@@ -102,7 +102,9 @@ Result<LevelsRecord> FeatureUpdates::plan(const Task& task) const {
     if (x_record.levels.covers(next.levels)) {
         return next;
     }
-    const auto against = brokers_against(next.levels, x_brokers.registered(), x_context.state);
+    const auto against =
+        brokers_against(next.levels, x_brokers.registered(), x_context.state,
+                        [this](const std::string& topic) { return x_deletions.contains(topic); });
     if (against.count > 0) {
         return fail(Errc::conflict,
                     fmt::format("Levels can be raised only while every broker is running and "
@@ -113,9 +115,16 @@ Result<LevelsRecord> FeatureUpdates::plan(const Task& task) const {
     if (next.levels.has(kafka::Feature::share) && !x_record.levels.has(kafka::Feature::share) &&
         (x_record.lowered_from.has(kafka::Feature::share) ||
          x_deletions.contains(std::string(kafka::kShareTopic)))) {
-        return fail(Errc::busy,
-                    "share.version is still being lowered. Try again when the state of the former "
-                    "share groups has been deleted.");
+        std::string advice =
+            "Try again when the state of the former share groups has been deleted.";
+        if (const auto awaited = x_deletions.awaited_brokers(std::string(kafka::kShareTopic));
+            !awaited.empty()) {
+            advice += fmt::format(
+                " The deletion waits for brokers {}. If one of them is lost, start an empty "
+                "broker with its id.",
+                fmt::join(awaited, ", "));
+        }
+        return fail(Errc::busy, "share.version is still being lowered. " + advice);
     }
     return next;
 }
@@ -220,6 +229,9 @@ void FeatureUpdates::reports_read(Reports reports, Instant now) {
         awaited = finish_lowering(reports);
     }
     for (Task& task : x_tasks) {
+        if (task.stage == Stage::confirming && fail_if_overruled(task)) {
+            continue;
+        }
         if (x_survey != 0 && x_repeats >= kRepeatsOfSilence) {
             task.obstacle = fmt::format("broker {} has not reported", *silent);
         } else if (is_complete && task.stage == Stage::checking) {
@@ -324,7 +336,24 @@ std::string FeatureUpdates::delete_share_topic() {
                         PendingAny{});
         x_context.effects.emplace_back(ReadDeletions{});
     }
-    return fmt::format("the topic {} is being deleted", topic);
+    const auto awaited = x_deletions.awaited_brokers(topic);
+    const auto live = std::ranges::find_if(
+        awaited, [this](std::int32_t id) { return x_context.live.contains(id); });
+    return live == awaited.end()
+               ? fmt::format("the topic {} is being deleted", topic)
+               : fmt::format("broker {} has not deleted its replicas of {}", *live, topic);
+}
+
+bool FeatureUpdates::fail_if_overruled(Task& task) {
+    for (const FeatureChange& change : task.changes) {
+        if (const std::int16_t level = x_record.levels.of(change.feature); level != change.level) {
+            answer(task, ErrorCode::feature_update_failed,
+                   fmt::format("Another request has set {} to {} in the meantime.",
+                               kafka::info_of(change.feature).name, level));
+            return true;
+        }
+    }
+    return false;
 }
 
 void FeatureUpdates::confirm(Task& task, const std::map<kafka::Feature, std::string>& awaited) {

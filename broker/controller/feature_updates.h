@@ -64,6 +64,7 @@ class FeatureUpdates {
     // Returns what each feature that stays in the last step of lowering still waits for.
     std::map<kafka::Feature, std::string> finish_lowering(const Reports& reports);
     std::string delete_share_topic();
+    bool fail_if_overruled(Task& task);
     void confirm(Task& task, const std::map<kafka::Feature, std::string>& awaited);
     void expire(Task& task);
     void answer(Task& task, kafka::ErrorCode error = kafka::ErrorCode::none,

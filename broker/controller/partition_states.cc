@@ -214,8 +214,10 @@ void PartitionStates::count_refusal(const std::string& name, TopicInfo& topic,
     if (error == zk::ErrorCode::ok) {
         topic.refused_writes = 0;
     } else if (error != zk::ErrorCode::connection_loss && !can_shrink &&
-               !x_context.topic_reads.contains(name)) {
-        topic.refused_writes = std::min(topic.refused_writes + 1, kRefusedWritesMax);
+               !x_context.topic_reads.contains(name) && topic.refused_writes < kRefusedWritesMax) {
+        if (++topic.refused_writes == kRefusedWritesMax) {
+            x_context.effects.emplace_back(UnwritableTopic{name, error});
+        }
     }
 }
 

@@ -34,8 +34,7 @@ void TopicDeletions::progress(const std::string& name) {
         deletion.step = Deletion::Step::removing_topic;
         delete_tree(paths::topic(name), name);
     }
-    if (deletion.step != Deletion::Step::waiting || deletion.failed ||
-        x_context.topic_reads.contains(name)) {
+    if (deletion.step != Deletion::Step::waiting || x_context.topic_reads.contains(name)) {
         return;
     }
     const TopicInfo* topic = x_context.state.topic(name);
@@ -67,6 +66,16 @@ bool TopicDeletions::is_deleted_where_live(const std::string& topic) const {
            std::ranges::none_of(found->second.expected, [this](const auto& replica) {
                return x_context.live.contains(replica.second);
            });
+}
+
+std::set<std::int32_t> TopicDeletions::awaited_brokers(const std::string& topic) const {
+    std::set<std::int32_t> brokers;
+    if (const auto found = x_deletions.find(topic); found != x_deletions.end()) {
+        for (const auto& [partition, id] : found->second.expected) {
+            brokers.insert(id);
+        }
+    }
+    return brokers;
 }
 
 void TopicDeletions::start_deletion(const std::string& name, const TopicInfo& topic,
@@ -121,10 +130,7 @@ void TopicDeletions::stop_replica_answered(std::int32_t broker_id,
                 deletion->second.expected.erase({at, broker_id});
             }
         }
-        if (deletion->second.failed) {
-            deletion->second.step = Deletion::Step::waiting;
-            deletion->second.expected.clear();
-        } else if (deletion->second.expected.empty()) {
+        if (deletion->second.expected.empty()) {
             x_context.dirty.insert(topic.topic_name);
         }
     }

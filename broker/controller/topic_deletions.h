@@ -15,7 +15,7 @@ namespace millrace::broker::controller {
 struct Deletion {
     enum class Step { waiting, stopping, removing_topic, removing_config, removing_request };
     Step step = Step::waiting;
-    bool failed = false;   // a broker could not delete; retried when it registers again
+    bool failed = false;   // a broker could not delete; retried when one with a replica registers
     kafka::Uuid topic_id;  // of the topic whose replicas were stopped; zero before
     std::set<std::pair<kafka::TopicPartition, std::int32_t>> expected;  // replicas not confirmed
 };
@@ -36,6 +36,8 @@ class TopicDeletions {
     // Returns null when the topic is not being deleted.
     Deletion* find(const std::string& topic);
     bool is_deleted_where_live(const std::string& topic) const;
+    // The brokers that have been asked to delete a replica of the topic, and have not done so.
+    std::set<std::int32_t> awaited_brokers(const std::string& topic) const;
 
  private:
     void start_deletion(const std::string& name, const TopicInfo& topic, Deletion& deletion);

@@ -126,6 +126,24 @@ TEST_CASE("A share group keeps its members and offsets over a crash, until it is
     REQUIRE((!broker.has_group() && broker.stored() == 0));
 }
 
+TEST_CASE("Lowering a level waits until what a group coordinator has loaded is committed") {
+    broker::testing::LoneBroker broker({{"offsets.topic.num.partitions", "1", 0}});
+    broker.lead(std::string(kafka::kGroupTopic), 1, {1, 2});
+    replica::Partition& partition = *broker.replicas->find(kafka::kGroupTopic, 0);
+    kafka::RecordBatchBuilder builder({});
+    builder.add({});
+    const Bytes batch = builder.build();
+    REQUIRE(partition.append({.records = batch}, replica::Acks::leader, [](auto) {}).ok());
+    broker.groups->lead(partition);
+    broker.disk.run_until_idle();
+    const auto feature = GENERATE(kafka::Feature::group, kafka::Feature::share);
+    REQUIRE(broker.features.survey(feature).unknown.count == 0);
+    REQUIRE(broker.features.survey(feature).leftovers.count == 1);
+    partition.fetched(2, 1);
+    broker.disk.run_until_idle();
+    REQUIRE(broker.features.survey(feature).leftovers.count == 0);
+}
+
 TEST_CASE("The log of the share state is pruned, and a deleted topic leaves no state") {
     Sharing broker;
     broker.beat(0);

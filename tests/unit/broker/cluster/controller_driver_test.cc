@@ -53,11 +53,30 @@ Bytes answer(const ZkRequest& request) {
     return answer_to(request.xid, 9, zk::ErrorCode::no_node);
 }
 
-}  // namespace
+struct ScriptedController {
+    ScriptedController() {
+        client.start();
+        connect();
+        driver.start(client, reads);
+    }
+    void connect() {
+        loop.run_until_idle();
+        while (!network.attempt()) {
+            loop.advance(100ms);
+        }
+        peer = network.accept();
+        peer->received.clear();
+        peer->send(millrace::testing::greeting_answer(5, 18'000));
+        loop.run_until_idle();
+    }
+    std::vector<ZkRequest> requests() {
+        loop.run_until_idle();
+        auto sent = millrace::testing::split_requests(std::exchange(peer->received, {}));
+        REQUIRE(!sent.empty());
+        return sent;
+    }
 
-TEST_CASE("the controller follows a setting that arrives while it reads a new topic") {
-    const bool wanted = GENERATE(true, false);
-    bool unclean_election = !wanted;
+    bool unclean_election = false;
     millrace::testing::ManualLoop loop;
     millrace::testing::ScriptedNetwork network{loop};
     millrace::testing::MemoryFileSystem files;
@@ -65,25 +84,23 @@ TEST_CASE("the controller follows a setting that arrives while it reads a new to
     zk::Client client{loop, network,
                       zk::ClientOptions{.servers = zk::ConnectString::parse("a:1").value()},
                       [](zk::SessionEvent) {}};
-    client.start();
-    loop.run_until_idle();
-    const auto peer = network.accept();
-    peer->received.clear();
-    peer->send(millrace::testing::greeting_answer(5, 18'000));
-    loop.run_until_idle();
-
-    CoordinatorReads reads(loop, client);
-    ControllerDriver driver({.loop = loop, .network = network, .files = files, .disk = disk},
+    std::shared_ptr<millrace::testing::ScriptedPeer> peer;
+    CoordinatorReads reads{loop, client};
+    ControllerDriver driver{{.loop = loop, .network = network, .files = files, .disk = disk},
                             {.core = {.broker_id = 0},
-                             .unclean_election = [&](const auto&) { return unclean_election; },
+                             .unclean_election = [this](const auto&) { return unclean_election; },
                              .on_controller = [](std::int32_t) {},
-                             .on_step = [] {}});
-    driver.start(client, reads);
+                             .on_step = [] {}}};
+};
+
+}  // namespace
+
+TEST_CASE_METHOD(ScriptedController,
+                 "the controller follows a setting that arrives while it reads a new topic") {
+    const bool wanted = GENERATE(true, false);
+    unclean_election = !wanted;
     while (driver.core().state().topic("t") == nullptr) {
-        loop.run_until_idle();
-        const auto requests = millrace::testing::split_requests(std::exchange(peer->received, {}));
-        REQUIRE(!requests.empty());
-        for (const ZkRequest& request : requests) {
+        for (const ZkRequest& request : requests()) {
             if (path_of(request) == paths::partitions("t")) {
                 unclean_election = wanted;
                 driver.settings_changed("t");
@@ -93,6 +110,22 @@ TEST_CASE("the controller follows a setting that arrives while it reads a new to
         loop.run_until_idle();
     }
     REQUIRE(driver.core().state().topic("t")->unclean_election == wanted);
+}
+
+TEST_CASE_METHOD(ScriptedController,
+                 "after a write without an answer the controller reads nothing before a sync") {
+    for (ZkRequest next = requests().back(); next.op != zk::OpCode::multi;
+         next = requests().back()) {
+        peer->send(answer(next));
+    }
+    for (int losses = 0; losses < 2; ++losses) {
+        peer->hang_up();
+        connect();
+        const auto sent = requests();
+        const auto first = std::ranges::find_if(sent, [](const auto& one) { return one.xid > 0; });
+        REQUIRE(first != sent.end());
+        REQUIRE(first->op == zk::OpCode::sync);
+    }
 }
 
 }  // namespace millrace::broker::server::controller_driver_test

@@ -234,6 +234,40 @@ TEST_CASE("lowering share.version deletes the topic of the share state") {
     REQUIRE(cluster.is_marked());
 }
 
+TEST_CASE("lowering does not succeed when another request has raised the level again") {
+    FeatureCluster cluster;
+    REQUIRE(cluster.ask(kAllOn, kUp) == "NONE ");
+    cluster.dependents(Feature::transaction).leftovers.add("transaction t is open");
+    const Host& host = cluster.send({{"transaction.version", 0}}, kDown);
+    const std::uint64_t lowering = cluster.token;
+    cluster.run();
+    cluster.tick();
+    REQUIRE(cluster.stored().levels.of(Feature::transaction) == 0);
+    REQUIRE(cluster.ask(kAllOn, kUp) == "NONE ");
+    cluster.token = lowering;
+    REQUIRE_THAT(cluster.answer_of(host),
+                 StartsWith("FEATURE_UPDATE_FAILED") && Contains("transaction.version to 2"));
+}
+
+TEST_CASE("a broker that cannot delete the share state is named, and may be given up") {
+    FeatureCluster cluster;
+    REQUIRE(cluster.ask(kAllOn, kUp) == "NONE ");
+    cluster.start(3);
+    cluster.create("__share_group_state", R"({"version":1,"partitions":{"0":[3]}})");
+    cluster.run();
+    cluster.stop_replica_error = kafka::ErrorCode::kafka_storage_error;
+    CHECK_THAT(cluster.ask(kAllOff, kDown), Contains("broker 3 has not deleted its replicas"));
+    cluster.kill(3);
+    cluster.run();
+    REQUIRE(cluster.ask(kAllOff, kDown) == "NONE ");
+    REQUIRE(cluster.ask({{"group.version", 1}}, kUp) == "NONE ");
+    REQUIRE_THAT(cluster.ask(kAllOn, kUp), Contains("waits for brokers 3"));
+    cluster.stop_replica_error = kafka::ErrorCode::none;
+    cluster.start(3);
+    cluster.run();
+    REQUIRE(cluster.ask(kAllOn, kUp) == "NONE ");
+}
+
 TEST_CASE("a controller that loses the outcome of raising is replaced") {
     FeatureCluster cluster;
     cluster.loses_next_write = true;
