@@ -142,6 +142,20 @@ bool set_other_topic_aside(Services& services, const log::TopicPartition& id,
                                  stored->to_string(), topic_id.to_string()));
 }
 
+// A producer that names its topic by name would get acknowledgements for records that go into the
+// log of a former topic. The log stays in place, because only an order deletes it.
+void stop_former_topic(Services& services, const replica::Partition& partition) {
+    if (partition.leads() || partition.follows()) {
+        const log::TopicPartition id = partition.id();
+        log_warning(
+            "replica",
+            "{} is no longer served, because the topic with its id {} does not exist any more",
+            id.to_string(), partition.log().topic_id().value_or(kafka::Uuid()).to_string());
+        resign_coordinators(services, id, std::nullopt);
+        (void)services.replicas.stop(id, false);
+    }
+}
+
 // Returns nothing if the partition has to wait for the end of a move.
 std::optional<ErrorCode> apply(Services& services, const std::string& topic, const kafka::Uuid& id,
                                const LeaderAndIsrPartition& state) {
@@ -159,6 +173,14 @@ std::optional<ErrorCode> apply(Services& services, const std::string& topic, con
     }
     const auto partition =
         services.replicas.obtain({topic, state.partition_index}, id, state.is_new);
+    if (!partition && partition.error().code == Errc::conflict) {
+        // An old tool may have cost the same topic its id (KAFKA-14190). It is served as long as its role stays.
+        const replica::Partition& held = *services.replicas.find(topic, state.partition_index);
+        if (state.is_new || state.leader != held.leadership().leader ||
+            state.leader_epoch != held.leadership().leader_epoch) {
+            stop_former_topic(services, held);
+        }
+    }
     if (!partition) {
         log_error("replica", "{}-{}: {}", topic, state.partition_index, partition.error().message);
         return code_of(partition.error());
@@ -322,6 +344,26 @@ void retire(Services& services, const replica::Partition& partition, const std::
     }
 }
 
+// The replicas that a new topic of the same name has on this broker are left to LeaderAndIsr.
+void stop_former_topics(Services& services, const kafka::UpdateMetadataRequest& request) {
+    for (const auto& topic : request.topic_states) {
+        const controller::CachedTopic* known = services.metadata.topic(topic.topic_name);
+        if (known == nullptr || known->id.is_zero()) {
+            continue;
+        }
+        for (const replica::Partition* partition : services.replicas.of_topic(topic.topic_name)) {
+            if (partition->log().topic_id().value_or(known->id) == known->id) {
+                continue;
+            }
+            const auto state = known->partitions.find(partition->id().partition);
+            if (state == known->partitions.end() ||
+                std::ranges::count(state->second.replicas, services.broker_id) == 0) {
+                stop_former_topic(services, *partition);
+            }
+        }
+    }
+}
+
 // Sets aside the replicas that the assignment no longer names, unless StopReplica deletes them.
 // This broker may have been away when they left, but the assignment may as well come from an old
 // backup.
@@ -348,6 +390,19 @@ void set_strays_aside(Services& services, const kafka::UpdateMetadataRequest& re
 
 }  // namespace
 
+void forget_deleted_topics(Services& services, const std::map<std::string, kafka::Uuid>& topics) {
+    std::set<std::string> names;
+    for (const auto& [name, id] : topics) {
+        names.insert(name);
+        for (const replica::Partition* partition : services.replicas.of_topic(name)) {
+            if (partition->log().topic_id() == id) {
+                stop_former_topic(services, *partition);
+            }
+        }
+    }
+    services.groups.perform(services.groups.core().forget_topics(names, services.groups.moment()));
+}
+
 void handle_leader_and_isr(Services& services, LeaderAndIsrRequest request,
                            Call<LeaderAndIsrRequest> call) {
     // A new log takes no record before the settings of its topic are known: clients would take their refusal for final.
@@ -356,7 +411,10 @@ void handle_leader_and_isr(Services& services, LeaderAndIsrRequest request,
     call.when_gone([is_gone] { *is_gone = true; });
     const auto kept = std::make_shared<LeaderAndIsrRequest>(std::move(request));
     services.cluster.load_configs(fresh, [&services, kept, call, is_gone] {
-        follow_controller(services, std::move(*kept), call, is_gone);
+        // The controller has sent an abandoned request again, and later ones may have followed.
+        if (!*is_gone) {
+            follow_controller(services, std::move(*kept), call, is_gone);
+        }
     });
 }
 
@@ -401,6 +459,7 @@ void handle_update_metadata(Services& services, kafka::UpdateMetadataRequest req
             GroupService& groups = services.groups;
             groups.perform(groups.core().forget_topics(change.removed_topics, groups.moment()));
         }
+        stop_former_topics(services, request);
         set_strays_aside(services, request);
         services.on_metadata();
     }

@@ -111,6 +111,8 @@ Handler<kafka::CreateAclsRequest> handle_create_acls;
 Handler<kafka::DeleteAclsRequest> handle_delete_acls;
 
 // controller_requests.cc
+// For topics whose deletion this broker has missed: stops their replicas and drops their offsets.
+void forget_deleted_topics(Services& services, const std::map<std::string, kafka::Uuid>& topics);
 Handler<kafka::LeaderAndIsrRequest> handle_leader_and_isr;
 Handler<kafka::StopReplicaRequest> handle_stop_replica;
 Handler<kafka::UpdateMetadataRequest> handle_update_metadata;

@@ -247,7 +247,8 @@ void Acceptor::remove(std::uint64_t id) {
 void Acceptor::close_idle() {
     const Instant now = x_runtime.loop.now();
     for (auto& [id, held] : x_connections) {
-        if (held.connection->idle() && now - held.connection->last_active() > x_options.idle_max) {
+        if (held.connection->awaits_client() &&
+            now - held.connection->last_active() > x_options.idle_max) {
             held.connection->close();
         }
     }

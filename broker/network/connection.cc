@@ -303,6 +303,10 @@ void Connection::answer_login(wire::Writer answer) {
     slot->send(std::move(answer), {});
 }
 
+bool Connection::awaits_client() const {
+    return x_slots.empty() || x_slots.front()->done();
+}
+
 std::size_t Connection::queued_responses() const {
     return static_cast<std::size_t>(
         std::ranges::count_if(x_slots, [](const auto& slot) { return slot->has_answer(); }));
@@ -381,6 +385,13 @@ void Connection::renew_if_producer() {
 
 void Connection::on_end_of_input() {
     x_half_closed = true;
+    // A controller closes its connection when it gives an order up. Later orders may overtake it.
+    for (const std::shared_ptr<Slot>& slot : x_slots) {
+        if (slot->header.key == kafka::ApiKey::leader_and_isr ||
+            slot->header.key == kafka::ApiKey::stop_replica) {
+            slot->tell_gone();
+        }
+    }
     run_end_hook();
     limit_lingering();
     send_ready();
@@ -418,6 +429,7 @@ void Connection::on_closed(const Status& why) {
 }
 
 void Connection::on_writable() {
+    x_last_active = x_services.loop.now();
     send_ready();
 }
 

@@ -55,6 +55,8 @@ class Connection : public runtime::HalfCloseHandler {
 
     Instant last_active() const { return x_last_active; }
     bool idle() const { return x_slots.empty(); }
+    // Whether nothing happens until the client sends a request or reads its responses.
+    bool awaits_client() const;
     // Whether bytes have arrived that wait until requests are taken again.
     bool has_queued_request() const { return x_queued_since.has_value(); }
     // Responses that are made, and wait for earlier ones or for the client.

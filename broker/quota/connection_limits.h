@@ -14,8 +14,9 @@ class ConnectionLimits {
  public:
     // Kafka's default for all of these settings.
     static constexpr std::size_t kUnlimited = std::numeric_limits<std::int32_t>::max();
-    // No connection waits longer for a creation rate: its client would have given up.
-    static constexpr Duration kDelayMax = 30s;
+    // No connection waits longer for a creation rate. Clients and the TLS handshake give up after
+    // 10 s. With a longer wait, clients that retry would use up every turn and none would be served.
+    static constexpr Duration kDelayMax = 5s;
 
     struct Limit {
         std::size_t connections = kUnlimited;

@@ -1,7 +1,5 @@
 #include "broker/server/deleted_topics.h"
 
-#include <map>
-
 #include "broker/metadata/zk_paths.h"
 #include "lib/base/log.h"
 
@@ -26,12 +24,12 @@ void DeletedTopics::check() {
         for (const std::string& name : answer.value.names) {
             missing.erase(name);
         }
-        std::set<std::string> dropped;
+        std::map<std::string, kafka::Uuid> dropped;
         for (const auto& [name, id] : missing) {
             if (answer.ok() && x_metadata.forget(name, id)) {
                 log_info("broker", "topic {} was deleted while this broker received no metadata",
                          name);
-                dropped.insert(name);
+                dropped.emplace(name, id);
             }
         }
         if (!dropped.empty()) {

@@ -6,7 +6,7 @@
 #pragma once
 
 #include <functional>
-#include <set>
+#include <map>
 #include <string>
 #include <utility>
 
@@ -17,7 +17,7 @@ namespace millrace::broker::server {
 
 class DeletedTopics {
  public:
-    using OnDropped = std::function<void(const std::set<std::string>&)>;
+    using OnDropped = std::function<void(const std::map<std::string, kafka::Uuid>&)>;
 
     // All references outlive this object.
     DeletedTopics(runtime::Loop& loop, ZkSession& session, controller::MetadataCache& metadata,

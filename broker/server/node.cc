@@ -30,9 +30,7 @@ Node::Node(runtime::Runtime runtime, Config config, std::function<void(int)> on_
       x_session(runtime, x_config, session_hooks()),
       x_deleted_topics(
           runtime.loop, x_session, x_metadata,
-          [this](const std::set<std::string>& topics) {
-              x_groups->perform(x_groups->core().forget_topics(topics, x_groups->moment()));
-          }),
+          [this](const auto& topics) { api::forget_deleted_topics(*x_services, topics); }),
       x_configs(runtime.loop, [this](const std::string& entity) { config_changed(entity); }),
       x_scram_users(x_configs),
       x_offload(runtime.disk) {}

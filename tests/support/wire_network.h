@@ -25,6 +25,7 @@ struct Wire {
     Bytes unread;  // by the client, not consumed yet
     bool closed = false;
     bool paused = false;
+    bool is_full = false;  // the client does not read
     runtime::StreamHandler* handler = nullptr;
 };
 
@@ -50,7 +51,7 @@ class WireStream : public runtime::Stream {
         write(std::move(bytes));
     }
     std::size_t queued_bytes() const override { return 0; }
-    bool write_queue_full() const override { return false; }
+    bool write_queue_full() const override { return x_wire->is_full; }
     void pause_reading() override { x_wire->paused = true; }
     void resume_reading() override {
         if (std::exchange(x_wire->paused, false) && !x_wire->unread.empty()) {

@@ -1,6 +1,7 @@
 // Whose requests a broker takes for those of its controller.
 #include <catch2/catch.hpp>
 
+#include "broker/api/handlers.h"
 #include "lib/kafka/record.h"
 #include "tests/support/lone_broker.h"
 
@@ -115,6 +116,61 @@ TEST_CASE("a partition with another topic's id, or with no name of a topic, is r
         broker.ask(leader_of("../t", 2, 1), 7)->topics.at(0).partition_errors.at(0).error_code ==
         code(ErrorCode::invalid_topic_exception));
     REQUIRE(broker.replicas->size() == 1);
+}
+
+TEST_CASE("a replica whose topic was deleted without an order stops leading, and keeps its log") {
+    LoneBroker broker;
+    const auto leading = leader_of("t", 2, 1);
+    REQUIRE(broker.ask(leading, 7)->error_code == 0);
+    const kafka::Uuid new_id{{std::byte{9}}};
+    api::forget_deleted_topics(*broker.services, {{"t", new_id}});
+    REQUIRE(broker.replicas->find("t", 0)->leads());
+    SECTION("the coordinators lack the topic") {
+        api::forget_deleted_topics(*broker.services, {{"t", leading.topic_states[0].topic_id}});
+    }
+    SECTION("a new topic of the name is assigned to this broker") {
+        auto other = leader_of("t", 2, 0);
+        other.topic_states[0].topic_id = new_id;
+        REQUIRE(broker.ask(other, 7));
+    }
+    SECTION("a new topic of the name is assigned to another broker, or lacks the partition") {
+        auto known = metadata_of(1, 2);
+        known.topic_states.push_back(
+            {.topic_name = "t",
+             .topic_id = new_id,
+             .partition_states = {
+                 {.partition_index = GENERATE(0, 1), .leader = 8, .isr = {8}, .replicas = {8}}}});
+        REQUIRE(broker.ask(known, 8)->error_code == 0);
+    }
+    broker.loop.advance(3600s);
+    REQUIRE(broker.replicas->size() == 1);
+    REQUIRE_FALSE(broker.replicas->find("t", 0)->leads());
+}
+
+TEST_CASE("KAFKA-14190: a topic that has only got another id is served on") {
+    LoneBroker broker;
+    auto leading = leader_of("t", 2, 1);
+    REQUIRE(broker.ask(leading, 7)->error_code == 0);
+    const kafka::Uuid new_id{{std::byte{9}}};
+    auto known = metadata_of(1, 2);
+    known.topic_states.push_back(
+        {.topic_name = "t",
+         .topic_id = new_id,
+         .partition_states = {{.leader = 1, .leader_epoch = 1, .isr = {1}, .replicas = {1}}}});
+    REQUIRE(broker.ask(known, 8)->error_code == 0);
+    leading.topic_states[0].topic_id = new_id;
+    REQUIRE(broker.ask(leading, 7));
+    REQUIRE(broker.replicas->find("t", 0)->leads());
+}
+
+TEST_CASE("an order that the controller has abandoned does not bring a deleted replica back") {
+    LoneBroker broker;
+    broker.cluster.is_slow = true;
+    const auto abandoned = broker.begin(leader_of("t", 2, 1), 7);
+    abandoned->gone();
+    REQUIRE(broker.ask(stop_of("t", 2), 4)->error_code == 0);
+    broker.cluster.late.at(0)();
+    REQUIRE(broker.replicas->size() == 0);
 }
 
 TEST_CASE("a fetch by topic id is not served from the log of a deleted topic of the same name") {
@@ -245,6 +301,7 @@ TEST_CASE("a replica that the assignment names no more is deleted only by StopRe
     topic.topic_id.bytes[0] = std::byte{2};
     REQUIRE(broker.ask(moved, 8)->error_code == 0);
     REQUIRE(broker.replicas->find("t", 0) != nullptr);
+    REQUIRE(broker.ask(leader_of("t", 2, 1), 7)->error_code == 0);
     topic.topic_id.bytes[0] = std::byte{1};
     state.isr = {8, kLoneBrokerId};
     REQUIRE(broker.ask(moved, 8)->error_code == 0);

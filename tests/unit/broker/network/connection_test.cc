@@ -99,6 +99,35 @@ TEST_CASE_METHOD(WiredClient, "KIP-219: a producer without acks is muted for its
     REQUIRE(broker.replicas->find("t", 0)->log().log_end_offset() == 2);
 }
 
+TEST_CASE_METHOD(WiredClient, "a client that does not read its responses counts as idle") {
+    kafka::FetchRequest request{.max_wait_ms = 500, .min_bytes = 1};
+    request.topics.push_back({.topic = "t", .partitions = {{.partition_max_bytes = 1000}}});
+    wire->receive(kafka::request_frame({kafka::ApiKey::fetch, 4, 1, "c"}, request));
+    wire->is_full = true;
+    pass(0ms);
+    REQUIRE_FALSE(connection.awaits_client());
+    pass(500ms);
+    REQUIRE(connection.queued_responses() == 1);
+    REQUIRE(connection.awaits_client());
+    wire->is_full = false;
+    connection.on_writable();
+    REQUIRE(connection.last_active() == broker.loop.now());
+}
+
+TEST_CASE_METHOD(WiredClient, "an order that waits is dropped when the controller closes") {
+    broker.cluster.is_slow = true;
+    kafka::LeaderAndIsrRequest order{.controller_epoch = 1};
+    order.topic_states.push_back(
+        {.topic_name = "u", .partition_states = {{.leader = 1, .isr = {1}, .replicas = {1}}}});
+    wire->receive(kafka::request_frame({kafka::ApiKey::leader_and_isr, 4, 1, "c"}, order));
+    const bool closes = GENERATE(false, true);
+    if (closes) {
+        connection.on_end_of_input();
+    }
+    broker.cluster.late.at(0)();
+    REQUIRE((broker.replicas->find("u", 0) == nullptr) == closes);
+}
+
 TEST_CASE_METHOD(WiredClient, "a waiting fetch does not keep a half-closed connection for ever") {
     kafka::FetchRequest request;
     request.max_wait_ms = INT32_MAX;
