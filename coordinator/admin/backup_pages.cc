@@ -53,8 +53,9 @@ struct BackupCommand {
 // Nothing: it may go on. The order of the checks is Java's, whose members are restored one by one.
 std::optional<AdminResponse> refuse(Node& node, BackupCommand& command,
                                     const AdminRequest& request) {
+    // ZooKeeper answers 200, with which curl --fail would save the message as a backup.
     if (!node.serving()) {
-        return refusal(200, command.name,
+        return refusal(503, command.name,
                        "This ZooKeeper instance is not currently serving requests");
     }
     if (auto stranger = refuse_stranger(node, command.name, request)) {

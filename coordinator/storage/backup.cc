@@ -13,6 +13,8 @@ namespace millrace::coordinator::storage {
 namespace {
 
 constexpr std::size_t kSliceBytes = 1 << 20;
+constexpr std::uint64_t kNodeOverheadBytes =
+    76;  // in a snapshot: two lengths, the ACL's id, the stat
 
 // By the first byte, since the name says nothing.
 Result<SnapshotCompression> compression_of(runtime::FileSystem& files, const std::string& path) {
@@ -63,6 +65,15 @@ Result<std::unique_ptr<tree::NodeTree>> load_backup(runtime::FileSystem& files,
     }
     tree->raise_zxid(*loaded.last_zxid);
     TRY(end_sessions(*tree));
+    // A server that cannot write the tree later has ended its sessions already, and must exit.
+    const std::uint64_t needed = tree->data_size() + tree->node_count() * kNodeOverheadBytes;
+    if (const std::uint64_t free = TRY(files.free_bytes(runtime::parent_of(path))); free < needed) {
+        return fail(
+            Errc::disk_full,
+            fmt::format("the restored snapshot needs {} bytes beside the upload, and {} are "
+                        "free; enlarge the volume or purge old snapshots",
+                        needed, free));
+    }
     return tree;
 }
 

@@ -14,7 +14,7 @@ namespace millrace::coordinator::storage {
 
 // Reads a snapshot of ZooKeeper 3.9 or newer, which says its zxid by itself, plain or compressed. Its sessions have ended: a client of then
 // that lives still knows nothing of a lock that the snapshot gives back to it. Blocks.
-// Errors: malformed, io_error, not_found.
+// Errors: malformed, io_error, not_found, and disk_full if write_backup would find no room beside the file.
 Result<std::unique_ptr<tree::NodeTree>> load_backup(runtime::FileSystem& files,
                                                     const std::string& path, bool extended_types);
 

@@ -11,6 +11,26 @@ namespace {
 
 constexpr std::size_t kSnapshotsKeptMin = 3;
 
+// The zxid of the newest snapshot whose checksums are right.
+Result<std::optional<std::int64_t>> newest_intact(runtime::FileSystem& files,
+                                                  const std::vector<SnapshotFile>& snapshots) {
+    for (const SnapshotFile& snapshot : snapshots | std::views::reverse) {
+        if (!TRY(looks_complete(files, snapshot))) {
+            continue;
+        }
+        const Status checked = check_snapshot(files, snapshot);
+        if (checked) {
+            return snapshot.zxid;
+        }
+        if (checked.error().code != Errc::malformed) {
+            return fail(checked.error());
+        }
+        log_warning("storage", "{}; the purge keeps what can replace this snapshot",
+                    checked.error().message);
+    }
+    return std::nullopt;
+}
+
 }  // namespace
 
 Result<Purged> purge(runtime::FileSystem& files, const PurgeOptions& options) {
@@ -26,16 +46,22 @@ Result<Purged> purge(runtime::FileSystem& files, const PurgeOptions& options) {
         }
     }
     Purged purged;
-    if (complete == 0) {
+    const std::vector<LogFile> logs = TRY(list_logs(files, options.log_directory));
+    const bool has_old_log = logs.size() > 1 && logs[1].first_zxid <= oldest_kept;
+    if (complete == 0 || (snapshots.front().zxid == oldest_kept && !has_old_log)) {
         return purged;
     }
+    const std::optional<std::int64_t> intact = TRY(newest_intact(files, snapshots));
+    if (!intact) {
+        return purged;
+    }
+    oldest_kept = std::min(oldest_kept, *intact);
     for (const SnapshotFile& snapshot : snapshots) {
         if (snapshot.zxid < oldest_kept) {
             TRY(files.remove(snapshot.path));
             purged.snapshots.push_back(snapshot);
         }
     }
-    const std::vector<LogFile> logs = TRY(list_logs(files, options.log_directory));
     // A log goes when the next one begins early enough to hold all that follows the oldest snapshot.
     for (std::size_t i = 0; i + 1 < logs.size() && logs[i + 1].first_zxid <= oldest_kept; ++i) {
         TRY(files.remove(logs[i].path));

@@ -22,8 +22,8 @@ struct Purged {
     std::vector<LogFile> logs;
 };
 
-// Keeps the newest complete snapshots, and every log from the one on that holds what follows the oldest of them. Deletes
-// nothing while there is no complete snapshot. Blocks; may run on the disk pool while the server writes.
+// Keeps the newest complete snapshots, back to one whose checksums it has verified, and every log from the one on that holds what
+// follows the oldest of them. Deletes nothing while there is no such snapshot. Blocks; may run on the disk pool while the server writes.
 // Errors: io_error.
 Result<Purged> purge(runtime::FileSystem& files, const PurgeOptions& options);
 

@@ -209,6 +209,10 @@ Prepared Prepare::remove_container(const Asking& asking, std::string_view path) 
     if (kind != OwnerKind::container && kind != OwnerKind::ttl) {
         return refuse(asking, ErrorCode::bad_arguments);
     }
+    // The caller has judged the node in the tree. A pending change may have refreshed or replaced it.
+    if (node->zxid != 0) {
+        return refuse(asking, ErrorCode::bad_version);
+    }
     CHECK(asking.zxid > x_last_zxid);
     x_last_zxid = asking.zxid;
     wire::Writer out;

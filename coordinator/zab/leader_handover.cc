@@ -23,6 +23,8 @@ void Leader::set_views(QuorumViews views) {
         enter(Phase::hands_over, x_next_tick);
     }
     x_views = std::move(views);
+    // The answers so far may be a quorum of the new views, and no further one need arrive.
+    x_confirmed = mark_of_quorum(x_answered, x_confirmed);
 }
 
 bool Leader::is_followed_by(const QuorumView& view) const {

@@ -320,8 +320,10 @@ void Learner::begin_to_serve(LearnerStep& step) {
     x_state = State::serving;
     step.commit = x_committed;
     // The version is the zxid of the reconfiguration; counter 0 is the first one, which the leader of that epoch has given itself.
-    const bool is_under_way =
-        x_view && x_view->version() > x_committed && counter_of(x_view->version()) != 0;
+    // A leader puts a view of an earlier epoch into force when it begins to serve, even if its transaction was lost.
+    const bool is_under_way = x_view && x_view->version() > x_committed &&
+                              epoch_of(x_view->version()) == x_epoch &&
+                              counter_of(x_view->version()) != 0;
     if (!x_view || is_under_way) {
         step.serve = true;
         return;

@@ -129,6 +129,11 @@ def main(coordinator, kinds="ours,ours,ours"):
         checks.check("and have it after a restart", eventually(lambda: all(has_the_backup(member) for member in ensemble)))
         checks.equal("writes go on", errors(leader, (CREATE, create("/after"))), [0, 0])
         checks.check("on every member", eventually(lambda: all(errors(member, (EXISTS, read("/after"))) == [0, 0] for member in ensemble)))
+        alone = next(member for member in ensemble if member.kind == "ours")
+        for member in set(ensemble) - {alone}:
+            member.kill()
+        eventually(lambda: not alone.tells("Zxid"))
+        checks.equal("without a quorum both commands fail", [command(alone, "snapshot")[0], command(alone, "restore", b"x")[0]], [503, 503])
         if checks.failures:
             print(ensemble.report())
     from_copied_files(coordinator, checks)

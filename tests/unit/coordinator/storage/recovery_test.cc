@@ -1,7 +1,8 @@
+#include "coordinator/storage/recovery.h"
+#include "coordinator/storage/backup.h"
 #include "coordinator/storage/data_directory.h"
 #include "coordinator/storage/file_names.h"
 #include "coordinator/storage/purge.h"
-#include "coordinator/storage/recovery.h"
 #include "coordinator/storage/txn_log_format.h"
 #include "coordinator/storage/txn_log_writer.h"
 #include "coordinator/storage/unfinished_snapshot.h"
@@ -340,6 +341,41 @@ TEST_CASE("purge counts no snapshot that is not complete (ZOOKEEPER-3231)") {
     REQUIRE(purge(server.files, {kDirectory, kDirectory, 3}));
     REQUIRE(server.files.exists(server.path("snapshot.0")));
     REQUIRE(server.files.exists(server.path("log.1")));
+}
+
+TEST_CASE("purge keeps what recovery needs when the newest snapshots are damaged inside") {
+    Server server;
+    REQUIRE(server.start());
+    for (int i = 0; i < 4; ++i) {
+        server.create(10);
+        server.snapshot();
+        server.log->roll();
+    }
+    for (const char* name : {"snapshot.28", "snapshot.1e", "snapshot.14"}) {
+        Bytes bytes = server.files.contents(server.path(name));
+        bytes[bytes.size() / 2] ^= std::byte{1};
+        server.files.put(server.path(name), bytes);
+    }
+    REQUIRE(purge(server.files, {kDirectory, kDirectory, 3})->snapshots.size() == 1);
+    REQUIRE(server.start()->zxid == 40);
+}
+
+TEST_CASE("a backup is refused while the disk has no room for the restored snapshot") {
+    struct SmallDisk : testing::MemoryFileSystem {
+        Result<std::uint64_t> free_bytes(const std::string&) override { return free; }
+        std::uint64_t free = 0;
+    };
+    Server server;
+    REQUIRE(server.start());
+    server.create(100);
+    server.snapshot();
+    const Bytes backup = server.files.contents(server.path("snapshot.64"));
+    SmallDisk disk;
+    disk.put("/data/upload", backup);
+    disk.free = backup.size() * 9 / 10;
+    REQUIRE(load_backup(disk, "/data/upload", true).error().code == Errc::disk_full);
+    disk.free = backup.size() * 11 / 10;
+    REQUIRE(load_backup(disk, "/data/upload", true));
 }
 
 TEST_CASE("purge without a complete snapshot deletes nothing") {

@@ -344,6 +344,20 @@ TEST_CASE("a container goes only while it has no children, pending ones included
     REQUIRE(world.tree.find("/c") == nullptr);
 }
 
+TEST_CASE("a node with a pending change does not expire") {
+    World world;
+    world.create("/c", 4, TxnType::create_container);
+    world.commit();
+    SECTION("refreshed") {
+        world.set("/c", "x");
+    }
+    SECTION("replaced") {
+        world.remove("/c");
+        world.create("/c", 4, TxnType::create_container);
+    }
+    REQUIRE(world.prepare.remove_container(world.asking(), "/c").error == ErrorCode::bad_version);
+}
+
 TEST_CASE("versions wrap through -1 as in 3.9 (5.2)") {
     World world;
     world.tree.load_begin();

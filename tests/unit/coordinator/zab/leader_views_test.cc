@@ -43,4 +43,14 @@ TEST_CASE(
     REQUIRE(driver.leader.serving());
 }
 
+TEST_CASE("a leader that becomes the only voter waits for no answer to its PING") {
+    LeaderDriver driver({.views = {view_of("server.1=a:1:2\nserver.2=b:1:2"), nullptr}});
+    const LearnerId follower = driver.join(2);
+    const std::int64_t zxid = driver.write("server.1=a:1:2");
+    const std::int64_t question = driver.leader.confirm();
+    REQUIRE(driver.leader.confirmed() < question);
+    driver.acknowledge(follower, zxid);
+    REQUIRE(driver.leader.confirmed() == question);
+}
+
 }  // namespace leader_views_test

@@ -86,6 +86,19 @@ TEST_CASE("a configuration that is under way when a learner comes waits for its 
     REQUIRE(server.last->view->version() == at(5, 1));
 }
 
+TEST_CASE("a configuration of an earlier epoch comes into force without its transaction") {
+    Server server(LearnerType::participant, {.accepted = 4, .current = 4}, {at(4, 1)});
+    server.agree_on(5);
+    server.receive(Type::diff, at(4, 1));
+    server.receive(Type::new_leader, at(5, 0),
+                   to_bytes("server.1=a:1:2\nserver.3=c:1:2\nversion=400000002"));
+    server.sync();
+    server.receive(Type::up_to_date, -1);
+    REQUIRE(server.last->serve);
+    REQUIRE(server.last->view.has_value());
+    REQUIRE(server.last->view->version() == at(4, 2));
+}
+
 TEST_CASE("an observer does not take a configuration that is under way for one in force") {
     Server observer(LearnerType::observer, {.accepted = 4, .current = 4}, {at(4, 1)});
     observer.agree_on(5);
