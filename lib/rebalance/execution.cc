@@ -28,7 +28,8 @@ const Partition* find_partition(const Snapshot& snapshot, const Move& move) {
     if (partition.is_reassigning) {
         return both.size() > move.from.size() && is_on(both) ? &partition : nullptr;
     }
-    // Metadata may show both sides for a moment after a reassignment has ended.
+    // Both sides without a reassignment are metadata that lags behind the move's end, or a
+    // replication factor that somebody has raised.
     return is_on(move.from) || is_on(move.to) || is_on(both) ? &partition : nullptr;
 }
 
@@ -144,8 +145,10 @@ void advance(const Snapshot& snapshot, const Move& move, Batch& batch, Step& ste
         ++step.done;
         return;
     }
-    if (!partition->is_reassigning && partition->replicas == move.to) {
-        const std::int32_t preferred = move.to.front();
+    const bool has_both_sides =
+        partition->replicas.size() > std::max(move.from.size(), move.to.size());
+    if (!partition->is_reassigning && (partition->replicas == move.to || has_both_sides)) {
+        const std::int32_t preferred = partition->replicas.front();
         if (partition->leader == preferred || partition->leader < 0 ||
             !contains(partition->isr, preferred)) {
             ++step.done;

@@ -189,7 +189,12 @@ class Transition {
         if (!x_input.snapshot) {
             return x_input.snapshot.error().message;
         }
-        return absent_broker();
+        return yields_to_volume_drain() ? "waiting for the drain of a volume" : absent_broker();
+    }
+
+    // Each would move back the logs that the other has moved.
+    bool yields_to_volume_drain() const {
+        return x_spec.mode == "Disks" && x_input.is_draining_volumes;
     }
 
     // Says which broker that stays is not registered; empty: all are.
@@ -251,12 +256,18 @@ class Transition {
     // Why the plan is given up; empty: it is not.
     std::string invalidation(const std::vector<rebalance::Move>& moves) const {
         const BrokerIds existing = broker_ids(x_input.brokers);
+        const BrokerIds drained = leaving();
         for (const rebalance::Move& move : moves) {
             for (const std::int32_t id : move.to) {
-                if (!x_input.snapshot->brokers.contains(id) && !rebalance::contains(existing, id)) {
+                // The drain of a lost broker waits for a change of replicas, and keeps the ClusterNode.
+                if (!x_input.snapshot->brokers.contains(id) &&
+                    (!rebalance::contains(existing, id) || rebalance::contains(drained, id))) {
                     return fmt::format("broker {} of the plan was removed", id);
                 }
             }
+        }
+        if (yields_to_volume_drain()) {
+            return "interrupted by the drain of a volume";
         }
         if (breaks_restrictions()) {
             return kRestricted;

@@ -14,6 +14,7 @@ struct RebalanceInput {
         rebalances;  // by name, which is the order in which they get their turn
     Result<rebalance::Snapshot> snapshot;  // or why the cluster cannot be worked on
     NodeIds brokers;  // those with a ClusterNode; none when the cluster is gone
+    bool is_draining_volumes = false;
     WallTime now;
 };
 

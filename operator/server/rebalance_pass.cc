@@ -66,6 +66,11 @@ class RebalancePass : public std::enable_shared_from_this<RebalancePass> {
              nodes_of(x_world.caches, x_cluster, resources::Role::broker)) {
             x_input.brokers.push_back(node.spec.node_id);
         }
+        for (const JsonPtr& found : x_world.caches.referring("BrokerPool", x_cluster)) {
+            const Result<api::BrokerPool> pool = read_resource<api::BrokerPool>(found);
+            x_input.is_draining_volumes |=
+                pool && api::find_condition(pool->status.conditions, "DrainingVolumes") != nullptr;
+        }
         const api::KafkaCluster cluster = TRY(read_resource<api::KafkaCluster>(object));
         if (cluster.spec.paused) {
             return fail(Errc::busy, "the KafkaCluster is paused");

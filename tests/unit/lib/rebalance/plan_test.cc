@@ -283,6 +283,17 @@ TEST_CASE("what others changed is left alone, and a move waits for its broker") 
     REQUIRE(stop(snapshot, moves, false).reassign.empty());
 }
 
+TEST_CASE("a move does not lower a replication factor that was raised after the plan") {
+    const Step step = next_step(cluster("   ", {{0, 1, 2}}), {{at(0), {0, 1}, {0, 2}}}, {}, 0);
+    REQUIRE(step.changes.reassign.empty());
+    REQUIRE(step.done == 1);
+
+    // Metadata that lags behind the end of the move looks the same, and the election is still due.
+    Snapshot lagging = cluster("   ", {{2, 0, 1}});
+    lagging.partitions[at(0)].leader = 0;
+    REQUIRE(next_step(lagging, {{at(0), {0, 1}, {2, 0}}}, {}, 0).changes.elect.size() == 1);
+}
+
 TEST_CASE("a prefix of excluded topics may be written as a regular expression") {
     const Restrictions restrictions{.excluded_topics = {"logs-*", "test-.*", "a.b"}};
     for (const char* topic : {"logs-1", "test-1", "a.b"}) {

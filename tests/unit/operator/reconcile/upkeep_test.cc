@@ -434,6 +434,28 @@ TEST_CASE("a change of replicas passes a blocked drain, and tells the time left"
     status = plan_rebalances(input).statuses[1];
     REQUIRE(status.progress.seconds_left == 180);
     REQUIRE(message(status.conditions, "Ready").ends_with("about 3 min more"));
+
+    // The drain of a broker that is lost meanwhile must get its turn.
+    input.snapshot->brokers.erase(2);
+    REQUIRE(plan_rebalances(input).statuses[1].phase == "Executing");
+    input.rebalances[0].spec.brokers = {2};
+    REQUIRE(plan_rebalances(input).statuses[1].phase == "Planning");
+}
+
+TEST_CASE("a rebalance of disks gives way to the drain of a volume") {
+    RebalanceInput input{.brokers = {0}, .is_draining_volumes = true};
+    input.snapshot->brokers = {{0, {}}};
+    input.rebalances = {
+        {.metadata = {.name = "r", .finalizers = {std::string(kRebalanceFinalizer)}},
+         .spec = {.mode = "Disks"},
+         .status = {.phase = "Executing", .proposal = {.moves = {{"t", 0, {0}, {0}, "/b"}}}}}};
+    api::RebalanceStatus& status = input.rebalances[0].status;
+    status = plan_rebalances(input).statuses[0];
+    REQUIRE(message(status.conditions, "Ready") == "interrupted by the drain of a volume");
+    status = plan_rebalances(input).statuses[0];
+    REQUIRE(message(status.conditions, "Ready") == "waiting for the drain of a volume");
+    input.is_draining_volumes = false;
+    REQUIRE(plan_rebalances(input).statuses[0].phase == "Completed");
 }
 
 }  // namespace millrace::kube_operator::reconcile::upkeep_test
