@@ -470,21 +470,26 @@ class Reassigner {
         }
         fmt::print("Clearing broker-level throttles on broker{} {}\n", ids.size() == 1 ? "" : "s",
                    fmt::join(ids, ","));
+        // A broker that is down, or a deleted topic, must not keep the others throttled.
+        Status outcome;
+        const auto note = [&outcome](const Status& cleared) {
+            outcome = outcome ? cleared : outcome;
+        };
         for (const std::int32_t id : ids) {
-            TRY(alter_configs(x_session, {"brokers", std::to_string(id)},
-                              {{kFollowerRate, kDeleteConfig, std::nullopt},
-                               {kLeaderRate, kDeleteConfig, std::nullopt},
-                               {kDirectoryRate, kDeleteConfig, std::nullopt}}));
+            note(alter_configs(x_session, {"brokers", std::to_string(id)},
+                               {{kFollowerRate, kDeleteConfig, std::nullopt},
+                                {kLeaderRate, kDeleteConfig, std::nullopt},
+                                {kDirectoryRate, kDeleteConfig, std::nullopt}}));
         }
         const std::set<std::string> topics = topics_of(targets);
         fmt::print("Clearing topic-level throttles on topic{} {}\n", topics.size() == 1 ? "" : "s",
                    fmt::join(topics, ","));
         for (const std::string& topic : topics) {
-            TRY(alter_configs(x_session, {"topics", topic},
-                              {{kFollowerReplicas, kDeleteConfig, std::nullopt},
-                               {kLeaderReplicas, kDeleteConfig, std::nullopt}}));
+            note(alter_configs(x_session, {"topics", topic},
+                               {{kFollowerReplicas, kDeleteConfig, std::nullopt},
+                                {kLeaderReplicas, kDeleteConfig, std::nullopt}}));
         }
-        return {};
+        return outcome;
     }
 
     AdminSession& x_session;

@@ -76,8 +76,13 @@ std::optional<std::string> share_misuse(const Options& options) {
     if (options.has("describe") && !options.text_or("state", "").empty()) {
         return "Option [describe] does not take a value for [state]";
     }
-    if (options.has("delete") && options.has("topic")) {
+    if (options.has("delete") && (options.has("topic") || options.has("all-topics"))) {
         return "Option [delete] does not take the options [topic] or [all-topics].";
+    }
+    const auto is_given = [&options](std::string_view name) { return options.has(name); };
+    if (resets &&
+        std::ranges::count_if(std::array{"topic", "all-topics", "from-file"}, is_given) > 1) {
+        return "Option [reset-offsets] takes only one of these options: [all-topics], [from-file], [topic]";
     }
     for (const std::string_view name : {"members", "offsets", "verbose", "state"}) {
         if (options.has(name) && !options.has("describe") &&

@@ -217,7 +217,10 @@ Status alter_stored_configs(ZkSession& session, const std::vector<ConfigEntity>&
             }
         }
         for (const auto& [key, value] : added) {
-            write.config[key] = value;
+            // A key that is both added and deleted is deleted, as by Java's tool.
+            if (std::ranges::count(changes.deleted, key) == 0) {
+                write.config[key] = value;
+            }
         }
         const auto written =
             session.call<zk::MultiResults>(&zk::Client::multi, controller::config_ops(write));

@@ -1,7 +1,6 @@
 // kafka-console-consumer.sh and kafka-console-share-consumer.sh: print the messages of topics.
 #include <fmt/format.h>
 #include <signal.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <array>
@@ -10,8 +9,8 @@
 #include "cli/kafka/connection/kafka_connection.h"
 #include "cli/kafka/records/consumer_run.h"
 #include "cli/kafka/records/load_tools.h"
+#include "cli/kafka/records/record_output.h"
 #include "cli/kafka/records/record_printer.h"
-#include "lib/runtime/posix/posix_error.h"
 
 namespace millrace::cli {
 namespace {
@@ -101,7 +100,6 @@ constexpr Usage kShareConsumerUsage{
     .misuse = exit_failed,
 };
 constexpr std::uint64_t kGeneratedGroups = 100'000;
-constexpr std::size_t kOutputBytes = 256 * 1024;
 
 // What Java's tool checks before it connects. The message, or nothing.
 std::optional<std::string> misuse(const Options& options) {
@@ -277,23 +275,24 @@ class Printer final : public ConsumerListener {
         return is_printed ? x_acknowledgement : kafka::AcknowledgeType::reject;
     }
 
-    Status on_records_end() override {
-        while (!x_output.empty()) {
-            const ssize_t count = runtime::retry_interrupted(
-                [this] { return ::write(STDOUT_FILENO, x_output.data(), x_output.size()); });
-            if (count < 0) {
-                return fail(Errc::io_error, "Unable to write to standard out, closing consumer.");
-            }
-            x_output.erase(0, static_cast<std::size_t>(count));
+    Status on_records_end() override { return x_output.end_turn(); }
+    bool has_backlog() const override { return x_output.has_backlog(); }
+
+    void on_assigned(const kafka::PartitionFetcher::Starts&) override { x_output.limit_waiting(); }
+    void on_committed(const kafka::PartitionFetcher::Positions&, const Status& status) override {
+        if (!status) {
+            fmt::print(stderr,
+                       "WARNING: Messages may be read again, because the commit of their offsets "
+                       "failed: {}\n",
+                       status.error().message);
         }
-        return {};
     }
 
  private:
     // Returns false for a message that is skipped.
     Result<bool> print(const kafka::TopicPartition& partition, kafka::TimestampType timestamp_type,
                        const kafka::Record& record, std::optional<std::int16_t> delivery_count) {
-        const Status printed = append_record(x_output, x_format, partition.partition.value(),
+        const Status printed = append_record(x_output.text(), x_format, partition.partition.value(),
                                              timestamp_type, record, delivery_count);
         if (!printed) {
             if (!x_skip_unprintable) {
@@ -302,16 +301,14 @@ class Printer final : public ConsumerListener {
             fmt::print(stderr, "{} at offset {}: {}\n", partition.to_string(), record.offset,
                        printed.error().message);
         }
-        if (x_output.size() >= kOutputBytes) {
-            TRY(on_records_end());
-        }
+        TRY(x_output.write_if_large());
         return printed.has_value();
     }
 
     RecordFormat x_format;
     bool x_skip_unprintable;
     kafka::AcknowledgeType x_acknowledgement;
-    std::string x_output;
+    RecordOutput x_output;
 };
 
 int print_messages(const Invocation& invocation, EventRunner& runner, const ConsumerPlan& plan,

@@ -14,6 +14,9 @@ namespace millrace::cli {
 namespace {
 
 constexpr Duration kMetadataIntervalLeast = 100ms;
+constexpr Duration kBacklogRetry = 10ms;
+constexpr Duration kRevocationWait = 20s;  // longer than the usual intervals of heartbeats
+constexpr Duration kBacklogAfterSignal = 1s;
 constexpr Duration kTopicRetry = 200ms;
 // A join is answered when the last member has come, at the latest after the rebalance timeout.
 constexpr Duration kJoinMargin = 5s;
@@ -137,6 +140,7 @@ void ConsumerRun::make_member() {
             },
         .on_revoked =
             [this](const std::set<kafka::TopicPartition>& lost) {
+                x_awaits_revocation_until = {};
                 x_fetcher.remove(lost);
                 end_records();
                 std::erase_if(x_delivered,
@@ -147,7 +151,14 @@ void ConsumerRun::make_member() {
         .on_failure = [this](const Error& error) { finish(fail(error)); },
         .on_committed = [this](
                             const kafka::PartitionFetcher::Positions& positions,
-                            const Status& status) { x_listener.on_committed(positions, status); }};
+                            const Status& status) { x_listener.on_committed(positions, status); },
+        .defers_revocation =
+            [this] {
+                if (x_listener.has_backlog()) {
+                    x_awaits_revocation_until = x_runner.loop().now() + kRevocationWait;
+                }
+                return x_listener.has_backlog();
+            }};
     if (x_plan.group->protocol == kafka::GroupProtocol::consumer) {
         x_member = std::make_unique<kafka::ConsumerMember>(x_runner.loop(), x_cluster,
                                                            *x_plan.group, std::move(events));
@@ -223,6 +234,9 @@ Status ConsumerRun::run() {
     if (explain_missing_protocol()) {
         x_runner.run_until([this] { return over(); });
     }
+    const auto is_written = [this] { return !x_listener.has_backlog(); };
+    x_runner.run_until([&] { return is_written() || x_runner.interrupted() != 0; });
+    x_runner.run_until(is_written, kBacklogAfterSignal);
     return x_end.value_or(Status{});
 }
 
@@ -327,13 +341,19 @@ Status ConsumerRun::use_topics(const kafka::MetadataResponse& response) {
 
 bool ConsumerRun::take(const kafka::TopicPartition& partition, kafka::TimestampType timestamp_type,
                        const kafka::Record& record) {
+    if (!over() && is_holding_back()) {
+        if (!std::exchange(x_has_refused_record, true)) {
+            resume_when_ready();
+        }
+        return false;
+    }
     return !over() && count(x_listener.on_record(partition, timestamp_type, record));
 }
 
 // Counts a record that the listener has taken, or ends the run with the listener's error.
 bool ConsumerRun::count(Status taken) {
     if (!std::exchange(x_turn_has_records, true)) {
-        x_runner.loop().at_turn_end([this] { end_records(); });
+        x_runner.loop().at_turn_end([this] { end_turn(); });
     }
     if (!taken) {
         finish(std::move(taken));
@@ -349,9 +369,36 @@ bool ConsumerRun::count(Status taken) {
     return true;
 }
 
+void ConsumerRun::end_turn() {
+    end_records();
+    // The time that the listener took does not count for the timeout. The next turn reads the clock.
+    x_runner.loop().post([this] { x_last_message = x_runner.loop().now(); });
+    if (x_listener.has_backlog()) {
+        x_runner.loop().run_after(kBacklogRetry, [this] { end_turn(); });
+    }
+}
+
+// A slow listener always has a backlog unless records are held back until the member asks again.
+// The coordinator may withdraw a revocation, so that wait is limited.
+bool ConsumerRun::is_holding_back() const {
+    return x_listener.has_backlog() || x_runner.loop().now() < x_awaits_revocation_until;
+}
+
+void ConsumerRun::resume_when_ready() {
+    x_runner.loop().run_after(kBacklogRetry, [this] {
+        x_last_message = x_runner.loop().now();
+        if (is_holding_back()) {
+            resume_when_ready();
+        } else if (!over()) {
+            x_has_refused_record = false;
+            x_fetcher.resume();
+        }
+    });
+}
+
 // Returns whether the listener has dealt with all records so far.
 bool ConsumerRun::end_records() {
-    if (!std::exchange(x_turn_has_records, false)) {
+    if (!std::exchange(x_turn_has_records, false) && !x_listener.has_backlog()) {
         return true;
     }
     if (Status ended = x_listener.on_records_end(); !ended) {
@@ -360,6 +407,9 @@ bool ConsumerRun::end_records() {
             x_end.reset();  // The last message was counted, but has not been delivered.
         }
         finish(std::move(ended));
+        return false;
+    }
+    if (x_listener.has_backlog()) {
         return false;
     }
     if (x_member != nullptr) {
@@ -373,14 +423,15 @@ bool ConsumerRun::end_records() {
 
 kafka::PartitionFetcher::Positions ConsumerRun::positions_to_commit() {
     end_records();
-    return x_has_undelivered ? x_delivered : x_fetcher.positions();
+    return x_has_undelivered || x_listener.has_backlog() ? x_delivered : x_fetcher.positions();
 }
 
 void ConsumerRun::watch_timeout() {
     if (!x_plan.timeout || over()) {
         return;
     }
-    const Instant end = x_last_message + *x_plan.timeout;
+    const Instant end = x_listener.has_backlog() ? x_runner.loop().now() + kBacklogRetry
+                                                 : x_last_message + *x_plan.timeout;
     if (x_runner.loop().now() < end) {
         x_runner.loop().run_at(end, [this] { watch_timeout(); });
         return;

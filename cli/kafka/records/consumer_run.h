@@ -62,6 +62,9 @@ class ConsumerListener {
                                                        std::int16_t delivery_count);
     // At the end of a turn of the loop that brought records.
     virtual Status on_records_end() = 0;
+    // True while records that were taken have not been dealt with. No more are shown or committed
+    // meanwhile, and on_records_end is repeated. Never true in a share group.
+    virtual bool has_backlog() const { return false; }
     virtual void on_assigned(const kafka::PartitionFetcher::Starts&) {}
     virtual void on_revoked(const std::set<kafka::TopicPartition>&) {}
     virtual void on_committed(const kafka::PartitionFetcher::Positions&, const Status&) {}
@@ -90,6 +93,9 @@ class ConsumerRun {
     bool take(const kafka::TopicPartition& partition, kafka::TimestampType timestamp_type,
               const kafka::Record& record);
     bool count(Status taken);
+    bool is_holding_back() const;
+    void resume_when_ready();
+    void end_turn();
     bool end_records();
     kafka::PartitionFetcher::Positions positions_to_commit();
     void watch_timeout();
@@ -108,10 +114,12 @@ class ConsumerRun {
     std::unique_ptr<kafka::ShareConsumer> x_share;
     std::vector<std::string> x_topics;  // of the last subscription
     std::optional<Status> x_end;
-    // The positions when the listener last dealt with all records. They count once it has failed to.
+    // The positions when the listener last dealt with all records. They count during a backlog and after a failure.
     kafka::PartitionFetcher::Positions x_delivered;
     bool x_has_undelivered = false;
     bool x_turn_has_records = false;
+    bool x_has_refused_record = false;  // that has paused the fetcher
+    Instant x_awaits_revocation_until;
     bool x_warned_of_topic = false;
     bool x_timed_out = false;
     std::uint64_t x_messages = 0;

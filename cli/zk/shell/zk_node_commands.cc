@@ -226,8 +226,10 @@ Status remove_all(ZkSession& session, const ZkArguments& arguments) {
             nodes.pop_back();
         }
         const auto answer = session.call<zk::MultiResults>(&zk::Client::multi, deletes);
-        if (!answer.ok()) {
-            // Ends well in Java's shell too.
+        if (*batch <= 0) {
+            TRY(status_of(answer, std::get<zk::DeleteOp>(deletes.front()).path));
+        } else if (!answer.ok()) {
+            // With batches, Java's shell exits with status 0 too.
             fmt::print(stderr, "Failed to delete some node(s) in the subtree!\n");
             return {};
         }

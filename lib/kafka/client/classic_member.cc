@@ -265,7 +265,7 @@ void ClassicMember::take_heartbeat(const Result<HeartbeatResponse>& response) {
     const ErrorCode code =
         response ? error_from_wire(response->error_code) : ErrorCode::coordinator_not_available;
     if (code == ErrorCode::rebalance_in_progress) {
-        rejoin();
+        x_events.defers_revocation() ? heartbeat_later() : rejoin();
     } else if (code == ErrorCode::unknown_member_id || code == ErrorCode::illegal_generation) {
         // Others have the partitions already; nothing may be committed.
         x_member_id.clear();

@@ -151,12 +151,15 @@ bool ConsumerMember::revoke_lost() {
     for (const auto& [id, name] : x_owned) {
         if (!x_target.contains(id)) {
             lost.insert(name);
-            x_reading.erase(name);
         }
     }
     if (lost.empty()) {
         return false;
     }
+    if (x_events.defers_revocation()) {
+        return true;
+    }
+    std::erase_if(x_reading, [&lost](const TopicPartition& name) { return lost.contains(name); });
     x_is_reconciling = true;
     commit([this, lost, round = x_round] {
         if (round == x_round) {

@@ -70,12 +70,17 @@ void GroupMember::take_over(const Assignment& gained) {
     plan.versions = kOffsetFetchVersions;
     plan.error_of = fetch_error;
     // The coordinator then refuses while a transaction has pending offsets, and the request is repeated.
-    // Brokers that have only the classic protocol may be too old for it.
-    request.require_stable = x_options.protocol == GroupProtocol::consumer;
+    request.require_stable = true;
     x_cluster.call<OffsetFetchRequest>(
         coordinator(), std::move(request),
-        [this, round = x_round](const Result<OffsetFetchResponse>& response) {
-            if (round == x_round) {
+        [this, gained, round = x_round](const Result<OffsetFetchResponse>& response) {
+            if (round != x_round) {
+                return;
+            }
+            // The transaction of a producer that has crashed may stay open for many minutes.
+            if (!response && response.error().code == Errc::timed_out) {
+                take_over(gained);
+            } else {
                 offsets_fetched(response);
             }
         },
@@ -188,7 +193,15 @@ void GroupMember::leave(Task then) {
     const bool known = !x_member_id.empty();
     x_state = State::left;
     ++x_round;
-    const auto finish = at_most_after(x_loop, kLeaveTime, std::move(then));
+    const auto is_committing = std::make_shared<bool>(false);
+    const auto finish =
+        at_most_after(x_loop, kLeaveTime, [this, is_committing, then = std::move(then)]() mutable {
+            if (*is_committing) {
+                x_events.on_committed(x_events.positions(),
+                                      fail(Errc::timed_out, "the coordinator did not answer"));
+            }
+            then();
+        });
     if (!known) {
         finish();
         return;
@@ -197,7 +210,11 @@ void GroupMember::leave(Task then) {
         send_leave(finish);
         return;
     }
-    commit([this, finish] { send_leave(finish); });
+    *is_committing = true;
+    commit([this, is_committing, finish] {
+        *is_committing = false;
+        send_leave(finish);
+    });
 }
 
 void GroupMember::fail_with(ErrorCode code, const std::optional<std::string>& message) {

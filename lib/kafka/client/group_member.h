@@ -48,6 +48,9 @@ class GroupMember {
         std::function<void(const Error&)> on_failure;
         // A commit has been answered or given up.
         std::function<void(const PartitionFetcher::Positions&, const Status&)> on_committed;
+        // Asked before partitions are given up. True: records that were read cannot be committed
+        // yet. The member then asks again at its next heartbeat.
+        std::function<bool()> defers_revocation = [] { return false; };
     };
 
     virtual ~GroupMember() = default;

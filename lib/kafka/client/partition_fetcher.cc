@@ -64,6 +64,7 @@ std::int64_t PartitionFetcher::reset_target() const {
 void PartitionFetcher::assign(Starts starts) {
     ++x_assignment;
     x_partitions.clear();
+    x_held.clear();
     x_busy.clear();
     add(starts);
 }
@@ -128,7 +129,7 @@ void PartitionFetcher::pump_later() {
 }
 
 void PartitionFetcher::pump() {
-    if (x_paused) {
+    if (x_paused || !take_held()) {
         return;
     }
     std::map<BrokerId, std::vector<TopicPartition>> by_leader;
@@ -254,7 +255,13 @@ void PartitionFetcher::take_partition(const std::string& topic,
     }
     const ErrorCode code = error_from_wire(partition.error_code);
     if (code == ErrorCode::none) {
-        take_records(of, found->second, partition);
+        const std::uint64_t assignment = x_assignment;
+        if (!take_records(of, found->second, partition) && x_paused && assignment == x_assignment) {
+            const BytesView records = partition.records.bytes;
+            Held& held =
+                x_held.emplace_back(Held{of, partition, Bytes(records.begin(), records.end())});
+            held.answer.records.bytes = held.bytes;
+        }
     } else if (code == ErrorCode::offset_out_of_range) {
         out_of_range(of, found->second);
     } else if (is_retriable(code)) {
@@ -279,7 +286,23 @@ void PartitionFetcher::out_of_range(const TopicPartition& of, Partition& state) 
     state.wanted = reset_target();
 }
 
-void PartitionFetcher::take_records(const TopicPartition& of, Partition& state,
+bool PartitionFetcher::take_held() {
+    const std::uint64_t assignment = x_assignment;
+    while (!x_held.empty()) {
+        Held held = std::move(x_held.front());
+        x_held.pop_front();
+        Partition& state = x_partitions.at(held.of);
+        if (state.position && !take_records(held.of, state, held.answer)) {
+            if (x_paused && assignment == x_assignment) {
+                x_held.push_front(std::move(held));
+            }
+            return false;
+        }
+    }
+    return true;
+}
+
+bool PartitionFetcher::take_records(const TopicPartition& of, Partition& state,
                                     const Response::Topic::Partition& partition) {
     AbortedTransactions aborted(partition);
     BytesView rest = partition.records.bytes;
@@ -289,9 +312,10 @@ void PartitionFetcher::take_records(const TopicPartition& of, Partition& state,
         const bool goes_on = run.is_message_set ? take_messages(of, state, run.bytes)
                                                 : take_batches(of, state, run.bytes, aborted);
         if (!goes_on) {
-            return;
+            return false;
         }
     }
+    return true;
 }
 
 bool PartitionFetcher::take_messages(const TopicPartition& of, Partition& state, BytesView set) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <map>
 #include <optional>
@@ -35,7 +36,7 @@ class PartitionFetcher {
     using Starts = std::map<TopicPartition, std::optional<std::int64_t>>;
 
     struct Events {
-        // False: the record is not taken, and nothing is read any more.
+        // False: the record is not taken. The fetcher pauses, and shows it again after resume().
         std::function<bool(const TopicPartition&, TimestampType, const Record&)> on_record;
         // What no retry can mend.
         std::function<void(const Error&)> on_failure;
@@ -66,6 +67,12 @@ class PartitionFetcher {
         bool looking_up = false;
     };
     using Response = FetchResponse;
+    // The records of a response that were not all taken.
+    struct Held {
+        TopicPartition of;
+        Response::Topic::Partition answer;  // its records point into bytes
+        Bytes bytes;
+    };
 
     std::int64_t reset_target() const;
     void pump_later();
@@ -75,9 +82,10 @@ class PartitionFetcher {
     void fetch(BrokerId broker, const std::vector<TopicPartition>& partitions);
     void take(const Result<Response>& response);
     void take_partition(const std::string& topic, const Response::Topic::Partition& partition);
-    void take_records(const TopicPartition& of, Partition& state,
-                      const Response::Topic::Partition& partition);
     // The take functions below: false when no more is to be taken.
+    bool take_held();
+    bool take_records(const TopicPartition& of, Partition& state,
+                      const Response::Topic::Partition& partition);
     bool take_batches(const TopicPartition& of, Partition& state, BytesView bytes,
                       AbortedTransactions& aborted);
     bool take_messages(const TopicPartition& of, Partition& state, BytesView set);
@@ -92,6 +100,8 @@ class PartitionFetcher {
     FetchOptions x_options;
     Events x_events;
     std::map<TopicPartition, Partition> x_partitions;
+    // At most one response of each broker. Fetching it again would starve the later partitions.
+    std::deque<Held> x_held;
     std::set<BrokerId> x_busy;       // brokers with a fetch under way
     std::uint64_t x_assignment = 0;  // answers of an earlier one are thrown away
     bool x_paused = false;

@@ -324,6 +324,10 @@ void Producer::pump(std::size_t index) {
     if (partition.closed.empty() || x_renewing) {
         return;
     }
+    if (x_lacks_id) {
+        renew_id();
+        return;
+    }
     if (x_options.transactional_id && !partition.is_in_transaction) {
         add_to_transaction();
         return;
@@ -384,6 +388,7 @@ void Producer::renew_id() {
     }
     learn_id([this](const Status& learned) {
         x_renewing = false;
+        x_lacks_id = !learned;
         for (std::size_t i = 0; i < x_partitions.size(); ++i) {
             while (!learned && !x_partitions[i].under_way && !x_partitions[i].closed.empty()) {
                 retire(i, unanswered(learned.error()));

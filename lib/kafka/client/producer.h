@@ -153,7 +153,8 @@ class Producer {
     std::uint64_t x_lost = 0;
     bool x_flushing = false;
     bool x_renewing = false;
-    bool x_adding = false;  // partitions to the transaction
+    bool x_lacks_id = false;  // a renewal has failed, and the former id must not be used again
+    bool x_adding = false;    // partitions to the transaction
     ProducerId x_id = kNoProducerId;
     ProducerEpoch x_epoch = kNoProducerEpoch;
 };

@@ -159,7 +159,10 @@ def compare_share_groups(bench):
     same("--delete", "--group", "nobody")
     for words in ((*reset, "--topic", "jobs", "--to-earliest"), (*reset, "--to-earliest", "--execute"), ("--describe",),
                   ("--list", "--members"), ("--list", "--state", "Assigning"), ("--delete", "--group", "a", "--topic", "t"),
-                  ("--list", "--delete", "--all-groups")):
+                  ("--list", "--delete", "--all-groups"), ("--delete", "--group", "a", "--all-topics"),
+                  (*reset, "--topic", "jobs", "--all-topics", "--to-latest", "--execute"),
+                  (*reset, "--topic", "jobs", "--from-file", str(offsets), "--execute"),
+                  (*reset, "--all-topics", "--from-file", str(offsets), "--execute")):
         same(*words, code=1, out=without_text)
 
 

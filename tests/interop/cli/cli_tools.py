@@ -391,6 +391,48 @@ class Groups(unittest.TestCase):
         self.assertIn(b"Unable to write", failed.stderr)
         self.assertEqual(ask("kafka-console-consumer.sh", *reading, "--timeout-ms", "5000").stdout, "a\nb\n")
 
+    def test_a_slow_reader_gets_every_message_once(self):
+        lines = [f"{i:0100}" for i in range(25_000)]
+        produce("slow", "\n".join(lines))
+        member = ("--group", "slow", "--consumer-property", "session.timeout.ms=6000", "--consumer-property", "heartbeat.interval.ms=500")
+        words = [BIN / "kafka-console-consumer.sh", "--bootstrap-server", SERVERS.kafka, "--topic", "slow", "--from-beginning"]
+        with subprocess.Popen([*words, "--timeout-ms", "1000"], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True) as alone, \
+                subprocess.Popen([*words, *member, "--max-messages", str(len(lines))], stdout=subprocess.PIPE, stderr=subprocess.PIPE,
+                                 text=True) as grouped:
+            first = grouped.stdout.readline()
+            time.sleep(7.5)
+            for read in (alone.stdout.read(), first + grouped.stdout.read()):
+                with self.subTest():
+                    self.assertTrue(read.split() == lines, f"{len(read.split())} lines, {len(set(read.split()))} different ones")
+            self.assertEqual(grouped.stderr.read(), f"Processed a total of {len(lines)} messages\n")
+        self.assertRegex(ask("kafka-consumer-groups.sh", "--describe", "--group", "slow").stdout, r"25000 +25000 +0 ")
+
+    def test_a_rebalance_repeats_nothing_for_a_slow_reader(self):
+        lines = [f"{i:0100}" for i in range(5_000)]
+        produce("slow-rebalance", "\n".join(lines))
+        words = [BIN / "kafka-console-consumer.sh", "--bootstrap-server", SERVERS.kafka, "--group", "slow-rebalance", "--from-beginning",
+                 "--consumer-property", "heartbeat.interval.ms=100", "--topic"]
+        with subprocess.Popen([*words, "slow-rebalance", "--max-messages", str(len(lines))], stdout=subprocess.PIPE, text=True) as slow:
+            first = slow.stdout.readline()
+            with subprocess.Popen([*words, "slow-rebalance-other"]) as other:
+                try:
+                    state = ("kafka-consumer-groups.sh", "--describe", "--group", "slow-rebalance", "--state")
+                    eventually(lambda: "PreparingRebalance" in ask(*state).stdout, PATIENCE, what="the group waits for the slow member")
+                    time.sleep(1)
+                    self.assertTrue((first + slow.stdout.read()).split() == lines)
+                finally:
+                    other.terminate()
+
+    def test_a_signal_ends_a_member_whose_reader_has_stalled(self):
+        produce("stalled", "\n".join(["x" * 100] * 5_000))
+        words = [BIN / "kafka-console-consumer.sh", "--bootstrap-server", SERVERS.kafka, "--group", "stalled", "--from-beginning"]
+        with subprocess.Popen([*words, "--topic", "stalled"], stdout=subprocess.PIPE, text=True) as stalled:
+            stalled.stdout.readline()
+            stalled.terminate()
+            stalled.wait(PATIENCE)
+            printed = 1 + len(stalled.stdout.readlines())
+        self.assertGreaterEqual(printed + len(consume("stalled", *words[3:], "--timeout-ms", "1000").stdout.split()), 5_000)
+
     def test_two_members_share_the_partitions_and_the_rest_takes_over(self):
         topics("--create", "--topic", "shared", "--partitions", "4")
         lines = "".join(f"key{i}:{i}\n" for i in range(200))
@@ -506,6 +548,12 @@ class Administration(unittest.TestCase):
         self.assertEqual(ask("kafka-configs.sh", "--alter", "--topic", "settings", "--delete-config", "nope").stderr,
                          "Invalid config(s): nope\n")
 
+    def test_a_stored_setting_that_is_added_and_deleted_is_deleted(self):
+        words = ("kafka-configs.sh", "--zookeeper", SERVERS.zk, "--entity-type", "users", "--entity-name", "both")
+        run(*words, "--alter", "--add-config", "producer_byte_rate=1,consumer_byte_rate=1")
+        run(*words, "--alter", "--add-config", "producer_byte_rate=2,consumer_byte_rate=2", "--delete-config", "producer_byte_rate")
+        self.assertIn(" are consumer_byte_rate=2\n", run(*words, "--describe").stdout)
+
     def test_partitions(self):
         topics("--create", "--topic", "part", "--partitions", "2")
         produce("part", "a:1\na:2\n", "--property", "parse.key=true", "--property", "key.separator=:")
@@ -518,6 +566,14 @@ class Administration(unittest.TestCase):
                       ask("kafka-delete-records.sh", "--offset-json-file", str(file)).stdout)
         self.assertEqual(ask("kafka-get-offsets.sh", "--topic-partitions", f"part:{partition}", "--time", "earliest").stdout,
                          f"part:{partition}:1\n")
+
+    def test_throttles_are_cleared_although_a_topic_of_the_plan_is_gone(self):
+        topics("--create", "--topic", "throttled", "--config", "leader.replication.throttled.replicas=0:0")
+        file = SERVERS.folder / "plan.json"
+        file.write_text(json.dumps({"version": 1, "partitions": [{"topic": name, "partition": 0, "replicas": [1]}
+                                                                 for name in ("gone", "throttled")]}))
+        self.assertEqual(ask("kafka-reassign-partitions.sh", "--cancel", "--reassignment-json-file", str(file)).returncode, 1)
+        self.assertNotIn("0:0", ask("kafka-configs.sh", "--describe", "--topic", "throttled").stdout)
 
     def test_brokers(self):
         directories = json.loads(ask("kafka-log-dirs.sh", "--describe").stdout.splitlines()[2])
@@ -611,6 +667,13 @@ class Shell(unittest.TestCase):
         self.assertRegex(lines[1], r"^ctime = [A-Z][a-z]{2} [A-Z][a-z]{2} \d\d \d\d:\d\d:\d\d UTC \d{4}$")
         self.assertEqual(lines[5:], ["cversion = 0", "dataVersion = 0", "aclVersion = 0", "ephemeralOwner = 0x0",
                                      "dataLength = 5", "numChildren = 0"])
+
+    def test_deleteall_without_batches_reports_a_failure(self):
+        self.one("create", "/kept", "", "world:anyone:cr")
+        self.one("create", "/kept/child")
+        refused = self.one("deleteall", "/kept", "-b", "0")
+        self.assertEqual(refused.returncode, 1)
+        self.assertIn("/kept/child", refused.stderr)
 
     def test_a_chroot(self):
         self.one("create", "/root")

@@ -72,6 +72,8 @@ struct World {
 
 struct ConsumerWorld : World {
     PartitionFetcher::Positions positions;
+    Status last_commit;
+    bool has_backlog = false;
     ConsumerMember member;
 
     explicit ConsumerWorld(std::optional<std::string> instance = std::nullopt)
@@ -85,6 +87,7 @@ struct ConsumerWorld : World {
             return heartbeat_response<ConsumerGroupHeartbeatResponse>();
         });
         brokers.on<OffsetFetchRequest>([](const OffsetFetchRequest& request, const auto&) {
+            REQUIRE(request.require_stable);
             OffsetFetchResponse response;
             response.topics.push_back({.name = "t"});
             for (const std::int32_t partition : request.topics->front().partition_indexes) {
@@ -128,7 +131,8 @@ struct ConsumerWorld : World {
                     [this](const Error& error) {
                         seen.push_back(error.code == Errc::unsupported ? "unsupported" : "failed");
                     },
-                .on_committed = [](const auto&, const auto&) {}};
+                .on_committed = [this](const auto&, const Status& status) { last_commit = status; },
+                .defers_revocation = [this] { return has_backlog; }};
     }
 };
 
@@ -225,6 +229,33 @@ TEST_CASE("a member commits before it reports a revocation, and keeps its other 
     REQUIRE(world.after(5s) == Lines{"commit 2 at epoch 2", "epoch -1 owns []", "left"});
 }
 
+TEST_CASE("a member gives a partition up only when it can commit all that it has read") {
+    ConsumerWorld world;
+    world.has_backlog = true;
+    world.target = {1};
+    REQUIRE(world.after(2s) == Lines{"epoch 1 owns [0, 1]", "epoch 1 owns [0, 1]"});
+    world.has_backlog = false;
+    REQUIRE(world.after(1s) ==
+            Lines{"epoch 1 owns [0, 1]", "lose t-0", "commit 2 at epoch 1", "epoch 1 owns [1]"});
+}
+
+TEST_CASE("a member waits for the offsets of an open transaction as long as it takes") {
+    ConsumerWorld world;
+    world.target = {1};
+    world.after(1s);
+    ErrorCode error = ErrorCode::unstable_offset_commit;
+    world.brokers.on<OffsetFetchRequest>([&error](const auto&, const auto&) {
+        return OffsetFetchResponse{
+            .topics = {{.name = "t",
+                        .partitions = {
+                            {.committed_offset = 5, .error_code = std::to_underlying(error)}}}}};
+    });
+    world.target = {0, 1};
+    REQUIRE(std::ranges::count(world.after(130s), "failed") == 0);
+    error = ErrorCode::none;
+    REQUIRE(std::ranges::count(world.after(2s), "gain t-0") == 1);
+}
+
 TEST_CASE("a member that is fenced or unknown commits nothing and joins again") {
     ConsumerWorld world;
     world.next_error = GENERATE(ErrorCode::fenced_member_epoch, ErrorCode::unknown_member_id);
@@ -312,6 +343,17 @@ TEST_CASE("a share consumer without partitions does not wait a whole interval fo
     REQUIRE(world.after(400ms) == Lines{"member 0"});
     world.target = {0};
     REQUIRE(std::ranges::count(world.after(550ms), "record 1 #2") == 1);
+}
+
+TEST_CASE("a member that leaves reports a last commit without an answer") {
+    ConsumerWorld world;
+    world.brokers.on<OffsetCommitRequest>(
+        [](const auto&, const auto&) { return std::optional<OffsetCommitResponse>(); });
+    bool has_left = false;
+    world.member.leave([&has_left] { has_left = true; });
+    world.after(4s);
+    REQUIRE(has_left);
+    REQUIRE_FALSE(world.last_commit);
 }
 
 }  // namespace members_test

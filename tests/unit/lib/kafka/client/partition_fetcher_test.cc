@@ -46,6 +46,7 @@ struct World {
     kafka::ClusterClient cluster{loop, brokers, {kBroker}, {}};
     Bytes log;
     std::vector<std::string> records;
+    std::size_t records_max = SIZE_MAX;
     std::string failure;
     PartitionFetcher fetcher{
         loop,
@@ -53,6 +54,9 @@ struct World {
         {},
         {.on_record =
              [this](const auto&, auto, const kafka::Record& record) {
+                 if (records.size() == records_max) {
+                     return false;
+                 }
                  records.push_back(fmt::format("{}={}", record.offset, as_text(*record.value)));
                  return true;
              },
@@ -108,6 +112,22 @@ TEST_CASE("what is cut short at the end of a fetch is left for the next one") {
     world.read({messages_at(0, 1, kafka::Codec::none), cut});
     REQUIRE(world.failure.empty());
     REQUIRE(world.fetcher.positions().at(kPartition) == 2);
+}
+
+TEST_CASE("records that were refused are shown again without another fetch") {
+    World world;
+    world.records_max = 1;
+    world.read({batch_at(0, kafka::Codec::gzip), batch_at(2, kafka::Codec::none)});
+    for (; world.records_max < 4; ++world.records_max) {
+        world.fetcher.resume();
+        world.loop.advance(1s);
+        REQUIRE(world.fetcher.positions().at(kPartition) == std::ssize(world.records));
+        REQUIRE(world.brokers.count(kafka::ApiKey::fetch) == 1);
+    }
+    world.fetcher.resume();
+    world.loop.advance(1s);
+    REQUIRE(world.records == std::vector<std::string>{"0=0", "1=1", "2=2", "3=3"});
+    REQUIRE(world.brokers.count(kafka::ApiKey::fetch) == 2);
 }
 
 }  // namespace partition_fetcher_test

@@ -173,9 +173,10 @@ TEST_CASE("without a new id what waits is lost, and the next message tries again
     world.answers = {ErrorCode::message_too_large};
     world.send();
     world.gives_ids = true;
-    world.answers = {ErrorCode::out_of_order_sequence_number};  // the old id's first number again
     world.send();
     REQUIRE(world.producer->lost() == 1);
+    // A broker would take the old id's first number for a duplicate, and drop the batch.
+    REQUIRE(world.sent.size() == 2);
     REQUIRE(world.sent.back().producer_id > 102);
 }
 
