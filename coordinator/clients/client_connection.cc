@@ -54,14 +54,12 @@ ClientConnection::ClientConnection(ClientService& service, tree::WatcherId id,
     : x_service(service),
       x_id(id),
       x_stream(std::move(stream)),
+      x_output(*x_stream, {.input_bytes_max = service.options().frame_bytes_max + (256 << 10),
+                           .output_bytes_high = kAnswerBytesHigh}),
       x_peer{java_address(x_stream->peer().host), x_stream->peer().port},
       x_established(service.loop().now()) {
     x_identities.push_back({.scheme = std::string(zk::kIpScheme), .id = x_peer.host});
     x_stream->set_handler(this);
-    runtime::StreamLimits limits;
-    limits.input_bytes_max = service.options().frame_bytes_max + (std::size_t{256} << 10);
-    limits.output_bytes_high = kAnswerBytesHigh;
-    x_stream->set_limits(limits);
 }
 
 std::size_t ClientConnection::on_bytes(BytesView bytes) {
@@ -305,6 +303,7 @@ void ClientConnection::on_write(Slot slot, BytesView body) {
         return refuse(std::move(slot), error);
     }
     slot.kind = Kind::write;
+    slot.write_bytes = body.size();
     push(std::move(slot));
 }
 
@@ -328,16 +327,22 @@ void ClientConnection::on_close_session(Slot slot) {
 
 void ClientConnection::push(Slot slot) {
     x_reads_waiting += slot.kind == Kind::read ? 1 : 0;
+    x_service.request_queued(slot.write_bytes);
     x_slots.push_back(std::move(slot));
-    x_service.request_queued();
 }
 
 ClientConnection::Slot ClientConnection::take_front() {
     Slot slot = std::move(x_slots.front());
     x_slots.pop_front();
     x_reads_waiting -= slot.kind == Kind::read ? 1 : 0;
-    x_service.request_done();
+    x_service.request_done(slot.write_bytes);
     return slot;
+}
+
+void ClientConnection::drop_slots() {
+    while (!x_slots.empty()) {
+        take_front();
+    }
 }
 
 void ClientConnection::advance() {
@@ -544,7 +549,7 @@ void ClientConnection::flush() {
     x_dirty = false;
     if (x_out.size() > 0) {
         x_usual_bytes = std::min(x_out.size(), kUsualBytesMax);
-        x_stream->write(x_out.take());
+        x_output.write(x_out.take());
     }
     if (x_ended) {
         x_stream->close();
@@ -561,8 +566,7 @@ void ClientConnection::end() {
     }
     x_ended = true;
     x_ended_at = x_service.loop().now();
-    x_service.requests_dropped(x_slots.size());
-    x_slots.clear();
+    drop_slots();
     touch_output();
 }
 
@@ -585,16 +589,9 @@ void ClientConnection::on_closed(const Status& why) {
                 why.error().code == Errc::timed_out)) {
         note_failed_handshake(why.error());
     }
-    if (!x_ended) {
-        x_ended = true;
-        x_service.requests_dropped(x_slots.size());
-        x_slots.clear();
-    }
+    x_ended = true;
+    drop_slots();
     x_service.connection_closed(x_id);
-}
-
-void ClientConnection::reset_counters() {
-    x_counters = {};
 }
 
 }  // namespace millrace::coordinator::server

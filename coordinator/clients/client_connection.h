@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 
+#include "coordinator/clients/client_output.h"
 #include "coordinator/database/statistics.h"
 #include "coordinator/tree/access.h"
 #include "coordinator/tree/watches.h"
@@ -49,6 +50,8 @@ class ClientConnection final : public runtime::StreamHandler {
     // Sends what is collected, then closes; later input is passed over.
     void end();
     void set_throttled(bool throttled);
+    // Whether the client has taken answers since the last call, while its own packets are not read.
+    bool is_catching_up() { return x_output.has_advanced() && x_output_full; }
 
     // --- shown by the operators' commands
     tree::WatcherId id() const { return x_id; }
@@ -79,7 +82,7 @@ class ClientConnection final : public runtime::StreamHandler {
         WallTime last_response;
     };
     const Counters& counters() const { return x_counters; }
-    void reset_counters();
+    void reset_counters() { x_counters = {}; }
 
  private:
     enum class State { fresh, asks_word, connecting, open };
@@ -94,6 +97,7 @@ class ClientConnection final : public runtime::StreamHandler {
         bool is_keeper_multi = false;  // of a write: it was ordered as tree::kKeeperMulti
         Bytes body;  // of reads and of such writes; of other writes for the audit log
         Instant started;
+        std::size_t write_bytes = 0;
     };
 
     std::size_t on_first_bytes(BytesView bytes);
@@ -105,6 +109,7 @@ class ClientConnection final : public runtime::StreamHandler {
     void on_close_session(Slot slot);
     void push(Slot slot);
     Slot take_front();
+    void drop_slots();
     // Answers the requests at the front that wait for nothing any more.
     void advance();
     void run(const Slot& slot, BytesView body);
@@ -141,6 +146,7 @@ class ClientConnection final : public runtime::StreamHandler {
     ClientService& x_service;
     tree::WatcherId x_id;
     std::unique_ptr<runtime::Stream> x_stream;
+    ClientOutput x_output;
     runtime::Endpoint x_peer;
     State x_state = State::fresh;
     std::int64_t x_session = 0;

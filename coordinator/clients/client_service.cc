@@ -274,10 +274,16 @@ void ClientService::session_checked(tree::WatcherId connection, bool lives) {
     }
 }
 
+// Without the limit on bytes, a leader that is faster than its followers would fill their queues
+// and then drop all of them.
+bool ClientService::is_overloaded() const {
+    constexpr std::size_t kWriteBytesMax = 32 << 20;
+    return x_outstanding > x_options.outstanding_max || x_write_bytes > kWriteBytesMax ||
+           (x_processor && x_processor->full());
+}
+
 void ClientService::throttle(ClientConnection& connection) {
-    const bool too_much =
-        x_outstanding > x_options.outstanding_max || (x_processor && x_processor->full());
-    if (too_much && connection.outstanding() > 0 && !connection.ended()) {
+    if (is_overloaded() && connection.outstanding() > 0 && !connection.ended()) {
         x_statistics.requests_throttled += 1;
         connection.set_throttled(true);
         x_throttled.push_back(connection.id());
@@ -298,8 +304,7 @@ void ClientService::hold_before_login(tree::WatcherId connection, std::size_t by
 }
 
 void ClientService::settled() {
-    if (x_paused || x_throttled.empty() || x_outstanding > x_options.outstanding_max ||
-        x_processor->full()) {
+    if (x_paused || x_throttled.empty() || is_overloaded()) {
         return;
     }
     for (const tree::WatcherId id : std::exchange(x_throttled, {})) {
@@ -329,6 +334,7 @@ void ClientService::flush_output() {
 void ClientService::plan_farewells() {
     x_loop.run_after(x_options.tick, x_life.guard([this] {
         end_farewells();
+        touch_slow_readers();
         plan_farewells();
     }));
 }
@@ -342,6 +348,16 @@ void ClientService::end_farewells() {
         }
     }
     std::ranges::for_each(gone, [this](tree::WatcherId id) { connection_closed(id); });
+}
+
+// The pings of a client are not read while many answers or events wait for it.
+void ClientService::touch_slow_readers() {
+    for (const auto& [id, connection] : x_connections) {
+        if (connection->is_catching_up() && connection->connected() && !connection->ended() &&
+            !x_paused && x_processor != nullptr) {
+            x_processor->touch(connection->session());
+        }
+    }
 }
 
 void ClientService::plan_sessionless() {

@@ -97,9 +97,14 @@ class ClientService {
     void attach(std::int64_t session, ClientConnection& connection);
     // Whether a connection with these identities may learn of the change (ZOOKEEPER-4799).
     bool may_see(const tree::Trigger& trigger, const tree::Identities& who) const;
-    void request_queued() { ++x_outstanding; }
-    void request_done() { --x_outstanding; }
-    void requests_dropped(std::size_t count) { x_outstanding -= static_cast<std::int64_t>(count); }
+    void request_queued(std::size_t write_bytes) {
+        ++x_outstanding;
+        x_write_bytes += write_bytes;
+    }
+    void request_done(std::size_t write_bytes) {
+        --x_outstanding;
+        x_write_bytes -= write_bytes;
+    }
     // Stops reading from a connection while too much is under way.
     void throttle(ClientConnection& connection);
     // A connection that has not logged in holds so many bytes of an incomplete frame. The oldest of
@@ -118,7 +123,9 @@ class ClientService {
     void flush_output();
     void finish_end();
     void plan_farewells();
+    bool is_overloaded() const;
     void end_farewells();
+    void touch_slow_readers();
     void plan_sessionless();
     void end_sessionless();
 
@@ -140,6 +147,7 @@ class ClientService {
     std::vector<tree::WatcherId> x_watchers;  // kept for its capacity
     std::uint64_t x_next_connection = 1;
     std::int64_t x_outstanding = 0;
+    std::size_t x_write_bytes = 0;  // of the outstanding requests
     std::function<void()> x_ended;  // set while the last answers leave
     bool x_offers_keeper;
     std::string x_keeper_obstacle;  // the one that was logged last

@@ -183,6 +183,12 @@ void LearnerPort::drop(zab::LearnerId learner, std::string_view why) {
         log_warning("quorum", "the learner at {} is left: {}", found->second->peer().to_string(),
                     why);
         found->second->close();
+        // A learner that worked through a long queue would serve clients whose sessions nobody renews.
+        x_context.runtime.loop.run_after(x_context.options.tick, x_life.guard([this, learner] {
+            if (x_connections.contains(learner)) {
+                closed(learner);
+            }
+        }));
     }
 }
 

@@ -142,11 +142,15 @@ void LearnerRole::connected(Result<std::unique_ptr<runtime::Stream>> stream) {
 void LearnerRole::watch_silence() {
     const Duration limit = x_server ? x_context.ensemble.sync_limit : x_context.ensemble.init_limit;
     runtime::Loop& loop = x_context.runtime.loop;
-    if (waits_for_disk()) {
+    // While it waits, a learner does not report its sessions. Its clients must move before they expire.
+    if (waits_for_disk() && !x_server) {
         x_heard = loop.now();
     }
     if (loop.now() - x_heard >= limit) {
-        end(fmt::format("the leader has said nothing for {} ms", to_millis(limit)));
+        end(fmt::format("{} for {} ms",
+                        waits_for_disk() ? "the disk has held up all transactions"
+                                         : "the leader has said nothing",
+                        to_millis(limit)));
         return;
     }
     loop.run_after(std::max(limit / 8, Duration(1ms)), x_life.guard([this] { watch_silence(); }));

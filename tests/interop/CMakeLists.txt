@@ -67,6 +67,7 @@ millrace_interop_test(page_walk.backup 70 ${CMAKE_SOURCE_DIR}/docs/operations/ba
 millrace_interop_test(page_walk.disks 70 ${CMAKE_SOURCE_DIR}/docs/operations/disks.md ${BIN} 00000000000000000000.log)
 millrace_interop_test(page_walk.recover 70 ${CMAKE_SOURCE_DIR}/docs/operations/recover.md ${BIN} "removed the journal")
 millrace_interop_test(page_walk.verify 70 ${CMAKE_SOURCE_DIR}/docs/operations/verify.md ${BIN} "DAMAGE: ")
+millrace_interop_test(coordinator_bursts 90 LONG ${COORDINATOR})
 millrace_interop_test(coordinator_shortages 90 ${COORDINATOR})
 millrace_interop_test(coordinator_shortages.java_follower 180 FOREIGN LONG ${COORDINATOR} java,ours,ours)
 millrace_interop_test(coordinator_shortages.java_leader 180 FOREIGN LONG ${COORDINATOR} ours,ours,java)
