@@ -91,7 +91,8 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
 
     bool is_follower() const { return x_reader.is_follower(); }
     std::uint64_t bytes_wanted() const {
-        return static_cast<std::uint64_t>(std::max(x_request.min_bytes, 0));
+        return std::min(static_cast<std::uint64_t>(std::max(x_request.min_bytes, 0)),
+                        std::max<std::uint64_t>(x_reader.limit(), 1));
     }
 
     // When the attempt is to be sent, unless something better comes first.

@@ -12,6 +12,7 @@ using kafka::ErrorCode;
 
 constexpr std::int8_t kReadCommitted = 1;
 constexpr std::int16_t kLimitsAreHardBelow = 3;
+constexpr std::int16_t kStorageErrorFrom = 6;
 constexpr std::int16_t kFollowersServeFrom = 11;  // versions whose consumers know what that means
 constexpr std::int16_t kTopicIdsFrom = 13;
 // Limits what a client that does not read can keep in memory beyond the time in the cache.
@@ -26,6 +27,12 @@ constexpr int kFillingAttemptsMax = 4;
 ErrorCode code_of_failed_read(const Error& error) {
     return error.code == Errc::malformed ? ErrorCode::corrupt_message
                                          : ErrorCode::kafka_storage_error;
+}
+
+// Older clients would not look for another leader after an error that they do not know.
+std::int16_t code_for_version(ErrorCode error, std::int16_t version) {
+    const bool is_unknown = error == ErrorCode::kafka_storage_error && version < kStorageErrorFrom;
+    return wire_code(is_unknown ? ErrorCode::not_leader_or_follower : error);
 }
 
 }  // namespace
@@ -185,7 +192,7 @@ replica::Partition* FetchReader::admit(const AskedTopic& topic, const AskedParti
     answer.partition_index = asked.partition;
     answer.high_watermark = -1;
     const auto refuse = [&](ErrorCode error) {
-        answer.error_code = wire_code(error);
+        answer.error_code = code_for_version(error, x_call.version());
         attempt.is_final = true;
         attempt.has_news = true;
         return nullptr;
@@ -366,7 +373,8 @@ void FetchReader::read_records(replica::Partition& partition, const AskedPartiti
     }
     auto records = find_records(partition, *request, attempt);
     if (!records) {
-        answer.error_code = wire_code(code_of_failed_read(records.error()));
+        answer.error_code =
+            code_for_version(code_of_failed_read(records.error()), x_call.version());
         attempt.failed.push_back(&partition);
         attempt.is_final = true;
         return;

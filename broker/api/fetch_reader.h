@@ -68,6 +68,8 @@ class FetchReader {
     FetchReader& operator=(const FetchReader&) = delete;
 
     bool is_follower() const { return x_follower >= 0; }
+    // The bytes of records that a response may have.
+    std::uint64_t limit() const { return x_limit; }
     FetchAttempt read_all();
 
     struct Growth {

@@ -32,9 +32,10 @@ void refuse_partition(FetchResponse::Topic::Partition& answer, ErrorCode error) 
     answer.records = {};
 }
 
+// These clients do not know KAFKA_STORAGE_ERROR.
 ErrorCode error_of(const Error& error) {
     return error.code == Errc::unsupported ? ErrorCode::unsupported_compression_type
-                                           : ErrorCode::kafka_storage_error;
+                                           : ErrorCode::not_leader_or_follower;
 }
 
 }  // namespace

@@ -119,6 +119,14 @@ TEST_CASE("a fetch that begins in an old segment is not held until fetch.min.byt
     REQUIRE(world.begin(World::request_for(1, 1'000'000), 11)->answer);
 }
 
+TEST_CASE("a full response does not wait for fetch.min.bytes") {
+    World world;
+    world.append(0, 1000);
+    kafka::FetchRequest request = World::request_for(1, 1'000'000);
+    request.max_bytes = 500;
+    REQUIRE(world.begin(request, 11)->answer);
+}
+
 TEST_CASE("a partition that is named many times is answered once") {
     World world;
     auto request = World::request_for(2, 0);
@@ -285,9 +293,13 @@ TEST_CASE("a disk that cannot be read takes its directory offline") {
     world.append(0, 10);
     world.append(0, 10);
     world.files.crash();  // open files fail from now on
-    const auto answer = world.ask(World::request_for(1, 1), 11);
-    REQUIRE(answer->topics.at(0).partitions.at(0).error_code ==
-            kafka::to_wire(kafka::ErrorCode::kafka_storage_error));
+    const auto version = GENERATE(as<std::int16_t>(), 2, 5, 6, 11);
+    for (int i = 0; i < 2; ++i) {
+        const auto answer = world.ask(World::request_for(1, 1), version);
+        REQUIRE(kafka::error_from_wire(answer->topics.at(0).partitions.at(0).error_code) ==
+                (version < 6 ? kafka::ErrorCode::not_leader_or_follower
+                             : kafka::ErrorCode::kafka_storage_error));
+    }
     REQUIRE_FALSE(world.directory->online());
 }
 
