@@ -284,6 +284,21 @@ void check_group(const Services& services, bool replace, Planned& plan) {
     }
 }
 
+// Checks settings of a topic against each other. A Java broker would apply no later change to it.
+void check_topic(const Services& services, bool replace, Planned& plan) {
+    settings::ConfigMap related = after_changes(
+        replace ? settings::ConfigMap() : services.cluster.config_of(plan.entity), plan.changes);
+    const bool changes_lag = plan.changes.contains("min.compaction.lag.ms") ||
+                             plan.changes.contains("max.compaction.lag.ms");
+    std::erase_if(related, [&](const auto& setting) {
+        return !plan.changes.contains(setting.first) &&
+               !(changes_lag && setting.first.ends_with(".compaction.lag.ms"));
+    });
+    if (const auto valid = settings::read_topic_values(related); !valid) {
+        plan = refused_plan(ErrorCode::invalid_config, valid.error().message);
+    }
+}
+
 // Tries the changes of this broker's own settings on a copy: new stores and logins must load, and fit the present ones.
 void try_out(const Services& services, bool replace, Planned& plan) {
     if (plan.entity != controller::paths::broker_entity(services.broker_id)) {
@@ -335,7 +350,7 @@ Planned alter_loggers(Services& services,
     return {};
 }
 
-// Answers when every resource has been dealt with.
+// Answers when every resource has been dealt with. Later requests wait, since they may build on it.
 template <class Request>
 struct Pending {
     Call<Request> call;
@@ -345,6 +360,7 @@ struct Pending {
     void finish_one() {
         if (--open == 0) {
             call.respond(response);
+            call.hold_requests(false);
         }
     }
 };
@@ -406,8 +422,10 @@ void alter_resources(Services& services, const Request& request, const Call<Requ
         }
         if (plan.error == ErrorCode::none) {
             plan.entity = subject->entity();
-            (resource.resource_type == kGroupResource ? check_group : try_out)(services, replace,
-                                                                               plan);
+            const auto check = resource.resource_type == kGroupResource   ? check_group
+                               : resource.resource_type == kTopicResource ? check_topic
+                                                                          : try_out;
+            check(services, replace, plan);
         }
         carry_out(services, pending, i, std::move(plan), replace, request.validate_only);
     }
@@ -419,11 +437,27 @@ void alter_resources(Services& services, const Request& request, const Call<Requ
 void handle_incremental_alter_configs(Services& services,
                                       kafka::IncrementalAlterConfigsRequest request,
                                       Call<kafka::IncrementalAlterConfigsRequest> call) {
-    alter_resources(services, request, call, false, plan_change);
+    call.hold_requests(true);
+    const auto depends_on_present = [](const auto& config) {
+        const auto operation = static_cast<Operation>(config.config_operation);
+        return operation == Operation::append || operation == Operation::subtract ||
+               config.name.ends_with(".compaction.lag.ms");
+    };
+    if (std::ranges::none_of(request.resources, [&](const auto& resource) {
+            return std::ranges::any_of(resource.configs, depends_on_present);
+        })) {
+        alter_resources(services, request, call, false, plan_change);
+        return;
+    }
+    // This broker may not have read a change yet that has already been acknowledged.
+    services.cluster.catch_up_configs([&services, request = std::move(request), call] {
+        alter_resources(services, request, call, false, plan_change);
+    });
 }
 
 void handle_alter_configs(Services& services, kafka::AlterConfigsRequest request,
                           Call<kafka::AlterConfigsRequest> call) {
+    call.hold_requests(true);
     alter_resources(services, request, call, true, plan_value);
 }
 

@@ -344,6 +344,23 @@ void retire(Services& services, const replica::Partition& partition, const std::
     }
 }
 
+// A creation is not announced among the changes of settings, so this broker may still have those of
+// a deleted topic of the name. As the controller, it would hold unclean elections by them.
+void read_settings_of_new_topics(Services& services, const kafka::UpdateMetadataRequest& request) {
+    if (!services.metadata.has_all_topics()) {
+        return;
+    }
+    std::vector<std::string> entities;
+    for (const auto& topic : request.topic_states) {
+        const controller::CachedTopic* known = services.metadata.topic(topic.topic_name);
+        if ((known == nullptr || known->id != topic.topic_id) &&
+            kafka::check_topic_name(topic.topic_name)) {
+            entities.push_back(controller::paths::topic_entity(topic.topic_name));
+        }
+    }
+    services.cluster.load_configs(entities, [] {});
+}
+
 // The replicas that a new topic of the same name has on this broker are left to LeaderAndIsr.
 void stop_former_topics(Services& services, const kafka::UpdateMetadataRequest& request) {
     for (const auto& topic : request.topic_states) {
@@ -454,6 +471,7 @@ void handle_update_metadata(Services& services, kafka::UpdateMetadataRequest req
     const ErrorCode fenced = check_epochs(services, request);
     response.error_code = wire_code(fenced);
     if (fenced == ErrorCode::none) {
+        read_settings_of_new_topics(services, request);
         const controller::MetadataCache::Change change = services.metadata.apply(request);
         if (!change.removed_topics.empty()) {
             GroupService& groups = services.groups;

@@ -105,7 +105,14 @@ void DynamicConfigs::attach(zk::Client& client, std::int32_t broker_id,
     std::erase_if(x_topics, [this](const auto& listed) {
         return !x_configs.contains(paths::topic_entity(listed.first));
     });
-    const Loading loading = begin_loading(std::move(on_loaded));
+    // A default and a topic's own value may both have changed. One without the other could delete records.
+    if (std::exchange(x_was_attached, true) && !x_held_changes) {
+        x_held_changes.emplace();
+    }
+    const Loading loading = begin_loading([this, on_loaded = std::move(on_loaded)] {
+        tell_held_changes();
+        on_loaded();
+    });
     read_notices(false);
     load(std::string(paths::kAllBrokersEntity), loading);
     load(paths::broker_entity(broker_id), loading);
@@ -282,6 +289,9 @@ void DynamicConfigs::load(const std::string& entity, const Loading& loading) {
             } else if (answer.error == zk::ErrorCode::no_auth && api::is_sparse_entity(entity)) {
                 warn_unreadable(entity);
             } else {
+                if (answer.error == zk::ErrorCode::no_auth) {
+                    tell_held_changes();  // the loading may never end
+                }
                 later([this, entity, loading] { load(entity, loading); });
             }
         });
@@ -293,7 +303,7 @@ void DynamicConfigs::take(const std::string& entity, const zk::Answer<zk::NodeDa
         if (entity.starts_with(kTopicPrefix)) {
             x_topics.erase(entity.substr(kTopicPrefix.size()));
         }
-        x_on_change(entity);
+        tell_change(entity);
         return;
     }
     if (!answer.ok()) {
@@ -316,7 +326,21 @@ void DynamicConfigs::take(const std::string& entity, const zk::Answer<zk::NodeDa
     } else {
         x_configs[entity] = *config;
     }
-    x_on_change(entity);
+    tell_change(entity);
+}
+
+void DynamicConfigs::tell_change(const std::string& entity) {
+    if (x_held_changes && !api::is_sparse_entity(entity)) {
+        x_held_changes->insert(entity);
+    } else {
+        x_on_change(entity);
+    }
+}
+
+void DynamicConfigs::tell_held_changes() {
+    if (const auto held = std::exchange(x_held_changes, std::nullopt)) {
+        std::ranges::for_each(*held, std::ref(x_on_change));
+    }
 }
 
 void DynamicConfigs::read_notices(bool apply) {

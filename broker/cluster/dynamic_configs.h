@@ -6,6 +6,8 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
+#include <set>
 #include <string>
 #include <unordered_map>
 #include <vector>
@@ -58,6 +60,8 @@ class DynamicConfigs {
     // Until the coordinators have answered.
     void load(const std::string& entity, const Loading& loading);
     void take(const std::string& entity, const zk::Answer<zk::NodeData>& answer);
+    void tell_change(const std::string& entity);
+    void tell_held_changes();
     void read_notices(bool apply);
     void read_notice(const std::string& name, bool apply);
     void drop_when_old(const std::string& name, std::int64_t made);
@@ -70,6 +74,9 @@ class DynamicConfigs {
     // Topics whose settings are read or asked for, and the last listing that had them.
     std::unordered_map<std::string, std::uint64_t> x_topics;
     std::uint64_t x_listing = 0;
+    bool x_was_attached = false;
+    std::optional<std::set<std::string>>
+        x_held_changes;  // until a later session has read everything
     ListingPace x_topics_pace{x_loop};
     std::map<std::string, std::int64_t>
         x_notices;                   // those still in the coordinators, and when they were made, ms

@@ -1,4 +1,5 @@
 """A change of settings whose write breaks the connection to the coordinator is retried, but only for 30 seconds.
+An edit of a list starts from the previous change, although the connection is slow.
 
 Usage: broker_config_retries.py BIN_DIRECTORY
 """
@@ -16,6 +17,7 @@ from harness.plain_cluster import assigned_topic, call, plain_cluster
 
 REQUEST_TIMED_OUT = 7
 TOPIC_RESOURCE = 2
+APPEND, SUBTRACT = 2, 3
 RETRY_SECONDS = 30
 DELAY_SECONDS = 0.02  # Slows the retries down, which saves CPU time.
 
@@ -28,6 +30,14 @@ def set_retention(broker, value):
 
 def stored_retention(znodes):
     return json.loads(znodes.get("/config/topics/events")[0])["config"].get("retention.ms")
+
+
+def check_list_edits(checks, broker, znodes):
+    for operation, value in ((APPEND, "compact"), (SUBTRACT, "delete"), (APPEND, "compact")):
+        edit = {"name": "cleanup.policy", "config_operation": operation, "value": value}
+        call(broker, "IncrementalAlterConfigs", 0, resources=[{"resource_type": TOPIC_RESOURCE, "resource_name": "events", "configs": [edit]}])
+    checks.equal("each edit of a list sees the one before", json.loads(znodes.get("/config/topics/events")[0])["config"],
+                 {"cleanup.policy": "compact"})
 
 
 def check_retries(checks, broker, line, znodes):
@@ -57,6 +67,7 @@ def main(binaries):
         znodes = KazooClient(coordinator.address)
         znodes.start()
         try:
+            check_list_edits(checks, broker, znodes)
             check_retries(checks, broker, line, znodes)
         finally:
             znodes.stop()

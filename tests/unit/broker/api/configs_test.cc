@@ -63,6 +63,22 @@ TEST_CASE("the settings of groups are described up to a limit, and altered only 
     REQUIRE(alter() == kafka::ErrorCode::invalid_config);
 }
 
+TEST_CASE("an alteration refuses the combinations that a creation refuses") {
+    broker::testing::LoneBroker broker;
+    broker.lead("t");
+    using Configs = std::vector<kafka::IncrementalAlterConfigsRequest::Resource::Config>;
+    const auto is_accepted = [&](Configs configs) {
+        kafka::IncrementalAlterConfigsRequest change;
+        change.resources.push_back({2, "t", std::move(configs)});
+        return broker.ask(change, 1).value().responses.at(0).error_code == 0;
+    };
+    REQUIRE(is_accepted({{"remote.storage.enable", 0, "false"}}));
+    REQUIRE_FALSE(is_accepted({{"remote.storage.enable", 0, "true"}}));
+    REQUIRE(is_accepted({{"min.compaction.lag.ms", 0, "5"}, {"max.compaction.lag.ms", 0, "5"}}));
+    REQUIRE_FALSE(
+        is_accepted({{"min.compaction.lag.ms", 0, "6"}, {"max.compaction.lag.ms", 0, "5"}}));
+}
+
 TEST_CASE("every group id has a znode of its own") {
     for (const std::string id : {"g", ".", "..", "%2E", "a/b", "<default>"}) {
         const std::string entity = api::group_entity(id);

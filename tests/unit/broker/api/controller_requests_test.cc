@@ -163,6 +163,18 @@ TEST_CASE("KAFKA-14190: a topic that has only got another id is served on") {
     REQUIRE(broker.replicas->find("t", 0)->leads());
 }
 
+TEST_CASE("the settings of a topic are read again when it has been created anew") {
+    LoneBroker broker;
+    broker.cluster.is_slow = true;
+    auto known = metadata_of(1, 2);
+    known.topic_states.push_back({.topic_name = "t", .partition_states = {{.leader = 8}}});
+    for (const int id : {1, 1, 2}) {
+        known.topic_states[0].topic_id.bytes[0] = static_cast<std::byte>(id);
+        REQUIRE(broker.ask(known, 8)->error_code == 0);
+        REQUIRE(std::ssize(broker.cluster.late) == id - 1);
+    }
+}
+
 TEST_CASE("an order that the controller has abandoned does not bring a deleted replica back") {
     LoneBroker broker;
     broker.cluster.is_slow = true;

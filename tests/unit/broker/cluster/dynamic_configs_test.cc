@@ -29,6 +29,7 @@ struct Rig {
     std::map<std::string, Node, std::less<>> tree{{"/config/topics", {}}, {"/config/changes", {}}};
     std::vector<std::string> changed;
     std::size_t loaded = 0;
+    std::string hidden;  // by its ACL
     std::unique_ptr<zk::Client> client;
     std::shared_ptr<millrace::testing::ScriptedPeer> peer;
     DynamicConfigs configs{loop, [this](const std::string& entity) { changed.push_back(entity); }};
@@ -82,6 +83,9 @@ struct Rig {
         const auto found = tree.find(path);
         if (found == tree.end()) {
             return answer_to(request.xid, 9, zk::ErrorCode::no_node);
+        }
+        if (path == hidden) {
+            return answer_to(request.xid, 9, zk::ErrorCode::no_auth);
         }
         if (request.op == zk::OpCode::remove) {
             tree.erase(found);
@@ -342,6 +346,40 @@ TEST_CASE("a new session reads again what may have changed without it") {
     rig.serve();
     REQUIRE(rig.loaded == 2);
     REQUIRE(rig.configs.of("topics/t") == controller::ConfigMap{{"retention.ms", "2"}});
+}
+
+TEST_CASE("a new session applies a default only together with the settings of topics") {
+    Rig rig;
+    rig.put("/config/topics/t", "");
+    rig.attach();
+    rig.serve();
+    rig.configs.detach();
+    rig.changed.clear();
+    rig.put("/config/topics/t", R"("retention.ms":"-1")");
+    rig.put(std::string(kAll), R"("log.retention.ms":"1")");
+    rig.attach();
+    for (const auto& request :
+         millrace::testing::split_requests(std::exchange(rig.peer->received, {}))) {
+        REQUIRE((rig.changed.empty() || !rig.configs.of("topics/t").empty()));
+        rig.peer->send(rig.answer(request));
+    }
+    rig.serve();
+    REQUIRE(std::ranges::count(rig.changed, "brokers/<default>") == 1);
+    REQUIRE(std::ranges::count(rig.changed, "topics/t") == 1);
+}
+
+TEST_CASE("a znode that a new session may not read holds up no other change") {
+    Rig rig;
+    rig.put("/config/topics/a", "");
+    rig.put("/config/topics/t", "");
+    rig.attach();
+    rig.serve();
+    rig.configs.detach();
+    rig.changed.clear();
+    rig.hidden = "/config/topics/a";
+    rig.attach();
+    rig.serve();
+    REQUIRE(std::ranges::count(rig.changed, "topics/t") == 1);
 }
 
 }  // namespace millrace::broker::server::dynamic_configs_test
