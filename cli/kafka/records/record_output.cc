@@ -1,11 +1,8 @@
 #include "cli/kafka/records/record_output.h"
 
-#include <poll.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include <algorithm>
-#include <chrono>
 #include <climits>
 
 #include "lib/runtime/posix/posix_error.h"
@@ -14,7 +11,6 @@ namespace millrace::cli {
 namespace {
 
 constexpr std::size_t kLargeOutputBytes = 64 << 10;
-constexpr Duration kWaitInTurnMax = 500ms;
 
 // A pipe with room takes PIPE_BUF bytes without blocking. Other programs may write to it too, so
 // a piece ends with a line if it can.
@@ -39,7 +35,7 @@ Status RecordOutput::write_if_large() {
 
 Status RecordOutput::end_turn() {
     Status written = write();
-    x_waited = {};
+    x_wait_left = kWaitInTurnMax;
     return written;
 }
 
@@ -61,15 +57,18 @@ Status RecordOutput::write() {
     return status;
 }
 
-// An error counts as room, so that the write reports it.
+// An error counts as room, so that the write reports it. Linux's select subtracts the time that it
+// has waited from its timeout.
 bool RecordOutput::wait_for_room() {
-    const Duration left = x_has_backlog ? 0s : std::max<Duration>(kWaitInTurnMax - x_waited, 0s);
-    pollfd output{.fd = STDOUT_FILENO, .events = POLLOUT};
-    const auto began = std::chrono::steady_clock::now();
-    const int ready = runtime::retry_interrupted(
-        [&] { return ::poll(&output, 1, static_cast<int>(to_millis(left))); });
-    x_waited += std::chrono::steady_clock::now() - began;
-    return ready != 0;
+    if (x_has_backlog) {
+        x_wait_left = {};
+    }
+    return runtime::retry_interrupted([this] {
+               fd_set output;
+               FD_ZERO(&output);
+               FD_SET(STDOUT_FILENO, &output);
+               return ::select(STDOUT_FILENO + 1, nullptr, &output, nullptr, &x_wait_left);
+           }) != 0;
 }
 
 }  // namespace millrace::cli

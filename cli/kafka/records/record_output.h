@@ -1,10 +1,11 @@
 // The standard output of a consumer. It gathers the text of records and writes it in large pieces.
 #pragma once
 
+#include <sys/select.h>
+
 #include <string>
 
 #include "lib/base/result.h"
-#include "lib/base/time.h"
 
 namespace millrace::cli {
 
@@ -21,13 +22,15 @@ class RecordOutput {
     bool has_backlog() const { return x_has_backlog; }
 
  private:
+    static constexpr timeval kWaitInTurnMax{.tv_sec = 0, .tv_usec = 500'000};
+
     Status write();
     bool wait_for_room();
 
     std::string x_text;
     bool x_is_waiting_limited = false;
     bool x_has_backlog = false;
-    Duration x_waited{};  // in this turn
+    timeval x_wait_left = kWaitInTurnMax;
 };
 
 }  // namespace millrace::cli

@@ -35,7 +35,8 @@ def stored_retention(znodes):
 def check_list_edits(checks, broker, znodes):
     for operation, value in ((APPEND, "compact"), (SUBTRACT, "delete"), (APPEND, "compact")):
         edit = {"name": "cleanup.policy", "config_operation": operation, "value": value}
-        call(broker, "IncrementalAlterConfigs", 0, resources=[{"resource_type": TOPIC_RESOURCE, "resource_name": "events", "configs": [edit]}])
+        resource = {"resource_type": TOPIC_RESOURCE, "resource_name": "events", "configs": [edit]}
+        call(broker, "IncrementalAlterConfigs", 0, resources=[resource])
     checks.equal("each edit of a list sees the one before", json.loads(znodes.get("/config/topics/events")[0])["config"],
                  {"cleanup.policy": "compact"})
 

@@ -53,7 +53,7 @@ def slow_reader(server: Server, checks: Checks) -> None:
             client.exactly(300_000)
             time.sleep(0.02)
         other.open()
-        checks.equal("a client that reads its answers for longer than its timeout keeps its session", other.ask(EXISTS, read("/lock"))[1], 0)
+        checks.equal("a client that reads for longer than its timeout keeps its session", other.ask(EXISTS, read("/lock"))[1], 0)
 
 
 def frozen_follower(coordinator: str, checks: Checks) -> None:
