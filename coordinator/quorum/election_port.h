@@ -41,6 +41,8 @@ class ElectionPort {
     void look(const zab::LoggedHistory& history);
     // No election: this leader was named by the one before.
     void appoint(zab::ServerId leader, const zab::LoggedHistory& history);
+    // Takes part in no election until look() is called.
+    void withdraw() { x_election.withdraw(); }
     // This server has the history of the leader of this epoch.
     void synced(std::int64_t epoch) { x_election.synced(epoch); }
 

@@ -35,6 +35,7 @@ LeaderRole::LeaderRole(const RoleContext& context, std::unique_ptr<tree::NodeTre
     x_context.database.set_events(
         {.synced =
              [this](std::int64_t zxid) {
+                 x_log_full_since.reset();
                  x_pacer.synced(zxid, x_context.runtime.loop.now());
                  perform(x_leader.synced(zxid));
              },
@@ -378,8 +379,21 @@ void LeaderRole::plan_tick() {
     x_tick_due = x_leader.deadline();
     x_tick = x_context.runtime.loop.run_at(x_tick_due, [this] {
         x_tick = runtime::TimerId::none;
+        check_disk();
         perform(x_leader.tick(x_context.runtime.loop.now()));
     });
+}
+
+// The followers commit without this server's disk, so their writes would pile up here without limit.
+void LeaderRole::check_disk() {
+    const Instant now = x_context.runtime.loop.now();
+    if (!x_context.database.full()) {
+        x_log_full_since.reset();
+    } else if (!x_log_full_since) {
+        x_log_full_since = now;
+    } else if (now - *x_log_full_since >= x_context.ensemble.sync_limit) {
+        end("the disk has held up all transactions for syncLimit");
+    }
 }
 
 Status LeaderRole::hand_over() {

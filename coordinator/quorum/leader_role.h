@@ -64,6 +64,7 @@ class LeaderRole final : public Role, private LearnerPort::Owner {
                                                           std::int64_t zxid) const;
     void end(std::string why, std::optional<zab::ServerId> next_leader = std::nullopt);
     void plan_tick();
+    void check_disk();
     // At the end of this turn, output goes to the learners. New transactions go to them and to the
     // log too, unless the pacer makes them wait.
     void plan_flush();
@@ -79,7 +80,8 @@ class LeaderRole final : public Role, private LearnerPort::Owner {
     Instant x_serves_since;
     runtime::TimerId x_tick = runtime::TimerId::none;
     Instant x_tick_due;
-    tree::Identities x_identities;  // of a forwarded request; kept for its capacity
+    std::optional<Instant> x_log_full_since;  // without a sync
+    tree::Identities x_identities;            // of a forwarded request; kept for its capacity
     struct Question {
         std::int64_t number = 0;  // see Leader::confirm()
         std::int64_t behind = 0;  // the last transaction before it

@@ -152,6 +152,22 @@ void LearnerPort::accept(std::unique_ptr<runtime::Stream> stream) {
 void LearnerPort::look_into_log(zab::LearnerId learner, const zab::LogSection& section) {
     x_log_askers.emplace_back(learner, section);
     look_into_log();
+    // If the disk hangs, the quorum may depend on this learner. A snapshot is sent from memory.
+    const Duration limit =
+        std::min(x_context.ensemble.sync_limit, x_context.ensemble.init_limit / 2);
+    x_context.runtime.loop.run_after(limit, x_life.guard([this, learner, up_to = section.up_to] {
+        std::erase_if(x_log_askers, [&](const auto& asker) { return asker.first == learner; });
+        found_in_log(learner, up_to, std::nullopt);
+    }));
+}
+
+// Only the first outcome for a learner counts.
+void LearnerPort::found_in_log(zab::LearnerId learner, std::int64_t up_to,
+                               std::optional<Bytes> packets) {
+    x_owner.learners().found_in_log(learner, up_to, std::move(packets));
+    if (const auto found = x_connections.find(learner); found != x_connections.end()) {
+        found->second->flush();
+    }
 }
 
 void LearnerPort::look_into_log() {
@@ -163,10 +179,7 @@ void LearnerPort::look_into_log() {
     x_context.database.read_section(
         section, x_life.guard([this, learner, up_to = section.up_to](std::optional<Bytes> packets) {
             x_reads_log = false;
-            x_owner.learners().found_in_log(learner, up_to, std::move(packets));
-            if (const auto found = x_connections.find(learner); found != x_connections.end()) {
-                found->second->flush();
-            }
+            found_in_log(learner, up_to, std::move(packets));
             look_into_log();
         }));
 }

@@ -55,6 +55,7 @@ class LearnerPort {
     // One learner after the other: what many lack at once would keep the disk from everything else.
     void look_into_log(zab::LearnerId learner, const zab::LogSection& section);
     void look_into_log();
+    void found_in_log(zab::LearnerId learner, std::int64_t up_to, std::optional<Bytes> packets);
 
     const RoleContext& x_context;
     Owner& x_owner;

@@ -18,6 +18,7 @@ namespace {
 // What clients have asked is answered before the server ends, unless the ensemble cannot do it.
 constexpr Duration kLastAnswersMax = 1s;
 constexpr Duration kLastAnswersCheck = 5ms;
+constexpr Duration kDrainInRoleMax = 1s;
 // Without a leader for so long, or a tick if that is longer, a server counts as cut off.
 constexpr Duration kReadsAfterMin = 2s;
 
@@ -55,17 +56,34 @@ void QuorumPeer::choose_leader(std::optional<zab::ServerId> named) {
     if (x_options.ensemble->read_only) {
         plan_reads();
     }
-    x_database.drain(x_life.guard([this, named] {
+    drain(x_life.guard([this, named](bool has_withdrawn) {
         // With a backup it has something that no other server has, or one with the same history might be elected.
         const zab::LoggedHistory mine{.epoch = x_database.epochs().current,
                                       .zxid = x_database.history().last() + (x_backup ? 1 : 0)};
-        if (named) {
+        if (named && !has_withdrawn) {
             x_election.appoint(*named, mine);
         } else {
             x_election.look(mine);
         }
         end_role();
     }));
+}
+
+// A server whose disk hangs must not go on saying that it leads: the others would elect nobody.
+void QuorumPeer::drain(std::function<void(bool has_withdrawn)> then) {
+    const auto has_withdrawn = std::make_shared<bool>(false);
+    const runtime::TimerId timer =
+        x_runtime.loop.run_after(kDrainInRoleMax, x_life.guard([this, has_withdrawn] {
+            log_warning("quorum",
+                        "this server waits for its disk, and leaves the ensemble meanwhile");
+            *has_withdrawn = true;
+            x_election.withdraw();
+            end_role();
+        }));
+    x_database.drain([&loop = x_runtime.loop, timer, has_withdrawn, then = std::move(then)] {
+        loop.cancel(timer);
+        then(*has_withdrawn);
+    });
 }
 
 void QuorumPeer::plan_reads() {
@@ -224,7 +242,7 @@ void QuorumPeer::stop(std::function<void()> stopped) {
 
 void QuorumPeer::wait_for_answers(Instant until, std::function<void()> then) {
     if (x_clients->outstanding() == 0 || x_runtime.loop.now() >= until) {
-        x_database.drain(std::move(then));
+        drain([then = std::move(then)](bool) { then(); });
         return;
     }
     x_runtime.loop.run_after(kLastAnswersCheck,

@@ -63,6 +63,8 @@ class QuorumPeer {
  private:
     // named: by the leader before, so that this server elects nobody.
     void choose_leader(std::optional<zab::ServerId> named);
+    // Waits until the log is durable. has_withdrawn: that took so long that the server has left the ensemble meanwhile.
+    void drain(std::function<void(bool has_withdrawn)> then);
     void plan_reads();
     void elected();
     // A restore has come to its end, if there is one.

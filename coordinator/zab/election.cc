@@ -52,6 +52,14 @@ ElectionStep Election::appoint(ServerId leader, const LoggedHistory& mine, Insta
     return step;
 }
 
+void Election::withdraw() {
+    x_state = ServerState::looking;
+    x_heard.clear();
+    x_repeat_at.reset();
+    x_final_at.reset();
+    x_tell_at.reset();
+}
+
 ElectionStep Election::receive(ServerId from, const Notification& notification, Instant now) {
     ElectionStep step;
     // Before its first round it does not know its own history yet, and must not support anybody.

@@ -60,6 +60,8 @@ class Election {
     // The leader whose time is over has named the next one, which this server follows, or is. For those who have not heard of it, and
     // elect, this counts as a vote of the new round.
     ElectionStep appoint(ServerId leader, const LoggedHistory& mine, Instant now);
+    // Says nothing until the next look(), as at the start. For a server whose role has ended and whose log is not durable yet.
+    void withdraw();
     // A notification of another server has come.
     ElectionStep receive(ServerId from, const Notification& notification, Instant now);
     // There is a connection to this server now, or a new one in place of another.
