@@ -9,6 +9,7 @@
 #include "broker/api/handlers.h"
 #include "broker/metadata/zk_paths.h"
 #include "lib/kafka/topic_name.h"
+#include "lib/runtime/count_down.h"
 
 namespace millrace::broker::api {
 namespace {
@@ -152,6 +153,22 @@ void describe_resources(Services& services, const DescribeConfigsRequest& reques
     call.respond(response);
 }
 
+// A part at a time: beyond its limit, the coordinators' client refuses the requests of everybody.
+void refresh_configs(Cluster& cluster, std::set<std::string> entities, runtime::Task then) {
+    constexpr int kAtOnce = 250;
+    if (entities.empty()) {
+        then();
+        return;
+    }
+    runtime::CountDown part;
+    for (int i = 0; i < kAtOnce && !entities.empty(); ++i) {
+        cluster.refresh_config(std::move(entities.extract(entities.begin()).value()), part.add());
+    }
+    std::move(part).wait([&cluster, rest = std::move(entities), then = std::move(then)]() mutable {
+        refresh_configs(cluster, std::move(rest), std::move(then));
+    });
+}
+
 }  // namespace
 
 // Settings are shown as they stand in the coordinators: who changed one through another broker asks this one next.
@@ -195,18 +212,10 @@ void handle_describe_configs(Services& services, DescribeConfigsRequest request,
             entities.insert(group_entity(resource.resource_name));
         }
     }
-    auto open = std::make_shared<std::size_t>(entities.size() + 1);
-    // Shared: each of thousands of topics gets a copy of what is captured.
-    const auto asked = std::make_shared<const DescribeConfigsRequest>(std::move(request));
-    const auto finish = [&services, open, asked, call, response] {
-        if (--*open == 0) {
-            describe_resources(services, *asked, call, *response);
-        }
-    };
-    for (const std::string& entity : entities) {
-        services.cluster.refresh_config(entity, finish);
-    }
-    finish();
+    refresh_configs(services.cluster, std::move(entities),
+                    [&services, request = std::move(request), call, response] {
+                        describe_resources(services, request, call, *response);
+                    });
 }
 
 }  // namespace millrace::broker::api

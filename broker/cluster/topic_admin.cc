@@ -291,7 +291,7 @@ void TopicAdmin::extend_topic(const JobPtr& job, std::size_t at,
                 extend_topic(job, at, wanted);
                 return;
             }
-            if (was_lost(answer.error)) {
+            if (!answer.ok() && answer.error != zk::ErrorCode::no_node) {
                 fail_topic(job, at, answer.error);
                 return;
             }

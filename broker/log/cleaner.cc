@@ -102,7 +102,7 @@ std::optional<Cleaner::State::Candidate> Cleaner::State::dirtiest() {
         for (PartitionLog* log : directory->all()) {
             if (!log->config().cleanup_compact || log->failed() || log->is_moving() ||
                 log->is_compacting() || running.contains(log->partition()) ||
-                failed.contains(log->partition())) {
+                failed.contains(log->partition()) || !directory->is_assigned(*log)) {
                 continue;
             }
             const CompactionPlan plan = log->compaction_plan();

@@ -444,6 +444,10 @@ void LogDirectory::run_after(Duration delay, std::function<void()> work) {
     x_state->later(delay, [work = std::move(work)](State&) { work(); });
 }
 
+bool LogDirectory::is_assigned(const PartitionLog& log) const {
+    return x_state->options.knows_assignment() && x_state->options.is_assigned(log);
+}
+
 std::size_t LogDirectory::unassigned_count() const {
     if (!x_state->options.knows_assignment()) {
         return 0;

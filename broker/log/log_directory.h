@@ -24,10 +24,10 @@ struct LogDirectoryOptions {
     std::string path;
     std::function<LogConfig(const std::string& topic)>
         config_of;  // of a topic found on the disk or created
-    // Whether the cluster has assigned a log to this broker. Retention leaves any other log alone,
+    // Whether the cluster has assigned a log to this broker. Retention and compaction leave any other log alone,
     // because the settings of its topic are not known.
     std::function<bool(const PartitionLog&)> is_assigned = [](const PartitionLog&) { return true; };
-    // Whether is_assigned can tell yet. Retention waits until then.
+    // Whether is_assigned can tell yet. Both wait until then.
     std::function<bool()> knows_assignment = [] { return true; };
     std::int64_t retention_check_ms = 300'000;
     std::int64_t checkpoint_ms = 60'000;  // recovery points and log starts
@@ -105,6 +105,8 @@ class LogDirectory {
     // Whether the directory has gone offline before this log, which is still empty, was created.
     bool is_uncreated(const TopicPartition& partition) const;
     void forget_uncreated(const TopicPartition& partition);
+    // False also while it is unknown.
+    bool is_assigned(const PartitionLog& log) const;
     // The number of logs that the cluster has not assigned to this broker.
     std::size_t unassigned_count() const;
 

@@ -254,6 +254,7 @@ void Fetcher::pump() {
             fmt::format("broker-{}-fetcher-{}", x_options.broker_id, x_options.number);
         options.connect_timeout = options.request_timeout = x_options.limits.answer_max;
         options.fetches_for_replica = true;
+        options.response_bytes_max = kafka::kAnyResponseBytes;
         x_client = std::make_unique<kafka::Client>(x_runtime.loop, x_runtime.network, *endpoint,
                                                    std::move(options));
     }

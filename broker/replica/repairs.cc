@@ -115,6 +115,7 @@ void Repairs::begin(const Partition& partition, const log::SegmentDamage& damage
     const auto& [source, endpoint] = sources[tries.count++ % sources.size()];
     kafka::ClientOptions options = x_options.client;
     options.client_id = fmt::format("broker-{}-repair", x_options.broker_id);
+    options.response_bytes_max = kafka::kAnyResponseBytes;
     x_attempt = {.partition = partition.id(),
                  .damage = damage,
                  .source = source,

@@ -263,7 +263,8 @@ void ZkSession::update_registration() {
     }
     const std::string path = controller::paths::broker(x_identity.broker_id);
     const auto written = [this, path](const zk::Answer<zk::Stat>& answer) {
-        if (answer.error == zk::ErrorCode::connection_loss) {
+        if (answer.error == zk::ErrorCode::connection_loss ||
+            answer.error == zk::ErrorCode::throttled_op) {
             x_runtime.loop.run_after(kRequestRetry,
                                      x_life.guard([this] { update_registration(); }));
         } else if (!answer.ok() && answer.error != zk::ErrorCode::session_expired) {

@@ -20,6 +20,7 @@ class AgreeableCluster final : public api::Cluster {
 
     // Settings of new topics come when the test calls these.
     bool is_slow = false;
+    std::size_t refreshes = 0;
     std::vector<std::function<void()>> late;
 
     bool is_controller() const override { return true; }
@@ -53,6 +54,7 @@ class AgreeableCluster final : public api::Cluster {
     }
     const controller::ConfigMap& config_of(const std::string&) const override { return x_config; }
     void refresh_config(std::string, std::function<void()> then) override {
+        ++refreshes;
         x_loop.post(std::move(then));
     }
     void load_configs(const std::vector<std::string>& entities,

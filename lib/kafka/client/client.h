@@ -34,6 +34,9 @@ struct VersionRange {
     std::int16_t greatest = 0;
 };
 
+// For copying a log, whose first batch in a response is sent whole whatever its size.
+inline constexpr std::size_t kAnyResponseBytes = INT32_MAX;
+
 struct ClientOptions {
     std::string client_id = "millrace";
     std::string software_version = "unknown";  // told to brokers with ApiVersions

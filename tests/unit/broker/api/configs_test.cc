@@ -36,7 +36,9 @@ TEST_CASE("to describe many topics takes memory for each of them once") {
     api::dispatch(*broker.services, exchange, wire::Reader(bytes));
     // The coordinators have not answered yet.
     REQUIRE(::mallinfo2().uordblks < before + 20'000'000);
+    REQUIRE(broker.cluster.refreshes == 250);
     broker.loop.run_until_idle();
+    REQUIRE(broker.cluster.refreshes == kTopics);
     REQUIRE(exchange->answer);
 }
 

@@ -1,0 +1,42 @@
+// Which logs the cleaner may compact.
+#include "broker/log/cleaner.h"
+
+#include "tests/unit/broker/log/fixture.h"
+
+namespace cleaner_test {
+
+using namespace millrace;
+using namespace millrace::broker::log;
+using namespace millrace::broker::log::testing;
+
+TEST_CASE("The cleaner leaves a log alone whose topic the cluster does not know") {
+    World world;
+    LogConfig config;
+    config.cleanup_delete = false;
+    config.cleanup_compact = true;
+    const bool is_assigned = GENERATE(false, true);
+    const auto directory = *LogDirectory::open(
+        world.runtime, {.path = "/logs",
+                        .config_of = [&](const std::string&) { return config; },
+                        .is_assigned = [&](const PartitionLog&) { return is_assigned; }});
+    PartitionLog& log = **directory->create({"t", 0}, std::nullopt);
+    for (int i = 0; i < 3; ++i) {
+        REQUIRE(append(log, make_batch({.keyed = true})).ok());
+        REQUIRE(log.roll());
+    }
+    log.set_high_watermark(log.log_end_offset());
+    log.sync_soon();
+    Cleaner cleaner(world.runtime, {directory.get()});
+    cleaner.set_config({.key_memory_bytes = 1 << 20,
+                        .load_factor = 0.9,
+                        .buffer_bytes = 2000,
+                        .bytes_per_second = 1e9,
+                        .pause_ms = 1000});
+    for (int second = 0; second < 10; ++second) {
+        world.settle();
+        world.loop.advance(1s);
+    }
+    REQUIRE(log.cleaned_to().has_value() == is_assigned);
+}
+
+}  // namespace cleaner_test
