@@ -18,7 +18,7 @@ from harness.kafka_servers import Checks, pair
 from harness.kafka_wire import API_VERSIONS, SECONDS, Wire, array, fetch, is_served, produce, text
 from harness.waiting import eventually
 
-KAFKA_STORAGE_ERROR = 56
+NOT_LEADER_OR_FOLLOWER = 6  # stands for KAFKA_STORAGE_ERROR before Fetch version 6
 SMALL = batch()
 LARGE = batch(value=bytes(range(256)) * 1500)  # more than one read of a socket
 
@@ -130,11 +130,11 @@ class Connections:
         self.equal("an open log goes on", append("held"), 0)
         # This makes the broker close its cached files, and more connections take their descriptors.
         resource.prlimit(pid, resource.RLIMIT_NOFILE, (3, before[1]))
-        self.equal("a reader without a descriptor gets a retriable error", self.admin.fetch("closed", 0), KAFKA_STORAGE_ERROR)
+        self.equal("a reader without a descriptor gets a retriable error", self.admin.fetch("closed", 0), NOT_LEADER_OR_FOLLOWER)
         resource.prlimit(pid, resource.RLIMIT_NOFILE, (160, before[1]))
         wires += [Wire(self.port) for _ in range(160)]
         self.check("connections take all but the reserve", not all([wire.is_served() for wire in wires[160:]]))
-        self.equal("a reader does not get the reserve", self.admin.fetch("closed", 0), KAFKA_STORAGE_ERROR)
+        self.equal("a reader does not get the reserve", self.admin.fetch("closed", 0), NOT_LEADER_OR_FOLLOWER)
         self.equal("an append does", append(fresh[0]), 0)
         for wire in wires:
             wire.close()
