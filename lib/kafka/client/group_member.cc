@@ -32,6 +32,12 @@ ErrorCode fetch_error(const OffsetFetchResponse& response) {
     return top_error(response);
 }
 
+// ClusterClient ends the message of a timeout with the name of the last error that it retried.
+bool is_held_by_transaction(const Error& error) {
+    return error.code == Errc::timed_out &&
+           error.message.ends_with(name_of(ErrorCode::unstable_offset_commit));
+}
+
 Status commit_status(const Result<OffsetCommitResponse>& response) {
     if (!response) {
         return fail(response.error());
@@ -78,7 +84,7 @@ void GroupMember::take_over(const Assignment& gained) {
                 return;
             }
             // The transaction of a producer that has crashed may stay open for many minutes.
-            if (!response && response.error().code == Errc::timed_out) {
+            if (!response && is_held_by_transaction(response.error())) {
                 take_over(gained);
             } else {
                 offsets_fetched(response);

@@ -256,6 +256,17 @@ TEST_CASE("a member waits for the offsets of an open transaction as long as it t
     REQUIRE(std::ranges::count(world.after(2s), "gain t-0") == 1);
 }
 
+TEST_CASE("a member gives up on offsets that no open transaction holds back") {
+    ConsumerWorld world;
+    world.target = {1};
+    world.after(1s);
+    world.brokers.on<OffsetFetchRequest>([](const auto&, const auto&) {
+        return OffsetFetchResponse{.error_code = std::to_underlying(ErrorCode::not_coordinator)};
+    });
+    world.target = {0, 1};
+    REQUIRE(std::ranges::count(world.after(130s), "failed") == 1);
+}
+
 TEST_CASE("a member that is fenced or unknown commits nothing and joins again") {
     ConsumerWorld world;
     world.next_error = GENERATE(ErrorCode::fenced_member_epoch, ErrorCode::unknown_member_id);
