@@ -33,22 +33,33 @@ void RemovalChecks::stored(const std::string& broker, const broker::log::TopicPa
 }
 
 void RemovalChecks::starts_at(const std::string& broker, std::int32_t partition,
-                              std::int64_t start) {
+                              std::int64_t start, std::uint64_t log_bytes) {
     if (std::exchange(x_starts[broker][partition], start) == start ||
         start <= x_workload.deletable_end[partition]) {
         return;
     }
-    for (const StoredSegment& segment : stored_segments(x_world.disk(broker), "/data", partition)) {
+    const std::vector<StoredSegment> segments =
+        stored_segments(x_world.disk(broker), "/data", partition);
+    const auto end_of = [](const StoredSegment& segment) {
         const std::vector<kafka::BatchView> batches = segment.batches();
-        const std::int64_t end = batches.empty() ? 0 : batches.back().next_offset().value();
-        if (end <= start && is_expired(broker, segment, 0s)) {
+        return batches.empty() ? 0 : batches.back().next_offset().value();
+    };
+    std::uint64_t unwritten = log_bytes;
+    for (const StoredSegment& segment : segments) {
+        if (end_of(segment) > start) {
+            unwritten -= std::min<std::uint64_t>(unwritten, segment.file->bytes.size());
+        }
+    }
+    for (const StoredSegment& segment : segments) {
+        const std::int64_t end = end_of(segment);
+        if (end <= start && is_expired(broker, segment, 0s, unwritten)) {
             x_workload.allow_deletion(partition, end);
         }
     }
 }
 
 bool RemovalChecks::is_expired(const std::string& broker, const StoredSegment& segment,
-                               Duration ago) const {
+                               Duration ago, std::uint64_t unwritten_bytes) const {
     if (x_retention.millis >= 0) {
         const std::int64_t oldest =
             x_world.wall_millis(broker) - to_millis(ago) - x_retention.millis;
@@ -59,7 +70,7 @@ bool RemovalChecks::is_expired(const std::string& broker, const StoredSegment& s
     if (x_retention.bytes < 0) {
         return false;
     }
-    std::size_t bytes_behind = 0;
+    std::uint64_t bytes_behind = unwritten_bytes;
     for (const StoredSegment& other : stored_segments(x_world.disk(broker), segment.directory)) {
         bytes_behind += other.base_offset > segment.base_offset ? other.file->bytes.size() : 0;
     }

@@ -39,13 +39,16 @@ class RemovalChecks {
     void stored(const std::string& broker, const broker::log::TopicPartition& partition,
                 std::int64_t end);
     // The broker serves no offsets below the start. Its disk renames their segments only later.
-    void starts_at(const std::string& broker, std::int32_t partition, std::int64_t start);
+    // The size of the log includes the appends that wait to be written, as retention counts them.
+    void starts_at(const std::string& broker, std::int32_t partition, std::int64_t start,
+                   std::uint64_t log_bytes);
     std::int64_t stored_end(const std::string& broker, std::int32_t partition) {
         return x_stored_ends[broker][partition];
     }
 
     // Whether the retention settings allowed the broker to delete the segment this long ago.
-    bool is_expired(const std::string& broker, const StoredSegment& segment, Duration ago) const;
+    bool is_expired(const std::string& broker, const StoredSegment& segment, Duration ago,
+                    std::uint64_t unwritten_bytes = 0) const;
     // Reports every committed batch that is on no disk although nothing ordered its deletion.
     void check_all_stored();
     // How many removals of committed batches were judged.

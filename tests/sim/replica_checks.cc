@@ -50,7 +50,8 @@ void ReplicaChecks::note_starts(const std::string& machine, broker::server::Node
     }
     for (std::int32_t number = 0; number < kPartitions; ++number) {
         if (Partition* partition = node.replicas()->find(kTopic, number)) {
-            x_removals.starts_at(machine, number, partition->log().log_start_offset());
+            const broker::log::PartitionLog& log = partition->log();
+            x_removals.starts_at(machine, number, log.log_start_offset(), log.size_bytes());
         }
     }
 }
