@@ -61,7 +61,7 @@ void FileSet::grow() {
     if (x_phase == Phase::absent) {
         x_phase = Phase::creating;
         x_id = x_runtime.loop.random().next() | 1;
-        x_buffer = std::make_shared<AlignedBuffer>();
+        x_buffer = std::make_shared<runtime::AlignedBuffer>();
     }
     x_is_busy = true;
     const FileHeader header{x_id, static_cast<std::uint32_t>(x_files.size()), bytes};

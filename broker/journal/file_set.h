@@ -10,6 +10,7 @@
 
 #include "broker/journal/journal_file.h"
 #include "broker/journal/space.h"
+#include "lib/runtime/direct_files.h"
 #include "lib/runtime/life.h"
 #include "lib/runtime/runtime.h"
 
@@ -65,7 +66,7 @@ class FileSet {
     Instant x_paused_until{};
     std::uint64_t x_id = 0;
     std::vector<std::shared_ptr<JournalFile>> x_files;
-    std::shared_ptr<AlignedBuffer> x_buffer;
+    std::shared_ptr<runtime::AlignedBuffer> x_buffer;
     runtime::Life x_life;
 };
 

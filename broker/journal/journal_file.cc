@@ -1,13 +1,11 @@
 #include "broker/journal/journal_file.h"
 
 #include <algorithm>
-#include <bit>
 #include <memory>
 
 #include "broker/journal/journal_directory.h"
 #include "lib/runtime/descriptors.h"
 #include "lib/runtime/direct_files.h"
-#include "lib/runtime/page_advice.h"
 
 namespace millrace::broker::journal {
 
@@ -17,11 +15,9 @@ static_assert(kBlockBytes % runtime::kDirectAlignment == 0);
 
 // A frame that is written meanwhile waits for at most so many zeros.
 constexpr std::uint64_t kFillPieceBytes = 256 << 10;
-// A device takes only so many pieces of memory in one request, so a larger frame needs a huge page.
-constexpr std::size_t kScatteredBytesMax = 256 << 10;
 
 Status fill(runtime::File& file, const FileHeader& header) {
-    AlignedBuffer buffer;
+    runtime::AlignedBuffer buffer;
     const auto piece = buffer.first(std::min(header.file_bytes, kFillPieceBytes));
     std::ranges::copy(encode_file_header(header), piece.begin());
     if (header.number == 0) {
@@ -44,35 +40,15 @@ Result<bool> fill_unused(runtime::FileSystem& files, const std::string& path,
     if (runtime::is_reserved_descriptor(file->descriptor())) {
         return fail(Errc::busy, "too few file descriptors are free; raise ulimit -n");
     }
-    if (auto* direct_files = dynamic_cast<runtime::DirectFiles*>(&files)) {
-        const auto direct = direct_files->open_direct(path, runtime::DirectWrites::unsynced);
-        if (direct && fill(**direct, header)) {
-            return true;
-        }
+    if (const auto direct = runtime::open_direct(files, path, runtime::DirectWrites::unsynced);
+        direct && fill(**direct, header)) {
+        return true;
     }
     TRY(fill(*file, header));
     return false;
 }
 
 }  // namespace
-
-std::span<std::byte> AlignedBuffer::first(std::size_t size) {
-    if (x_aligned.size() < size) {
-        const bool is_huge = size > kScatteredBytesMax;
-        const std::size_t alignment = is_huge ? runtime::kHugePageBytes : runtime::kDirectAlignment;
-        const std::size_t capacity = std::max(std::bit_ceil(size), alignment);
-        std::size_t space = capacity + alignment;
-        x_memory = SharedBuffer(space);
-        void* start = x_memory.data();
-        x_aligned = {static_cast<std::byte*>(std::align(alignment, capacity, start, space)),
-                     capacity};
-        if (is_huge) {
-            runtime::prefer_huge_pages(x_aligned);
-        }
-        std::ranges::fill(x_aligned, std::byte{});
-    }
-    return x_aligned.first(size);
-}
 
 Result<JournalFile> JournalFile::create(runtime::FileSystem& files, const std::string& directory,
                                         const FileHeader& header) {
@@ -92,8 +68,7 @@ Result<JournalFile> JournalFile::create(runtime::FileSystem& files, const std::s
         TRY(files.rename(unused, path));
         TRY(files.sync_directory(folder));
     }
-    auto file = *is_direct ? dynamic_cast<runtime::DirectFiles&>(files).open_direct(
-                                 path, runtime::DirectWrites::synced)
+    auto file = *is_direct ? runtime::open_direct(files, path, runtime::DirectWrites::synced)
                            : files.open(path, runtime::OpenMode::read_write);
     return JournalFile(TRY(std::move(file)), *is_direct);
 }

@@ -5,21 +5,9 @@
 #include <string>
 
 #include "broker/journal/format.h"
-#include "lib/base/shared_bytes.h"
 #include "lib/runtime/file_system.h"
 
 namespace millrace::broker::journal {
-
-// Memory that direct writes accept. It keeps the largest size that was asked for.
-class AlignedBuffer {
- public:
-    // The bytes are zeros until they are changed.
-    std::span<std::byte> first(std::size_t size);
-
- private:
-    SharedBuffer x_memory;
-    std::span<std::byte> x_aligned;
-};
 
 class JournalFile {
  public:
@@ -29,7 +17,7 @@ class JournalFile {
     static Result<JournalFile> create(runtime::FileSystem& files, const std::string& directory,
                                       const FileHeader& header);
 
-    // The frame is durable when this returns. It lies in an AlignedBuffer.
+    // The frame is durable when this returns. It lies in a runtime::AlignedBuffer.
     Status write(std::uint64_t position, BytesView frame);
     // False where the file system refuses O_DIRECT. Each write is then followed by fdatasync.
     bool is_direct() const { return x_is_direct; }

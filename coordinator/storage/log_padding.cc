@@ -1,11 +1,13 @@
 #include "coordinator/storage/log_padding.h"
 
 #include <algorithm>
+#include <array>
 #include <cstring>
 
 #include "coordinator/storage/file_names.h"
 #include "coordinator/storage/txn_log_format.h"
 #include "lib/base/log.h"
+#include "lib/runtime/direct_files.h"
 
 namespace millrace::coordinator::storage {
 namespace {
@@ -32,10 +34,11 @@ Result<std::uint64_t> end_of_content(runtime::File& file, std::uint64_t size) {
     return std::min<std::uint64_t>(size, kLogHeaderSize);
 }
 
-Status cut_zeros(runtime::FileSystem& files, const std::string& path) {
+Status cut_zeros(runtime::FileSystem& files, const std::string& path,
+                 std::optional<std::uint64_t> records_end) {
     const auto file = TRY(files.open(path, runtime::OpenMode::read_write));
     const std::uint64_t size = TRY(file->size());
-    const std::uint64_t end = TRY(end_of_content(*file, size));
+    const std::uint64_t end = records_end ? *records_end : TRY(end_of_content(*file, size));
     return end < size ? file->truncate(end) : Status{};
 }
 
@@ -46,18 +49,20 @@ bool has_less_space(runtime::FileSystem& files, const std::string& directory, st
     return free && *free < bytes;
 }
 
-Result<bool> LogPadder::pad(runtime::FileSystem& files, const std::string& path,
+Result<bool> LogPadder::pad(runtime::FileSystem& files, const std::string& path, bool is_direct,
                             std::uint64_t from) {
     if (has_less_space(files, runtime::parent_of(path), kPaddingFreeBytesMin)) {
         return false;
     }
-    static const Bytes zeros(kPaddingStepBytes);
-    Status written = open(files, path);
+    // It is never written to, so it takes no memory. As a constant it would take room in the program.
+    alignas(runtime::kDirectAlignment) static std::array<std::byte, kPaddingStepBytes> zeros;
+    Status written = open(files, path, is_direct);
     if (written) {
         written = x_file->write_at(from, zeros);
     }
     if (!written &&
-        (written.error().code == Errc::disk_full || written.error().code == Errc::busy)) {
+        (written.error().code == Errc::disk_full || written.error().code == Errc::busy ||
+         (is_direct && runtime::is_direct_refusal(written.error())))) {
         return false;
     }
     TRY(written);
@@ -66,17 +71,20 @@ Result<bool> LogPadder::pad(runtime::FileSystem& files, const std::string& path,
     return true;
 }
 
-Status LogPadder::open(runtime::FileSystem& files, const std::string& path) {
+Status LogPadder::open(runtime::FileSystem& files, const std::string& path, bool is_direct) {
     if (!x_file || x_path != path) {
-        x_file = TRY(files.open(path, runtime::OpenMode::read_write));
+        x_file = TRY(is_direct ? runtime::open_direct(files, path, runtime::DirectWrites::unsynced)
+                               : files.open(path, runtime::OpenMode::read_write));
         x_path = path;
     }
     return {};
 }
 
-void trim_padding(runtime::FileSystem& files, const std::string& path) {
+void trim_padding(runtime::FileSystem& files, const std::string& path,
+                  std::optional<std::uint64_t> records_end) {
     // A purge may have removed the file in the meantime.
-    if (const Status cut = cut_zeros(files, path); !cut && cut.error().code != Errc::not_found) {
+    if (const Status cut = cut_zeros(files, path, records_end);
+        !cut && cut.error().code != Errc::not_found) {
         log_warning("storage", "preallocated space is not released: {}", cut.error().message);
     }
 }

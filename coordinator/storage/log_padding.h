@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "lib/runtime/file_system.h"
@@ -23,13 +24,15 @@ bool has_less_space(runtime::FileSystem& files, const std::string& directory, st
 class LogPadder {
  public:
     // Writes and syncs kPaddingStepBytes zeros at a position. Returns false if space or
-    // descriptors are short; the records of the log are safe then.
+    // descriptors are short, or the kind of write is refused; the records of the log are safe then.
+    // `is_direct` is that of the file's LogAppender, and the position is at a block boundary.
     // Errors: io_error, not_found, disk_full (of the sync).
-    Result<bool> pad(runtime::FileSystem& files, const std::string& path, std::uint64_t from);
+    Result<bool> pad(runtime::FileSystem& files, const std::string& path, bool is_direct,
+                     std::uint64_t from);
     void close() { x_file.reset(); }
 
  private:
-    Status open(runtime::FileSystem& files, const std::string& path);
+    Status open(runtime::FileSystem& files, const std::string& path, bool is_direct);
 
     std::string x_path;
     std::unique_ptr<runtime::File> x_file;
@@ -37,7 +40,9 @@ class LogPadder {
 
 // Cuts the trailing zeros off a log that nobody is writing to. Every record ends with a byte that
 // is not zero, so no record is touched. A failure only costs space and is logged.
-void trim_padding(runtime::FileSystem& files, const std::string& path);
+// Unless the caller knows where the records end, the zeros are read to find that position.
+void trim_padding(runtime::FileSystem& files, const std::string& path,
+                  std::optional<std::uint64_t> records_end = {});
 // Applies trim_padding() to every log of a directory.
 void trim_all_padding(runtime::FileSystem& files, const std::string& directory);
 

@@ -2,10 +2,12 @@
 
 #include <algorithm>
 #include <deque>
+#include <map>
 #include <vector>
 
 #include "coordinator/storage/epochs.h"
 #include "coordinator/storage/file_names.h"
+#include "coordinator/storage/log_appender.h"
 #include "coordinator/storage/log_padding.h"
 #include "coordinator/storage/txn_log_format.h"
 #include "lib/base/check.h"
@@ -14,7 +16,7 @@
 namespace millrace::coordinator::storage {
 namespace {
 
-constexpr std::uint64_t kBlockSize = 4096;
+constexpr std::uint64_t kBlockSize = runtime::kDirectAlignment;
 // The first fill of a file leaves this much to the batch that comes next, so that it need not wait.
 constexpr std::uint64_t kFillDistance = 64 << 10;
 // The buffer of a batch up to this size is used again.
@@ -43,13 +45,13 @@ struct Batch {
 
 // The file being written. A batch at work owns it; the loop looks at it only between batches.
 struct LogEnd {
-    std::string path;
-    std::unique_ptr<runtime::File> file;
-    std::uint64_t position = 0;  // where the next record goes
-    bool started_file = false;   // by the last batch
-    bool is_empty = false;       // the file was created, and its first write is still to succeed
-    bool lacks_space = false;    // the batch has stopped at a step that may be repeated
-    Status status;
+    LogAppender file;
+    bool started_file = false;  // by the last batch
+    bool is_empty = false;      // the file was created, and its first write is still to succeed
+    bool lacks_space = false;   // the batch has stopped at a step that may be repeated
+    Status status = {};
+    // Where the records end in each file that the last batch has left, by path.
+    std::map<std::string, std::uint64_t> left_files = {};
 
     // Notes a step that the disk refused for lack of space. Syncs never come here: a second sync
     // would hide the failure of the first.
@@ -69,20 +71,19 @@ struct ZeroFill {
 Status start_file(runtime::FileSystem& files, const TxnLogOptions& options, const Segment& segment,
                   LogEnd& end) {
     if (!end.is_empty) {
-        end.file = TRY(end.repeatable(files.open(segment.new_path, runtime::OpenMode::create_new)));
-        end.path = segment.new_path;
+        end.left_files[end.file.path()] = end.file.position();
+        TRY(end.repeatable(end.file.create(segment.new_path)));
         end.is_empty = true;
     }
     const auto header = log_header();
     const std::array<BytesView, 2> pieces{header, segment.records.view()};
-    TRY(end.repeatable(end.file->write_pieces_at(0, pieces)));
+    TRY(end.repeatable(end.file.append(pieces)));
     end.is_empty = false;
-    end.position = header.size() + segment.records.size();
     end.started_file = true;
     if (!options.force_sync) {
         return {};
     }
-    TRY(end.file->sync_data());
+    TRY(end.file.sync());
     return files.sync_directory(options.directory);
 }
 
@@ -94,9 +95,8 @@ Status write_segment(runtime::FileSystem& files, const TxnLogOptions& options,
                    ? start()
                    : reach_epoch(files, options.epoch_directory, segment.epoch, start);
     }
-    TRY(end.repeatable(end.file->write_at(end.position, segment.records.view())));
-    end.position += segment.records.size();
-    return options.force_sync ? end.file->sync_data() : Status{};
+    TRY(end.repeatable(end.file.append(std::array{segment.records.view()})));
+    return options.force_sync ? end.file.sync() : Status{};
 }
 
 // What the pool does for a batch. If it stops for lack of space, it is run once more after the
@@ -130,7 +130,7 @@ struct BatchWork {
             TRY(write_segment(files, *options, segments[segments_written], end));
         }
         if (closes_file) {
-            end.file.reset();
+            end.file.close();
         }
         return epochs ? store_epochs(files, options->epoch_directory, *epochs) : Status{};
     }
@@ -181,7 +181,8 @@ struct TxnLogWriter::State : std::enable_shared_from_this<State> {
     std::uint64_t bytes_since_roll = 0;  // over all files since the owner asked for a new one
     Status status;
     Figures figures;
-    std::shared_ptr<LogEnd> end = std::make_shared<LogEnd>();
+    std::shared_ptr<LogEnd> end =
+        std::make_shared<LogEnd>(LogAppender(runtime.files, options->force_sync));
     std::shared_ptr<ZeroFill> fill = std::make_shared<ZeroFill>();
 
     std::uint64_t filled_to = 0;                // in the present file
@@ -263,9 +264,9 @@ void TxnLogWriter::State::start_batch() {
         return;
     }
     const Batch& next = batches.front();
-    const bool reaches_fill = filling_from && !next.segments.empty() &&
-                              next.segments.front().new_path.empty() &&
-                              end->position + next.segments.front().records.size() > *filling_from;
+    const bool reaches_fill =
+        filling_from && !next.segments.empty() && next.segments.front().new_path.empty() &&
+        end->file.position() + next.segments.front().records.size() > *filling_from;
     if (reaches_fill) {
         return;  // finish_fill comes back here
     }
@@ -376,22 +377,22 @@ void TxnLogWriter::State::note_figures(const Batch& batch, Duration took) {
 }
 
 void TxnLogWriter::State::start_fill() {
-    if (fill_at_work || fill_refused || roll_next || !end->file || options->zeros_ahead == 0 ||
-        average_bytes >= kLargeBatchBytes || filled_to >= end->position + options->zeros_ahead) {
+    if (fill_at_work || fill_refused || roll_next || !end->file.is_open() ||
+        options->zeros_ahead == 0 || average_bytes >= kLargeBatchBytes ||
+        filled_to >= end->file.position() + options->zeros_ahead) {
         return;
     }
-    const std::uint64_t earliest = end->position + kFillDistance;
+    const std::uint64_t earliest = end->file.position() + kFillDistance;
     const std::uint64_t from =
         std::max(filled_to, (earliest + kBlockSize - 1) / kBlockSize * kBlockSize);
     const std::uint64_t to = from + kPaddingStepBytes;
     fill_at_work = true;
     filling_from = from;
-    padded_path = end->path;
+    padded_path = end->file.path();
     runtime.disk.submit(
         fill_lane,
-        [&files = runtime.files, at = fill, path = end->path, from] {
-            at->padded = at->padder.pad(files, path, from);
-        },
+        [&files = runtime.files, at = fill, path = padded_path, is_direct = end->file.is_direct(),
+         from] { at->padded = at->padder.pad(files, path, is_direct, from); },
         [self = weak_from_this(), to] {
             if (const auto state = self.lock()) {
                 state->finish_fill(to);
@@ -420,15 +421,19 @@ void TxnLogWriter::State::finish_fill(std::uint64_t to) {
 
 // A file that the writer has left needs no padding. The trim follows any fill that is under way.
 void TxnLogWriter::State::trim_former_file() {
+    const auto left_files = std::exchange(end->left_files, {});
     if (padded_path.empty()) {
         return;
     }
+    const auto left = left_files.find(padded_path);
+    CHECK(left != left_files.end(), "padding in a log that was not being written");
     ++trims_at_work;
     runtime.disk.submit(
         fill_lane,
-        [&files = runtime.files, at = fill, path = std::exchange(padded_path, {})] {
+        [&files = runtime.files, at = fill, path = std::exchange(padded_path, {}),
+         records_end = left->second] {
             at->padder.close();
-            trim_padding(files, path);
+            trim_padding(files, path, records_end);
         },
         [self = weak_from_this()] {
             if (const auto state = self.lock()) {

@@ -7,6 +7,7 @@
 
 #include "lib/base/log.h"
 #include "lib/base/time.h"
+#include "lib/runtime/direct_files.h"
 
 namespace millrace::runtime {
 namespace {
@@ -14,12 +15,16 @@ namespace {
 // The system does not announce that a descriptor has become free.
 constexpr Duration kRetryInterval = 20ms;
 
-class RetryingFileSystem final : public WaitingFileSystem {
+class RetryingFileSystem final : public WaitingFileSystem, public DirectFiles {
  public:
     explicit RetryingFileSystem(std::unique_ptr<FileSystem> files) : x_files(std::move(files)) {}
 
     Result<std::unique_ptr<File>> open(const std::string& path, OpenMode mode) override {
         return with_descriptor([&] { return x_files->open(path, mode); });
+    }
+    Result<std::unique_ptr<File>> open_direct(const std::string& path,
+                                              DirectWrites writes) override {
+        return with_descriptor([&] { return runtime::open_direct(*x_files, path, writes); });
     }
     Result<std::vector<DirectoryEntry>> list(const std::string& directory) override {
         return with_descriptor([&] { return x_files->list(directory); });
@@ -32,6 +37,9 @@ class RetryingFileSystem final : public WaitingFileSystem {
     }
 
     Result<bool> is_present(const std::string& path) override { return x_files->is_present(path); }
+    bool is_coherent(const std::string& path) override {
+        return has_coherent_direct_writes(*x_files, path);
+    }
     Status make_directories(const std::string& path) override {
         return x_files->make_directories(path);
     }

@@ -32,8 +32,8 @@ void RemovalChecks::stored(const std::string& broker, const broker::log::TopicPa
     }
 }
 
-void RemovalChecks::starts_at(const std::string& broker, std::int32_t partition,
-                              std::int64_t start, std::uint64_t log_bytes) {
+void RemovalChecks::starts_at(const std::string& broker, std::int32_t partition, std::int64_t start,
+                              std::uint64_t log_bytes) {
     if (std::exchange(x_starts[broker][partition], start) == start ||
         start <= x_workload.deletable_end[partition]) {
         return;

@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "lib/base/random.h"
+#include "lib/runtime/direct_files.h"
 #include "lib/runtime/file_system.h"
 #include "lib/runtime/loop.h"
 #include "lib/runtime/volume.h"
@@ -143,6 +144,7 @@ class SimDisk {
     std::map<std::string, std::uint64_t> x_failed_writebacks;  // by mount point
     std::size_t x_volume_threshold;  // by the seed; 0: the volume is never synced as a whole
     double x_miss_share;  // of the reads that must not wait; 1 is a file system without RWF_NOWAIT
+    bool x_takes_direct_writes;
     double x_keep_sector = 0;
     double x_damage_sector = 0;
     bool x_lying = false;
@@ -164,13 +166,18 @@ class SimDisk {
     bool x_dead = false;
 };
 
-class SimFileSystem : public runtime::FileSystem, public runtime::Volumes {
+class SimFileSystem : public runtime::FileSystem,
+                      public runtime::Volumes,
+                      public runtime::DirectFiles {
  public:
     // The disk outlives it.
     explicit SimFileSystem(SimDisk& disk) : x_disk(disk), x_generation(disk.x_generation) {}
 
     Result<std::unique_ptr<runtime::File>> open(const std::string& path,
                                                 runtime::OpenMode mode) override;
+    Result<std::unique_ptr<runtime::File>> open_direct(const std::string& path,
+                                                       runtime::DirectWrites writes) override;
+    bool is_coherent(const std::string& /*path*/) override { return true; }
     Result<bool> is_present(const std::string& path) override;
     Result<std::vector<runtime::DirectoryEntry>> list(const std::string& directory) override;
     Status make_directories(const std::string& path) override;

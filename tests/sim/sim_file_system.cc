@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "lib/base/check.h"
 #include "tests/sim/sim_disk.h"
 #include "tests/sim/sim_inode.h"
 
@@ -14,11 +15,13 @@ using runtime::OpenMode;
 
 class SimFile : public File {
  public:
-    SimFile(SimDisk& disk, std::string path, SimDisk::InodePtr inode)
+    SimFile(SimDisk& disk, std::string path, SimDisk::InodePtr inode,
+            std::optional<runtime::DirectWrites> direct = {})
         : x_disk(disk),
           x_path(std::move(path)),
           x_inode(std::move(inode)),
-          x_generation(disk.x_generation) {}
+          x_generation(disk.x_generation),
+          x_direct(direct) {}
     ~SimFile() override { runtime::note_blocking_call("close", x_path); }
     SimFile(const SimFile&) = delete;
     SimFile& operator=(const SimFile&) = delete;
@@ -47,6 +50,9 @@ class SimFile : public File {
     }
     Status write_at(std::uint64_t offset, BytesView bytes) override {
         x_disk.begin_call("write", x_path);
+        const auto address = reinterpret_cast<std::uintptr_t>(bytes.data());
+        CHECK(!x_direct || (offset | bytes.size() | address) % runtime::kDirectAlignment == 0,
+              "a direct write is not aligned");
         TRY(alive());
         if (const Status allowed = x_disk.allow_change(x_path); !allowed) {
             put(offset,
@@ -65,7 +71,7 @@ class SimFile : public File {
             put(offset, bytes.first(x_disk.arriving(offset, bytes.size() - missing)));
             return fail(Errc::disk_full, "no space left for " + x_path);
         }
-        return {};
+        return x_direct == runtime::DirectWrites::synced ? sync_data() : Status{};
     }
     Status write_pieces_at(std::uint64_t offset, std::span<const BytesView> pieces) override {
         for (const BytesView piece : pieces) {
@@ -131,6 +137,7 @@ class SimFile : public File {
     std::string x_path;
     SimDisk::InodePtr x_inode;
     std::uint64_t x_generation;
+    std::optional<runtime::DirectWrites> x_direct;
 };
 
 class SimLock : public runtime::FileLock {
@@ -190,6 +197,15 @@ Result<std::unique_ptr<File>> SimFileSystem::open(const std::string& path, OpenM
         inode->bytes.clear();
     }
     return std::make_unique<SimFile>(x_disk, path, std::move(inode));
+}
+
+Result<std::unique_ptr<File>> SimFileSystem::open_direct(const std::string& path,
+                                                         runtime::DirectWrites writes) {
+    TRY(open(path, OpenMode::read_write));
+    if (!x_disk.x_takes_direct_writes) {
+        return fail(Errc::unsupported, "cannot write " + path + " directly");
+    }
+    return std::make_unique<SimFile>(x_disk, path, x_disk.find(path), writes);
 }
 
 Result<bool> SimFileSystem::is_present(const std::string& path) {

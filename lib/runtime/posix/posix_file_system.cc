@@ -9,6 +9,7 @@
 #include <sys/uio.h>
 #include <sys/utsname.h>
 #include <sys/vfs.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <array>
@@ -211,14 +212,17 @@ class PosixFileLock final : public FileLock {
     OwnedDescriptor x_descriptor;
 };
 
+bool is_ext4_or_xfs(const struct statfs& info) {
+    return info.f_type == EXT4_SUPER_MAGIC || info.f_type == XFS_SUPER_MAGIC;
+}
+
 // Linux reports failed writes to syncfs since 5.8, and failures of the journal since 5.17. FUSE and network file systems may not
 // pass the call on at all.
 bool has_reliable_syncfs(int descriptor) {
     struct utsname system{};
     struct statfs info{};
     return ::uname(&system) == 0 && ::strverscmp(system.release, "5.17") >= 0 &&
-           ::fstatfs(descriptor, &info) == 0 &&
-           (info.f_type == EXT4_SUPER_MAGIC || info.f_type == XFS_SUPER_MAGIC);
+           ::fstatfs(descriptor, &info) == 0 && is_ext4_or_xfs(info);
 }
 
 // A subdirectory may be a symbolic link to another disk, or a mount point.
@@ -293,6 +297,16 @@ class PosixFileSystem final : public FileSystem, public Volumes, public DirectFi
                         fmt::format("cannot write {} directly: {}", path, text_of_errno(errno)));
         }
         return std::make_unique<PosixFile>(std::move(descriptor), path);
+    }
+
+    // ext4 and XFS drop the cached pages after each direct write. btrfs has had races with readers.
+    // A page or block that a write covers only in part may be cached with the old end of the file.
+    bool is_coherent(const std::string& path) override {
+        note_blocking_call("inspect", path);
+        struct statfs info{};
+        return ::statfs(path.c_str(), &info) == 0 && is_ext4_or_xfs(info) &&
+               std::cmp_less_equal(info.f_bsize, kDirectAlignment) &&
+               std::cmp_less_equal(::sysconf(_SC_PAGESIZE), kDirectAlignment);
     }
 
     Result<std::unique_ptr<Volume>> open_volume(const std::string& directory) override {

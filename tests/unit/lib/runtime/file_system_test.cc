@@ -1,12 +1,16 @@
 #include <fcntl.h>
+#include <linux/magic.h>
 #include <stdlib.h>
 #include <sys/fsuid.h>
 #include <sys/stat.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
+#include "lib/runtime/direct_files.h"
 #include "lib/runtime/posix/posix_error.h"
 #include "lib/runtime/posix/posix_file_system.h"
 #include "lib/runtime/volume.h"
+#include "lib/runtime/waiting_file_system.h"
 
 namespace millrace::runtime::file_system_test {
 namespace {
@@ -37,6 +41,28 @@ TEST_CASE_METHOD(FileSystemFixture,
     REQUIRE(::symlink("/proc/self", at("t-2").c_str()) == 0);
     REQUIRE_FALSE(threshold());
     REQUIRE(::unlink(at("t-2").c_str()) == 0);
+}
+
+TEST_CASE_METHOD(FileSystemFixture, "readers see direct writes where those are called coherent") {
+    const auto waiting = make_waiting_file_system(make_posix_file_system());
+    const auto reader = *files->open(at("log"), OpenMode::create_new);
+    REQUIRE_FALSE(has_coherent_direct_writes(*waiting, "/proc/self/stat"));
+    REQUIRE_FALSE(has_coherent_direct_writes(*waiting, at("missing")));
+    struct statfs info{};
+    REQUIRE(::statfs(at("log").c_str(), &info) == 0);
+    if (info.f_type != EXT4_SUPER_MAGIC || ::sysconf(_SC_PAGESIZE) != 4096) {
+        return;
+    }
+    REQUIRE(has_coherent_direct_writes(*waiting, at("log")));
+    const auto writer = *open_direct(*waiting, at("log"), DirectWrites::unsynced);
+    AlignedBuffer buffer;
+    for (const std::byte value : {std::byte{1}, std::byte{2}}) {
+        std::ranges::fill(buffer.first(kDirectAlignment), value);
+        REQUIRE(writer->write_at(0, buffer.first(kDirectAlignment)));
+        Bytes read(kDirectAlignment);
+        REQUIRE(*reader->read_at(0, read) == read.size());
+        REQUIRE(read == Bytes(kDirectAlignment, value));
+    }
 }
 
 TEST_CASE_METHOD(FileSystemFixture, "pieces are written one after the other and read back") {

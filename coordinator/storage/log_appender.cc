@@ -1,0 +1,89 @@
+#include "coordinator/storage/log_appender.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace millrace::coordinator::storage {
+namespace {
+
+using runtime::kDirectAlignment;
+
+// A larger batch takes several writes.
+constexpr std::size_t kDirectWriteBytesMax = 2 << 20;
+
+std::size_t whole_blocks(std::size_t bytes) {
+    return (bytes + kDirectAlignment - 1) / kDirectAlignment * kDirectAlignment;
+}
+
+}  // namespace
+
+Status LogAppender::create(const std::string& path) {
+    x_file = TRY(x_files.open(path, runtime::OpenMode::create_new));
+    x_path = path;
+    x_is_direct = false;
+    x_position = 0;
+    x_last_block.clear();
+    return {};
+}
+
+Status LogAppender::append(std::span<const BytesView> pieces) {
+    std::size_t bytes = 0;
+    for (const BytesView piece : pieces) {
+        bytes += piece.size();
+    }
+    if (x_position == 0 && x_is_synced && runtime::has_coherent_direct_writes(x_files, x_path)) {
+        // Some file systems open a file for direct writes, and then refuse them.
+        Status written = reopen(true);
+        if (written) {
+            written = append_blocks(pieces, bytes);
+        }
+        if (written || !runtime::is_direct_refusal(written.error())) {
+            return written;
+        }
+        TRY(reopen(false));
+    }
+    if (x_is_direct) {
+        return append_blocks(pieces, bytes);
+    }
+    TRY(x_file->write_pieces_at(x_position, pieces));
+    x_position += bytes;
+    return {};
+}
+
+// The old descriptor is closed first, so that a log needs only one.
+Status LogAppender::reopen(bool is_direct) {
+    x_file.reset();
+    x_file = TRY(is_direct ? runtime::open_direct(x_files, x_path, runtime::DirectWrites::unsynced)
+                           : x_files.open(x_path, runtime::OpenMode::read_write));
+    x_is_direct = is_direct;
+    return {};
+}
+
+Status LogAppender::append_blocks(std::span<const BytesView> pieces, std::size_t bytes) {
+    const std::span<std::byte> buffer =
+        x_buffer.first(std::min(whole_blocks(x_last_block.size() + bytes), kDirectWriteBytesMax));
+    std::uint64_t position = x_position - x_last_block.size();
+    std::size_t used = x_last_block.size();
+    std::ranges::copy(x_last_block, buffer.begin());
+    for (BytesView piece : pieces) {
+        while (!piece.empty()) {
+            if (used == buffer.size()) {
+                TRY(x_file->write_at(position, buffer));
+                position += std::exchange(used, 0);
+            }
+            const std::size_t count = std::min(piece.size(), buffer.size() - used);
+            std::ranges::copy(piece.first(count), buffer.subspan(used).begin());
+            used += count;
+            piece = piece.subspan(count);
+        }
+    }
+    const std::span<std::byte> blocks = buffer.first(whole_blocks(used));
+    std::ranges::fill(blocks.subspan(used), std::byte{});
+    TRY(x_file->write_at(position, blocks));
+    const BytesView last_block = blocks.first(used).last(used % kDirectAlignment);
+    x_last_block.assign(last_block.begin(), last_block.end());
+    x_position += bytes;
+    return {};
+}
+
+}  // namespace millrace::coordinator::storage
