@@ -101,6 +101,7 @@ class Connection:
         self.socket = socket.create_connection(("127.0.0.1", port), SECONDS)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.input = self.socket.makefile("rb")
+        self.buffer = memoryview(b"")
 
     def __enter__(self):
         return self
@@ -118,6 +119,16 @@ class Connection:
     def answer(self):
         size, _ = struct.unpack(">ii", self.exactly(8))
         return Answer(self.exactly(size - 4))
+
+    def large_answer(self):
+        """The result is valid until the next call. Mapping and unmapping new memory for each response would hold a processor in the
+        kernel for milliseconds, which would show in the latency of every other client."""
+        size = struct.unpack(">ii", self.exactly(8))[0] - 4
+        if len(self.buffer) < size:
+            self.buffer = memoryview(bytearray(size))
+        if self.input.readinto(self.buffer[:size]) < size:
+            raise ConnectionError("the broker closed the connection")
+        return Answer(self.buffer[:size])
 
     def send(self, request, version=None):
         """Sends a request of kafka-python; returns a function that waits for its response."""
@@ -167,7 +178,7 @@ def read_to_end(connection, topic, partitions):
     while offsets:
         wanted = array([struct.pack(">iqi", partition, offset, 1 << 20) for partition, offset in offsets.items()])
         connection.socket.sendall(frame(FETCH, 4, struct.pack(">iiiib", -1, 500, 1, 50 << 20, 0) + array([string(topic) + wanted])))
-        answer = connection.answer()
+        answer = connection.large_answer()
         answer.take(">i")  # throttle time
         for partition, code, high_watermark, _, _, size in answer.partitions(">ihqqii"):
             expect("Fetch", code)
