@@ -16,6 +16,7 @@ namespace {
 
 constexpr std::size_t kEventsPerWait = 256;
 constexpr std::uint64_t kWakeToken = UINT64_MAX;
+constexpr Duration kBusyTurn = std::chrono::microseconds(250);
 constexpr Duration kForever = std::chrono::hours(1);
 
 std::array<std::uint64_t, 4> seed_from_system() {
@@ -218,6 +219,19 @@ void EpollLoop::end_turn() {
     }
 }
 
+void EpollLoop::serve_backlogs() {
+    if (x_backlogs.empty()) {
+        return;
+    }
+    const bool is_busy = Instant{read_clock(CLOCK_MONOTONIC)} - x_now >= kBusyTurn;
+    for (const WatchId id : std::exchange(x_backlogs, {})) {
+        if (Watched* const watched = find(id)) {
+            watched->on_flush_backlog(is_busy);
+        }
+    }
+    end_turn();
+}
+
 void EpollLoop::run_turn(Duration wait_max) {
     x_thread.store(std::this_thread::get_id(), std::memory_order_relaxed);
     const LoopMonitor::Scope scope(&monitor());
@@ -229,6 +243,7 @@ void EpollLoop::run_turn(Duration wait_max) {
     run_posted();
     run_timers();
     end_turn();
+    serve_backlogs();
     const Instant end{read_clock(CLOCK_MONOTONIC)};
     monitor().note_turn(end, end - x_now);
 }

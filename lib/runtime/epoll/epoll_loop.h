@@ -2,6 +2,7 @@
 //
 // One turn: wait, read the clocks, serve descriptors that have events, serve those that asked to go on, run what was posted,
 // run timers that are due, then the tasks for the end of the turn and the flushes, until neither adds more.
+// Streams with a backlog send after all of that, so that no short answer waits for them.
 #pragma once
 
 #include <atomic>
@@ -30,6 +31,8 @@ class Watched {
     virtual void on_go_on() {}
     // After flush_at_turn_end.
     virtual void on_flush() {}
+    // After flush_backlog. The loop counts as busy if the other work of this turn has taken long.
+    virtual void on_flush_backlog(bool /*is_loop_busy*/) {}
 };
 
 // Names one registration; a number is not used again soon.
@@ -56,6 +59,8 @@ class EpollLoop final : public Loop {
     void unwatch(int descriptor, WatchId id);
     void go_on_next_turn(WatchId id) { x_going_on.push_back(id); }
     void flush_at_turn_end(WatchId id) { x_flushing.push_back(id); }
+    // A call from on_flush_backlog is for the next turn.
+    void flush_backlog(WatchId id) { x_backlogs.push_back(id); }
 
     // Bytes are received into it and shown to handlers from it; its content lasts until the next read on this loop.
     std::span<std::byte> read_buffer() { return {x_read_buffer.get(), kReadBufferBytes}; }
@@ -83,10 +88,11 @@ class EpollLoop final : public Loop {
     void run_posted();
     void run_timers();
     void end_turn();
+    void serve_backlogs();
     // Also the work for the end of a turn that was asked for before the first one.
     bool has_local_work() const {
         return !x_posted_here.empty() || !x_going_on.empty() || !x_turn_end.empty() ||
-               !x_flushing.empty();
+               !x_flushing.empty() || !x_backlogs.empty();
     }
 
     OwnedDescriptor x_epoll;
@@ -96,6 +102,7 @@ class EpollLoop final : public Loop {
     std::vector<std::uint32_t> x_free_slots;
     std::vector<WatchId> x_going_on;
     std::vector<WatchId> x_flushing;
+    std::vector<WatchId> x_backlogs;
     std::vector<Task> x_turn_end;
     // What end_turn works on; members to keep their memory.
     std::vector<WatchId> x_flushing_now;

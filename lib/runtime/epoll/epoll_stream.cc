@@ -15,6 +15,8 @@
 namespace millrace::runtime {
 namespace {
 
+constexpr std::size_t kSentBytesPerTurn = 1 << 20;
+constexpr std::size_t kSentBytesPerIdleTurn = 256 << 10;
 // In-place room used at most for one read of a long frame, so that one stream cannot hold a turn for long.
 constexpr std::size_t kRoomPerRead = 256 * 1024;
 // A stream of large frames is read again in the same turn until it has brought this much.
@@ -305,13 +307,26 @@ void EpollStream::schedule_flush() {
 }
 
 void EpollStream::on_flush() {
+    if (!x_failure && !x_blocked && x_output.size() > kSentBytesPerTurn) {
+        x_loop.flush_backlog(x_watch);
+    } else {
+        flush(kSentBytesPerTurn);
+    }
+}
+
+// Short steps keep an idle loop responsive. On a busy loop they would starve a follower that is behind.
+void EpollStream::on_flush_backlog(bool is_loop_busy) {
+    flush(is_loop_busy ? kSentBytesPerTurn : kSentBytesPerIdleTurn);
+}
+
+void EpollStream::flush(std::size_t budget) {
     x_flush_scheduled = false;
     if (x_failure) {
         finish(fail(std::move(*x_failure)));
         return;
     }
     if (!x_blocked && !x_output.empty()) {
-        const Result<SendOutcome> outcome = x_output.send(x_socket.get(), x_loop.now());
+        const Result<SendOutcome> outcome = x_output.send(x_socket.get(), x_loop.now(), budget);
         if (!outcome) {
             finish(fail(outcome.error()));
             return;
@@ -326,9 +341,8 @@ void EpollStream::on_flush() {
                              [&loop = x_loop, watch = x_watch] { loop.flush_at_turn_end(watch); });
         }
         if (*outcome == SendOutcome::budget_spent) {
-            // The next turn's end, not this one's: others come first.
             x_flush_scheduled = true;
-            x_loop.post([&loop = x_loop, watch = x_watch] { loop.flush_at_turn_end(watch); });
+            x_loop.flush_backlog(x_watch);
         }
     }
     if (x_phase == Phase::draining && x_output.empty()) {

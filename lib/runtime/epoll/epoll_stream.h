@@ -57,6 +57,8 @@ class EpollStream final : public Stream, public KernelTlsStream, private Watched
     void on_events(std::uint32_t events) override;
     void on_go_on() override;
     void on_flush() override;
+    void on_flush_backlog(bool is_loop_busy) override;
+    void flush(std::size_t budget);
 
     void read_and_show();
     // False when the stream was closed or destroyed.

@@ -16,7 +16,6 @@ namespace {
 constexpr std::size_t kPiecesPerCall = 256;
 constexpr std::size_t kJoinedPieceMax = 1024;
 constexpr std::size_t kJoinedMax = 32 * 1024;
-constexpr std::size_t kBytesPerTurn = 1 << 20;
 // A shorter stretch of a file costs less to read than to send with a system call of its own.
 constexpr std::size_t kShortFilePiece = std::size_t{8} * 1024;
 // No more stretches are read when this much is ready to be sent.
@@ -74,16 +73,16 @@ void OutputQueue::clear() {
     x_size = 0;
 }
 
-Result<SendOutcome> OutputQueue::send(int socket, Instant now) {
+Result<SendOutcome> OutputQueue::send(int socket, Instant now, std::size_t budget) {
     std::size_t sent = 0;
     while (!empty()) {
-        if (sent >= kBytesPerTurn) {
+        if (sent >= budget) {
             return SendOutcome::budget_spent;
         }
         if (const Piece& first = x_pieces[x_first];
             first.file != nullptr &&
-            !first.file->prepare_to_send(first.offset,
-                                         std::min<std::uint64_t>(first.size, kBytesPerTurn), now)) {
+            !first.file->prepare_to_send(first.offset, std::min<std::uint64_t>(first.size, budget),
+                                         now)) {
             return SendOutcome::loading;
         }
         if (x_pieces[x_first].file != nullptr && x_pieces[x_first].file->descriptor() < 0) {
@@ -91,7 +90,8 @@ Result<SendOutcome> OutputQueue::send(int socket, Instant now) {
         }
         load_short_file_pieces(now);
         const bool is_file = x_pieces[x_first].file != nullptr;
-        const std::size_t count = is_file ? TRY(send_file(socket)) : TRY(send_bytes(socket));
+        const std::size_t count =
+            is_file ? TRY(send_file(socket, budget)) : TRY(send_bytes(socket));
         if (count == 0) {
             return SendOutcome::blocked;
         }
@@ -156,10 +156,10 @@ Result<std::size_t> OutputQueue::send_bytes(int socket) {
     return static_cast<std::size_t>(count);
 }
 
-Result<std::size_t> OutputQueue::send_file(int socket) {
+Result<std::size_t> OutputQueue::send_file(int socket, std::size_t budget) {
     const Piece& piece = x_pieces[x_first];
     auto offset = static_cast<off_t>(piece.offset);
-    const std::size_t wanted = std::min<std::uint64_t>(piece.size, kBytesPerTurn);
+    const std::size_t wanted = std::min<std::uint64_t>(piece.size, budget);
     const ssize_t count = retry_interrupted(
         [&] { return ::sendfile(socket, piece.file->descriptor(), &offset, wanted); });
     if (count < 0) {

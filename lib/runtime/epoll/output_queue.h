@@ -33,9 +33,9 @@ class OutputQueue {
     std::size_t size() const { return x_size; }
     void clear();
 
-    // Sends until the socket is full or the budget of one turn is spent. Errors: connection_lost, io_error (also when a file
-    // is shorter than its stretch).
-    Result<SendOutcome> send(int socket, Instant now);
+    // Sends until the socket is full or `budget` bytes have left; the last call may exceed that.
+    // Errors: connection_lost, io_error (also when a file is shorter than its stretch).
+    Result<SendOutcome> send(int socket, Instant now, std::size_t budget);
 
  private:
     struct Piece {
@@ -55,7 +55,7 @@ class OutputQueue {
     void load_short_file_pieces(Instant now);
     // Bytes sent; 0 when the socket is full.
     Result<std::size_t> send_bytes(int socket);
-    Result<std::size_t> send_file(int socket);
+    Result<std::size_t> send_file(int socket, std::size_t budget);
     Status load_file_piece();
     void drop_sent(std::size_t count);
 

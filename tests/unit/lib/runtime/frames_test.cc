@@ -159,13 +159,13 @@ TEST_CASE("short stretches of a file leave in one system call with the bytes aro
     queue.add_file(file, 1, 3);
     queue.add_shared(SharedBytes(to_bytes("b")));
     queue.add_file(file, 8, 2);
-    REQUIRE(queue.send(sender.get(), {}).value() == SendOutcome::all_sent);
+    REQUIRE(queue.send(sender.get(), {}, 1 << 20).value() == SendOutcome::all_sent);
     std::string received(100, ' ');
     received.resize(static_cast<std::size_t>(::read(receiver.get(), received.data(), 100)));
     REQUIRE(received == "a123b89");
 
     queue.add_file(file, 8, 3);
-    REQUIRE_FALSE(queue.send(sender.get(), {}));
+    REQUIRE_FALSE(queue.send(sender.get(), {}, 1 << 20));
 }
 
 }  // namespace

@@ -200,6 +200,33 @@ TEST_CASE("events of one turn do not reach what was taken off in that turn") {
     }
 }
 
+TEST_CASE("a backlog is served once in each turn, and learns whether the loop is busy") {
+    struct Backlog : Watched {
+        void on_events(std::uint32_t /*events*/) override {}
+        void on_flush_backlog(bool is_loop_busy) override {
+            turns.push_back(is_loop_busy);
+            loop.flush_backlog(id);
+        }
+        EpollLoop loop;
+        WatchId id{};
+        std::vector<bool> turns;
+    } backlog;
+    std::array<int, 2> ends{};
+    REQUIRE(::pipe(ends.data()) == 0);
+    const OwnedDescriptor reader(ends[0]);
+    const OwnedDescriptor writer(ends[1]);
+    backlog.id = *backlog.loop.watch(reader.get(), backlog);
+    backlog.loop.flush_backlog(backlog.id);
+    backlog.loop.post([] { std::this_thread::sleep_for(1ms); });
+    backlog.loop.run_turn(1s);
+    REQUIRE(backlog.turns == std::vector{true});
+    run_until(backlog.loop, [&] { return !backlog.turns.back(); });
+    backlog.loop.unwatch(reader.get(), backlog.id);
+    const std::size_t served = backlog.turns.size();
+    backlog.loop.run_turn(0ms);
+    REQUIRE(backlog.turns.size() == served);
+}
+
 TEST_CASE("run returns the code given to stop") {
     EpollLoop loop;
     loop.post([&] { loop.stop(7); });

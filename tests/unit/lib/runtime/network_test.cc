@@ -233,6 +233,18 @@ TEST_CASE_METHOD(NetworkFixture,
     }
 }
 
+TEST_CASE_METHOD(NetworkFixture, "a short answer leaves before a backlog that was queued earlier") {
+    connect();
+    const std::string backlog = pattern(2'000'000);
+    server.stream->write(to_bytes(backlog));
+    client.stream->write(to_bytes("short"));
+    client.stream->close();
+    std::size_t backlog_left = 0;
+    client.at_close = [&] { backlog_left = server.stream->queued_bytes(); };
+    loop.run_turn(0ms);
+    REQUIRE(backlog_left == backlog.size());
+}
+
 TEST_CASE_METHOD(NetworkFixture, "close sends what is queued and then tells both sides") {
     connect();
     const std::string sent = pattern(8'000'000);
