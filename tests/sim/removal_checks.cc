@@ -32,27 +32,29 @@ void RemovalChecks::stored(const std::string& broker, const broker::log::TopicPa
     }
 }
 
-void RemovalChecks::starts_at(const std::string& broker, std::int32_t partition, std::int64_t start,
-                              std::uint64_t log_bytes) {
+void RemovalChecks::starts_at(const std::string& broker, std::int32_t partition,
+                              const broker::log::PartitionLog& log) {
+    const std::int64_t start = log.log_start_offset();
     if (std::exchange(x_starts[broker][partition], start) == start ||
         start <= x_workload.deletable_end[partition]) {
         return;
     }
     const std::vector<StoredSegment> segments =
         stored_segments(x_world.disk(broker), "/data", partition);
-    const auto end_of = [](const StoredSegment& segment) {
-        const std::vector<kafka::BatchView> batches = segment.batches();
-        return batches.empty() ? 0 : batches.back().next_offset().value();
+    const auto is_dropped = [&](const StoredSegment& segment) {
+        return segment.base_offset < log.first_segment_base_offset();
     };
-    std::uint64_t unwritten = log_bytes;
+    std::uint64_t unwritten =
+        log.written_end_offset() < log.log_end_offset() ? log.size_bytes() : 0;
     for (const StoredSegment& segment : segments) {
-        if (end_of(segment) > start) {
+        if (!is_dropped(segment)) {
             unwritten -= std::min<std::uint64_t>(unwritten, segment.file->bytes.size());
         }
     }
     for (const StoredSegment& segment : segments) {
-        const std::int64_t end = end_of(segment);
-        if (end <= start && is_expired(broker, segment, 0s, unwritten)) {
+        const std::vector<kafka::BatchView> batches = segment.batches();
+        const std::int64_t end = batches.empty() ? 0 : batches.back().next_offset().value();
+        if (end <= start && is_expired(broker, segment, 0s, is_dropped(segment) ? unwritten : 0)) {
             x_workload.allow_deletion(partition, end);
         }
     }

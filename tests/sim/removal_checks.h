@@ -12,6 +12,7 @@
 #include <string>
 
 #include "broker/log/log_config.h"
+#include "broker/log/partition_log.h"
 #include "tests/sim/kafka_workload.h"
 #include "tests/sim/stored_segments.h"
 
@@ -38,15 +39,15 @@ class RemovalChecks {
     // The broker has made durable the offsets below the end and knows that they are committed.
     void stored(const std::string& broker, const broker::log::TopicPartition& partition,
                 std::int64_t end);
-    // The broker serves no offsets below the start. Its disk renames their segments only later.
-    // The size of the log includes the appends that wait to be written, as retention counts them.
-    void starts_at(const std::string& broker, std::int32_t partition, std::int64_t start,
-                   std::uint64_t log_bytes);
+    // The broker serves no offsets below the log's start. Its disk renames their segments only later.
+    void starts_at(const std::string& broker, std::int32_t partition,
+                   const broker::log::PartitionLog& log);
     std::int64_t stored_end(const std::string& broker, std::int32_t partition) {
         return x_stored_ends[broker][partition];
     }
 
     // Whether the retention settings allowed the broker to delete the segment this long ago.
+    // Retention by size also counts the appends that wait to be written.
     bool is_expired(const std::string& broker, const StoredSegment& segment, Duration ago,
                     std::uint64_t unwritten_bytes = 0) const;
     // Reports every committed batch that is on no disk although nothing ordered its deletion.

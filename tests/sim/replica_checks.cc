@@ -50,8 +50,7 @@ void ReplicaChecks::note_starts(const std::string& machine, broker::server::Node
     }
     for (std::int32_t number = 0; number < kPartitions; ++number) {
         if (Partition* partition = node.replicas()->find(kTopic, number)) {
-            const broker::log::PartitionLog& log = partition->log();
-            x_removals.starts_at(machine, number, log.log_start_offset(), log.size_bytes());
+            x_removals.starts_at(machine, number, partition->log());
         }
     }
 }
