@@ -40,7 +40,7 @@ class DirectFiles {
     virtual Result<std::unique_ptr<File>> open_direct(const std::string& path,
                                                       DirectWrites writes) = 0;
     // Whether this file may be read through the page cache while it is being written directly.
-    // Otherwise such a reader can leave outdated pages in the cache. An error gives false.
+    // If not, a reader can leave outdated pages in the cache. An error gives false.
     virtual bool is_coherent(const std::string& path) = 0;
 };
 

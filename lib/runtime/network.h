@@ -77,7 +77,8 @@ class Stream {
     virtual void set_handler(StreamHandler* handler) = 0;
     virtual void set_limits(const StreamLimits& limits) = 0;
 
-    // Queues bytes. All that was queued in one turn leaves with one system call at its end.
+    // Queues bytes. All that was queued in one turn leaves with one system call at its end, unless it
+    // is so much that it takes several turns.
     virtual void write(Bytes bytes) = 0;
     // Queues bytes like write. A socket sends them from their buffer, without a copy.
     virtual void write_shared(SharedBytes bytes) {

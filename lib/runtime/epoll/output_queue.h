@@ -33,7 +33,7 @@ class OutputQueue {
     std::size_t size() const { return x_size; }
     void clear();
 
-    // Sends until the socket is full or `budget` bytes have left; the last call may exceed that.
+    // Sends until the socket is full or `budget` bytes have left; the last system call may exceed that.
     // Errors: connection_lost, io_error (also when a file is shorter than its stretch).
     Result<SendOutcome> send(int socket, Instant now, std::size_t budget);
 

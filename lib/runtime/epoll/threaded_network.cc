@@ -128,7 +128,7 @@ class Relay final : public HalfCloseHandler {
             x_stream->resume_reading();
         }
     }
-    // In the next turn: what was written before leaves at the end of this one.
+    // In the next turn: what was written before leaves at the end of this one, except for a backlog.
     void remove() {
         x_thread.loop.post([&thread = x_thread, id = x_id] { thread.relays.erase(id); });
     }

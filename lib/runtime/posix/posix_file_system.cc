@@ -299,7 +299,8 @@ class PosixFileSystem final : public FileSystem, public Volumes, public DirectFi
         return std::make_unique<PosixFile>(std::move(descriptor), path);
     }
 
-    // ext4 and XFS drop the cached pages after each direct write. btrfs has had races with readers.
+    // ext4 and XFS drop the cached pages after each direct write. On btrfs in Linux 6.12, a
+    // concurrent read can put the old page back.
     // A page or block that a write covers only in part may be cached with the old end of the file.
     bool is_coherent(const std::string& path) override {
         note_blocking_call("inspect", path);
