@@ -20,6 +20,7 @@ std::size_t whole_blocks(std::size_t bytes) {
 Status LogAppender::create(const std::string& path) {
     x_file = TRY(x_files.open(path, runtime::OpenMode::create_new));
     x_path = path;
+    x_tries_direct = x_is_synced && runtime::has_coherent_direct_writes(x_files, path);
     x_is_direct = false;
     x_position = 0;
     x_last_block.clear();
@@ -31,7 +32,7 @@ Status LogAppender::append(std::span<const BytesView> pieces) {
     for (const BytesView piece : pieces) {
         bytes += piece.size();
     }
-    if (x_position == 0 && x_is_synced && runtime::has_coherent_direct_writes(x_files, x_path)) {
+    if (x_position == 0 && x_tries_direct) {
         // Some file systems open a file for direct writes, and then refuse them.
         Status written = reopen(true);
         if (written) {

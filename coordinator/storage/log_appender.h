@@ -45,6 +45,7 @@ class LogAppender {
     bool x_is_synced;
     std::string x_path;
     std::unique_ptr<runtime::File> x_file;
+    bool x_tries_direct = false;
     bool x_is_direct = false;
     std::uint64_t x_position = 0;
     Bytes x_last_block;  // the bytes from the last block boundary to x_position, if x_is_direct

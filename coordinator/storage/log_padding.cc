@@ -54,7 +54,7 @@ Result<bool> LogPadder::pad(runtime::FileSystem& files, const std::string& path,
     if (has_less_space(files, runtime::parent_of(path), kPaddingFreeBytesMin)) {
         return false;
     }
-    // It is never written to, so it takes no memory. As a constant it would take room in the program.
+    // The array is never written to, so it takes no memory. A constant would enlarge the program.
     alignas(runtime::kDirectAlignment) static std::array<std::byte, kPaddingStepBytes> zeros;
     Status written = open(files, path, is_direct);
     if (written) {

@@ -161,8 +161,11 @@ Status TxnLogReader::judge_rest() {
         Errc::malformed,
         fmt::format(
             "{} is corrupt at offset {}: a record does not match its checksum{}. Restore the "
-            "folder from a backup; or cut the file there, which loses what follows",
-            x_path, x_position, followed ? " and valid records follow it" : ""));
+            "folder from a backup; or cut the file there, which loses what follows{}",
+            x_path, x_position, followed ? " and valid records follow it" : "",
+            zeros_end - x_position >= kRecordHeadSize
+                ? ". If the file was copied while a server was writing it, copy it again"
+                : ""));
 }
 
 }  // namespace millrace::coordinator::storage

@@ -129,6 +129,7 @@ TEST_CASE("a log goes through the page cache where direct writes are unsafe or r
     Rig rig;
     SECTION("readers could see outdated pages") {
         rig.files.keeps_readers_correct = false;
+        REQUIRE(rig.appender.create(kDirectory + "/log.2"));
     }
     SECTION("open refuses") {
         rig.files.open_error = Error{Errc::unsupported, "no O_DIRECT"};

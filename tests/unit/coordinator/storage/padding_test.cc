@@ -179,6 +179,30 @@ TEST_CASE("a reader reaches the end of a log that is trimmed while it reads") {
     REQUIRE_FALSE(reader->torn());
 }
 
+TEST_CASE("a copy that has overtaken a write is refused with that cause, and can be cut") {
+    PaddedLog log;
+    log.files.free = 1 << 20;
+    REQUIRE(log.append(1));
+    Bytes copy = log.files.contents(kFirstLog);
+    const std::size_t offset = copy.size();
+    for (std::int64_t zxid = 2; zxid <= 9; ++zxid) {
+        REQUIRE(log.append(zxid, std::string(2000, 'x')));
+    }
+    // The copy has the first block as it was, and the others as they are.
+    copy.resize(4096);
+    const Bytes later = log.files.contents(kFirstLog);
+    copy.insert(copy.end(), later.begin() + 4096, later.end());
+    log.files.put(kFirstLog, copy);
+    Result<TxnLogReader> reader = TxnLogReader::open(log.files, kFirstLog);
+    REQUIRE(reader->next().value());
+    const std::string message = reader->next().error().message;
+    REQUIRE(message.contains(fmt::format("is corrupt at offset {}:", offset)));
+    REQUIRE(message.ends_with("copy it again"));
+    copy.resize(offset);
+    log.files.put(kFirstLog, copy);
+    REQUIRE(log.zxids_in(kFirstLog) == Zxids{1});
+}
+
 TEST_CASE("a snapshot leaves the last free space to the log") {
     PaddedLog log;
     log.files.free = 100 << 10;

@@ -217,7 +217,11 @@ TEST_CASE("a backlog is served once in each turn, and learns whether the loop is
     const OwnedDescriptor writer(ends[1]);
     backlog.id = *backlog.loop.watch(reader.get(), backlog);
     backlog.loop.flush_backlog(backlog.id);
-    backlog.loop.post([] { std::this_thread::sleep_for(1ms); });
+    backlog.loop.post([] {
+        const auto end = std::chrono::steady_clock::now() + 1ms;
+        while (std::chrono::steady_clock::now() < end) {
+        }
+    });
     backlog.loop.run_turn(1s);
     REQUIRE(backlog.turns == std::vector{true});
     run_until(backlog.loop, [&] { return !backlog.turns.back(); });
