@@ -68,8 +68,7 @@ Result<JournalFile> JournalFile::create(runtime::FileSystem& files, const std::s
         TRY(files.rename(unused, path));
         TRY(files.sync_directory(folder));
     }
-    auto file = *is_direct ? runtime::open_direct(files, path, runtime::DirectWrites::synced)
-                           : files.open(path, runtime::OpenMode::read_write);
+    auto file = runtime::open_for_writes(files, path, *is_direct, runtime::DirectWrites::synced);
     return JournalFile(TRY(std::move(file)), *is_direct);
 }
 

@@ -7,13 +7,10 @@ namespace millrace::coordinator::storage {
 namespace {
 
 using runtime::kDirectAlignment;
+using runtime::round_up_to_direct_alignment;
 
 // A larger batch takes several writes.
 constexpr std::size_t kDirectWriteBytesMax = 2 << 20;
-
-std::size_t whole_blocks(std::size_t bytes) {
-    return (bytes + kDirectAlignment - 1) / kDirectAlignment * kDirectAlignment;
-}
 
 }  // namespace
 
@@ -54,15 +51,15 @@ Status LogAppender::append(std::span<const BytesView> pieces) {
 // The old descriptor is closed first, so that a log needs only one.
 Status LogAppender::reopen(bool is_direct) {
     x_file.reset();
-    x_file = TRY(is_direct ? runtime::open_direct(x_files, x_path, runtime::DirectWrites::unsynced)
-                           : x_files.open(x_path, runtime::OpenMode::read_write));
+    x_file =
+        TRY(runtime::open_for_writes(x_files, x_path, is_direct, runtime::DirectWrites::unsynced));
     x_is_direct = is_direct;
     return {};
 }
 
 Status LogAppender::append_blocks(std::span<const BytesView> pieces, std::size_t bytes) {
-    const std::span<std::byte> buffer =
-        x_buffer.first(std::min(whole_blocks(x_last_block.size() + bytes), kDirectWriteBytesMax));
+    const std::span<std::byte> buffer = x_buffer.first(std::min<std::size_t>(
+        round_up_to_direct_alignment(x_last_block.size() + bytes), kDirectWriteBytesMax));
     std::uint64_t position = x_position - x_last_block.size();
     std::size_t used = x_last_block.size();
     std::ranges::copy(x_last_block, buffer.begin());
@@ -78,7 +75,7 @@ Status LogAppender::append_blocks(std::span<const BytesView> pieces, std::size_t
             piece = piece.subspan(count);
         }
     }
-    const std::span<std::byte> blocks = buffer.first(whole_blocks(used));
+    const std::span<std::byte> blocks = buffer.first(round_up_to_direct_alignment(used));
     std::ranges::fill(blocks.subspan(used), std::byte{});
     TRY(x_file->write_at(position, blocks));
     const BytesView last_block = blocks.first(used).last(used % kDirectAlignment);

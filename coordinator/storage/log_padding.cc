@@ -73,8 +73,8 @@ Result<bool> LogPadder::pad(runtime::FileSystem& files, const std::string& path,
 
 Status LogPadder::open(runtime::FileSystem& files, const std::string& path, bool is_direct) {
     if (!x_file || x_path != path) {
-        x_file = TRY(is_direct ? runtime::open_direct(files, path, runtime::DirectWrites::unsynced)
-                               : files.open(path, runtime::OpenMode::read_write));
+        x_file =
+            TRY(runtime::open_for_writes(files, path, is_direct, runtime::DirectWrites::unsynced));
         x_path = path;
     }
     return {};

@@ -16,7 +16,6 @@
 namespace millrace::coordinator::storage {
 namespace {
 
-constexpr std::uint64_t kBlockSize = runtime::kDirectAlignment;
 // The first fill of a file leaves this much to the batch that comes next, so that it need not wait.
 constexpr std::uint64_t kFillDistance = 64 << 10;
 // The buffer of a batch up to this size is used again.
@@ -154,6 +153,7 @@ struct TxnLogWriter::State : std::enable_shared_from_this<State> {
     void repeat_with_more_space(const std::shared_ptr<BatchWork>& work, Instant started);
     void keep_buffer(BatchWork& done);
     void finish_batch(Instant started);
+    void report_kind_of_writes();
     void start_fill();
     void finish_fill(std::uint64_t to);
     void trim_former_file();
@@ -179,6 +179,7 @@ struct TxnLogWriter::State : std::enable_shared_from_this<State> {
     std::int64_t epoch = 0;              // of the transaction appended last
     std::uint64_t file_bytes = 0;        // of the newest file, as far as it was appended to
     std::uint64_t bytes_since_roll = 0;  // over all files since the owner asked for a new one
+    std::optional<bool> was_direct;      // of the last file that was started
     Status status;
     Figures figures;
     std::shared_ptr<LogEnd> end =
@@ -340,6 +341,7 @@ void TxnLogWriter::State::finish_batch(Instant started) {
         padded_path.clear();  // its new owner may remove the file, and its name may be used again
     }
     if (std::exchange(end->started_file, false)) {
+        report_kind_of_writes();
         trim_former_file();
         filled_to = 0;
         filling_from.reset();
@@ -356,6 +358,14 @@ void TxnLogWriter::State::finish_batch(Instant started) {
     }
     if (!status) {
         start_batch();
+    }
+}
+
+void TxnLogWriter::State::report_kind_of_writes() {
+    const bool is_direct = end->file.is_direct();
+    if (status && std::exchange(was_direct, is_direct) != is_direct) {
+        log_info("storage", "the transaction log in {} is written {} O_DIRECT", options->directory,
+                 is_direct ? "with" : "without");
     }
 }
 
@@ -383,8 +393,7 @@ void TxnLogWriter::State::start_fill() {
         return;
     }
     const std::uint64_t earliest = end->file.position() + kFillDistance;
-    const std::uint64_t from =
-        std::max(filled_to, (earliest + kBlockSize - 1) / kBlockSize * kBlockSize);
+    const std::uint64_t from = std::max(filled_to, runtime::round_up_to_direct_alignment(earliest));
     const std::uint64_t to = from + kPaddingStepBytes;
     fill_at_work = true;
     filling_from = from;

@@ -40,6 +40,11 @@ Result<std::unique_ptr<File>> open_direct(FileSystem& files, const std::string& 
     return direct_files->open_direct(path, writes);
 }
 
+Result<std::unique_ptr<File>> open_for_writes(FileSystem& files, const std::string& path,
+                                              bool is_direct, DirectWrites writes) {
+    return is_direct ? open_direct(files, path, writes) : files.open(path, OpenMode::read_write);
+}
+
 bool has_coherent_direct_writes(FileSystem& files, const std::string& path) {
     auto* const direct_files = dynamic_cast<DirectFiles*>(&files);
     return direct_files != nullptr && direct_files->is_coherent(path);

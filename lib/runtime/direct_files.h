@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <span>
 #include <string>
@@ -13,6 +14,10 @@ namespace millrace::runtime {
 
 // The address, the position and the length of a direct write are multiples of this.
 inline constexpr std::size_t kDirectAlignment = 4096;
+
+constexpr std::uint64_t round_up_to_direct_alignment(std::uint64_t bytes) {
+    return (bytes + kDirectAlignment - 1) / kDirectAlignment * kDirectAlignment;
+}
 
 // Memory that direct writes accept. It keeps the largest size that was asked for.
 class AlignedBuffer {
@@ -47,6 +52,10 @@ class DirectFiles {
 // Calls DirectFiles::open_direct. A file system without that interface gives unsupported.
 Result<std::unique_ptr<File>> open_direct(FileSystem& files, const std::string& path,
                                           DirectWrites writes);
+
+// Opens an existing file for direct writes of this kind, or for ordinary ones without `is_direct`.
+Result<std::unique_ptr<File>> open_for_writes(FileSystem& files, const std::string& path,
+                                              bool is_direct, DirectWrites writes);
 
 // Whether open_direct or a direct write has failed because of its kind, and not because of the disk.
 inline bool is_direct_refusal(const Error& error) {

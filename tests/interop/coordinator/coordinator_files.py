@@ -132,6 +132,7 @@ class Exchange:
         self.same("our server shows what Java's wrote, though that was killed", written, self.dump(self.ours))
         log = self.ours.log_text()
         self.check("no digest differs in our replay of Java's log", "digest at zxid" not in log, log)
+        self.check("our server has logged how it writes its transaction log", "the transaction log in " in log, log)
         self.ours.stop()
 
         self.compressing.start()
