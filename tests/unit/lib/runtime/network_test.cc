@@ -245,6 +245,26 @@ TEST_CASE_METHOD(NetworkFixture, "a short answer leaves before a backlog that wa
     REQUIRE(backlog_left == backlog.size());
 }
 
+TEST_CASE_METHOD(NetworkFixture, "an idle loop sends a backlog from a file in steps of 256 KiB") {
+    constexpr std::size_t kBacklog = 2'000'000;
+    connect();
+    std::string directory = "/tmp/millrace-network-XXXXXX";
+    REQUIRE(::mkdtemp(directory.data()) != nullptr);
+    const auto files = make_posix_file_system();
+    std::shared_ptr<File> file = *files->open(join_path(directory, "segment"), OpenMode::create);
+    REQUIRE(file->write_at(0, Bytes(kBacklog)).has_value());
+    REQUIRE(files->remove_tree(directory).has_value());
+    // A turn in which this process was preempted counts as busy, so the backlog is sent again.
+    run_until(loop, [&] {
+        server.stream->write_file(file, 0, kBacklog);
+        loop.run_turn(0ms);
+        const std::size_t first_step = kBacklog - server.stream->queued_bytes();
+        run([&] { return client.received.size() == kBacklog; });
+        client.received.clear();
+        return first_step == 256 << 10;
+    });
+}
+
 TEST_CASE_METHOD(NetworkFixture, "close sends what is queued and then tells both sides") {
     connect();
     const std::string sent = pattern(8'000'000);
