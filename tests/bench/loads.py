@@ -2,11 +2,12 @@
 All producers use acks=all."""
 import concurrent.futures
 import re
+import statistics
 import time
 
 from broker_cluster import SPREAD, WIDTH
 from kafka_load import MESSAGE_BYTES, Connection, list_offsets, produce, read_to_end, record_batch
-from machine import write_seconds
+from machine import write_seconds, write_times
 from processes import COMPILERS, STOLEN
 from testbed import evict
 
@@ -139,6 +140,13 @@ def beside_probe(bed, streams, seconds, work):
             "all clients, % of a core": 100 * usage.clients / usage.seconds, **side_figures(bed, load, usage)}
 
 
+def idle_disk_latency(bed):
+    """What the disk alone takes for durable writes at the producer's rate, without a broker and without readers."""
+    bed.write_back()
+    times = write_times(bed.logs, PROBE_RATE * (1 if bed.options.quick else 5), 1 / PROBE_RATE)
+    return {"one write of the idle disk, p99 ms": statistics.quantiles(times, n=100, method="inclusive")[-1] * 1000}
+
+
 def cold_readers(bed):
     """Two consumers read 50 partitions of 2 MiB each, again and again, as fast as they can. Their files are evicted before each pass."""
     (cold,), probed = bed.create("cold", 1, [[0]] * WIDTH), bed.create("probe", 1, [[0]])
@@ -162,8 +170,9 @@ def cold_readers(bed):
         return {"consumers, MB/s": total / (time.monotonic() - began) / 1e6}
 
     while True:
+        reference = {} if bed.is_java else idle_disk_latency(bed)
         bed.write_back()
-        yield beside_probe(bed, bed.streams(probed, 1, 1), bed.seconds(8), read_all)
+        yield beside_probe(bed, bed.streams(probed, 1, 1), bed.seconds(8), read_all) | reference
 
 
 def longest_turn(bed, until):

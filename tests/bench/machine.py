@@ -68,12 +68,20 @@ def disk_bound(folder, seconds):
         return sum(threads.map(write, descriptors)) / (time.monotonic() - began)
 
 
-def write_seconds(folder):
-    """The median time to overwrite one block durably."""
+def write_times(folder, count, interval=0):
+    """The seconds that it takes to overwrite one block durably, for writes that begin at least `interval` seconds apart."""
     block, times = random_pages(4096), []
     with probe_file(folder / "probe", os.O_DSYNC) as descriptor:
-        for _ in range(101):
+        os.pwrite(descriptor, block, 0)
+        for _ in range(count):
             began = time.monotonic()
             os.pwrite(descriptor, block, 0)
             times.append(time.monotonic() - began)
-    return statistics.median(times)
+            if interval > times[-1]:
+                time.sleep(interval - times[-1])
+    return times
+
+
+def write_seconds(folder):
+    """The median time to overwrite one block durably."""
+    return statistics.median(write_times(folder, 101))
