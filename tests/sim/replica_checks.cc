@@ -11,6 +11,7 @@ namespace millrace::sim {
 using broker::replica::Partition;
 
 void ReplicaChecks::begins(const std::string& machine) {
+    x_running_since.erase(machine);
     if (!x_damaged.contains(machine)) {
         x_seen[machine].clear();
     }
@@ -45,6 +46,9 @@ void ReplicaChecks::look(const std::string& machine, broker::server::Node& node)
 }
 
 void ReplicaChecks::note_starts(const std::string& machine, broker::server::Node& node) {
+    if (node.state() == broker::server::BrokerState::running) {
+        x_running_since.try_emplace(machine, x_world.now());
+    }
     if (!x_removals.has_retention() || node.replicas() == nullptr) {
         return;
     }
@@ -53,6 +57,11 @@ void ReplicaChecks::note_starts(const std::string& machine, broker::server::Node
             x_removals.starts_at(machine, number, partition->log());
         }
     }
+}
+
+Duration ReplicaChecks::running_time(const std::string& machine) const {
+    const auto since = x_running_since.find(machine);
+    return since == x_running_since.end() ? 0s : x_world.now() - since->second;
 }
 
 ReplicaChecks::Leader ReplicaChecks::latest_leader(const kafka::Uuid& topic_id,

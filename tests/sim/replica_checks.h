@@ -24,6 +24,8 @@ class ReplicaChecks {
     void look(const std::string& machine, broker::server::Node& node);
     // Called after every turn, so that the removal checks know a log start offset before clients do.
     void note_starts(const std::string& machine, broker::server::Node& node);
+    // How long the present process has been serving, which is when its periodic tasks began.
+    Duration running_time(const std::string& machine) const;
 
     // The files of the machine are damaged on purpose: what was read once is not read again.
     void expect_damage(const std::string& machine) { x_damaged.insert(machine); }
@@ -54,6 +56,7 @@ class ReplicaChecks {
     World& x_world;
     RemovalChecks& x_removals;
     std::set<std::string> x_damaged;
+    std::map<std::string, Instant> x_running_since;
     bool x_has_ended = false;
     std::map<Key, std::map<std::int64_t, Batch>> x_committed;        // by base offset
     std::map<std::string, std::map<Key, std::int64_t>> x_seen;       // up to which offset

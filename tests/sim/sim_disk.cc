@@ -42,7 +42,7 @@ SimDisk::SimDisk(EventQueue& events, std::uint64_t seed)
       x_root(std::make_shared<Inode>()),
       x_volume_threshold(seed % 3),
       x_miss_share(seed % 4 == 0 ? 1.0 : 0.2),
-      x_takes_direct_writes(seed % 3 != 0) {
+      x_takes_direct_writes(seed / 12 % 3 != 0) {  // independent of the two choices above
     x_root->is_directory = true;
     // What the installation made: it was there long before the first crash.
     auto data = std::make_shared<Inode>();

@@ -146,6 +146,7 @@ class RetentionScenario : public WatchedScenario {
 
  private:
     static constexpr Duration kCheckIntervalMax = 20s;
+    static constexpr Duration kCheckTime = 400ms;  // until a check has renamed its files
 
     std::int64_t start_of(const std::string& broker, std::int32_t partition) {
         const auto segments = segments_of_log(broker, partition);
@@ -159,11 +160,17 @@ class RetentionScenario : public WatchedScenario {
     // The clients may be served before a restarted broker has registered, and its first check comes
     // an interval after that. A log that one check has shortened gets no second one.
     void await_first_check(const std::string& broker, std::int32_t partition) {
+        if (is_overdue(broker, partition)) {
+            // A follower that starts its log anew has moved its start without a check.
+            const Duration first_check = kCheckIntervalMax + kCheckTime;
+            x_world.run_until([&] { return x_replicas.running_time(broker) >= first_check; },
+                              first_check);
+        }
         const std::int64_t start = x_starts_at_healing[{broker, partition}];
         const auto is_checked = [&] { return start_of(broker, partition) != start; };
         if (!is_checked() && is_overdue(broker, partition)) {
             x_world.run_until(is_checked, kCheckIntervalMax);
-            x_world.run_for(400ms);
+            x_world.run_for(kCheckTime);
         }
     }
 
