@@ -1,8 +1,21 @@
 """The own tests of a published Go package, as one program."""
+import json
 import os
 import re
 import shutil
 import subprocess
+
+
+def correct_module(go, folder, module, corrections):
+    """Makes the build use a copy of the module. Each correction is a file, a text that occurs once in it, and its replacement."""
+    fetched = subprocess.run([go, "mod", "download", "-json", module], cwd=folder, check=True, stdout=subprocess.PIPE).stdout
+    copy = shutil.copytree(json.loads(fetched)["Dir"], folder / "corrected", copy_function=shutil.copyfile)
+    for name, wrong, right in corrections:
+        text = (copy / name).read_text()
+        if text.count(wrong) != 1:
+            raise RuntimeError(f"{name} of {module} does not contain this text exactly once: {wrong}")
+        (copy / name).write_text(text.replace(wrong, right))
+    subprocess.run([go, "mod", "edit", f"-replace={module}=./{copy.name}"], cwd=folder, check=True)
 
 
 class GoSuite:
@@ -11,13 +24,15 @@ class GoSuite:
         self.output, self.passed = "", set()
 
     @classmethod
-    def build(cls, folder, module, version, package=""):
-        """None when Go is not installed. package: its path within the module."""
+    def build(cls, folder, module, version, package="", corrections=()):
+        """None when Go is not installed. package: its path within the module. corrections: see correct_module."""
         go = shutil.which("go", path=f"{os.environ['PATH']}:/usr/local/go/bin")
         if go is None:
             print("skipped: Go is not installed")
             return None
         (folder / "go.mod").write_text(f"module check\n\ngo 1.21\n\nrequire {module} {version}\n")
+        if corrections:
+            correct_module(go, folder, module, corrections)
         subprocess.run([go, "test", "-c", "-vet=off", "-o", "tests", module + package], cwd=folder, check=True,
                        env={**os.environ, "GOFLAGS": "-mod=mod"})
         return cls(folder)

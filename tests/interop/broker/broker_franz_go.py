@@ -30,6 +30,10 @@ NEED_FEATURES = "Share|848|./848|././848"
 OF_KAFKA_4 = {"Test848RegexBrokerResolves", "TestGroupSimple/848", "TestConsumeRegexShareSkipsInternal",
               *(f"TestShareGroup{name}" for name in ("", "ETL", "AckOnClose", "OffsetsAdmin")),
               *(f"{test}/{case}" for test in ("TestGroupETL", "TestTxnEtl") for case in ("range/848", "sticky/848", "sticky/848/static"))}
+# Test848RegexBrokerResolves polls until it has seen as many topics as it wants. It also subscribes to __consumer_offsets, which must not
+# count, or the test stops polling before the last topic that it wants has answered.
+CORRECTIONS = [("pkg/kgo/consumer_test.go", "for len(seen) < len(want) &&",
+                "for slices.ContainsFunc(want, func(topic string) bool { return !seen[topic] }) &&")]
 
 
 def check_kafka_4(suite):
@@ -47,7 +51,7 @@ def main():
     parser.add_argument("--run", default="")
     arguments = parser.parse_args()
     with tempfile.TemporaryDirectory(prefix="franz-go-") as folder:
-        suite = GoSuite.build(pathlib.Path(folder), "github.com/twmb/franz-go", "v1.21.7", "/pkg/kgo")
+        suite = GoSuite.build(pathlib.Path(folder), "github.com/twmb/franz-go", "v1.21.7", "/pkg/kgo", CORRECTIONS)
         if suite is None:
             return SKIPPED
         with Cluster(arguments.bin, folder, [*SETTINGS, f"millrace.new.cluster.features={str(arguments.kafka_4).lower()}"]) as cluster:
