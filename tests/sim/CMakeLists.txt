@@ -48,6 +48,8 @@ millrace_short_world(restore 3 --storage restore)
 # The protocols of Kafka 4. With the old protocol, the same late requests must tear a transaction.
 millrace_short_world(transactions_v2 5 --transactions-v2)
 millrace_short_world(consumer_groups 5 --consumer-groups)
+# In this seed a client makes a request between the expiry of its session and the start of the next one.
+add_test(NAME sim/request_after_expiry COMMAND sim_test --consumer-groups --repeated 0 --seed 34)
 millrace_short_world(queues 4 --queues)
 millrace_short_world(features 2 --features --transactions --brokers 3)
 millrace_short_world(queues_transactions 1 --queues --transactions-v2)

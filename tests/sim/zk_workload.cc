@@ -42,6 +42,7 @@ class SessionProgram : public Program {
 
  private:
     void open() {
+        x_expired_client = std::move(x_client);
         x_client = std::make_unique<zk::Client>(x_runtime.loop, x_runtime.network, x_options,
                                                 [this](zk::SessionEvent event) {
                                                     if (event == zk::SessionEvent::expired) {
@@ -56,6 +57,8 @@ class SessionProgram : public Program {
     runtime::Runtime x_runtime;
     zk::ClientOptions x_options;
     std::unique_ptr<zk::Client> x_client;
+    // It may still have to refuse a request that a timer made just after the expiry.
+    std::unique_ptr<zk::Client> x_expired_client;
 };
 
 class ZkClientProgram : public SessionProgram {
