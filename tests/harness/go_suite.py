@@ -10,6 +10,8 @@ def correct_module(go, folder, module, corrections):
     """Makes the build use a copy of the module. Each correction is a file, a text that occurs once in it, and its replacement."""
     fetched = subprocess.run([go, "mod", "download", "-json", module], cwd=folder, check=True, stdout=subprocess.PIPE).stdout
     copy = shutil.copytree(json.loads(fetched)["Dir"], folder / "corrected", copy_function=shutil.copyfile)
+    for directory, _, _ in os.walk(copy):
+        os.chmod(directory, 0o755)  # Go's cache of modules is read-only
     for name, wrong, right in corrections:
         text = (copy / name).read_text()
         if text.count(wrong) != 1:
@@ -33,7 +35,7 @@ class GoSuite:
         (folder / "go.mod").write_text(f"module check\n\ngo 1.21\n\nrequire {module} {version}\n")
         if corrections:
             correct_module(go, folder, module, corrections)
-        subprocess.run([go, "test", "-c", "-vet=off", "-o", "tests", module + package], cwd=folder, check=True,
+        subprocess.run([go, "test", "-c", "-trimpath", "-vet=off", "-o", "tests", module + package], cwd=folder, check=True,
                        env={**os.environ, "GOFLAGS": "-mod=mod"})
         return cls(folder)
 

@@ -158,7 +158,7 @@ class RetentionScenario : public WatchedScenario {
                x_removals.is_expired(broker, segments.front(), kCheckIntervalMax);
     }
     // The clients may be served before a restarted broker has registered, and its first check comes
-    // an interval after that. A log that one check has shortened gets no second one.
+    // an interval after that.
     void await_first_check(const std::string& broker, std::int32_t partition) {
         if (is_overdue(broker, partition)) {
             // A follower that starts its log anew has moved its start without a check.
@@ -166,6 +166,7 @@ class RetentionScenario : public WatchedScenario {
             x_world.run_until([&] { return x_replicas.running_time(broker) >= first_check; },
                               first_check);
         }
+        // A log that one check has shortened gets no second one.
         const std::int64_t start = x_starts_at_healing[{broker, partition}];
         const auto is_checked = [&] { return start_of(broker, partition) != start; };
         if (!is_checked() && is_overdue(broker, partition)) {
