@@ -34,6 +34,9 @@ OF_KAFKA_4 = {"Test848RegexBrokerResolves", "TestGroupSimple/848", "TestConsumeR
 # count, or the test stops polling before the last topic that it wants has answered.
 CORRECTIONS = [("pkg/kgo/consumer_test.go", "for len(seen) < len(want) &&",
                 "for slices.ContainsFunc(want, func(topic string) bool { return !seen[topic] }) &&")]
+# The chains take one of four slots before each subtest and return it inside, so the subtests that -test.skip leaves out would keep them all.
+RUN_CHAIN, RETURN_SLOT = "t.Run(tc.name, func(t *testing.T) {", "defer func() { <-etlSem }()"
+CORRECTIONS += [(f"pkg/kgo/{name}_test.go", f"{RUN_CHAIN}\n\t\t\t\t{RETURN_SLOT}", f"{RETURN_SLOT}\n{RUN_CHAIN}") for name in ("group", "txn")]
 
 
 def check_kafka_4(suite):
