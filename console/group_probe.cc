@@ -19,7 +19,7 @@ Member member_of(const kafka::DescribeGroupsResponse::Group::Member& described, 
                   described.client_id,
                   described.client_host,
                   {}};
-    // The assignment is empty during a rebalance, and other protocols have formats of their own.
+    // The assignment may be empty during a rebalance, and other protocols have their own formats.
     const auto assignment =
         kafka::decode_newest_known<kafka::ConsumerProtocolAssignment>(described.member_assignment);
     if (assignment && is_consumer) {

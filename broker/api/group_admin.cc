@@ -33,13 +33,17 @@ void handle_describe_groups(Services& services, kafka::DescribeGroupsRequest req
         if (request.include_authorized_operations && answer.error_code == 0) {
             answer.authorized_operations = access.operations(ResourceType::group, group_id);
         }
+        // Kafka 3.9 hides the assignments of a group that is rebalancing, and Kafka 4 shows them.
+        const bool shows_assignments = services.groups.has_consumer_groups() ||
+                                       found.state == name_of(group::GroupState::stable);
         for (const group::DescribedMember& member : found.members) {
-            answer.members.push_back({.member_id = member.member_id,
-                                      .group_instance_id = member.group_instance_id,
-                                      .client_id = member.client_id,
-                                      .client_host = member.client_host,
-                                      .member_metadata = member.metadata,
-                                      .member_assignment = member.assignment});
+            answer.members.push_back(
+                {.member_id = member.member_id,
+                 .group_instance_id = member.group_instance_id,
+                 .client_id = member.client_id,
+                 .client_host = member.client_host,
+                 .member_metadata = member.metadata,
+                 .member_assignment = shows_assignments ? member.assignment : Bytes()});
         }
     }
     call.respond(response);

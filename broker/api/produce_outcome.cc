@@ -11,6 +11,17 @@ namespace millrace::broker::api {
 
 using kafka::ErrorCode;
 
+namespace {
+
+// Kafka reports the log start offset with every result of an append except these errors.
+bool omits_log_start(ErrorCode error) {
+    return error == ErrorCode::not_leader_or_follower || error == ErrorCode::message_too_large ||
+           error == ErrorCode::record_list_too_large || error == ErrorCode::corrupt_message ||
+           error == ErrorCode::kafka_storage_error;
+}
+
+}  // namespace
+
 ErrorCode find_destination(Services& services, ProducedBatch& batch) {
     const ServedPartition led = find_led(services, batch.id.topic, batch.id.partition, -1);
     const bool is_other_topic =
@@ -69,10 +80,11 @@ void ProduceOutcome::add_leader_hint(ResponseIndex index) {
     }
 }
 
-bool ProduceOutcome::admit(ResponseIndex index, const TransactionalWrite& write) {
+bool ProduceOutcome::admit(const ProducedBatch& batch) {
     constexpr std::int16_t kAbortableFrom = 11;
-    const ErrorCode error =
-        x_services.transactions.verifier().admit(write, x_call.version() >= kAbortableFrom);
+    const ResponseIndex index = batch.index;
+    const ErrorCode error = x_services.transactions.verifier().admit(
+        *batch.transactional, x_call.version() >= kAbortableFrom);
     if (error == ErrorCode::coordinator_not_available) {
         // As in Kafka: the error that every producer retries without fetching metadata.
         refuse(index, ErrorCode::not_enough_replicas,
@@ -80,6 +92,10 @@ bool ProduceOutcome::admit(ResponseIndex index, const TransactionalWrite& write)
     } else if (error == ErrorCode::concurrent_transactions) {
         refuse(index, error, "the producer's previous transaction is not complete yet");
     } else if (error != ErrorCode::none) {
+        // Kafka finds a wrong sequence in the append, so it reports the log start offset.
+        if (error == ErrorCode::out_of_order_sequence_number) {
+            at(index).log_start_offset = batch.partition->log().log_start_offset();
+        }
         refuse(index, error,
                "the batch does not continue an ongoing transaction that includes this partition");
     }
@@ -89,7 +105,7 @@ bool ProduceOutcome::admit(ResponseIndex index, const TransactionalWrite& write)
 void ProduceOutcome::append(const ProducedBatch& batch) {
     constexpr std::int16_t kAllInSync = -1;
     const ResponseIndex index = batch.index;
-    if (batch.transactional && !admit(index, *batch.transactional)) {
+    if (batch.transactional && !admit(batch)) {
         return;
     }
     ++x_open;
@@ -104,7 +120,7 @@ void ProduceOutcome::append(const ProducedBatch& batch) {
         waits_for_all ? replica::Acks::all : replica::Acks::leader,
         [self = shared_from_this(), number](ErrorCode error) { self->acknowledge(number, error); });
     auto& result = at(index);
-    result.log_start_offset = appended.log_start_offset;
+    result.log_start_offset = omits_log_start(appended.error) ? -1 : appended.log_start_offset;
     if (!appended.ok()) {
         refuse(index, appended.error, appended.message);
         for (const log::RecordError& error : appended.record_errors) {

@@ -57,7 +57,7 @@ class ProduceOutcome : public std::enable_shared_from_this<ProduceOutcome> {
         return x_response.topics[index.first].partitions[index.second];
     }
     // Refuses a transactional batch that its coordinator has not confirmed, and returns false then.
-    bool admit(ResponseIndex index, const TransactionalWrite& write);
+    bool admit(const ProducedBatch& batch);
     void acknowledge(std::size_t number, kafka::ErrorCode error);
     void finish_one();
 

@@ -312,12 +312,11 @@ DescribeResponse Membership::describe() const {
         response.protocol_name = x_protocol_name.value_or("");
     }
     for (const auto& [id, member] : x_roster.members()) {
-        DescribedMember described{id, member.instance_id, member.client_id, member.client_host, {},
-                                  {}};
+        DescribedMember described{id, member.instance_id, member.client_id, member.client_host,
+                                  {}, member.assignment};
         if (stable) {
             const BytesView metadata = member.metadata(response.protocol_name);
             described.metadata.assign(metadata.begin(), metadata.end());
-            described.assignment = member.assignment;
         }
         response.members.push_back(std::move(described));
     }

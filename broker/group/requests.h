@@ -198,8 +198,8 @@ struct DescribedMember {
     std::optional<std::string> group_instance_id;
     std::string client_id;
     std::string client_host;
-    Bytes metadata;  // both only while Stable
-    Bytes assignment;
+    Bytes metadata;    // only while Stable
+    Bytes assignment;  // the last one, which a rebalance may have cleared
 };
 
 struct DescribeResponse {

@@ -83,9 +83,7 @@ AppendResult repeated(const LogState& state, const ProducerBatch& known) {
     result.first_offset = known.first_offset();
     result.last_offset = known.last_offset;
     result.log_start_offset = state.log_start;
-    if (state.config.timestamp_type == TimestampType::log_append_time) {
-        result.log_append_time = known.timestamp;
-    }
+    result.log_append_time = known.timestamp;  // as in Kafka, even with CreateTime
     return result;
 }
 

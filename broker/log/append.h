@@ -35,7 +35,7 @@ struct AppendResult {
     std::vector<RecordError> record_errors;
     std::int64_t first_offset = -1;     // of the first batch
     std::int64_t last_offset = -1;      // of the last batch
-    std::int64_t log_append_time = -1;  // milliseconds, -1 with CreateTime
+    std::int64_t log_append_time = -1;  // milliseconds; -1 for a new batch with CreateTime
     std::int64_t log_start_offset = -1;
     // True for a repetition of a batch that is in the log already: the offsets are those of then, nothing was written.
     bool duplicate = false;

@@ -28,6 +28,8 @@ def topic_ids(broker):
 
     broker.step("by id", "Produce", **records_for(old, batch()))
     broker.step("version 12, by name", "Produce", 12, **records_for(old, batch(), name="ids"))
+    broker.step("a wrong checksum", "Produce", **records_for(old, batch(damage=1)))
+    broker.step("a batch that is too large", "Produce", **records_for(old, batch(value=bytes(1_100_000))))
     for title, topic_id, partition in ("an unknown id", UNKNOWN_ID, 0), ("the zero id", bytes(16), 0), ("an unknown partition", old, 9):
         broker.step(title, "Produce", **records_for(topic_id, batch(), partition))
         broker.step(title, "OffsetCommit", **commit, topics=offsets_for(topic_id, 1, partition))

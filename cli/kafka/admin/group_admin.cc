@@ -25,7 +25,7 @@ GroupMemberView view_of(const kafka::DescribeGroupsResponseGroupMember& member) 
                          .instance = member.group_instance_id.value_or(""),
                          .host = member.client_host,
                          .client_id = member.client_id};
-    // Nothing while the group is rebalancing.
+    // The assignment may be empty during a rebalance.
     const auto assignment =
         kafka::decode_newest_known<kafka::ConsumerProtocolAssignment>(member.member_assignment);
     if (assignment) {

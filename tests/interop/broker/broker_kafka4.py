@@ -26,8 +26,7 @@ OF_KAFKA = ["group.consumer.assignor.offload.enable=false", "group.share.assigno
 
 def read_golden(name):
     """A file has a line for each response: its title, a tab, and the response."""
-    file = GOLDEN / f"{name}.tsv"
-    return dict(line.split("\t") for line in file.read_text().splitlines()) if file.exists() else {}
+    return dict(line.split("\t") for line in (GOLDEN / f"{name}.tsv").read_text().splitlines())
 
 
 def transcripts(port):
@@ -57,6 +56,23 @@ def check_group_settings_travel(checks, first, second):
     checks.check("changes reach another broker", eventually(lambda: listed() == ["a/b c", "late", "tuned", "workers"]), listed())
 
 
+def assignments_during_rebalance(port):
+    """The leader of a stable classic group joins again. Returns the state and the assignments that DescribeGroups shows then."""
+    with Transcript(port) as broker:
+        def join():
+            return broker.settled("JoinGroup", **member, session_timeout_ms=30000, rebalance_timeout_ms=30000,
+                                  protocols=[dict(name="any", metadata=b"")])
+
+        member = dict(group_id="rebalancing", member_id="", protocol_type="other")
+        broker.settled("FindCoordinator", coordinator_keys=["rebalancing"])
+        member["member_id"] = join()["member_id"]
+        broker.settled("SyncGroup", **member, protocol_name="any", generation_id=join()["generation_id"],
+                       assignments=[dict(member_id=member["member_id"], assignment=b"all")])
+        join()
+        (group,) = broker.settled("DescribeGroups", groups=["rebalancing"])["groups"]
+        return group["group_state"], values_of(group, "member_assignment")
+
+
 def main():
     checks = Checks("broker_kafka4")
     if mode := sys.argv[2:]:
@@ -67,10 +83,15 @@ def main():
                 if mode == ["record"]:
                     (GOLDEN / f"{name}.tsv").write_text("".join(f"{title}\t{line}\n" for title, line in lines.items()))
                 compare(checks, f"Kafka, {name}", lines, read_golden(name))
+            checks.equal("Kafka, a rebalancing group", assignments_during_rebalance(kafka.port), ("CompletingRebalance", [b"all"]))
     with plain_cluster(sys.argv[1], 2, SETTINGS) as (_, [broker, second]):
         for name, lines in transcripts(broker.start().port):
-            compare(checks, name, lines, read_golden(name) | read_golden(f"{name}.millrace"))
+            compare(checks, name, lines, read_golden(name))
+        checks.equal("a rebalancing group", assignments_during_rebalance(broker.port), ("CompletingRebalance", [b"all"]))
         check_group_settings_travel(checks, broker, second)
+    with plain_cluster(sys.argv[1], 1, ["offsets.topic.num.partitions=1", "group.initial.rebalance.delay.ms=0"]) as (_, [broker]):
+        checks.equal("without the features, a rebalancing group is described as by Kafka 3.9",
+                     assignments_during_rebalance(broker.start().port), ("CompletingRebalance", [b""]))
     return checks.exit_code()
 
 
