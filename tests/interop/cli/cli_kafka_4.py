@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""Types the same lines into the tools of Kafka 4 and into ours, against a Kafka 4 broker and against ours, and compares the output and
-the exit status. Then runs our consumers of the new protocols while brokers are killed.
+"""Types the same lines into the tools of Kafka 4 and into ours, against a Kafka 4 broker and against three of ours, and compares the
+output and the exit status. Then runs our consumers of the new protocols while brokers are killed.
 
 Usage: cli_kafka_4.py BIN_DIRECTORY [kafka|millrace|kills ...]. Exit 77 (skipped) without a JDK or Maven. Names that begin with "@"
 belong to one side; both sides look at the groups that have other names.
@@ -16,7 +16,7 @@ import tempfile
 from harness.cli_runs import BIN, PATIENCE, run
 from harness.java_tools import CLASSES_OF_KAFKA_4, JavaTools
 from harness.kafka_cluster import Cluster
-from harness.kafka_servers import Checks, pair
+from harness.kafka_servers import Checks
 from harness.kraft import kafka_4_jars, kraft_broker
 from harness.tool_comparison import Comparison
 from harness.waiting import eventually
@@ -260,9 +260,10 @@ def main(parts):
             with kraft_broker(jars, [*SETTINGS, *ALONE]) as broker:
                 compare(checks, java, broker.address, pathlib.Path(name))
         if "millrace" in parts:
-            settings = [*SETTINGS, *ALONE, FEATURES]
-            with pair(BIN / "millrace-coordinator", BIN / "millrace-broker", "cli-kafka-4", settings) as (folder, _, broker):
-                compare(checks, java, broker.address, folder)
+            folder = pathlib.Path(name) / "compared"
+            with Cluster(BIN, folder, [*SETTINGS, FEATURES]) as cluster:
+                cluster.start()
+                compare(checks, java, cluster.addresses, folder)
         if "kills" in parts:
             survive_kills(checks, pathlib.Path(name))
     return checks.exit_code()
