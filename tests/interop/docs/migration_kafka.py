@@ -135,7 +135,10 @@ def walk(shell, folder, checks, binaries, program, librdkafka):
     payments.finish()
     holds, told = load.verify()
     checks.check(told.splitlines()[-1] if told else "the topic can be read", holds, told)
-    checks.equal("the group has read each message once", len(set(group.lines)), len(group.lines))
+    for partition in range(PARTITIONS):
+        numbers = [number for number in map(int, group.lines) if number % PARTITIONS == partition]
+        checks.equal(f"the group has read partition {partition} in order, without a gap or a repetition", numbers,
+                     list(range(partition, PARTITIONS * len(numbers), PARTITIONS)))
 
 
 def main(page, binaries, program):
