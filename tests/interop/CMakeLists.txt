@@ -297,3 +297,6 @@ millrace_interop_test(console_pages 180 ${BIN})
 millrace_interop_test(console_pages.java 600 FOREIGN LONG ${BIN} --java)
 millrace_interop_test(console_operator 300 LONG ${BIN})
 millrace_interop_test(console_heavy_records 180 LONG ${BIN})
+
+# The procedures of the manual on an aged cluster.
+millrace_interop_test(aged_fixture 400 LONG ${BIN})
