@@ -156,6 +156,21 @@ void stop_former_topic(Services& services, const replica::Partition& partition) 
     }
 }
 
+// Only the first leadership of a log from before the start is in doubt (replica/epoch_gate.h).
+bool is_admitted(Services& services, const log::TopicPartition& id,
+                 const LeaderAndIsrPartition& state) {
+    const replica::Partition* held = services.replicas.find(id.topic, id.partition);
+    if (held == nullptr || held->leadership().leader_epoch >= 0 || held->log().failed()) {
+        return true;
+    }
+    const bool leads_others = state.leader == services.broker_id && state.replicas.size() > 1;
+    const bool has_crashed = !services.replicas.mover().directory_of(id)->was_clean();
+    return services.admits(*held,
+                           {.leader_epoch = state.leader_epoch,
+                            .controller_epoch = services.controller_epoch,
+                            .leads_after_crash = leads_others && has_crashed && !state.is_new});
+}
+
 // Returns nothing if the partition has to wait for the end of a move.
 std::optional<ErrorCode> apply(Services& services, const std::string& topic, const kafka::Uuid& id,
                                const LeaderAndIsrPartition& state) {
@@ -170,6 +185,9 @@ std::optional<ErrorCode> apply(Services& services, const std::string& topic, con
     }
     if (stays_without_log(services, {topic, state.partition_index}, state)) {
         return ErrorCode::none;
+    }
+    if (!is_admitted(services, {topic, state.partition_index}, state)) {
+        return ErrorCode::stale_controller_epoch;
     }
     const auto partition =
         services.replicas.obtain({topic, state.partition_index}, id, state.is_new);

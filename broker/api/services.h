@@ -18,6 +18,7 @@
 #include "broker/metadata/metadata_cache.h"
 #include "broker/metadata/topic_creation.h"
 #include "broker/quota/client_quotas.h"
+#include "broker/replica/epoch_gate.h"
 #include "broker/replica/fetch_sessions.h"
 #include "broker/replica/replica_set.h"
 #include "broker/settings/broker_config.h"
@@ -153,6 +154,9 @@ struct Services {
         {config.values().mutation_quota_samples, config.values().mutation_quota_sample}};
     // Called after an UpdateMetadata has been taken in.
     std::function<void()> on_metadata;
+    // Whether a log from before the start may take its first leadership.
+    std::function<bool(const replica::Partition&, replica::EpochGate::Offer)> admits =
+        [](const replica::Partition&, replica::EpochGate::Offer) { return true; };
     // Whether the broker could go on with these settings; an error refuses the change that leads to them.
     std::function<Status(const Config&)> check_settings = [](const Config&) { return Status(); };
     // When the log has said last why an internal topic cannot be made.

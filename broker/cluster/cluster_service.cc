@@ -11,14 +11,14 @@ using controller::PartitionOutcome;
 ClusterService::ClusterService(runtime::Loop& loop, std::int32_t broker_id,
                                const settings::BrokerConfig& config,
                                controller::MetadataCache& metadata, ControllerDriver& controller,
-                               DynamicConfigs& configs)
+                               DynamicConfigs& configs, ProducerIdBlocks::Remember remember)
     : x_metadata(metadata),
       x_controller(controller),
       x_configs(configs),
       x_awaited(loop),
       x_topics(loop, config, metadata, controller, x_awaited),
       x_config_writer(loop),
-      x_producer_ids(broker_id) {}
+      x_producer_ids(broker_id, std::move(remember)) {}
 
 void ClusterService::set_client(zk::Client* client) {
     x_topics.set_client(client);

@@ -23,7 +23,8 @@ class ClusterService : public api::Cluster {
     // All references outlive this object.
     ClusterService(runtime::Loop& loop, std::int32_t broker_id,
                    const settings::BrokerConfig& config, controller::MetadataCache& metadata,
-                   ControllerDriver& controller, DynamicConfigs& configs);
+                   ControllerDriver& controller, DynamicConfigs& configs,
+                   ProducerIdBlocks::Remember remember);
 
     // `client` is null while there is no session.
     void set_client(zk::Client* client);

@@ -113,6 +113,7 @@ class ControllerDriver {
         controller::ControlEffects (controller::Controller::*take)(const std::set<std::string>&));
     void await_controller();
     void read_epoch(controller::ControllerView view);
+    void read_floors(controller::ControllerView view);
     void make_epoch(const controller::ControllerView& view);
     // A node that administrators make when they want something; null without it.
     void read_wishes(std::string_view path, controller::Watched what,

@@ -68,8 +68,23 @@ void ControllerDriver::read_epoch(ControllerView view) {
             view.epoch = *epoch;
             view.epoch_version = answer.value.stat.version;
             view.is_epoch_marked = controller::is_controller_epoch_marked(answer.value.data);
-            perform(x_core.controller_read(view, x_runtime.loop.wall_now()));
+            read_floors(view);
         });
+}
+
+// Only a candidate needs them.
+void ControllerDriver::read_floors(ControllerView view) {
+    if (view.record) {
+        perform(x_core.controller_read(view, x_runtime.loop.wall_now()));
+        return;
+    }
+    x_reads->get_data(std::string(paths::kHistory), {},
+                      [this, view](const zk::Answer<zk::NodeData>& answer) mutable {
+                          if (const auto history = controller::decode_history(answer.value.data)) {
+                              view.floors = history->floors;
+                          }
+                          perform(x_core.controller_read(view, x_runtime.loop.wall_now()));
+                      });
 }
 
 void ControllerDriver::make_epoch(const ControllerView& view) {

@@ -56,19 +56,31 @@ void ProducerIdBlocks::fetch_block() {
             x_client->set_data(
                 controller::paths::kProducerIdBlock, controller::encode(block),
                 answer.value.stat.version, [this, block](const zk::Answer<zk::Stat>& written) {
+                    if (written.ok()) {
+                        use_block(block.first);
+                        return;
+                    }
                     x_fetching_ids = false;
                     if (written.error == zk::ErrorCode::bad_version || was_lost(written.error)) {
                         fetch_block();
                         return;
                     }
-                    if (written.ok()) {
-                        x_next_producer_id = block.first;
-                        x_last_producer_id = block.last;
-                    }
-                    serve_waiters(written.ok() ? kafka::ErrorCode::none
-                                               : kafka::ErrorCode::coordinator_load_in_progress);
+                    serve_waiters(kafka::ErrorCode::coordinator_load_in_progress);
                 });
         });
+}
+
+// A restore of the coordinators would give the block out again, unless a broker remembers it.
+void ProducerIdBlocks::use_block(std::int64_t first) {
+    x_remember([this, first](bool is_valid) {
+        x_fetching_ids = false;
+        if (is_valid) {
+            x_next_producer_id = first;
+            x_last_producer_id = first + controller::kProducerIdBlockSize - 1;
+        }
+        serve_waiters(is_valid ? kafka::ErrorCode::none
+                               : kafka::ErrorCode::coordinator_load_in_progress);
+    });
 }
 
 void ProducerIdBlocks::serve_waiters(kafka::ErrorCode error) {

@@ -12,7 +12,11 @@ namespace millrace::broker::server {
 
 class ProducerIdBlocks {
  public:
-    explicit ProducerIdBlocks(std::int32_t broker_id) : x_broker_id(broker_id) {}
+    // Stores on this broker that a block has been reserved, and tells whether it may be used.
+    using Remember = std::function<void(std::function<void(bool)> then)>;
+
+    ProducerIdBlocks(std::int32_t broker_id, Remember remember)
+        : x_broker_id(broker_id), x_remember(std::move(remember)) {}
 
     // `client` is null while there is no session.
     void set_client(zk::Client* client) { x_client = client; }
@@ -21,9 +25,11 @@ class ProducerIdBlocks {
 
  private:
     void fetch_block();
+    void use_block(std::int64_t first);
     void serve_waiters(kafka::ErrorCode error);
 
     std::int32_t x_broker_id;
+    Remember x_remember;
     zk::Client* x_client = nullptr;
     std::int64_t x_next_producer_id = 0;
     std::int64_t x_last_producer_id = -1;

@@ -96,8 +96,7 @@ void Briefings::brief_replicas(const Briefing& briefing, const std::string& name
             }
             is_concerned = true;
             if (deletion == nullptr) {
-                // The replicas of a leader that has restarted are told of the next epoch only.
-                if (partition.state && !x_context.state.has_restarted_leader(partition)) {
+                if (partition.state && !x_context.state.is_withheld(partition)) {
                     x_partitions.tell_leader(id, at);
                 }
             } else if (briefing.are_newcomers && deletion->expected.contains({at, id})) {

@@ -136,6 +136,29 @@ bool ClusterState::has_restarted_leader(const PartitionInfo& partition) const {
            has_restarted(partition.state->leader, partition);
 }
 
+bool ClusterState::is_restored(const PartitionInfo& partition) const {
+    return partition.state && partition.state->leader_epoch < floors.restored &&
+           partition.assignment.replicas.size() > 1;
+}
+
+bool ClusterState::is_below_floor(const PartitionState& state) const {
+    return state.leader_epoch < (state.leader == kNoLeader ? floors.any : floors.with_leader());
+}
+
+bool ClusterState::is_withheld(const PartitionInfo& partition) const {
+    return has_restarted_leader(partition) || (partition.state && is_below_floor(*partition.state));
+}
+
+// The logs of a restored partition are compared in an epoch above all that its replicas know.
+PartitionState ClusterState::lifted(const PartitionInfo& partition, PartitionState next) const {
+    if (is_restored(partition) && is_below_floor(*partition.state)) {
+        next.leader = kNoLeader;
+    }
+    next.leader_epoch =
+        std::max(next.leader_epoch, next.leader == kNoLeader ? floors.any : floors.with_leader());
+    return next;
+}
+
 bool ClusterState::has_restarted(std::int32_t broker_id, const PartitionInfo& partition) const {
     const auto broker = brokers.find(broker_id);
     return broker != brokers.end() && partition.written_at < broker->second.epoch;

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "broker/controller/log_comparison.h"
+#include "broker/metadata/history_records.h"
 #include "broker/metadata/zk_records.h"
 
 namespace millrace::broker::controller {
@@ -85,6 +86,7 @@ class ClusterState {
 
     std::map<std::int32_t, LiveBroker> brokers;  // shutting down or not
     std::set<std::int32_t> shutting_down;
+    EpochFloors floors;
 
     const Topics& topics() const { return x_topics; }
     // Assignments and writes are changed by the functions below only: the partitions of a broker are found by an index.
@@ -105,6 +107,13 @@ class ClusterState {
     // The leader was started after it had been elected, and no controller saw it: it may have lost records that its followers have.
     // In the same leader epoch others would take their place unnoticed.
     bool has_restarted_leader(const PartitionInfo& partition) const;
+    // The partition has had no leader since the coordinators were restored, and has several logs.
+    bool is_restored(const PartitionInfo& partition) const;
+    bool is_below_floor(const PartitionState& state) const;
+    // Whether brokers must not act on the state, because the controller is about to replace it.
+    bool is_withheld(const PartitionInfo& partition) const;
+    // What has to be written for the next state, so that it keeps to the floors.
+    PartitionState lifted(const PartitionInfo& partition, PartitionState next) const;
     // Whether the broker has registered after the state of the partition was written.
     bool has_restarted(std::int32_t broker_id, const PartitionInfo& partition) const;
     // Null where no logs are being compared.

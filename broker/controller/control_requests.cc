@@ -48,8 +48,8 @@ kafka::LeaderAndIsrPartition leader_and_isr_of(const PartitionInfo& partition, s
     return entry;
 }
 
-// A partition without a state has no leader and no leader epoch. A leader that has restarted is
-// not named before it is elected again.
+// A partition without a state has no leader and no leader epoch. A leader that has restarted, or
+// that comes from a backup, is not named before it is elected again.
 kafka::UpdateMetadataPartition metadata_of(const PartitionInfo& partition, std::int32_t number,
                                            const ClusterState& state) {
     kafka::UpdateMetadataPartition entry;
@@ -59,7 +59,7 @@ kafka::UpdateMetadataPartition metadata_of(const PartitionInfo& partition, std::
     entry.zk_version = -1;
     if (partition.state) {
         entry.controller_epoch = partition.state->controller_epoch;
-        entry.leader = state.has_restarted_leader(partition) ? kNoLeader : partition.state->leader;
+        entry.leader = state.is_withheld(partition) ? kNoLeader : partition.state->leader;
         entry.leader_epoch = partition.state->leader_epoch;
         entry.isr = partition.state->isr;
         entry.zk_version = partition.state->partition_epoch;

@@ -167,6 +167,7 @@ void Controller::elect(const ControllerView& view, WallTime now) {
     x_context.epoch = view.epoch + 1;
     x_context.epoch_version = view.epoch_version + 1;  // what it will be
     x_context.is_epoch_marked = view.is_epoch_marked;
+    x_context.state.floors = view.floors;
     ControllerRecord record;
     record.broker_id = x_context.options.broker_id;
     record.timestamp = now.millis;
@@ -498,6 +499,8 @@ std::optional<std::string> Controller::invariants() const {
             if (partition.writing && partition.state &&
                 partition.writing->partition_epoch == partition.state->partition_epoch &&
                 partition.writing->leader_epoch != partition.state->leader_epoch + 1 &&
+                partition.writing->leader_epoch != x_context.state.floors.any &&
+                partition.writing->leader_epoch != x_context.state.floors.restored &&
                 (partition.writing->leader_epoch != partition.state->leader_epoch ||
                  partition.writing->leader != partition.state->leader)) {
                 return at + ": a write skips a leader epoch, or changes its leader";

@@ -37,6 +37,8 @@ struct ControllerView {
     std::int32_t epoch = 0;
     std::int32_t epoch_version = 0;  // of the node /controller_epoch
     bool is_epoch_marked = false;
+    // Read after the epoch. Raising them changes the version of that znode, and so ends a term.
+    EpochFloors floors = {};
 };
 
 class Controller {

@@ -129,7 +129,10 @@ std::optional<PartitionOutcome> ElectionRequests::elect_leader(const kafka::Topi
         return no_candidate(at, kind);
     }
     is_written = true;
-    if (!is_preferred && std::ranges::count(state.isr, next->leader) > 0) {
+    const bool is_member = std::ranges::count(state.isr, next->leader) > 0;
+    const bool waits_after_restore =
+        x_context.state.is_restored(*partition) && !partition->missing_replicas().empty();
+    if (!is_preferred && (is_member || waits_after_restore)) {
         // A member of the ISR is back: the comparison of logs that is under way elects, unless it
         // waits for replicas that are down.
         next->isr = isr_without_waiting(*partition, input, next->isr);

@@ -4,6 +4,23 @@
 
 namespace millrace::broker::controller {
 
+namespace {
+
+// A log that retention has emptied has no epoch. It is the latest one if no other ends after it.
+void prefer_emptied_logs(std::map<std::int32_t, std::optional<LogEnd>>& ends) {
+    LogEnd latest;
+    for (const auto& [id, end] : ends) {
+        latest = {std::max(latest.epoch, end->epoch), std::max(latest.offset, end->offset)};
+    }
+    for (auto& [id, end] : ends) {
+        if (end->epoch < 0 && end->offset == latest.offset) {
+            end = latest;
+        }
+    }
+}
+
+}  // namespace
+
 const LogComparison::Reply& LogComparison::ask(const Query& query, Decision& decision) {
     const auto [reply, is_new] = x_replies[query.broker_id].try_emplace(query.epoch);
     if (is_new) {
@@ -19,6 +36,7 @@ LogComparison::Reply* LogComparison::find(const Query& query) {
 }
 
 void LogComparison::answered(const Query& query, std::optional<LogEnd> end, bool is_suspect) {
+    is_suspect = is_suspect || x_is_restored;
     // Without an epoch, as after retention has taken every record, an offset cannot be compared. A suspect log may be
     // so because it has lost all that came later: it is taken for an empty one that ends there.
     if (end && end->epoch < 0 && end->offset > 0 && !is_suspect) {
@@ -58,6 +76,13 @@ std::optional<bool> LogComparison::extends(std::int32_t broker_id, const LogEnd&
     return shared.end && shared.end->epoch == shorter.epoch && shared.end->offset >= shorter.offset;
 }
 
+bool LogComparison::have_all_told(const std::vector<std::int32_t>& live, Decision& decision) {
+    return std::ranges::all_of(live, [&](std::int32_t id) {
+        const Reply& reply = ask({id, x_leader_epoch}, decision);
+        return reply.state != Reply::State::answered || reply.end;
+    });
+}
+
 LogComparison::Decision LogComparison::decide(const std::vector<std::int32_t>& live,
                                               const std::vector<std::int32_t>& isr,
                                               const std::vector<std::int32_t>& down,
@@ -68,12 +93,13 @@ LogComparison::Decision LogComparison::decide(const std::vector<std::int32_t>& l
     std::vector<std::int32_t> others;
     std::vector<std::int32_t> silent;
     bool waits = false;
+    const bool are_all_members = x_is_restored && have_all_told(live, decision);
     for (const std::int32_t id : live) {
         const Reply& reply = ask({id, x_leader_epoch}, decision);
         waits = waits || reply.state == Reply::State::awaited;
         if (reply.state == Reply::State::answered) {
             ends[id] = reply.end;
-            (std::ranges::count(isr, id) > 0 ? members : others).push_back(id);
+            (are_all_members || std::ranges::count(isr, id) > 0 ? members : others).push_back(id);
         } else {
             silent.push_back(id);
         }
@@ -94,6 +120,9 @@ LogComparison::Decision LogComparison::decide(const std::vector<std::int32_t>& l
             decision.queries = decide(live, isr, down, true).queries;
             return decision;
         }
+    }
+    if (are_all_members) {
+        prefer_emptied_logs(ends);
     }
     const auto end_of = [&ends](std::int32_t id) { return ends.at(id); };
     if (!end_of(members.front())) {

@@ -6,7 +6,8 @@
 // - a replica outside the ISR leads only if that member's log is a proper prefix of its own, which loses nothing;
 // - a replica that knows that it may have lost records is suspect. When all members that answer are, any replica may be the one that
 //   has those records: nobody leads until all have answered;
-// - a broker that does not tell, as Apache Kafka's, is elected as Kafka would.
+// - a broker that does not tell, as Apache Kafka's, is elected as Kafka would;
+// - after a restore of the coordinators the ISR is out of date, so every replica counts as a suspect member.
 #pragma once
 
 #include <compare>
@@ -39,7 +40,8 @@ class LogComparison {
     };
 
     // For the leader epoch in which the partition has no leader: no log changes during it.
-    explicit LogComparison(std::int32_t leader_epoch) : x_leader_epoch(leader_epoch) {}
+    explicit LogComparison(std::int32_t leader_epoch, bool is_restored = false)
+        : x_leader_epoch(leader_epoch), x_is_restored(is_restored) {}
     std::int32_t leader_epoch() const { return x_leader_epoch; }
 
     // live: the live replicas in the order of the assignment. isr: those of them that are in the ISR. down: the other replicas; an
@@ -66,10 +68,13 @@ class LogComparison {
     // The reply so far; the first call adds the query to the decision.
     const Reply& ask(const Query& query, Decision& decision);
     Reply* find(const Query& query);
+    // Whether every replica that has answered has told where its log ends.
+    bool have_all_told(const std::vector<std::int32_t>& live, Decision& decision);
     // nullopt: that is not known yet.
     std::optional<bool> extends(std::int32_t broker_id, const LogEnd& shorter, Decision& decision);
 
     std::int32_t x_leader_epoch;
+    bool x_is_restored;
     std::vector<std::int32_t> x_missing;
     std::map<std::int32_t, std::map<std::int32_t, Reply>> x_replies;  // by broker and epoch
 };

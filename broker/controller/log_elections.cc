@@ -46,9 +46,17 @@ std::optional<PartitionState> compare_logs(ControlContext& context, const kafka:
     for (const std::int32_t id : partition.assignment.replicas) {
         (input.is_online(id) ? live : down).push_back(id);
     }
+    const bool is_restored = context.state.is_restored(partition);
     const bool is_clean = partition.state && std::ranges::count(live, next.leader) > 0 &&
                           std::ranges::count(partition.state->isr, next.leader) > 0;
-    if (!is_clean || partition.assignment.replicas.size() < 2) {
+    if ((!is_clean && !is_restored) || partition.assignment.replicas.size() < 2) {
+        return next;
+    }
+    // Replicas answer only in an epoch that they have been told, and none below the floor is told.
+    if (context.state.is_below_floor(*partition.state) &&
+        (is_restored || partition.state->leader == kNoLeader)) {
+        next.leader = kNoLeader;
+        next.isr = partition.state->isr;
         return next;
     }
     if (partition.state->leader != kNoLeader) {
@@ -68,7 +76,7 @@ std::optional<PartitionState> compare_logs(ControlContext& context, const kafka:
     }
     const std::int32_t leader_epoch = partition.state->leader_epoch;
     if (!partition.comparison || partition.comparison->leader_epoch() != leader_epoch) {
-        partition.comparison.emplace(leader_epoch);
+        partition.comparison.emplace(leader_epoch, is_restored);
     }
     LogComparison& comparison = *partition.comparison;
     const std::vector<std::int32_t> missed = comparison.missing();
@@ -83,7 +91,7 @@ std::optional<PartitionState> compare_logs(ControlContext& context, const kafka:
         }
         return std::nullopt;
     }
-    if (decision.isr.front() != next.leader) {
+    if (decision.isr.front() != next.leader && !is_restored) {
         context.effects.emplace_back(PassedOver{at, next.leader, decision.isr.front()});
     }
     next.leader = decision.isr.front();

@@ -14,6 +14,9 @@ std::optional<PartitionState> PartitionStates::wanted_state(const TopicInfo& top
     if (!partition.state) {
         return initial_state(input);
     }
+    if (x_context.state.is_restored(partition)) {
+        return renewed_state(*partition.state, input);  // compare_logs chooses the leader
+    }
     if (auto repaired = repaired_state(*partition.state, input)) {
         return repaired;
     }
@@ -26,8 +29,7 @@ std::optional<PartitionState> PartitionStates::wanted_state(const TopicInfo& top
         leader != kNoLeader && std::ranges::any_of(partition.state->isr, [&](std::int32_t id) {
             return id != leader && x_context.state.has_restarted(id, partition);
         });
-    if (is_perhaps_untold || has_restarted_follower ||
-        x_context.state.has_restarted_leader(partition)) {
+    if (is_perhaps_untold || has_restarted_follower || x_context.state.is_withheld(partition)) {
         return renewed_state(*partition.state, input);
     }
     if (has_strangers(*partition.state, partition.assignment)) {
@@ -130,8 +132,9 @@ void PartitionStates::write_states(const std::string& name, const NextStates& ne
             topic.partitions_node_exists = true;
         }
         for (std::size_t i = start; i < end; ++i) {
-            const auto& [number, state] = next[i];
+            const std::int32_t number = next[i].first;
             const PartitionInfo& partition = topic.partitions.at(number);
+            const PartitionState state = x_context.state.lifted(partition, next[i].second);
             const std::string path = paths::partition_state(name, number);
             if (partition.state) {
                 ops.emplace_back(
@@ -260,10 +263,11 @@ void PartitionStates::write_moves(const std::string& name, const Moves& moves) {
         record.partitions[number] = move.assignment;
         pending.assignments.emplace(number, move.assignment);
         if (move.state) {
-            states.emplace_back(zk::SetDataOp{paths::partition_state(name, number),
-                                              encode(*move.state),
-                                              topic.partitions.at(number).state->partition_epoch});
-            x_context.state.begin_write(name, number, *move.state);
+            const PartitionInfo& partition = topic.partitions.at(number);
+            const PartitionState state = x_context.state.lifted(partition, *move.state);
+            states.emplace_back(zk::SetDataOp{paths::partition_state(name, number), encode(state),
+                                              partition.state->partition_epoch});
+            x_context.state.begin_write(name, number, state);
         }
     }
     std::vector<zk::MultiOp> ops{

@@ -329,6 +329,10 @@ const MetaProperties& LogDirectory::meta() const {
 bool LogDirectory::online() const {
     return !x_state->offline;
 }
+void LogDirectory::take_offline(const Error& why) {
+    x_state->go_offline(why);
+}
+
 bool LogDirectory::was_clean() const {
     return x_state->clean;
 }

@@ -72,6 +72,8 @@ class LogDirectory {
     Status set_meta(std::int32_t broker_id, const std::string& cluster_id);
 
     bool online() const;
+    // For an owner that has failed to write a file of its own here.
+    void take_offline(const Error& why);
     bool was_clean() const;  // the previous owner closed it in order
 
     // How long producers are remembered that write nothing, ms.

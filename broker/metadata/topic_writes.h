@@ -12,6 +12,9 @@
 
 namespace millrace::broker::controller {
 
+// Replaces the znode of that version, or creates it if there is no version.
+zk::MultiOp put_op(std::string_view path, Bytes data, std::optional<std::int32_t> version);
+
 // A deletion that was cut short may have left the topic's settings behind: creation_ops with absent then fails with node_exists
 // at operation kConfigOp, and is tried again with present. node_exists at operation kTopicOp means that the topic exists.
 enum class ConfigNode { absent, present };

@@ -25,8 +25,9 @@ Partition::~Partition() {
 }
 
 Result<bool> Partition::apply(const Leadership& leadership) {
-    if (leadership.leader_epoch < x_leadership.leader_epoch ||
-        leadership.partition_epoch < x_leadership.partition_epoch) {
+    // After a restore of the coordinators, a later leader epoch comes with a lower partition epoch.
+    if (std::pair(leadership.leader_epoch, leadership.partition_epoch) <
+        std::pair(x_leadership.leader_epoch, x_leadership.partition_epoch)) {
         return fail(Errc::conflict,
                     fmt::format("{}: leader epoch {} is older than {}", id().to_string(),
                                 leadership.leader_epoch, x_leadership.leader_epoch));

@@ -28,6 +28,9 @@ Node::Node(runtime::Runtime runtime, Config config, std::function<void(int)> on_
                   }),
       x_directories(runtime, x_config, directory_hooks()),
       x_session(runtime, x_config, session_hooks()),
+      x_history(runtime.loop, x_session, x_metadata,
+                {.on_deposed = [this](std::int32_t epoch) { x_services->controller_epoch = epoch; },
+                 .on_fatal = [this] { end(kExitStart); }}),
       x_deleted_topics(
           runtime.loop, x_session, x_metadata,
           [this](const auto& topics) { api::forget_deleted_topics(*x_services, topics); }),
@@ -60,6 +63,7 @@ ZkSession::Hooks Node::session_hooks() {
     return {.record = [this] { return registration_record(); },
             .on_connected = [this] { read_stored_listeners(); },
             .on_registered = [this] { registered(); },
+            .on_reconnected = [this] { x_history.changed(); },
             .on_ended = [this] { session_ended(); },
             .on_fatal = [this](int exit_code) { end(exit_code); }};
 }
@@ -87,6 +91,7 @@ Status Node::start(const std::function<void(std::string)>& on_progress, unsigned
     TRY(x_session.prepare());
     x_state = BrokerState::recovery;
     TRY(x_directories.open(on_progress, processors));
+    TRY(x_history.open(directories()));
     TRY(x_listeners.bind());
     x_session.start();
     return {};
@@ -153,6 +158,10 @@ void Node::registered() {
         make_services();
         make_feature_watch();
     }
+    x_history.attach([this] { use_session(); });
+}
+
+void Node::use_session() {
     x_session.reads()->get_data(std::string(controller::paths::kClusterId), {},
                                 [this](const zk::Answer<zk::NodeData>& answer) {
                                     if (answer.ok()) {
@@ -184,6 +193,7 @@ void Node::session_ended() {
         x_cluster->set_client(nullptr);
         x_controller->session_expired();
     }
+    x_history.detach();
 }
 
 void Node::make_replicas() {
@@ -249,8 +259,9 @@ void Node::make_controller() {
 void Node::make_services() {
     make_replicas();
     make_controller();
-    x_cluster = std::make_unique<ClusterService>(x_runtime.loop, broker_id(), x_config, x_metadata,
-                                                 *x_controller, x_configs);
+    x_cluster = std::make_unique<ClusterService>(
+        x_runtime.loop, broker_id(), x_config, x_metadata, *x_controller, x_configs,
+        std::bind_front(&HistoryWatch::remember, &x_history));
     x_tokens =
         TokenStore::make(x_runtime.loop, config(), [this] { return x_cluster->is_controller(); });
     x_scram_users.set_tokens(x_tokens.get());
@@ -291,6 +302,7 @@ void Node::make_services() {
                       .tokens = x_tokens.get(),
                       .fetch_sessions = {settings().fetch_sessions_max, x_runtime.loop.random()},
                       .on_metadata = [this] { metadata_changed(); }});
+    x_services->admits = std::bind_front(&HistoryWatch::admits, &x_history);
     x_services->check_settings = [this](const Config& next) {
         return x_listeners.check_settings(next);
     };
@@ -299,7 +311,11 @@ void Node::make_services() {
 void Node::make_feature_watch() {
     x_feature_watch = std::make_unique<FeatureWatch>(
         broker_id(), x_features, *x_replicas,
-        FeatureWatch::Hooks{.on_change = [this] { x_controller->levels_changed(); },
+        FeatureWatch::Hooks{.on_change =
+                                [this] {
+                                    x_controller->levels_changed();
+                                    x_history.changed();
+                                },
                             .on_producers_outdated = [this] { x_listeners.renew_producers(); },
                             .on_fatal = [this] { end(kExitStart); }});
 }
@@ -400,6 +416,7 @@ std::optional<runtime::Endpoint> Node::address_of(std::int32_t id) const {
 }
 
 void Node::metadata_changed() {
+    x_history.changed();
     const std::pair epochs(x_session.identity().broker_epoch, controller_epoch());
     if (const auto before = std::exchange(x_metadata_epochs, epochs);
         before.first >= 0 && before != epochs) {
@@ -442,6 +459,7 @@ void Node::directory_failed() {
 
 void Node::config_changed(const std::string& entity) {
     constexpr std::string_view kTopics = "topics/";
+    x_history.changed();
     if (entity.starts_with(kTopics)) {
         apply_topic_settings(entity.substr(kTopics.size()));
     } else if (const auto limited = quota::Entity::from_path(entity)) {
@@ -550,13 +568,16 @@ void Node::finish_stop() {
         x_transactions->stop();
         x_replicas->mover().stop();
     }
-    x_session.close(x_life.guard([this] {
+    const auto close_directories = x_life.guard([this] {
         x_directories.close([this](bool all_closed) {
             if (x_state != BrokerState::not_running) {
                 end(all_closed ? kExitOk : kExitDisk);
             }
         });
-    }));
+    });
+    x_history.finish([this, close_directories] {
+        x_session.close([this, close_directories] { x_history.when_idle(close_directories); });
+    });
 }
 
 void Node::end(int exit_code) {

@@ -19,6 +19,7 @@
 #include "broker/queue/queues.h"
 #include "broker/replica/replication.h"
 #include "broker/server/deleted_topics.h"
+#include "broker/server/history_watch.h"
 #include "broker/server/listener_set.h"
 #include "broker/server/log_directories.h"
 #include "broker/server/zk_session.h"
@@ -95,6 +96,8 @@ class Node {
     void register_broker();
     controller::BrokerRegistration registration_record() const;
     void registered();
+    // Reads the settings and levels, once a restore of the coordinators has been ruled out or answered.
+    void use_session();
     // Loads what else must be known before the broker serves, once the settings and levels are.
     void load_stored_state();
     void session_ended();
@@ -133,6 +136,7 @@ class Node {
     ListenerSet x_listeners;
     LogDirectories x_directories;
     ZkSession x_session;
+    HistoryWatch x_history;
     DeletedTopics x_deleted_topics;
     // The epochs of this broker and of the controller at the last UpdateMetadata.
     std::pair<std::int64_t, std::int32_t> x_metadata_epochs{-1, 0};

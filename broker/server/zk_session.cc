@@ -155,6 +155,8 @@ void ZkSession::on_session(zk::SessionEvent event) {
             x_runtime.loop.cancel(x_connect_timer);
             if (x_registration == nullptr) {
                 x_hooks.on_connected();
+            } else {
+                x_hooks.on_reconnected();
             }
             break;
         case zk::SessionEvent::disconnected:
@@ -166,9 +168,7 @@ void ZkSession::on_session(zk::SessionEvent event) {
             ++x_statistics.expirations;
             log_warning("session",
                         "the session with the coordinators has ended; starting a new one");
-            x_registration.reset();
-            x_reads.reset();
-            x_hooks.on_ended();
+            forget_session();
             if (event == zk::SessionEvent::expired) {
                 connect_again();
             } else {
@@ -176,6 +176,30 @@ void ZkSession::on_session(zk::SessionEvent event) {
             }
             break;
     }
+}
+
+void ZkSession::forget_session() {
+    x_registration.reset();
+    x_reads.reset();
+    x_hooks.on_ended();
+}
+
+void ZkSession::renew() {
+    if (x_reads == nullptr || std::exchange(x_is_renewing, true)) {
+        return;
+    }
+    x_runtime.loop.post(x_life.guard([this] {
+        if (x_reads == nullptr || x_stopping) {
+            x_is_renewing = false;
+            return;
+        }
+        // Requests that are under way are still answered, so their owners keep the client so long.
+        x_client->close([this] {
+            x_is_renewing = false;
+            forget_session();
+            connect_again();
+        });
+    }));
 }
 
 void ZkSession::register_broker(std::optional<std::int32_t> stored_broker_id,

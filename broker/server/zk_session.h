@@ -35,6 +35,8 @@ class ZkSession {
         // Runs on each connection until the owner has called register_broker() in this session.
         std::function<void()> on_connected;
         std::function<void()> on_registered;
+        // Runs on each further connection of a session.
+        std::function<void()> on_reconnected;
         // The session has ended, and client() must not be used until the next one is connected.
         std::function<void()> on_ended;
         // The broker cannot continue. The reason has been logged.
@@ -58,6 +60,8 @@ class ZkSession {
     void update_registration();
     // Tells the controller that a log directory has failed, and retries until that succeeds.
     void notify_directory_failure();
+    // Ends the session in a later turn and begins another. Every controller takes that for a restart.
+    void renew();
     // Keeps the current session, but starts no new one.
     void stop();
     // Like stop(), and directory failures are no longer reported.
@@ -83,6 +87,7 @@ class ZkSession {
     void connect();
     void connect_again();
     void login_refused();
+    void forget_session();
     void make_chroot(std::size_t length);
     void chroot_answered(std::size_t length, zk::ErrorCode error);
     void on_session(zk::SessionEvent event);
@@ -97,6 +102,7 @@ class ZkSession {
     std::int64_t x_session_id = 0;
     bool x_stopping = false;
     bool x_abandoned = false;
+    bool x_is_renewing = false;
     std::unique_ptr<zk::ClientSecurity> x_security;
     std::unique_ptr<zk::Client> x_client;
     std::unique_ptr<zk::Client> x_chroot_client;

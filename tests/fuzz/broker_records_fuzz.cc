@@ -5,6 +5,7 @@
 #include "broker/group/coordinator.h"
 #include "broker/group/records.h"
 #include "broker/metadata/feature_records.h"
+#include "broker/metadata/history_records.h"
 #include "broker/metadata/zk_paths.h"
 #include "broker/metadata/zk_records.h"
 #include "broker/settings/topic_values.h"
@@ -155,6 +156,8 @@ void check_node(fuzz::Input& input) {
     const std::size_t kind = input.choice(12);
     const BytesView json = input.rest();
     check_fixed_point(decode_levels(json), decode_levels);
+    check_fixed_point(decode_history(json), decode_history);
+    check_fixed_point(decode_memory(json), decode_memory);
     const auto report = decode_feature_report(json);
     CHECK(!report || decode_feature_report(encode(*report)));
     if (kind == 0) {

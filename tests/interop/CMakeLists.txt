@@ -120,6 +120,7 @@ millrace_interop_test(ensemble_kafka 90 FOREIGN ${COORDINATOR} ${BROKER} $<TARGE
 millrace_interop_test(ensemble_kafka.java 400 FOREIGN LONG ${COORDINATOR} ${BROKER} $<TARGET_FILE:rdkafka_load> java)
 
 millrace_interop_test(broker_answers 60 ${BROKER} ${COORDINATOR})
+millrace_interop_test(broker_epochs 120 ${BIN})
 millrace_interop_test(broker_admin 60 ${BIN})
 millrace_interop_test(broker_kafka4 120 ${BIN})
 millrace_interop_test(broker_kafka4.kafka 400 FOREIGN LONG ${BIN} kafka)

@@ -289,6 +289,8 @@ def check(checks, binaries, number, root):
             checks.equal(f"{what}: the queue goes on", queued_offsets(servers), [3, 5, 6, 7, 8, 9])
         else:
             checks.equal(f"{what}: no feature level is raised", servers.levels(), {})
+        log = servers.broker.log_text(1 << 30)
+        checks.check(f"{what}: the broker reads its history and sees no restore", "history" not in log and "restored to" not in log, log)
         servers.produce("plain", range(10), "-X", "enable.idempotence=true")
         checks.equal(f"{what}: new records follow", len(servers.records("plain")), len(expected["records of plain"]) + 10)
         with servers.zookeeper() as tree:

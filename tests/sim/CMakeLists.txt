@@ -45,6 +45,10 @@ add_test(NAME sim/slow_reads_long COMMAND sim_test --storage slow-reads --repeat
 set_tests_properties(sim/slow_reads_long PROPERTIES LABELS long TIMEOUT 300)
 millrace_short_world(page_cache 4 --storage page-cache)
 millrace_short_world(restore 3 --storage restore)
+millrace_short_world(rollback 3 --storage rollback)
+millrace_short_world(rollback_transactions 2 --storage rollback --transactions)
+millrace_short_world(rollback_consumer_groups 1 --storage rollback --consumer-groups)
+millrace_short_world(rollback_queues 1 --storage rollback --queues --transactions-v2)
 # The protocols of Kafka 4. With the old protocol, the same late requests must tear a transaction.
 millrace_short_world(transactions_v2 5 --transactions-v2)
 millrace_short_world(consumer_groups 5 --consumer-groups)

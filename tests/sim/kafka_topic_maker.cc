@@ -50,6 +50,11 @@ class TopicMakerProgram : public Program {
                 plan();
                 return;
             }
+            if (!x_workload.makes_topics) {
+                create(std::string(kTopic), kPartitions, x_workload.replicas,
+                       [this](bool) { plan(); });
+                return;
+            }
             const bool deletes = !x_own.empty() && x_loop.random().chance(0.3);
             if (deletes) {
                 delete_one();
@@ -98,7 +103,7 @@ class TopicMakerProgram : public Program {
                 const bool made =
                     error == ErrorCode::none || error == ErrorCode::topic_already_exists;
                 // A topic that is there may still wait for its leaders.
-                if (error == ErrorCode::none) {
+                if (error == ErrorCode::none || (made && !x_workload.makes_topics)) {
                     x_workload.answered(x_name, begun);
                 }
                 then(made);

@@ -44,6 +44,7 @@ struct KafkaWorkload {
     bool is_transactional = false;   // all records are written in transactions and read committed
     bool prepared = false;           // the topic is there
     bool issuing = true;             // false: nothing more is sent
+    bool makes_topics = true;        // false: the set of topics stays as it is
     bool gains_replicas = false;     // reassignments add replicas, however few there are at first
     bool expects_damage = false;     // a consumer may be sent a batch whose checksum is wrong
     bool uses_version_2 = false;     // most transactions use version 2 of the protocol

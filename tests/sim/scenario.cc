@@ -64,7 +64,9 @@ class Scenario {
 
     Outcome run() {
         add_servers();
-        add_zk_clients();
+        if (x_storage->keeps_znodes()) {
+            add_zk_clients();
+        }
         if (x_brokers > 0 && x_options.transactions) {
             add_transactional_clients();
         } else if (x_brokers > 0 && (x_options.consumer_groups || x_options.queues)) {
@@ -90,6 +92,7 @@ class Scenario {
         x_zk.reconfigures = false;
         x_storage->heal();
         faults.heal();
+        x_storage->when_healed();
         if (await_unity() && await_progress() && read_and_check()) {
             x_storage->finish();
         }

@@ -6,6 +6,7 @@
 
 #include "broker/log/checkpoints.h"
 #include "lib/base/check.h"
+#include "tests/sim/rollback_scenario.h"
 #include "tests/sim/sim_inode.h"
 
 namespace millrace::sim {
@@ -444,16 +445,6 @@ class RestoreScenario : public WatchedScenario {
 
     int usual_replicas() override { return 1; }
 
-    static SimDisk::InodePtr copy_of(const SimDisk::Inode& inode) {
-        auto copy = std::make_shared<SimDisk::Inode>();
-        copy->is_directory = inode.is_directory;
-        copy->bytes = copy->durable = inode.bytes;
-        for (const auto& [name, child] : inode.entries) {
-            copy->entries[name] = copy->durable_entries[name] = copy_of(*child);
-        }
-        return copy;
-    }
-
     // The backup holds no reassignment, which would be an order when it is restored.
     void back_up_when_written() {
         if (x_kafka.history.acknowledged() == 0 && x_kafka.transactions.committed() == 0) {
@@ -461,17 +452,14 @@ class RestoreScenario : public WatchedScenario {
             return;
         }
         x_world.note("coordinator", "backup", "");
-        x_backup = copy_of(*x_world.disk("coordinator").find("/data/zk"));
+        x_backup = back_up_coordinator(x_world);
         add_client("mover", kafka_mover(x_world, "mover", x_kafka));
     }
 
     void restore() {
-        x_world.note("coordinator", "restore", "");
         x_replicas.end();
         x_world.crash("mover", CrashKind::power);
-        x_world.crash("coordinator", CrashKind::power);
-        const SimDisk::InodePtr data = x_world.disk("coordinator").find("/data");
-        data->entries["zk"] = data->durable_entries["zk"] = x_backup;
+        restore_coordinator(x_world, *x_backup);
         for (const std::string broker : kStorageBrokers) {
             x_world.crash(broker, CrashKind::process);
         }
@@ -499,6 +487,7 @@ const std::map<std::string, Make> kScenarios = {
     {"slow-reads", make<SlowReadsScenario>},
     {"page-cache", make<PageCacheScenario>},
     {"restore", make<RestoreScenario>},
+    {"rollback", make_rollback_scenario},
     {"unordered-deletion", make<UnorderedDeletionScenario>},
 };
 

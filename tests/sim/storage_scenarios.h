@@ -36,10 +36,14 @@ class StorageScenario {
     virtual bool allows_reassignment() const { return true; }
     // False when brokers may forget a producer together with its records.
     virtual bool keeps_producer_state() const { return true; }
+    // False when the coordinator may lose what it has acknowledged, so that it gets no clients.
+    virtual bool keeps_znodes() const { return true; }
     // Plans what happens from now until the faults end.
     virtual void plan(Duration /*fault_time*/) {}
     // The faults end. Servers that are down are started afterwards.
     virtual void heal() {}
+    // All servers have been started. The clients have to make progress afterwards.
+    virtual void when_healed() {}
     // No client has written anything for more than 20 s. The final state is read afterwards.
     virtual void when_quiet() {}
     // The ordinary checks are done and their clients are down.

@@ -191,6 +191,7 @@ inline void Host::perform(const ControlEffect& effect) {
         view.epoch = *decode_controller_epoch(epoch.data);
         view.epoch_version = epoch.version;
         view.is_epoch_marked = is_controller_epoch_marked(epoch.data);
+        view.floors = zk.floors();
         take(controller.controller_read(view, {1}));
     } else if (std::holds_alternative<ReadBrokers>(effect)) {
         std::map<std::int32_t, LiveBroker> brokers;

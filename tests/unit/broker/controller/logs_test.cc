@@ -35,6 +35,14 @@ struct Outage : Cluster {
         run();
         start_replicas();
     }
+    // The brokers have recognized a restore, and raised the floors.
+    void raise_floors(const EpochFloors& floors) {
+        for (const std::int32_t id : {1, 2, 3, 9}) {
+            kill(id);
+        }
+        zk.put(std::string(paths::kHistory), encode(HistoryRecord{.floors = floors}));
+        start(9);
+    }
     // The ISR when all has come to rest; its first member leads.
     Ids elected() {
         run();
@@ -63,6 +71,54 @@ TEST_CASE("KIP-966: the last replica standing gives way to one that has its log 
     REQUIRE(elected({1}, {{1, {}}, {2, {1}}, {3, {1, 1}}}) == Ids{3});
     REQUIRE(elected({1}, {{1, {1}}, {2, {1, 1}}, {3, {1}}}) == Ids{2});
     REQUIRE(elected({1}, {{1, {1, 1}}, {2, {1, 1, 2}}, {3, {}}}) == Ids{2});
+}
+
+TEST_CASE("after a restore the latest log of all replicas leads, whatever the ISR of the backup") {
+    const auto after_restore = [](std::map<std::int32_t, Ids> logs) {
+        Outage cluster({1});
+        cluster.logs = std::move(logs);
+        cluster.raise_floors({100, 200});
+        for (const std::int32_t id : {1, 2}) {
+            cluster.start(id);
+            cluster.run();
+            REQUIRE(cluster.zk.state("t", 0)->leader == kNoLeader);
+            REQUIRE(cluster.zk.state("t", 0)->leader_epoch == 100);
+        }
+        cluster.start(3);
+        const Ids isr = cluster.elected();
+        REQUIRE(cluster.zk.state("t", 0)->leader_epoch == 200);
+        return isr;
+    };
+    REQUIRE(after_restore({{1, {5, 5, 5}}, {2, {5, 7}}, {3, {5, 7}}}) == Ids{2, 3});
+    REQUIRE(after_restore({{1, {5}}, {2, {5}}, {3, {5, 5}}}) == Ids{3});
+    // Retention has emptied the log of broker 2.
+    REQUIRE(after_restore({{1, {5}}, {2, {-1, -1}}, {3, {}}}) == Ids{2});
+    // Broker 2 runs Apache Kafka, and must not enter the ISR unseen.
+    REQUIRE(after_restore({{1, {5}}, {3, {5}}}) == Ids{1});
+}
+
+TEST_CASE("after a restore an unclean election takes the latest of the logs that are there") {
+    Outage cluster({1});
+    cluster.logs = {{2, {5}}, {3, {5, 6}}};
+    cluster.raise_floors({100, 200});
+    cluster.start(2);
+    cluster.start(3);
+    cluster.run();
+    Host& host = *cluster.active();
+    host.take(host.controller.elect_leaders(ControlToken(1), ElectionKind::unclean,
+                                            {{"t", kafka::PartitionId(0)}}));
+    REQUIRE(cluster.elected() == Ids{3});
+    REQUIRE(cluster.zk.state("t", 0)->leader_epoch == 200);
+}
+
+TEST_CASE("a floor without a restore raises old and new partitions, and waits for no replica") {
+    Outage cluster({1, 2});
+    cluster.raise_floors({.any = 100});
+    cluster.start(1);
+    cluster.create("u", R"({"version":3,"partitions":{"0":[1]}})");
+    REQUIRE(cluster.elected() == Ids{1});
+    REQUIRE(cluster.zk.state("t", 0)->leader_epoch >= 100);
+    REQUIRE(cluster.zk.state("u", 0)->leader_epoch == 100);
 }
 
 TEST_CASE("a longer log outside the ISR that has diverged does not lead") {

@@ -65,6 +65,10 @@ class Zookeeper {
         const auto at = nodes.find(std::string(paths::kLevels));
         return at == nodes.end() ? LevelsRecord() : decode_levels(at->second.data);
     }
+    EpochFloors floors() const {
+        const auto at = nodes.find(std::string(paths::kHistory));
+        return at == nodes.end() ? EpochFloors() : decode_history(at->second.data)->floors;
+    }
     std::optional<TopicView> topic(const std::string& name) const {
         const auto at = nodes.find(paths::topic(name));
         if (at == nodes.end()) {

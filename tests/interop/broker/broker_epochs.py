@@ -1,0 +1,146 @@
+"""Leader epochs never repeat and never go back: broker_epochs.py BINARIES
+
+The controller misses the crash of a leader, a log comes with a later epoch than its partition has, and a snapshot of the coordinators'
+volume is restored whose ISR is out of date."""
+import json
+import re
+import shutil
+import sys
+import tempfile
+
+from kazoo.client import KazooClient
+
+from harness.kafka_cluster import PROGRESS_SECONDS, Cluster
+from harness.kafka_servers import Checks
+from harness.waiting import eventually
+
+STEP = 10_000
+SETTINGS = ["zookeeper.session.timeout.ms=4000", "zookeeper.connection.timeout.ms=18000", "auto.leader.rebalance.enable=false"]
+
+
+def state_path(topic):
+    return f"/brokers/topics/{topic}/partitions/0/state"
+
+
+class Scene:
+    def __init__(self, cluster, checks):
+        self.cluster, self.checks, self.tree = cluster, checks, None
+
+    def connect(self):
+        self.tree = KazooClient(self.cluster.zookeeper.address)
+        self.tree.start()
+
+    def state(self, topic):
+        return json.loads(self.tree.get(state_path(topic))[0])
+
+    def settle(self, topic, members):
+        def is_settled():
+            state = self.tree.exists(state_path(topic)) and self.state(topic)
+            return state and set(state["isr"]) == members and state["leader"] in members
+        eventually(is_settled, PROGRESS_SECONDS, what=f"a leader of {topic} with the ISR {members}")
+
+    def create(self, topic, replicas):
+        self.cluster.topics("--create", "--topic", topic, "--replica-assignment", ":".join(map(str, replicas)))
+        self.settle(topic, set(replicas))
+
+    def write(self, topic, value):
+        done = self.cluster.kcat("-P", "-t", topic, "-Xacks=all", lines=f"{value}\n")
+        assert done.returncode == 0, done.stderr
+
+    def values(self, topic):
+        return self.cluster.kcat("-C", "-t", topic, "-e", "-q").stdout.split()
+
+    def logs(self):
+        return "".join(broker.log_text(1 << 30) for broker in self.cluster.brokers)
+
+    def missed_crash(self):
+        """A controller of Apache Kafka tells a restarted leader the stored state. Ours does so if the state is newer than the restart."""
+        self.create("crashed", [1, 2])
+        self.write("crashed", "first")
+        before, leader = self.state("crashed"), self.cluster.brokers[1]
+        seat = self.tree.transaction()
+        seat.delete("/controller")
+        seat.create("/controller", b'{"version":2,"brokerid":99,"timestamp":"0"}')
+        seat.commit()
+        leader.kill()
+        self.tree.delete("/brokers/ids/1")
+        leader.spawn()
+        eventually(lambda: self.tree.exists("/brokers/ids/1"), PROGRESS_SECONDS, what="the next registration")
+        self.tree.set(state_path("crashed"), json.dumps(before).encode())
+        self.tree.delete("/controller")
+        self.write("crashed", "second")
+        self.settle("crashed", {1, 2})
+        self.checks.check("after a crash that the controller has missed, records get a new epoch",
+                          self.state("crashed")["leader_epoch"] > before["leader_epoch"], self.state("crashed"))
+        self.checks.equal("both records are there", self.values("crashed"), ["first", "second"])
+
+    def stale_snapshot(self):
+        """Broker 0 leads in the snapshot, and lacks what was acknowledged afterwards."""
+        brokers, coordinator = self.cluster.brokers, self.cluster.zookeeper
+        self.create("restored", [0, 1, 2])
+        self.write("restored", "before")
+        data, snapshot = self.cluster.folder / "coordinator/data", self.cluster.folder / "snapshot"
+        coordinator.stop()
+        shutil.copytree(data, snapshot)
+        coordinator.start()
+        eventually(lambda: self.tree.connected, PROGRESS_SECONDS, what="the test's session")
+        self.create("later", [0])  # a change that every broker remembers, whether it is connected when it stops or not
+        brokers[0].stop()
+        self.settle("restored", {1, 2})
+        self.write("restored", "after")
+        highest = self.state("restored")["leader_epoch"]
+        self.tree.stop()
+        for broker in brokers[1:]:
+            broker.kill()
+        coordinator.stop()
+        shutil.rmtree(data)
+        shutil.copytree(snapshot, data)
+        coordinator.start()
+        self.connect()
+        brokers[0].start()
+        eventually(lambda: "restored-0 has no leader" in self.logs() or self.state("restored")["isr"] == [0], PROGRESS_SECONDS,
+                   what="a decision of the controller")
+        self.checks.equal("the stale replica does not lead alone", self.state("restored")["leader"], -1)
+        self.cluster.start()
+        self.settle("restored", {0, 1, 2})
+        self.checks.equal("what was acknowledged after the snapshot is there", self.values("restored"), ["before", "after"])
+        self.checks.check("the epoch is a step above all earlier ones", self.state("restored")["leader_epoch"] > highest + STEP // 2)
+        self.checks.check("retention waits", all("retentionHold" in json.loads(broker.admin("/v1/status")) for broker in brokers))
+        self.checks.equal("one broker has raised the numbers", len(re.findall("Leader epochs continue from", self.logs())), 1)
+
+    def adopted_log(self):
+        """A log from elsewhere is put in place of an empty one."""
+        self.create("adopted", [2])
+        broker = self.cluster.brokers[2]
+        broker.stop()
+        identity = (broker.data / "adopted-0/partition.metadata").read_text()
+        shutil.rmtree(broker.data / "adopted-0")
+        shutil.copytree(broker.data / "crashed-0", broker.data / "adopted-0")
+        (broker.data / "adopted-0/partition.metadata").write_text(identity)
+        (broker.data / "adopted-0/leader-epoch-checkpoint").write_text("0\n2\n0 0\n500 2\n")
+        broker.start()
+        self.checks.check("a partition is raised above the epochs of its log",
+                          eventually(lambda: self.state("adopted")["leader_epoch"] > 500, PROGRESS_SECONDS), self.state("adopted"))
+        self.checks.equal("its records are served", self.values("adopted"), ["first", "second"])
+        self.checks.check("that holds no retention", "retentionHold" not in json.loads(broker.admin("/v1/status")))
+
+
+def main(binaries):
+    checks = Checks("broker_epochs")
+    with tempfile.TemporaryDirectory(prefix="epochs-") as folder, Cluster(binaries, folder, SETTINGS) as cluster:
+        cluster.start(controller=0)
+        scene = Scene(cluster, checks)
+        scene.connect()
+        try:
+            scene.missed_crash()
+            scene.adopted_log()
+            scene.stale_snapshot()
+        finally:
+            scene.tree.stop()
+            if checks.failures or sys.exc_info()[0]:
+                print(cluster.report())
+    return checks.exit_code()
+
+
+if __name__ == "__main__":
+    sys.exit(main(sys.argv[1]))
