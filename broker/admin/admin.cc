@@ -31,6 +31,19 @@ double led_partitions(Node& node) {
     return node.replicas() == nullptr ? 0 : static_cast<double>(node.replicas()->count_led());
 }
 
+// Null without a hold. Before the cleaner runs, only the file or a part of the settings is known.
+json retention_hold_of(const Node& node) {
+    const log::HeldBytes* held = node.cleaner() == nullptr ? nullptr : node.cleaner()->held_bytes();
+    json hold = node.settings().cleaner.is_held ? json::object() : json();
+    if (held != nullptr && held->retention) {
+        hold["retentionBytes"] = *held->retention;
+    }
+    if (held != nullptr && held->compaction) {
+        hold["compactionBytes"] = *held->compaction;
+    }
+    return hold;
+}
+
 }  // namespace
 
 void add_status_route(Node& node, runtime::AdminHttp& http) {
@@ -47,6 +60,9 @@ void add_status_route(Node& node, runtime::AdminHttp& http) {
                        {"underReplicated", health.under_replicated},
                        {"knowsAdminTls", true},
                        {"cordoned", settings::cordoned_brokers(node.config())}};
+        if (json hold = retention_hold_of(node); !hold.is_null()) {
+            status["retentionHold"] = std::move(hold);
+        }
         if (const api::Services* services = node.services()) {
             for (const kafka::FeatureInfo& info : kafka::kFeatures) {
                 status["features"][std::string(info.name)] = {

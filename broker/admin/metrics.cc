@@ -206,6 +206,21 @@ void write_directories(std::vector<log::LogDirectory*> directories, runtime::Met
     }
 }
 
+void write_retention_hold(const log::HeldBytes* held, runtime::MetricText& out) {
+    out.single("millrace_broker_retention_hold", "1 while millrace.retention.hold is true.",
+               held != nullptr);
+    out.family("millrace_broker_retention_hold_retention_bytes",
+               "Bytes that retention would delete without the hold; only while held and known.");
+    if (held != nullptr && held->retention) {
+        out.sample("", *held->retention);
+    }
+    out.family("millrace_broker_retention_hold_compaction_bytes",
+               "New bytes of logs that are due for compaction; only while held and known.");
+    if (held != nullptr && held->compaction) {
+        out.sample("", *held->compaction);
+    }
+}
+
 // Kafka shows whole numbers.
 void write_cleaner(const Node& node, runtime::MetricText& out) {
     const log::CleanerFigures& figures = node.cleaner()->figures();
@@ -289,6 +304,7 @@ void MetricsPage::collect_cluster(const std::shared_ptr<runtime::MetricText>& pa
     }
     if (x_node.cleaner() != nullptr) {
         write_cleaner(x_node, *page);
+        write_retention_hold(x_node.cleaner()->held_bytes(), *page);
     }
     x_lag.write(*page);
     x_node.loop().post(x_life.guard([this, page] { collect_services(page); }));

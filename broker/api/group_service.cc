@@ -15,6 +15,7 @@ GroupService::GroupService(runtime::Loop& loop, replica::ReplicaSet& replicas,
                            const controller::MetadataCache& metadata, Features& features)
     : x_loop(loop),
       x_replicas(replicas),
+      x_settings(config.values()),
       x_group_configs(config.groups()),
       x_metadata(metadata),
       x_features(features),

@@ -54,6 +54,7 @@ class GroupService final : public group::ClusterView {
     }
     const group::GroupConfigs& configs() const override { return x_group_configs; }
     bool has_consumer_groups() const override { return x_features.has(kafka::Feature::group); }
+    bool is_retention_held() const override { return x_settings.cleaner.is_held; }
 
  private:
     Status replay(std::int32_t partition, const kafka::BatchView& batch,
@@ -64,6 +65,7 @@ class GroupService final : public group::ClusterView {
 
     runtime::Loop& x_loop;
     replica::ReplicaSet& x_replicas;
+    const settings::BrokerSettings& x_settings;
     const group::GroupConfigs& x_group_configs;
     const controller::MetadataCache& x_metadata;
     const Features& x_features;

@@ -238,7 +238,8 @@ void TransactionService::abort_timed_out() {
 }
 
 void TransactionService::expire_ids() {
-    txn::Effects tombstones = x_core.expire_ids(x_loop.wall_now());
+    txn::Effects tombstones =
+        x_config.values().cleaner.is_held ? txn::Effects{} : x_core.expire_ids(x_loop.wall_now());
     const bool has_more = tombstones.size() == txn::Coordinator::kExpiredAtOnce;
     perform(std::move(tombstones));
     after(has_more ? kRetryPause : x_config.values().transactional_id_check,

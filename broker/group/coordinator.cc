@@ -528,7 +528,9 @@ std::vector<Effect> Coordinator::expire(Moment at) {
         }
     }
     if (x_next_expiry && *x_next_expiry <= at.now) {
-        append_effects(effects, expire_offsets(at));
+        if (!x_cluster.is_retention_held()) {
+            append_effects(effects, expire_offsets(at));
+        }
         x_next_expiry = at.now + x_config.retention_check_interval;
     }
     return effects;

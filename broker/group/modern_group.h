@@ -44,6 +44,8 @@ class ClusterView {
     virtual const GroupConfigs& configs() const = 0;
     // Whether group.version is at least 1.
     virtual bool has_consumer_groups() const = 0;
+    // Whether millrace.retention.hold keeps committed offsets from expiring.
+    virtual bool is_retention_held() const = 0;
 };
 
 // What one step of a group needs besides its event, and what the step produces.

@@ -11,6 +11,7 @@ namespace millrace::broker::log {
 namespace {
 
 constexpr Duration kFullDiskPause = 600s;
+constexpr Duration kHeldPause = 1s;  // after which a compaction asks again whether it is held
 constexpr std::uint64_t kPieceBytesMin = 4096;
 constexpr double kPauseSecondsMax = 3600;
 constexpr Duration kPauseMin = 10ms;  // what is shorter is added to the next one
@@ -48,8 +49,10 @@ struct Cleaner::State {
     std::map<TopicPartition, Failed> failed;
     Instant free_at{};  // when what was read and written so far is within the rate
     CleanerFigures figures;
+    std::optional<RetentionHold> hold;
 
     void look();
+    void release();
     void forget_failures();
     std::optional<Candidate> dirtiest();
     void load_times(PartitionLog& log);
@@ -67,7 +70,7 @@ void Cleaner::State::look() {
     forget_failures();
     while (static_cast<std::int64_t>(running.size()) < config.threads) {
         const auto next = dirtiest();
-        if (!next) {
+        if (!next || hold) {
             break;
         }
         compact(*next);
@@ -75,6 +78,19 @@ void Cleaner::State::look() {
     const std::int64_t pause_ms = std::max<std::int64_t>(config.pause_ms, 1);
     timer = runtime.loop.run_after(std::chrono::milliseconds(pause_ms), [weak = self] {
         if (const auto alive = weak.lock()) {
+            alive->look();
+        }
+    });
+}
+
+// The change that ends the hold may also change the settings of logs, later in this turn.
+void Cleaner::State::release() {
+    log_info("log", "millrace.retention.hold has ended: retention and compaction go on");
+    hold.reset();
+    runtime.loop.cancel(timer);
+    runtime.loop.post([weak = self] {
+        if (const auto alive = weak.lock()) {
+            std::ranges::for_each(alive->directories, &LogDirectory::check_retention);
             alive->look();
         }
     });
@@ -148,9 +164,11 @@ void Cleaner::State::compact(const Candidate& next) {
                       .load_factor = config.load_factor,
                       .piece_bytes = std::max(buffer_bytes / threads / 2, kPieceBytesMin),
                       .pause =
-                          [weak = self](std::uint64_t bytes) {
+                          [weak = self, is_held = false](std::uint64_t bytes) mutable {
                               const auto alive = weak.lock();
-                              return alive ? alive->pause_after(bytes) : Duration{};
+                              is_held = alive ? alive->hold.has_value() : is_held;
+                              const Duration pause = alive ? alive->pause_after(bytes) : Duration{};
+                              return is_held ? kHeldPause : pause;
                           },
                       .then =
                           [weak = self, next, lane](const Result<CompactionReport>& report) {
@@ -220,7 +238,21 @@ void Cleaner::set_config(const CleanerConfig& config) {
         x_state->free_at = x_state->runtime.loop.now();  // a debt of the old rate counts no more
     }
     x_state->config = config;
+    if (!config.is_held && x_state->hold) {
+        x_state->release();
+        return;
+    }
+    if (config.is_held) {
+        if (!x_state->hold) {
+            x_state->hold.emplace(x_state->runtime.loop, x_state->directories);
+        }
+        x_state->hold->set_cleaner_enabled(config.enabled);
+    }
     x_state->look();
+}
+
+const HeldBytes* Cleaner::held_bytes() const {
+    return x_state->hold ? &x_state->hold->bytes() : nullptr;
 }
 
 const CleanerFigures& Cleaner::figures() const {

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "broker/log/log_directory.h"
+#include "broker/log/retention_hold.h"
 #include "lib/base/time.h"
 #include "lib/runtime/runtime.h"
 
@@ -26,10 +27,13 @@ class Cleaner {
     Cleaner(const Cleaner&) = delete;
     Cleaner& operator=(const Cleaner&) = delete;
 
-    // Begins, or goes on with other settings. What is under way ends with those it began with, save the rate.
+    // Begins, or goes on with other settings. What is under way ends with those it began with, save the rate
+    // and the hold. When the hold ends, retention and compaction go on in the next turn.
     void set_config(const CleanerConfig& config);
 
     const CleanerFigures& figures() const;
+    // Null unless millrace.retention.hold is true.
+    const HeldBytes* held_bytes() const;
     // Logs whose compaction has failed; they are left alone until the next start, or for ten minutes when the disk was too full.
     struct Uncleanable {
         std::size_t logs = 0;

@@ -52,6 +52,8 @@ struct LogConfig {
     std::int64_t delete_retention_ms = 24LL * 3600 * 1000;
     std::int64_t min_compaction_lag_ms = 0;
     std::int64_t max_compaction_lag_ms = kNoLimit;
+    bool is_retention_held = false;   // the broker's millrace.retention.hold
+    bool has_remote_storage = false;  // remote.storage.enable, as Apache Kafka has left it
 
     // A segment must be closed before its records can be compacted.
     std::int64_t segment_ms_max() const {
@@ -72,6 +74,7 @@ struct CleanerConfig {
     std::int32_t buffer_bytes = 0;      // for reading and writing
     double bytes_per_second = 0;        // read and written
     std::int64_t pause_ms = 0;          // when there is nothing to do
+    bool is_held = false;               // millrace.retention.hold
 
     bool operator==(const CleanerConfig&) const = default;
 };

@@ -448,17 +448,20 @@ void LogDirectory::run_after(Duration delay, std::function<void()> work) {
     x_state->later(delay, [work = std::move(work)](State&) { work(); });
 }
 
+bool LogDirectory::knows_assignment() const {
+    return x_state->options.knows_assignment();
+}
+
 bool LogDirectory::is_assigned(const PartitionLog& log) const {
-    return x_state->options.knows_assignment() && x_state->options.is_assigned(log);
+    return knows_assignment() && x_state->options.is_assigned(log);
 }
 
 std::size_t LogDirectory::unassigned_count() const {
-    if (!x_state->options.knows_assignment()) {
-        return 0;
-    }
-    return static_cast<std::size_t>(std::ranges::count_if(x_state->logs, [&](const auto& log) {
-        return !x_state->options.is_assigned(*log.second);
-    }));
+    return x_state->retention.unassigned_count();
+}
+
+void LogDirectory::check_retention() {
+    x_state->retention.check();
 }
 
 void LogDirectory::save_checkpoints(runtime::Task then) {

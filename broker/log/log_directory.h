@@ -107,6 +107,7 @@ class LogDirectory {
     // Whether the directory has gone offline before this log, which is still empty, was created.
     bool is_uncreated(const TopicPartition& partition) const;
     void forget_uncreated(const TopicPartition& partition);
+    bool knows_assignment() const;
     // False also while it is unknown.
     bool is_assigned(const PartitionLog& log) const;
     // The number of logs that the cluster has not assigned to this broker.
@@ -131,6 +132,8 @@ class LogDirectory {
 
     // The settings of all topics are known: starts the timers of retention, checkpoints and flush.ms.
     void start();
+    // Applies retention to all logs now, and not only at the next interval.
+    void check_retention();
     // Runs work after the delay, unless the directory is closed or offline by then.
     void run_after(Duration delay, std::function<void()> work);
     // Writes how far logs are compacted, soon.

@@ -173,6 +173,10 @@ Status drop_segments(LogState& state, SegmentMap::iterator first, SegmentMap::it
 bool is_ready_for_retention(const LogState& state);
 void prepare_retention(LogState& state, std::function<void(const Result<MissingSegments>&)> then);
 Result<bool> retain(LogState& state, const MissingSegments& missing);
+// Loads the indexes of a segment of a view, or adds the segment to `missing`. Blocks.
+Status load_for_retention(LogState& view, Segment& segment, MissingSegments& missing);
+// A segment whose indexes are not loaded counts as new, unless its file is missing.
+std::vector<SegmentFacts> retention_facts(const LogState& state, const MissingSegments& missing);
 
 // Queues the files of an empty log.
 Status create_log(LogState& state);

@@ -194,10 +194,10 @@ class PartitionLog {
     bool is_ready_for_retention() const;
     void prepare_retention(std::function<void(const Result<MissingSegments>&)> then);
     Result<bool> apply_retention(const MissingSegments& missing = {});
+    Result<std::uint64_t> expired_bytes();  // as if not held; busy: only a view can tell
     void expire_producers(std::int64_t producer_id_expiration_ms);
     void flush_when_due();
-    // Starts a segment at the log end when the active one is not empty.
-    Status roll();
+    Status roll();  // starts a segment at the log end when the active one is not empty
 
     // What can be compacted now. If the plan lacks times, prepare_compaction loads them.
     CompactionPlan compaction_plan() const;

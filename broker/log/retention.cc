@@ -12,7 +12,7 @@ std::string_view reason_to_drop(const SegmentFacts& segment, const LogConfig& co
     if (segment.end_offset <= bounds.log_start) {
         return "they lie below the log start offset";
     }
-    if (!config.cleanup_delete) {
+    if (!config.cleanup_delete || config.is_retention_held) {
         return {};
     }
     if (config.retention_ms >= 0 &&
@@ -41,7 +41,7 @@ RetentionPlan plan_retention(std::span<const SegmentFacts> segments, const LogCo
         const bool is_empty_end = &segment == &segments.back() &&
                                   (segment.size == 0 || segment.end_offset == segment.base_offset);
         if (is_empty_end || segment.end_offset > bounds.high_watermark ||
-            plan.drop == kRetentionLooksAhead) {
+            plan.drop == bounds.segments_max) {
             break;
         }
         const std::string_view reason = reason_to_drop(segment, config, bounds, bytes_left);

@@ -27,10 +27,14 @@ struct SegmentFacts {
 // The base offsets of segments whose files are missing. They age by their last known file time.
 using MissingSegments = std::set<std::int64_t>;
 
+// One run drops at most so many segments; the next run goes on. Bounds the indexes that a run opens.
+inline constexpr std::size_t kRetentionLooksAhead = 64;
+
 struct RetentionBounds {
     std::int64_t log_start = 0;
     std::int64_t high_watermark = 0;
     std::int64_t now_millis = 0;
+    std::size_t segments_max = kRetentionLooksAhead;
 };
 
 struct RetentionPlan {
@@ -39,10 +43,8 @@ struct RetentionPlan {
     std::string_view reason;
 };
 
-// One run drops at most so many segments; the next run goes on. Bounds the indexes that a run opens.
-inline constexpr std::size_t kRetentionLooksAhead = 64;
-
-// Only whole segments below the high watermark go. A log that is only compacted loses none but those below its start.
+// Only whole segments below the high watermark go. A log that is only compacted, or whose retention
+// is held, loses none but those below its start.
 RetentionPlan plan_retention(std::span<const SegmentFacts> segments, const LogConfig& config,
                              const RetentionBounds& bounds);
 

@@ -38,6 +38,14 @@ void RetentionChecks::resume() {
     }
 }
 
+std::size_t RetentionChecks::unassigned_count() const {
+    if (!x_options.knows_assignment()) {
+        return 0;
+    }
+    return static_cast<std::size_t>(std::ranges::count_if(
+        x_logs, [this](const auto& log) { return !x_options.is_assigned(*log.second); }));
+}
+
 bool RetentionChecks::is_eligible(const PartitionLog& log) {
     if (!x_options.is_assigned(log)) {
         log_limited(LogLevel::warning, "log", x_loop.now(),
@@ -68,7 +76,9 @@ void RetentionChecks::go_on(const TopicPartition& from, std::optional<MissingSeg
             load(log);
             return;
         }
-        log.expire_producers(x_options.producer_id_expiration_ms);
+        if (!log.config().is_retention_held) {
+            log.expire_producers(x_options.producer_id_expiration_ms);
+        }
         if (log.apply_retention(is_loaded ? *missing : MissingSegments{}).value_or(false)) {
             break;  // more may be due, so the next turn goes on with this log
         }

@@ -29,6 +29,8 @@ class RetentionChecks {
     // Starts a check that had to wait for the cluster's metadata, a compaction or a move. To be
     // called now and then.
     void resume();
+    // The logs that the cluster has not assigned to this broker; 0 while that is not known.
+    std::size_t unassigned_count() const;
 
  private:
     // `missing` is set if the indexes of the log `from` have just been loaded.

@@ -174,16 +174,20 @@ bool is_ready_for_retention(const LogState& state) {
                        [](const auto& segment) { return segment.second->has_indexes(); });
 }
 
+Status load_for_retention(LogState& view, Segment& segment, MissingSegments& missing) {
+    Status indexed = ensure_indexes_of(view, segment);
+    if (!indexed && indexed.error().code == Errc::not_found) {
+        missing.insert(segment.base_offset());  // somebody has removed it; the disk is not at fault
+        return {};
+    }
+    return indexed;
+}
+
 void prepare_retention(LogState& state, std::function<void(const Result<MissingSegments>&)> then) {
     const auto missing = std::make_shared<MissingSegments>();
     const auto load = [missing](LogState& view) -> Status {
         for (const auto& [base_offset, segment] : view.segments) {
-            const Status indexed = ensure_indexes_of(view, *segment);
-            if (!indexed && indexed.error().code == Errc::not_found) {
-                missing->insert(base_offset);  // somebody has removed it; the disk is not at fault
-            } else {
-                TRY(Status(indexed));
-            }
+            TRY(load_for_retention(view, *segment, *missing));
         }
         return {};
     };
@@ -193,7 +197,7 @@ void prepare_retention(LogState& state, std::function<void(const Result<MissingS
             });
 }
 
-Result<bool> retain(LogState& state, const MissingSegments& missing) {
+std::vector<SegmentFacts> retention_facts(const LogState& state, const MissingSegments& missing) {
     std::vector<SegmentFacts> facts;
     for (auto at = state.segments.begin(); at != state.segments.end(); ++at) {
         SegmentFacts fact = state.facts_of(at);
@@ -204,6 +208,11 @@ Result<bool> retain(LogState& state, const MissingSegments& missing) {
         }
         facts.push_back(fact);
     }
+    return facts;
+}
+
+Result<bool> retain(LogState& state, const MissingSegments& missing) {
+    const std::vector<SegmentFacts> facts = retention_facts(state, missing);
     const RetentionPlan plan = plan_retention(
         facts, state.config, {state.log_start, state.high_watermark, state.now_millis()});
     if (plan.drop == 0) {

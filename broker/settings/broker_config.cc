@@ -217,6 +217,10 @@ void BrokerConfig::overlay(const ConfigMap& settings, ConfigLayer layer,
             value = deletion->keeps_all;
             remarks.push_back(fmt::format("{}: {} deletes no records until it is corrected: {}",
                                           origin_of(layer), key, passes.error().message));
+        } else if (!passes && key == "millrace.retention.hold") {
+            value = "true";
+            remarks.push_back(fmt::format("{}: {} counts as true until it is corrected: {}",
+                                          origin_of(layer), key, passes.error().message));
         } else if (!passes) {
             remarks.push_back(fmt::format("{}: {} is left out: {}", origin_of(layer), key,
                                           passes.error().message));

@@ -43,6 +43,11 @@ void take_timestamp_type(TopicSettings& topic, std::string_view text) {
                                                        : log::TimestampType::create_time;
 }
 
+void take_retention_hold(BrokerSettings& broker, std::string_view text) {
+    broker.cleaner.is_held = field_from<bool>(text, 0);
+    broker.topics.log.is_retention_held = broker.cleaner.is_held;
+}
+
 std::vector<Setting> retention_settings() {
     return {
         {.name = "log.retention.ms",
@@ -68,6 +73,13 @@ std::vector<Setting> retention_settings() {
          .into = into<&LogConfig::retention_bytes>,
          .doc = "The size of a partition above which its oldest segments are deleted. With -1, "
                 "there is no size limit"},
+        {.name = "millrace.retention.hold",
+         .type = T::boolean,
+         .fallback = "false",
+         .change = any_time,
+         .into = {.broker = take_retention_hold},
+         .doc = "While true, retention and compaction delete nothing in any topic, and committed "
+                "offsets, transactional IDs and producer IDs do not expire"},
         {.name = "log.segment.delete.delay.ms",
          .topic_name = "file.delete.delay.ms",
          .type = T::int64,
@@ -199,6 +211,7 @@ std::vector<Setting> remote_storage_settings() {
         {.topic_name = "remote.storage.enable",
          .type = T::boolean,
          .fallback = "false",
+         .into = into<&LogConfig::has_remote_storage>,
          .doc = "Enables tiered storage for a topic"},
         {.topic_name = "remote.log.copy.disable",
          .type = T::boolean,

@@ -226,6 +226,7 @@ millrace_interop_test(cluster_kafka_4 900 FOREIGN LONG ${BIN})
 millrace_interop_test(broker_share_groups 300 FOREIGN LONG ${BIN})
 millrace_interop_test(broker_files 300 FOREIGN ${BROKER} ${COORDINATOR})
 millrace_interop_test(broker_compaction 120 FOREIGN ${BIN})
+millrace_interop_test(broker_retention_hold 60 ${BIN})
 millrace_interop_test(broker_java 180 FOREIGN ${BROKER} ${COORDINATOR})
 
 millrace_interop_test(operator_start 120 ALONE ${OPERATOR})

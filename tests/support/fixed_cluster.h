@@ -43,10 +43,12 @@ class FixedCluster final : public ClusterView {
     }
     const GroupConfigs& configs() const override { return settings; }
     bool has_consumer_groups() const override { return is_raised; }
+    bool is_retention_held() const override { return is_held; }
 
     GroupConfigs settings;
     bool has_topics = true;
     bool is_raised = false;
+    bool is_held = false;
     mutable std::size_t lookups = 0;
 
  private:

@@ -131,6 +131,12 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: "{{ $labels.namespace }}/{{ $labels.pod }} keeps {{ $value }} logs in {{ $labels.directory }} that no client can read."
+  - alert: MillraceRetentionHeld
+    expr: millrace_broker_retention_hold{millrace_role="broker"} > 0
+    for: 30m
+    labels: {severity: warning}
+    annotations:
+      summary: "Retention and compaction on {{ $labels.namespace }}/{{ $labels.pod }} wait for a confirmation, and its disks fill meanwhile."
   - alert: MillraceCompactionFails
     expr: kafka_log_logcleanermanager_uncleanable_partitions_count{millrace_role="broker"} > 0
     for: 15m

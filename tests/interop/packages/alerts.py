@@ -46,6 +46,7 @@ CASES = {
         ("SegmentDamaged", "millrace_broker_log_damage_position_bytes", "_", 0),
         ("SegmentRepaired", "millrace_broker_log_repaired_segments_total", 3, "0+1"),
         ("StrayLogs", "millrace_broker_log_directory_stray_logs", 0, 1),
+        ("RetentionHeld", "millrace_broker_retention_hold", 0, 1),
         ("CompactionFails", "kafka_log_logcleanermanager_uncleanable_partitions_count", 0, 1),
         ("BrokerBusy", "millrace_broker_loop_cpu_seconds_total", "0+50", "0+58"))},
 }

@@ -256,6 +256,17 @@ TEST_CASE("a simple group expires by the time of each commit") {
     REQUIRE(world.persist(effects[0]).empty());
 }
 
+TEST_CASE("an offset does not expire while retention is held") {
+    World world;
+    world.committed(1);
+    world.at.wall.millis += std::int64_t{10080} * 60'000;
+    for (const bool is_held : {true, false}) {
+        world.cluster.is_held = is_held;
+        world.at.now = world.at.now + std::chrono::minutes(10);
+        REQUIRE(world.checked(world.coordinator.expire(world.at)).empty() == is_held);
+    }
+}
+
 TEST_CASE("an offset does not expire while a transaction replaces it") {
     World world;
     world.committed(1);

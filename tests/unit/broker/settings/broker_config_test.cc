@@ -68,6 +68,15 @@ TEST_CASE("what does not pass is left out and named, and the rest counts") {
     REQUIRE(remarks[4].find("num.io.threads has no effect: ") != std::string::npos);
 }
 
+TEST_CASE("the hold on retention reaches logs and cleaner, also if its value cannot be read") {
+    BrokerConfig config = configured({});
+    for (const std::string value : {"true", "false", "yes"}) {
+        config.set_dynamic({{"millrace.retention.hold", value}}, {});
+        REQUIRE(config.values().cleaner.is_held == (value != "false"));
+        REQUIRE(config.values().topics.log.is_retention_held == (value != "false"));
+    }
+}
+
 TEST_CASE("a retention of nothing is refused under each name, as long as it would count") {
     const auto passes = [](std::vector<Property> file) {
         return check_retention(configured(std::move(file)).in_force()).has_value();
