@@ -326,7 +326,14 @@ std::optional<ErrorCode> stop(Services& services, const Stop& wanted) {
     const bool has_epoch = !wanted.deletes && wanted.leader_epoch >= 0;
     resign_coordinators(services, id,
                         has_epoch ? std::optional(wanted.leader_epoch) : std::nullopt);
-    const Status status = services.replicas.stop(id, wanted.deletes);
+    // An order that was under way at the backup may now meet a later topic of the same name.
+    const bool is_doubted = wanted.deletes && services.config.values().cleaner.is_held &&
+                            partition != nullptr && partition->leadership().leader_epoch < 0;
+    const Status status = services.replicas.stop(
+        id, wanted.deletes,
+        is_doubted ? std::optional<std::string>("its deletion was ordered before this broker "
+                                                "started, and millrace.retention.hold is true")
+                   : std::nullopt);
     if (!status && status.error().code == Errc::busy) {
         return std::nullopt;
     }
