@@ -2,6 +2,8 @@ foreach(script offered stored_formats)
   add_test(NAME promises/${script} COMMAND ${TEST_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/${script}.py $<TARGET_FILE_DIR:millrace>)
   set_tests_properties(promises/${script} PROPERTIES TIMEOUT 120)
 endforeach()
+add_test(NAME promises/aged_data COMMAND ${TEST_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/aged_data.py $<TARGET_FILE_DIR:millrace>)
+set_tests_properties(promises/aged_data PROPERTIES LABELS long TIMEOUT 300)
 # They build earlier releases, in the same directory.
 foreach(script journal_marks feature_marks)
   add_test(NAME promises/${script} COMMAND ${TEST_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/${script}.py $<TARGET_FILE_DIR:millrace>)
