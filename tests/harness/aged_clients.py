@@ -52,16 +52,20 @@ class Producer:
         """Writes one batch with a new value for each key, and a tombstone for each deleted key. Returns its entries in the ledger."""
         topic, partition = split(place)
         pairs = [(key, self.ledger.unique("value")) for key in keys] + [(key, None) for key in deleted]
-        log = self.ledger.topic_id(topic), partition
         batch = encode_batch(pairs, self.attributes, int((time.time() - 3600 * age_hours) * 1000),
-                             (self.id, self.epoch, self.sequences[log]))
+                             (self.id, self.epoch, self.sequences[place]))
         answer = self.router.call(("leader", place), "Produce", self.version, transactional_id=self.transactional_id, acks=-1,
                                   timeout_ms=10_000, topics=[dict(name=topic, partitions=[dict(index=partition, records=batch)])])
-        self.sequences[log] += len(pairs)
+        self.sequences[place] += len(pairs)
         entries = [dict(offset=offset, key=key, value=value, outcome=OPEN if self.transactional_id else COMMITTED)
                    for offset, (key, value) in enumerate(pairs, values_of(answer, "base_offset")[0])]
         self.ledger.records[place] += entries
         return entries
+
+    def forget(self, places):
+        """The sequence numbers of a deleted topic begin again."""
+        for place in places:
+            del self.sequences[place]
 
 
 class TransactionalProducer(Producer):

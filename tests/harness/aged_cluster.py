@@ -3,7 +3,7 @@ import collections
 
 from harness.aged_clients import (ITERATIONS, SCRAM_SHA_512, ClassicMember, ConsumerMember, Producer, TransactionalProducer, Worker,
                                   salted)
-from harness.aged_ledger import ABORTED, OPEN, Ledger, place_of, split
+from harness.aged_ledger import ABORTED, OPEN, Ledger, split
 from harness.aged_router import ANY, CONTROLLER, NotYet, Router, connect
 from harness.kafka_messages import errors_of, values_of
 
@@ -55,7 +55,8 @@ class AgedCluster:
         if self.ledger.features:
             self.router.call(CONTROLLER, "UpdateFeatures", 1, timeout_ms=30_000,
                              feature_updates=[dict(feature=name, max_version_level=level) for name, level in LEVELS.items()])
-        self.configure_broker("", {"log.cleaner.backoff.ms": "100"})
+        # Apache Kafka allocates the cleaner's buffer again for each of these changes, and has a small heap in tests.
+        self.configure_broker("", {"log.cleaner.backoff.ms": "100", "log.cleaner.dedupe.buffer.size": "4194304"})
         self.configure_broker(self.ledger.brokers[0], {"message.max.bytes": "2000000"})
         for name, (partitions, settings) in TOPICS.items():
             self.create(name, [self.rotated(len(self.ledger.topics) + index) for index in range(partitions)], settings)
@@ -134,7 +135,8 @@ class AgedCluster:
         brokers = self.ledger.brokers
         return [brokers[(by + index) % len(brokers)] for index in range(3)]
 
-    def create(self, name, replicas, settings):
+    def create(self, name, replicas, settings, keeps_records=False):
+        """With keeps_records, the brokers have the logs of an earlier topic of this name, and have to serve them again."""
         topic = dict(name=name, num_partitions=-1, replication_factor=-1, configs=[dict(name=k, value=v) for k, v in settings.items()],
                      assignments=[dict(partition_index=index, broker_ids=brokers) for index, brokers in enumerate(replicas)])
 
@@ -146,13 +148,14 @@ class AgedCluster:
             return answer["topics"][0]["topic_id"].hex()
 
         self.ledger.topics[name] = dict(id=self.router.until(f"{name} is created", create), replicas=replicas, settings=dict(settings))
-        for index in range(len(replicas)):
-            self.ledger.records[place_of(name, index)] = []
+        for place in () if keeps_records else self.ledger.places(name):
+            self.ledger.records[place] = []
 
     def recreate(self, name="recreated"):
         former = self.ledger.topics[name]
         self.router.call(CONTROLLER, "DeleteTopics", 5, topic_names=[name], timeout_ms=30_000, expect={UNKNOWN_TOPIC})
         self.create(name, former["replicas"], former["settings"])
+        self.producer.forget(self.ledger.places(name))
         self.settle()
 
     def move(self, place="moved-0"):
@@ -299,3 +302,8 @@ class AgedCluster:
                          topics=[dict(name=name, partitions=partitions) for name, partitions in orders.items()])
         self.settle()
         self.router.until(f"broker {broker} leads its partitions", elect)
+
+    def lean_on(self, broker):
+        """Lets a broker whose files were touched lead and compact, so that a wrong state in it reaches the clients."""
+        self.prefer(broker)
+        self.compact()

@@ -1,5 +1,6 @@
 """An aged cluster of three brokers and a coordinator that are processes of the test."""
 import contextlib
+import json
 import pathlib
 import re
 import subprocess
@@ -52,8 +53,11 @@ class Processes(Cluster):
             status = self.brokers[number].stop()
             assert status in (0, None), f"broker {number} exited with status {status}"
 
-    def millrace(self, *words):
-        return subprocess.run([self.binaries / "millrace", *words], capture_output=True, text=True, timeout=PROGRESS_SECONDS, check=False)
+    def expect(self, status, *words):
+        """The output of a command of millrace that has to exit with this status."""
+        done = subprocess.run([self.binaries / "millrace", *words], capture_output=True, text=True, timeout=PROGRESS_SECONDS, check=False)
+        assert done.returncode == status, f"millrace {words[0]} exits with status {done.returncode}:\n{done.stdout}{done.stderr}"
+        return done.stdout
 
     def must(self, tool, *words):
         """The output of a tool that has to succeed."""
@@ -64,6 +68,10 @@ class Processes(Cluster):
     def figure(self, number, metric):
         """The sum of a metric of a broker over its labels."""
         return sum(map(float, re.findall(rf"^{metric}(?:{{.*}})? (\S+)$", self.brokers[number].admin("/metrics"), re.MULTILINE)))
+
+    def holds(self):
+        """What each broker reports about a hold of retention, or None."""
+        return [json.loads(broker.admin("/v1/status")).get("retentionHold") for broker in self.brokers]
 
     def segments(self, number, place):
         return sorted((self.brokers[number].data / place).glob("*.log"))

@@ -18,8 +18,9 @@ TRANSACTIONAL, CONTROL = 0x10, 0x20
 ABORT_MARKER = struct.pack(">hh", 0, 0)
 
 
-class Fault(AssertionError):
-    """The cluster has refused a request, has not answered in time, or has answered something wrong."""
+class Fault(AssertionError, RuntimeError):
+    """The cluster has refused a request, has not answered in time, or has answered something wrong. The drivers of tests show their
+    logs for one base class or the other."""
 
 
 class NotYet(Exception):
@@ -127,12 +128,14 @@ class Router:
     def until(self, what, attempt):
         """Returns the result of the first attempt that raises neither NotYet nor an error of the connection."""
         deadline, pause = time.monotonic() + self.patience, 0.005
+        reasons = {}
         while True:
             try:
                 return attempt()
             except (NotYet, OSError) as reason:
+                reasons[isinstance(reason, NotYet)] = str(reason)
                 if time.monotonic() > deadline:
-                    raise Fault(f"not within {self.patience} s: {what}: {reason}") from None
+                    raise Fault(f"not within {self.patience} s: {what}: {'; '.join(reasons.values())}") from None
             self.routes.clear()
             self.turn += 1
             time.sleep(pause)

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Types docs/migration/kafka.md while a producer writes with acks=all and a group reads: from Apache Kafka to Millrace, through the
-features of Kafka 4 with its clients, and back. Nothing is lost, and nothing is repeated.
+features of Kafka 4 with its clients, and back. Nothing is lost, and nothing is repeated. Apache Kafka has aged the cluster before.
 
 Usage: migration_kafka.py PAGE BIN_DIRECTORY RDKAFKA_LOAD. Exit 77 (skipped) without a JDK, Maven, or what
 tests/support/rdkafka_suite.sh needs.
@@ -12,6 +12,8 @@ import signal
 import subprocess
 import sys
 
+from harness.aged_checker import faults_of
+from harness.aged_cluster import AgedCluster
 from harness.kafka_servers import Checks, RecordLoad, kafka_jars, kafka_logging
 from harness.kraft import kafka_4_jars
 from harness.page_shell import type_page
@@ -118,11 +120,39 @@ class Payments:
         self.checks.equal("Apache Kafka has read all groups, transactions and notices", complaints, [])
 
 
+class PageBrokers:
+    """The nodes of an AgedCluster, while the brokers of the page are Apache Kafka."""
+
+    def __init__(self, shell):
+        self.shell = shell
+
+    def run(self, command):
+        done = self.shell.folder / "done"
+        self.shell.type(f"{command}; touch {done.name}")
+        eventually(done.exists, PROGRESS_SECONDS, what=command, error=RuntimeError)
+        done.unlink()
+
+    def stop(self, number):
+        self.run(f"kill $(cat broker{number}.pid); wait $(cat broker{number}.pid) || true")
+
+    def start(self, number):
+        self.run(f"start $KAFKA {number}")
+
+
+def check_aged(checks, aged, block):
+    """After the brokers have changed, they compact what the others have written, and the checker runs."""
+    aged.traffic()
+    if "do change $n" in block or "until switch_off" in block:
+        aged.compact()
+        checks.equal(f"the aged cluster is whole after: {block.splitlines()[-1]}", faults_of(aged), [])
+
+
 def walk(shell, folder, checks, binaries, program, librdkafka):
     """The blocks up to the one that makes the topic come first; all that follows happens under load."""
     steps = iter(shell)
     while TOPIC not in next(steps):
         pass
+    aged = AgedCluster(ADDRESSES, PageBrokers(shell)).age()
     group = Group(binaries)
     payments = Payments(folder, checks, binaries)
     writer = updated_producer(folder, program, librdkafka)
@@ -133,6 +163,7 @@ def walk(shell, folder, checks, binaries, program, librdkafka):
             load.wait_for(READ_EACH_TIME, PROGRESS_SECONDS)
             checks.check(f"records and the group go on through: {block.splitlines()[0]} …", group.read())
             payments.after(block, shell.shown())
+            check_aged(checks, aged, block)
         load.finish()
     payments.finish()
     holds, told = load.verify()

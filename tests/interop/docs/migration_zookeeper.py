@@ -1,12 +1,16 @@
 #!/usr/bin/env python3
 """Types docs/migration/zookeeper.md while clients write: from Apache ZooKeeper to Millrace and back, and nobody notices more than a pause.
 
-Usage: migration_zookeeper.py PAGE BIN_DIRECTORY. Exit 77 (skipped) without a JDK, Maven or kazoo.
+Usage: migration_zookeeper.py PAGE BIN_DIRECTORY [aged]. With `aged`, the clients are the brokers of an aged cluster.
+Exit 77 (skipped) without a JDK, Maven or kazoo.
 """
 import pathlib
 import sys
 import time
+import types
 
+from harness.aged_checker import faults_of
+from harness.aged_processes import aged_processes
 from harness.kafka_servers import Checks
 from harness.kazoo_witness import Witness
 from harness.page_shell import type_page
@@ -57,7 +61,24 @@ def walk(shell, checks):
         witness.close()
 
 
-def main(page, binaries):
+def walk_aged(shell, checks, binaries):
+    """The page owns the servers. It has a tick of two seconds, and a session has to outlive an election."""
+    steps = iter(shell)
+    while "all_serve" not in next(steps):
+        pass
+    ensemble = types.SimpleNamespace(address=",".join(f"127.0.0.1:{port}" for port in PORTS), start=lambda: None, kill=lambda: None)
+    with aged_processes(binaries, settings=["zookeeper.session.timeout.ms=18000"], zookeeper=ensemble) as aged:
+        for block in steps:
+            if "zkServer.sh stop" in block:
+                aged.move()
+                aged.recreate()
+                aged.add_user()
+                aged.roll()
+                checks.equal(f"the aged cluster is whole after: {block.splitlines()[2].strip()}", faults_of(aged), [])
+                checks.equal("no broker has taken that for a restore", aged.nodes.holds(), [None] * 3)
+
+
+def main(page, binaries, aged=None):
     jars = java_jars()
     if jars is None:
         print("skipped: Java's server cannot be had here")
@@ -66,6 +87,8 @@ def main(page, binaries):
 
     def homes(folder):
         return {"ZOOKEEPER": str(apache_zookeeper(folder, jars)), "MILLRACE": str(pathlib.Path(binaries).resolve().parent)}
+    if aged:
+        return type_page(checks, page, 2 * SECONDS, homes, lambda shell, _: walk_aged(shell, checks, binaries))
     return type_page(checks, page, SECONDS, homes, lambda shell, _: walk(shell, checks))
 
 
