@@ -111,6 +111,10 @@ std::string unused_path(const std::string& directory) {
     return runtime::join_path(folder_path(directory), kUnusedName);
 }
 
+std::string next_path(const std::string& directory) {
+    return runtime::join_path(folder_path(directory), "next");
+}
+
 Result<JournalTraces> find_journal(runtime::FileSystem& files, const std::string& directory) {
     JournalTraces traces;
     const std::string text = TRY(read_meta_text(files, directory));

@@ -26,6 +26,8 @@ std::string without_mark(std::string_view meta_text);
 std::string journal_path(const std::string& directory);
 // The journal while it is filled, and after it was retired. It is never replayed.
 std::string unused_path(const std::string& directory);
+// A later file of the journal while it is filled. It is never replayed.
+std::string next_path(const std::string& directory);
 
 struct JournalTraces {
     bool has_mark = false;

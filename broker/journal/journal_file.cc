@@ -54,8 +54,7 @@ Result<JournalFile> JournalFile::create(runtime::FileSystem& files, const std::s
                                         const FileHeader& header) {
     // Replay takes `unused` for a first file that is not in use, so later files need another name.
     const std::string folder = runtime::parent_of(unused_path(directory));
-    const std::string unused =
-        header.number == 0 ? unused_path(directory) : runtime::join_path(folder, "next");
+    const std::string unused = header.number == 0 ? unused_path(directory) : next_path(directory);
     const auto is_direct = fill_unused(files, unused, header);
     if (!is_direct) {
         (void)files.open(unused, runtime::OpenMode::truncate);  // the logs need the room

@@ -6,6 +6,8 @@
 #include <charconv>
 #include <map>
 
+#include "lib/runtime/page_advice.h"
+
 namespace millrace::broker::journal {
 
 namespace {
@@ -61,9 +63,12 @@ Result<JournalReader> JournalReader::open(runtime::FileSystem& files, const std:
 Status JournalReader::open_file(runtime::FileSystem& files, const std::string& path,
                                 std::uint32_t number) {
     auto file = TRY(files.open(path, runtime::OpenMode::read));
+    const std::uint64_t size = TRY(file->size());
+    // The journal is written past the page cache. On btrfs, a program that read it meanwhile can
+    // have left outdated pages there.
+    runtime::release_pages(*file, 0, size);
     x_buffer.resize(kBlockBytes);
     x_buffer.resize(TRY(file->read_at(0, x_buffer)));
-    const std::uint64_t size = TRY(file->size());
     const Result<FileHeader> header = decode_file_header(x_buffer);
     if (!header && header.error().code == Errc::unsupported) {
         return fail(Errc::unsupported,

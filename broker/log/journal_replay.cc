@@ -10,6 +10,8 @@
 #include "broker/log/batch_header.h"
 #include "broker/log/checkpoints.h"
 #include "broker/log/file_names.h"
+#include "broker/log/foreign_batches.h"
+#include "broker/log/leftovers.h"
 #include "lib/base/random.h"
 #include "lib/runtime/file_rights.h"
 #include "lib/runtime/volume.h"
@@ -43,7 +45,7 @@ class LogRestorer {
         bool may_overwrite;
         JournalReplay& result;
         std::set<std::string> unsynced_files = {};
-        std::vector<std::string> stray_folders = {};
+        std::vector<std::string> stray_files = {};
     };
 
     LogRestorer(Shared& shared, const TopicPartition& partition)
@@ -120,18 +122,18 @@ class LogRestorer {
             }
             return {};
         }
-        const auto file = TRY(std::move(opened));
+        const std::shared_ptr<runtime::File> file = TRY(std::move(opened));
         std::uint64_t& size = x_sizes[piece.segment_base];
         if (piece.position > size) {
             note_misfit(fmt::format("{} ends before position {}", name, piece.position));
             return {};
         }
-        if (!x_shared.may_overwrite && TRY(has_other_bytes(*file, piece))) {
+        if (TRY(has_other_records(file, piece))) {
             note_misfit(
                 fmt::format("{} has other records after position {}", name, piece.position));
             return {};
         }
-        if (!x_shared.may_overwrite && reaches_next_segment(piece)) {
+        if (reaches_next_segment(piece)) {
             note_misfit(fmt::format("the segment after {} has their offsets", name));
             return {};
         }
@@ -143,7 +145,8 @@ class LogRestorer {
         return is_dry ? Status{} : file->write_at(piece.position, piece.bytes);
     }
 
-    // Such records were cut off before the log rolled, and the journal has lost the entry of the cut.
+    // The partition was replaced, or the records were cut off before the log rolled and the journal
+    // has lost the entry of the cut.
     bool reaches_next_segment(const SegmentBytes& piece) const {
         const auto next = x_sizes.upper_bound(piece.segment_base);
         BytesView rest = next == x_sizes.end() ? BytesView() : piece.bytes;
@@ -156,12 +159,24 @@ class LogRestorer {
         return false;
     }
 
-    static Result<bool> has_other_bytes(runtime::File& file, const SegmentBytes& piece) {
+    Result<bool> has_other_records(const std::shared_ptr<runtime::File>& file,
+                                   const SegmentBytes& piece) {
         Bytes stored(piece.bytes.size());
-        TRY(file.read_at(piece.position, stored));
-        return !std::ranges::equal(stored, piece.bytes, [](std::byte found, std::byte wanted) {
+        stored.resize(TRY(file->read_at(piece.position, stored)));
+        const BytesView covering = BytesView(piece.bytes).first(stored.size());
+        if (std::ranges::equal(stored, covering)) {
+            return false;
+        }
+        const auto is_equal_or_zero = [](std::byte found, std::byte wanted) {
             return found == wanted || found == std::byte{};
-        });
+        };
+        if (!x_shared.may_overwrite && !std::ranges::equal(stored, covering, is_equal_or_zero)) {
+            return true;
+        }
+        if (x_foreign.segment_base() != piece.segment_base) {
+            x_foreign = ForeignBatches(piece.segment_base);
+        }
+        return x_foreign.would_change(file, piece.position, piece.bytes);
     }
 
     // The name depends on the journal alone, so that a repeated replay makes no second folder.
@@ -186,11 +201,11 @@ class LogRestorer {
             const auto first = parse_batch_header(bytes);
             const std::int64_t base = first ? std::max<std::int64_t>(first->base_offset, 0) : 0;
             x_stray_file = runtime::join_path(x_stray_folder, segment_file_name(base, kLogSuffix));
+            x_shared.stray_files.push_back(x_stray_file);
             TRY(x_shared.files.make_durable_directories(x_stray_folder));
             const auto created = TRY(open_for_broker(x_shared.files, x_shared.directory,
                                                      x_stray_file, runtime::OpenMode::create));
             TRY(runtime::copy_directory_rights(x_shared.directory, x_stray_folder, *created));
-            x_shared.stray_folders.push_back(x_stray_folder);
             x_shared.unsynced_files.insert(x_stray_file);
         }
         const auto file = TRY(x_shared.files.open(x_stray_file, runtime::OpenMode::read_write));
@@ -204,6 +219,7 @@ class LogRestorer {
     std::optional<kafka::Uuid> x_topic_id;
     std::map<std::int64_t, std::uint64_t> x_sizes;  // of all segments, also after a dry run
     SegmentBytes x_gathered;
+    ForeignBatches x_foreign;
     std::string x_stray_folder;
     std::string x_stray_file;
     std::uint64_t x_stray_bytes = 0;
@@ -257,10 +273,28 @@ Status sync_restored(const LogRestorer::Shared& shared, runtime::Volume* volume)
         const auto file = TRY(shared.files.open(path, runtime::OpenMode::read_write));
         TRY(file->sync_data());
     }
-    for (const std::string& folder : shared.stray_folders) {
-        TRY(shared.files.sync_directory(folder));
+    for (const std::string& path : shared.stray_files) {
+        TRY(shared.files.sync_directory(runtime::parent_of(path)));
     }
     return {};
+}
+
+// Returns the logs whose records did not fit. After a failure the journal still has those records,
+// so their unfinished copies are removed.
+Result<std::vector<TopicPartition>> restore_durably(journal::JournalReader& reader,
+                                                    LogRestorer::Shared& shared,
+                                                    runtime::Volume* volume) {
+    auto misfits = restore_logs(reader, shared);
+    if (const Status synced = misfits ? sync_restored(shared, volume) : Status{}; !synced) {
+        misfits = fail(synced.error());
+    }
+    if (!misfits) {
+        for (const std::string& path : shared.stray_files) {
+            (void)shared.files.remove(path);
+            (void)shared.files.remove(runtime::parent_of(path));  // only if it is empty
+        }
+    }
+    return misfits;
 }
 
 Result<std::vector<TopicPartition>> list_partitions(runtime::FileSystem& files,
@@ -341,11 +375,11 @@ Result<JournalReplay> replay_and_remove(runtime::FileSystem& files, const std::s
                                .journal_id = reader.id(),
                                .may_overwrite = is_complete && traces.marked_id != 0,
                                .result = result};
-    const std::vector<TopicPartition> misfits = TRY(restore_logs(reader, shared));
     if (is_dry) {
+        TRY(restore_logs(reader, shared));
         return result;
     }
-    TRY(sync_restored(shared, volume.get()));
+    const std::vector<TopicPartition> misfits = TRY(restore_durably(reader, shared, volume.get()));
     const auto suspects = is_complete ? misfits : TRY(list_partitions(files, directory));
     TRY(add_suspects(files, directory, suspects));
     if (!is_complete) {
@@ -360,6 +394,10 @@ Result<JournalReplay> replay_and_remove(runtime::FileSystem& files, const std::s
 Result<JournalReplay> replay_journal(runtime::FileSystem& files, const std::string& directory,
                                      ReplayMode mode) {
     auto replay = replay_and_remove(files, directory, mode);
+    if (!replay && replay.error().code == Errc::disk_full && mode == ReplayMode::apply) {
+        TRY(remove_leftovers(files, directory));
+        replay = replay_and_remove(files, directory, mode);
+    }
     if (!replay && replay.error().code == Errc::disk_full) {
         replay.error().message +=
             ". The replay of the journal needs free space. Enlarge the volume, or delete the "

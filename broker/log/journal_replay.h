@@ -9,6 +9,8 @@
 // | the journal is damaged or incomplete    | all logs are suspect, and its files are kept       |
 // | that, or its mark was removed or edited | no byte but a zero is overwritten                  |
 // | records do not fit into their log       | they are set aside, and the log is suspect         |
+// | they would change an intact batch       | they do not fit, even if the journal is intact     |
+// | the disk is full                        | leftovers are removed, and the replay is repeated  |
 #pragma once
 
 #include <set>

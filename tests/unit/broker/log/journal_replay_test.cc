@@ -5,6 +5,7 @@
 
 #include <filesystem>
 
+#include "broker/log/batch_header.h"
 #include "broker/log/checkpoints.h"
 #include "broker/log/file_names.h"
 #include "lib/base/properties.h"
@@ -316,6 +317,85 @@ TEST_CASE("Records of the journal that do not fit into their log are set aside")
     REQUIRE(crashed.text(segment_path(0)) == "one");
     REQUIRE(crashed.set_aside() == "kept");
     REQUIRE(crashed.suspects() == "t-1 ");
+}
+
+Bytes joined(const std::vector<Bytes>& batches) {
+    Bytes all;
+    for (const Bytes& batch : batches) {
+        all.insert(all.end(), batch.begin(), batch.end());
+    }
+    return all;
+}
+
+TEST_CASE("An intact journal changes no intact batch of a partition that was replaced") {
+    MemoryFileSystem files;
+    Crashed crashed(files);
+    const Bytes first = testing::make_batch();
+    const Bytes stale = testing::make_batch({.timestamp = 1}, {}, 1);
+    Bytes copied = joined({first, testing::make_batch({.timestamp = 2}, {}, 1)});
+    SECTION("another batch is at the position") {}
+    SECTION("only the leader epoch differs") {
+        copied = joined({first, stale});
+        copied[first.size() + kMagicPosition - 1] ^= std::byte{1};
+    }
+    SECTION("the position is inside a batch, whose value is zeros") {
+        kafka::RecordBatchBuilder builder(kafka::BatchOptions{});
+        const Bytes zeros(1000);
+        builder.add({.timestamp = 1, .value = zeros});
+        copied = builder.build();
+    }
+    SECTION("damage lies before the other batch") {
+        copied[kMagicPosition] = std::byte{9};
+    }
+    SECTION("the next segment has those offsets") {
+        copied = first;
+        files.put(segment_path(0, 1), testing::make_batch({}, {}, 1));
+    }
+    files.put(segment_path(0), copied);
+    crashed.written.write({bytes_at(0, first.size(), as_text(stale))});
+    REQUIRE(replay_journal(files, "/logs", ReplayMode::dry_run)->faults.size() == 1);
+    REQUIRE(crashed.replay().faults.size() == 1);
+    REQUIRE(files.contents(segment_path(0)) == copied);
+    REQUIRE(crashed.set_aside() == as_text(stale));
+    REQUIRE(crashed.suspects() == "t-0 ");
+}
+
+TEST_CASE("Replay mends a write that is torn at any byte") {
+    const Bytes batches = joined({testing::make_batch({}, {}, 1), testing::make_batch({}, {}, 2)});
+    const bool is_start_lost = GENERATE(false, true);
+    for (std::size_t edge = 0; edge < batches.size(); ++edge) {
+        MemoryFileSystem files;
+        Crashed crashed(files);
+        Bytes torn = batches;
+        std::ranges::fill(
+            is_start_lost ? std::span(torn).first(edge) : std::span(torn).subspan(edge),
+            std::byte{});
+        files.put(segment_path(0), torn);
+        crashed.written.write({bytes_at(0, 0, as_text(batches))});
+        REQUIRE(crashed.replay().faults.empty());
+        REQUIRE(files.contents(segment_path(0)) == batches);
+    }
+}
+
+TEST_CASE("A replay that lacks room removes leftovers, and leaves no partial copy") {
+    MemoryFileSystem files;
+    Crashed crashed(files);
+    crashed.written.write({bytes_at(0, 9, "misfit"), bytes_at(1, 0, "one")});
+    const std::string leftover = GENERATE(
+        as<std::string>{}, "t-2.0123456789abcdef0123456789abcdef-delete/x",
+        "t-0.0123456789abcdef0123456789abcdef-future/x", "t-1/00000000000000000007.log.deleted",
+        "t-0/00000000000000000000.log.cleaned", std::string(journal::kFolderName) + "/next",
+        "t-3.0123456789abcdef0123456789abcdef-future/needed");
+    files.put("/logs/" + leftover, Bytes(100));
+    files.set_fault([&](std::string_view, const std::string& path) {
+        return path == segment_path(1) && files.exists("/logs/" + leftover)
+                   ? std::optional(Error{Errc::disk_full, "full"})
+                   : std::nullopt;
+    });
+    const bool is_needed = leftover.ends_with("needed");
+    REQUIRE(replay_journal(files, "/logs", ReplayMode::apply).has_value() == !is_needed);
+    REQUIRE(crashed.text(segment_path(1)) == (is_needed ? "" : "one"));
+    REQUIRE(crashed.set_aside() == (is_needed ? "" : "misfit"));
 }
 
 TEST_CASE("Replay does not bring back a segment that retention has deleted") {
