@@ -47,6 +47,8 @@ class LogFile final : public runtime::File, public std::enable_shared_from_this<
     // For these two a missing file is not an error.
     Status rename(std::string name);
     Status remove();
+    // Closes the descriptor. The next use opens the file that has the name then.
+    void close();
     // Frees the written bytes that are still in memory.
     void drop_cache();
 
@@ -104,7 +106,6 @@ class LogFile final : public runtime::File, public std::enable_shared_from_this<
 
     Result<std::shared_ptr<Descriptor>> open_descriptor();
     std::shared_ptr<Descriptor> find_descriptor() const;
-    void close();
     void append_copy(std::span<const BytesView> parts, std::size_t bytes);
     void append_shared(const SharedBytes& bytes);
     std::uint64_t cut_memory(std::uint64_t size);

@@ -1,7 +1,10 @@
 #include "broker/log/stray.h"
 
+#include <fmt/format.h>
+
 #include "broker/log/file_names.h"
 #include "broker/log/segment_walk.h"
+#include "lib/base/log.h"
 #include "lib/base/random.h"
 
 namespace millrace::broker::log {
@@ -61,6 +64,95 @@ Status copy_piece(runtime::FileSystem& files, Segment& segment, const Piece& pie
     return copy->sync_data();
 }
 
+// A large copy leaves room for the small files that the start still has to write.
+Status check_room(LogState& state, std::uint64_t bytes) {
+    const std::uint64_t free = state.context.files.free_bytes(state.directory).value_or(UINT64_MAX);
+    if (bytes <= kCopyBytes || free >= bytes + kCopyBytes) {
+        return {};
+    }
+    return fail(Errc::disk_full,
+                fmt::format("{}: setting records aside needs {} free bytes, and there are {}. "
+                            "Enlarge the volume or free that space, and start the broker again",
+                            state.directory, bytes + kCopyBytes, free));
+}
+
+std::string stray_segment_path(const std::string& folder, std::int64_t base_offset) {
+    return runtime::join_path(folder, segment_file_name(base_offset, kLogSuffix));
+}
+
+// Creates `folder` with the pieces. Until it is complete it has the name `unfinished`, which the
+// next start removes.
+Status copy_pieces(LogState& state, Segment& segment, const std::vector<Piece>& pieces,
+                   const std::string& unfinished, const std::string& folder) {
+    runtime::FileSystem& files = state.context.files;
+    TRY(check_room(state, segment.size() - pieces.front().begin));
+    const Status copied = [&]() -> Status {
+        TRY(files.make_directories(unfinished));
+        for (const Piece& piece : pieces) {
+            TRY(copy_piece(files, segment, piece,
+                           stray_segment_path(unfinished, piece.base_offset)));
+        }
+        TRY(files.sync_directory(unfinished));
+        return files.rename(unfinished, folder);
+    }();
+    if (!copied) {
+        (void)files.remove_tree(unfinished);
+    }
+    return copied;
+}
+
+std::string swap_path(const Segment& segment) {
+    return segment.path(kLogSuffix) + std::string(kSwapSuffix);
+}
+
+// Copies the part of a segment that stays in the log to a .swap file, with one byte more. That byte
+// makes the file a damaged one, so after a crash tidy_folder discards it while the segment is still
+// there, and promotes it once the segment has been moved.
+Status copy_kept_part(LogState& state, Segment& segment, std::uint64_t position) {
+    runtime::FileSystem& files = state.context.files;
+    TRY(check_room(state, position + 1));
+    const std::string unfinished = segment.path(kLogSuffix) + std::string(kCleanedSuffix);
+    if (Status copied = copy_piece(files, segment, {.end = position + 1}, unfinished); !copied) {
+        (void)files.remove(unfinished);
+        return copied;
+    }
+    TRY(files.rename(unfinished, swap_path(segment)));
+    return files.sync_directory(state.directory);
+}
+
+Status move_segment(LogState& state, Segment& segment, const std::string& folder) {
+    runtime::FileSystem& files = state.context.files;
+    segment.log_file()->close();
+    TRY(files.rename(segment.path(kLogSuffix), stray_segment_path(folder, segment.base_offset())));
+    TRY(files.sync_directory(folder));
+    TRY(files.rename(swap_path(segment), segment.path(kLogSuffix)));
+    return files.sync_directory(state.directory);
+}
+
+// Saves a segment from a position on. Returns true if the whole file has yet to be moved: that is
+// chosen if it gives the same result as a copy, or if there is room only for the part that stays.
+Result<bool> copy_either_part(LogState& state, SegmentMap::iterator at, std::uint64_t position,
+                              const std::string& unfinished, const std::string& folder) {
+    Segment& segment = *at->second;
+    const auto next = std::next(at);
+    const std::int64_t limit = next == state.segments.end() ? kNoLimit : next->first;
+    const auto pieces = TRY(split_at_damage(segment, position, limit));
+    if (position > 0 || pieces.size() > 1) {
+        const Status copied = copy_pieces(state, segment, pieces, unfinished, folder);
+        if (copied || copied.error().code != Errc::disk_full ||
+            position >= segment.size() - position) {
+            TRY(Status(copied));
+            return false;
+        }
+        log_warning("log",
+                    "there is no room for a copy, so {} is moved whole. Tools stop reading it at "
+                    "position {}; the last part of it begins at position {}",
+                    segment.path(kLogSuffix), position, pieces.back().begin);
+    }
+    TRY(copy_kept_part(state, segment, position));
+    return true;
+}
+
 }  // namespace
 
 Status mark_suspect(LogState& state) {
@@ -76,30 +168,27 @@ Result<std::string> set_records_aside(LogState& state, SegmentMap::iterator firs
     // Logs are opened on several threads, which cannot share the generator of the loop.
     Random random(state.segment_jitter_seed);
     state.segment_jitter_seed = random.next();
-    std::string folder =
-        runtime::join_path(runtime::parent_of(state.directory),
-                           stray_folder_name(state.partition, kafka::Uuid::make(random)));
-    const auto new_path = [&](std::int64_t base_offset) {
-        return runtime::join_path(folder, segment_file_name(base_offset, kLogSuffix));
-    };
+    const kafka::Uuid id = kafka::Uuid::make(random);
+    const std::string parent = runtime::parent_of(state.directory);
+    std::string folder = runtime::join_path(parent, stray_folder_name(state.partition, id));
+    const std::string unfinished =
+        runtime::join_path(parent, deleted_folder_name(state.partition, id));
     TRY(mark_suspect(state));
+    const bool moves_first = position < first->second->size() &&
+                             TRY(copy_either_part(state, first, position, unfinished, folder));
     TRY(files.make_durable_directories(folder));
-    if (position < first->second->size()) {
-        const auto next = std::next(first);
-        const std::int64_t limit = next == state.segments.end() ? kNoLimit : next->first;
-        const auto pieces = TRY(split_at_damage(*first->second, position, limit));
-        for (const Piece& piece : pieces) {
-            TRY(copy_piece(files, *first->second, piece, new_path(piece.base_offset)));
-        }
-    }
     for (auto at = std::next(first); at != last; ++at) {
-        TRY(files.rename(at->second->path(kLogSuffix), new_path(at->first)));
+        TRY(files.rename(at->second->path(kLogSuffix), stray_segment_path(folder, at->first)));
     }
     TRY(files.sync_directory(folder));
     for (auto at = std::next(first); at != last; at = state.segments.erase(at)) {
         TRY(at->second->remove_files());  // its indexes
     }
     TRY(files.sync_directory(state.directory));
+    // This comes last, because the damage in it is what makes a repeated start end the log here.
+    if (moves_first) {
+        TRY(move_segment(state, *first->second, folder));
+    }
     return folder;
 }
 

@@ -12,9 +12,10 @@ namespace millrace::broker::log {
 // first, because after a crash the shortened log would look intact. Errors: io_error, disk_full.
 Status mark_suspect(LogState& state);
 
-// Copies the segment `first` from a position on, and moves the segments between it and `last` out
-// of the log. The caller cuts `first`. The log becomes suspect. Blocks until all is durable, and
-// returns the path of the directory. Errors: io_error, disk_full.
+// Saves the segment `first` from a position on, and moves the segments between it and `last` out
+// of the log. The caller must cut `first` there before it reads it again. The log becomes suspect.
+// Blocks until all is durable, and returns the path of the directory. Errors: io_error, disk_full;
+// no partial copy stays.
 Result<std::string> set_records_aside(LogState& state, SegmentMap::iterator first,
                                       std::uint64_t position, SegmentMap::iterator last);
 
