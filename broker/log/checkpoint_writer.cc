@@ -17,26 +17,6 @@ constexpr std::size_t kLogsWithoutPause = 200;
 constexpr std::array kCheckpointFiles{kSuspectFile, kRecoveryPointFile, kLogStartFile,
                                       kHighWatermarkFile, kCleanerFile};
 
-// What a checkpoint file says of a log.
-std::optional<std::int64_t> offset_in(std::string_view file, const PartitionLog& log) {
-    if (file == kRecoveryPointFile) {
-        return log.recovery_point();
-    }
-    if (file == kHighWatermarkFile) {
-        return log.high_watermark();
-    }
-    if (file == kCleanerFile) {
-        return log.cleaned_to();
-    }
-    if (file == kSuspectFile) {
-        return log.is_suspect() ? std::optional<std::int64_t>(0) : std::nullopt;
-    }
-    // A start that is the first segment's base says itself.
-    return log.log_start_offset() > log.first_segment_base_offset()
-               ? std::optional(log.log_start_offset())
-               : std::nullopt;
-}
-
 }  // namespace
 
 CheckpointWriter::CheckpointWriter(runtime::Runtime& runtime, runtime::DiskLane lane,
@@ -52,6 +32,30 @@ runtime::Task CheckpointWriter::while_working(runtime::Task work) {
             work();
         }
     });
+}
+
+// A follower's high watermark and log start may be ahead of its files. If a checkpoint were, a start
+// after a crash would take the log for one that has lost records.
+std::optional<std::int64_t> CheckpointWriter::offset_in(std::string_view file,
+                                                        const PartitionLog& log) const {
+    if (file == kCleanerFile) {
+        return log.cleaned_to();
+    }
+    if (file == kSuspectFile) {
+        return log.is_suspect() ? std::optional<std::int64_t>(0) : std::nullopt;
+    }
+    const std::int64_t written = x_owner.acknowledges_unsynced ? log.written_end_offset() : 0;
+    const std::int64_t stored =
+        std::min(std::max(log.durable_end_offset(), written), log.checkpoint_limit());
+    if (file == kRecoveryPointFile) {
+        return std::min(log.recovery_point(), stored);
+    }
+    if (file == kHighWatermarkFile) {
+        return std::min(log.high_watermark(), stored);
+    }
+    // A start that is the first segment's base needs no entry.
+    const std::int64_t start = std::min(log.log_start_offset(), stored);
+    return start > log.first_segment_base_offset() ? std::optional(start) : std::nullopt;
 }
 
 void CheckpointWriter::note_stored(std::string_view name, std::string text) {

@@ -23,6 +23,7 @@ class CheckpointWriter {
         std::function<std::vector<PartitionLog*>()> logs;
         std::function<bool()> is_working;  // false once the directory is closed or offline
         std::function<void(const Error&)> on_failure;
+        bool acknowledges_unsynced = false;  // records count as stored once they are written
     };
 
     CheckpointWriter(runtime::Runtime& runtime, runtime::DiskLane lane, std::string directory,
@@ -57,6 +58,7 @@ class CheckpointWriter {
     void when_idle(runtime::Task then);
 
  private:
+    std::optional<std::int64_t> offset_in(std::string_view file, const PartitionLog& log) const;
     std::string text_of(std::string_view name) const;
     void written(std::string_view name, const Status& status);
     void release(std::vector<runtime::Task> waiting);

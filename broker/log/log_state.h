@@ -48,11 +48,14 @@ struct FlushState {
     bool turn_scheduled = false;   // the end of this turn writes and syncs
     bool sync_wanted = false;      // by the end of the turn, or when the sync that runs is over
     std::uint64_t generation = 0;  // goes up when the log is cut
-    bool cut_unsaved = false;      // the checkpoints may have higher offsets than the log
-    bool folder_dirty = false;     // files were made or renamed since the last sync
-    bool parent_dirty = false;     // the folder itself is new
-    bool epochs_dirty = false;     // the leader epochs differ from their file
-    bool topic_id_dirty = false;   // partition.metadata was written since the last sync
+    // Restarts at a higher offset that are not on the disk yet, and the recovery point before them.
+    std::uint32_t queued_restarts = 0;
+    std::int64_t end_before_restarts = 0;
+    bool cut_unsaved = false;     // the checkpoints may have higher offsets than the log
+    bool folder_dirty = false;    // files were made or renamed since the last sync
+    bool parent_dirty = false;    // the folder itself is new
+    bool epochs_dirty = false;    // the leader epochs differ from their file
+    bool topic_id_dirty = false;  // partition.metadata was written since the last sync
 };
 
 // Segments by base offset; never empty once a log is open, the last is the active one.

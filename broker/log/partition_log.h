@@ -184,8 +184,8 @@ class PartitionLog {
     void truncate_to(std::int64_t end_offset, std::function<void(const Status&)> then);
     bool is_truncating() const;
     void cancel_truncation();  // as does an append, a new leader epoch or another truncation
-    // Drops everything; the log goes on at the offset given.
-    Status truncate_fully_and_start_at(std::int64_t offset);
+    Status truncate_fully_and_start_at(std::int64_t offset);  // drops all records
+    std::int64_t checkpoint_limit() const;  // kNoLimit, unless the files still lack that new start
     // DeleteRecords and the leader's log start. Only rises. Errors: invalid_argument above the high watermark.
     Status advance_log_start_offset(std::int64_t offset);
 

@@ -95,6 +95,24 @@ Status cut_files(LogState& state, CutPlan plan) {
                             [&](std::int64_t offset) { return !plan.snapshots.contains(offset); });
 }
 
+// A log that starts anew has its recovery point at once, but its new segment only later.
+Status limit_checkpoints_until_restarted(LogState& state, std::int64_t synced_before) {
+    if (state.is_loading) {
+        return {};
+    }
+    FlushState& flushing = state.flushing;
+    flushing.end_before_restarts = flushing.queued_restarts++ == 0
+                                       ? synced_before
+                                       : std::min(flushing.end_before_restarts, synced_before);
+    TRY(state.queue->sync_folder());
+    state.queue->after([weak = state.self](const Status& synced) {
+        if (const auto alive = weak.lock(); alive && synced) {
+            alive->flushing.queued_restarts -= 1;
+        }
+    });
+    return {};
+}
+
 // The end of the segments that one run of retention looks at.
 SegmentMap::const_iterator end_of_retention(const LogState& state) {
     const std::size_t count = std::min(state.segments.size(), kRetentionLooksAhead + 1);
@@ -151,6 +169,7 @@ Status apply_cut(LogState& log, CutPlan plan) {
 }
 
 Status restart_log_at(LogState& state, std::int64_t offset) {
+    const std::int64_t synced_before = state.recovery_point;
     leave_journal(state, offset);
     if (!state.segments.empty() && offset <= state.segments.begin()->first) {
         TRY(drop_segments_behind(state, offset - 1));
@@ -166,7 +185,14 @@ Status restart_log_at(LogState& state, std::int64_t offset) {
     after_cut(state, offset, offset);
     state.recovery_point = offset;
     state.high_watermark = offset;
-    return {};
+    return offset > synced_before ? limit_checkpoints_until_restarted(state, synced_before)
+                                  : Status{};
+}
+
+std::int64_t PartitionLog::checkpoint_limit() const {
+    const FlushState& flushing = x_state->flushing;
+    const bool is_queued = flushing.queued_restarts > 0 && !x_state->is_closed;
+    return is_queued ? flushing.end_before_restarts : kNoLimit;
 }
 
 bool is_ready_for_retention(const LogState& state) {
