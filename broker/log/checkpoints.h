@@ -21,6 +21,8 @@ inline constexpr std::string_view kHighWatermarkFile = "replication-offset-check
 inline constexpr std::string_view kCleanerFile = "cleaner-offset-checkpoint";
 // The logs that are suspect (PartitionLog::is_suspect), each with offset 0. Kafka has no such file, and ignores it.
 inline constexpr std::string_view kSuspectFile = "millrace-suspect-checkpoint";
+// An empty file that says that a run with millrace.flush.before.ack=false has not ended cleanly.
+inline constexpr std::string_view kUnsyncedMarkFile = "millrace-unsynced-run";
 inline constexpr std::string_view kLeaderEpochFile = "leader-epoch-checkpoint";
 inline constexpr std::string_view kPartitionMetadataFile = "partition.metadata";
 inline constexpr std::string_view kMetaPropertiesFile = "meta.properties";

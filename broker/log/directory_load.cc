@@ -1,9 +1,13 @@
 // Opening a log directory: its small files, and the logs in its folders.
+#include <fmt/format.h>
+
 #include <set>
 
 #include "broker/log/directory_state.h"
 #include "broker/log/file_names.h"
+#include "broker/log/file_queue.h"
 #include "broker/log/journal_replay.h"
+#include "broker/log/leftovers.h"
 #include "broker/log/recovery.h"
 #include "lib/base/log.h"
 #include "lib/runtime/parallel_for.h"
@@ -204,12 +208,14 @@ Status LogDirectory::State::open_logs(std::vector<Folder>& folders) {
 Status LogDirectory::State::find_suspects(const OffsetCheckpoint& watermarks) {
     const auto [earlier, is_intact] = TRY(read_suspects(runtime.files, options.path));
     checkpoints.note_stored(kSuspectFile, is_intact ? encode_offset_checkpoint(earlier) : "");
-    const bool was_unsynced = !clean && options.acknowledges_unsynced && !logs.empty();
+    // Earlier releases left no mark, so the present setting counts too.
+    const bool was_unsynced =
+        !clean && (has_unsynced_mark || options.acknowledges_unsynced) && !logs.empty();
     if (was_unsynced) {
         log_warning(
             "log",
-            "{} was not shut down cleanly, and millrace.flush.before.ack is false: its logs "
-            "may lack acknowledged records, and are compared with their replicas",
+            "{} was not shut down cleanly, and millrace.flush.before.ack is or was false: its "
+            "logs may lack acknowledged records, and are compared with their replicas",
             options.path);
     }
     for (PartitionLog* log : logs_and_futures()) {
@@ -232,8 +238,30 @@ Status LogDirectory::State::find_suspects(const OffsetCheckpoint& watermarks) {
     return {};
 }
 
+Status LogDirectory::State::set_unsynced_mark(bool is_wanted) {
+    if (has_unsynced_mark == is_wanted) {
+        return {};
+    }
+    const std::string path = path_of(kUnsyncedMarkFile);
+    if (is_wanted) {
+        TRY(runtime.files.open(path, runtime::OpenMode::create));
+    } else {
+        TRY(ignore_missing(runtime.files.remove(path)));
+    }
+    has_unsynced_mark = is_wanted;
+    return runtime.files.sync_directory(options.path);
+}
+
 Status LogDirectory::State::load() {
     TRY(read_meta());
+    TRY(remove_leftovers_if_short(runtime.files, options.path));
+    has_unsynced_mark = TRY(runtime.files.is_present(path_of(kUnsyncedMarkFile)));
+    TRY(load_logs());
+    // The mark of the last run has made its logs suspect, and that is stored now.
+    return set_unsynced_mark(options.acknowledges_unsynced);
+}
+
+Status LogDirectory::State::load_logs() {
     TRY(replay_and_report(runtime.files, options.path));
     const auto entries = TRY(runtime.files.list(options.path));
     TRY(refuse_broken_links(options.path, entries));
@@ -296,6 +324,22 @@ Status LogDirectory::State::load() {
     });
     if (has_recovered || std::ranges::any_of(logs_and_futures(), &PartitionLog::is_suspect)) {
         return save_after_recovery(checkpoints, options.path);
+    }
+    return {};
+}
+
+Status check_distinct(std::span<const std::unique_ptr<LogDirectory>> directories) {
+    std::map<TopicPartition, const PartitionLog*> seen;
+    for (const auto& directory : directories) {
+        for (const PartitionLog* log : directory->all()) {
+            const auto [other, is_first] = seen.emplace(log->partition(), log);
+            if (!is_first) {
+                return fail(Errc::conflict,
+                            fmt::format("{} and {} hold the same partition; remove the copy in the "
+                                        "log directory that has failed lately",
+                                        other->second->directory(), log->directory()));
+            }
+        }
     }
     return {};
 }

@@ -9,6 +9,7 @@
 #include "broker/log/folder_changes.h"
 #include "broker/log/log_directory.h"
 #include "broker/log/read_queue.h"
+#include "broker/log/remote_topics.h"
 #include "broker/log/retention_checks.h"
 #include "broker/log/sync_queue.h"
 
@@ -42,8 +43,10 @@ struct LogDirectory::State {
     std::set<TopicPartition> uncreated;             // logs whose creation has not been completed
     std::multiset<TopicPartition> leaving_futures;  // their removal is not durable yet
     RetentionChecks retention;
+    RemoteTopics remote_topics;
     std::uint64_t size_at_checkpoint = UINT64_MAX;  // bytes of all logs; the least since then
     bool clean = false;
+    bool has_unsynced_mark = false;  // kUnsyncedMarkFile exists
     bool offline = false;
     bool closed = false;  // or about to be: no more work is begun
 
@@ -56,6 +59,8 @@ struct LogDirectory::State {
     std::size_t thread_count() const;  // that load or close the logs
 
     Status load();
+    Status load_logs();
+    Status set_unsynced_mark(bool is_wanted);
     Status read_meta();
     Status take_clean_marker(const std::vector<runtime::DirectoryEntry>& entries);
     std::vector<Folder> find_folders(const std::vector<runtime::DirectoryEntry>& entries);

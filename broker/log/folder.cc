@@ -139,9 +139,32 @@ Result<std::set<std::int64_t>> settle_interrupted_work(
     return compacted;
 }
 
+// Recovery reads only the snapshots that it needs, so it would leave the others that a crash has torn.
+Status remove_torn_snapshots(LogState& state, std::vector<runtime::DirectoryEntry>& entries,
+                             std::int64_t unsynced_from) {
+    constexpr std::uint64_t kSnapshotBytesMax = 1U << 30;
+    std::vector<std::string> torn;
+    for (const auto& entry : entries) {
+        const auto file = entry.name.ends_with(kSnapshotSuffix) && entry.size <= kSnapshotBytesMax
+                              ? parse_segment_file_name(entry.name)
+                              : std::nullopt;
+        if (!file || (entry.size > 0 && file->base_offset < unsynced_from)) {
+            continue;
+        }
+        const std::string path = state.path_of(entry.name);
+        const Bytes bytes = TRY(state.context.files.read_file(path, kSnapshotBytesMax));
+        if (!decode_producer_snapshot(bytes)) {
+            log_warning("log", "{} was not written completely, and is removed", path);
+            torn.push_back(entry.name);
+        }
+    }
+    std::erase_if(entries, [&](const auto& entry) { return std::ranges::count(torn, entry.name); });
+    return remove_all(state, torn);
+}
+
 }  // namespace
 
-Result<FolderContent> tidy_folder(LogState& state) {
+Result<FolderContent> tidy_folder(LogState& state, std::int64_t unsynced_from) {
     FolderContent content;
     auto entries = TRY(state.context.files.list(state.directory));
     for (const auto& entry : entries) {
@@ -152,6 +175,7 @@ Result<FolderContent> tidy_folder(LogState& state) {
         }
     }
     content.compacted = TRY(settle_interrupted_work(state, entries));
+    TRY(remove_torn_snapshots(state, entries, unsynced_from));
     std::set<std::int64_t> logs;
     for (const auto& entry : entries) {
         content.has_epochs |= entry.name == kLeaderEpochFile;
@@ -177,6 +201,9 @@ Result<FolderContent> tidy_folder(LogState& state) {
         }
     }
     TRY(remove_all(state, orphans));
+    for (auto& [offset, is_durable] : content.snapshots) {
+        is_durable = offset < unsynced_from;  // after a kill it may be in the page cache only
+    }
     std::erase_if(content.segments, [&](const auto& item) { return !logs.contains(item.first); });
     return content;
 }

@@ -23,7 +23,8 @@ struct FolderContent {
 };
 
 // Removes .deleted and .cleaned files, finishes or undoes swaps, removes indexes without a segment.
-Result<FolderContent> tidy_folder(LogState& state);
+// Snapshots from the offset unsynced_from on are verified, and removed if they are torn.
+Result<FolderContent> tidy_folder(LogState& state, std::int64_t unsynced_from);
 
 // The base offset of the last segment, if a listing shows the snapshot that a clean shutdown leaves
 // above it.

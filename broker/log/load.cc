@@ -205,7 +205,7 @@ Status load_log(LogState& state, const LoadHints& hints) {
         TRY(state.context.files.make_directories(state.directory));
         state.flushing.parent_dirty = true;
     }
-    FolderContent content = TRY(tidy_folder(state));
+    FolderContent content = TRY(tidy_folder(state, hints.clean ? kNoLimit : hints.recovery_point));
     for (const auto& [base_offset, files] : content.segments) {
         state.segments[base_offset] = Segment::adopt(*state.queue, base_offset, files);
     }

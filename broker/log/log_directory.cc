@@ -38,7 +38,8 @@ LogDirectory::State::State(runtime::Runtime& on, LogDirectoryOptions with)
       checkpoints(on, on.disk.new_lane_in(threads.background), options.path,
                   {.logs = [this] { return logs_and_futures(); },
                    .is_working = [this] { return !closed && !offline; },
-                   .on_failure = [this](const Error& error) { go_offline(error); }}),
+                   .on_failure = [this](const Error& error) { go_offline(error); },
+                   .acknowledges_unsynced = options.acknowledges_unsynced}),
       retention(on.loop, options, logs, [this] { return !closed && !offline; }) {}
 
 std::string LogDirectory::State::deleted_path_of(const TopicPartition& partition) {
@@ -492,6 +493,7 @@ void LogDirectory::start() {
     state.every(kFlushCheckMs, kFlushCheckMs, [](State& at) {
         for (const auto& [partition, log] : at.logs) {
             log->flush_when_due();
+            at.remote_topics.check(*log);
         }
         at.save_recovery_points_when_grown();
         at.retention.resume();
@@ -519,6 +521,7 @@ Status LogDirectory::State::close() {
     if (journal) {
         TRY(journal->remove());
     }
+    TRY(set_unsynced_mark(false));
     TRY(runtime.files.replace_file(path_of(kCleanShutdownFile), as_bytes(clean_shutdown_text())));
     lock.reset();
     return {};
@@ -572,22 +575,6 @@ void refresh_space(std::span<LogDirectory* const> directories, runtime::Task the
         }
     }
     std::move(measurements).wait(std::move(then));
-}
-
-Status check_distinct(std::span<const std::unique_ptr<LogDirectory>> directories) {
-    std::map<TopicPartition, const PartitionLog*> seen;
-    for (const auto& directory : directories) {
-        for (const PartitionLog* log : directory->all()) {
-            const auto [other, is_first] = seen.emplace(log->partition(), log);
-            if (!is_first) {
-                return fail(Errc::conflict,
-                            fmt::format("{} and {} hold the same partition; remove the copy in the "
-                                        "log directory that has failed lately",
-                                        other->second->directory(), log->directory()));
-            }
-        }
-    }
-    return {};
 }
 
 void LogDirectory::invariants() const {

@@ -9,6 +9,7 @@ namespace millrace::broker::log {
 namespace {
 
 constexpr std::size_t kLogsCheckedPerTurn = 64;
+constexpr Duration kMetadataDelayMax = 10s;
 
 bool is_occupied(const PartitionLog& log) {
     return log.is_compacting() || log.is_paused();
@@ -25,7 +26,26 @@ void RetentionChecks::check() {
     resume();
 }
 
+// The orders to create and to delete a log do not arrive together with the metadata.
+void RetentionChecks::warn_of_unassigned() {
+    std::erase_if(x_unassigned, [this](const auto& noted) {
+        const auto log = x_logs.find(noted.first);
+        if (log == x_logs.end() || x_options.is_assigned(*log->second)) {
+            return true;
+        }
+        if (x_loop.now() - noted.second < kMetadataDelayMax) {
+            return false;
+        }
+        log_limited(LogLevel::warning, "log", x_loop.now(),
+                    "{} is not assigned to this broker, and retention leaves it alone; create its "
+                    "topic again, or remove the directory while the broker is stopped",
+                    log->second->directory());
+        return true;
+    });
+}
+
 void RetentionChecks::resume() {
+    warn_of_unassigned();
     const auto is_free = [this](const TopicPartition& partition) {
         const auto log = x_logs.find(partition);
         return log == x_logs.end() || !is_occupied(*log->second);
@@ -48,10 +68,7 @@ std::size_t RetentionChecks::unassigned_count() const {
 
 bool RetentionChecks::is_eligible(const PartitionLog& log) {
     if (!x_options.is_assigned(log)) {
-        log_limited(LogLevel::warning, "log", x_loop.now(),
-                    "{} is not assigned to this broker, and retention leaves it alone; create its "
-                    "topic again, or remove the directory while the broker is stopped",
-                    log.directory());
+        x_unassigned.try_emplace(log.partition(), x_loop.now());
         return false;
     }
     if (is_occupied(log)) {

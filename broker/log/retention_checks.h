@@ -37,6 +37,7 @@ class RetentionChecks {
     void go_on(const TopicPartition& from, std::optional<MissingSegments> missing = std::nullopt);
     bool is_eligible(const PartitionLog& log);
     void load(PartitionLog& log);
+    void warn_of_unassigned();
 
     runtime::Loop& x_loop;
     const LogDirectoryOptions& x_options;
@@ -44,7 +45,8 @@ class RetentionChecks {
     std::function<bool()> x_is_working;
     bool x_is_due = false;
     bool x_is_running = false;
-    std::set<TopicPartition> x_passed_over;  // they were being compacted or moved
+    std::set<TopicPartition> x_passed_over;          // they were being compacted or moved
+    std::map<TopicPartition, Instant> x_unassigned;  // since when; not reported yet
     runtime::Life x_life;
 };
 

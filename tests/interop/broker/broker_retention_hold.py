@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
-"""millrace.retention.hold keeps records across a restart, says how many bytes would go, and ends without a restart.
+"""millrace.retention.hold keeps records across a restart, says how many bytes would go, and ends without a restart. A broker also
+warns of records that are out of reach in tiered storage.
 
 Usage: broker_retention_hold.py BIN, the folder with our programs.
 """
@@ -45,7 +46,9 @@ def main():
             cluster.topics("--create", "--topic", topic, "--partitions", "1", "--replication-factor", "1", "--config", setting,
                            "--config", "min.insync.replicas=1", "--config", "segment.bytes=1000")
             cluster.kcat("-P", "-t", topic, "-K:", "-X", "batch.num.messages=1", lines=f"key:{'x' * 300}\n" * 20)
+        cluster.topics("--create", "--topic", "tiered", "--partitions", "1", "--replication-factor", "1")
         broker.stop()
+        cluster.shell("set", "/config/topics/tiered", '{"version":1,"config":{"remote.storage.enable":"true"}}')
         broker.start()
         wanted = {"retentionBytes": sum(segment_sizes(broker, "old")), "compactionBytes": sum(segment_sizes(broker, "keys")[:-1])}
         eventually(lambda: hold_of(broker) == wanted)
@@ -59,6 +62,8 @@ def main():
         checks.check("retention and compaction go on",
                      eventually(lambda: count_records(cluster, "old") == 0 and count_records(cluster, "keys") == 3))
         checks.equal("the status has no hold at the end", hold_of(broker), None)
+        checks.check("the log names the topic with tiered storage",
+                     eventually(lambda: "topic tiered has remote.storage.enable=true" in broker.log_text(100_000)))
     return checks.exit_code()
 
 

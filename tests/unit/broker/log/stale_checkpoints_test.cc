@@ -18,6 +18,7 @@ struct Disk : World {
     explicit Disk(bool is_synced) {
         LogDirectoryOptions options;
         options.path = "/logs";
+        options.acknowledges_unsynced = !is_synced;
         options.config_of = [](const std::string&) { return LogConfig{}; };
         directory = LogDirectory::open(runtime, options).value();
         log = *directory->create(kPartition, std::nullopt);
@@ -27,6 +28,7 @@ struct Disk : World {
         if (is_synced) {
             log->sync_soon();
         }
+        log->write_soon();
         settle();
         log->set_high_watermark(9);
         REQUIRE(log->advance_log_start_offset(6));
