@@ -26,6 +26,11 @@ constexpr Duration kAnswerMax = 1s;
 // For the answer to a request that may take long, and for each piece of its body.
 constexpr Duration kLongAnswerMax = 600s;
 
+// Requests that the loop has not got to. Their clients may have left, so the number of connections
+// does not bound them.
+constexpr std::size_t kPostedMax = 1024;
+constexpr std::string_view kBusyBody = "the process is too busy to answer\n";
+
 struct Route {
     std::string method;
     std::string path;  // without the "*" of a prefix
@@ -41,6 +46,7 @@ struct Route {
 // What tasks posted to the loop look at: they may run after the server is gone.
 struct Desk {
     std::atomic<bool> closed = false;
+    std::atomic<std::size_t> posted = 0;  // requests that wait for the loop
     std::vector<Route> routes;  // fixed once the server has started; then also read by its thread
 
     // Null: there is none.
@@ -197,6 +203,13 @@ class ThreadAdminHttp final : public AdminHttp {
         bool x_is_sent = false;
     };
 
+    // A request that was handed over. It stays on the own thread, which finds it by its number.
+    struct Open {
+        std::shared_ptr<HttpResponder> responder;
+        TimerId too_late = TimerId::none;
+        std::shared_ptr<bool> is_awaited;  // the loop sees it expire when nobody waits any more
+    };
+
     void add_route(const std::string& method, const std::string& path, bool is_long,
                    LongHandler handler) {
         CHECK(!x_thread.joinable(), "routes are added before start");
@@ -237,35 +250,53 @@ class ThreadAdminHttp final : public AdminHttp {
 
     void hand_over(const Route& route, AdminRequest asked,
                    std::shared_ptr<HttpResponder> responder) {
-        // The responder stays on this thread's loop, by its number; when it was answered for lateness, the answer is dropped.
+        if (x_desk->posted >= kPostedMax) {
+            responder->send(503, {{"cache-control", "no-store"}}, std::string(kBusyBody));
+            return;
+        }
         const std::uint64_t number = x_next_number++;
-        x_open.emplace(number, responder);
-        responder->on_disconnect([this, number] { x_open.erase(number); });
+        responder->on_disconnect([this, number] { take_open(number); });
         const Duration patience = route.is_long ? kLongAnswerMax : kAnswerMax;
         responder->allow(patience);
         // Slightly before the server's own limit, so that the entry here goes with the answer.
-        x_own_loop.run_after(patience - 10ms, [this, number] {
-            answer(number, {.status = 503, .body = "the process is too busy to answer\n"});
+        const TimerId too_late = x_own_loop.run_after(patience - 10ms, [this, number] {
+            answer(number, {.status = 503, .body = std::string(kBusyBody)});
         });
-        x_loop.post([this, desk = x_desk, &route, number, asked = std::move(asked)] {
-            if (!desk->closed) {
+        const auto is_awaited = std::make_shared<bool>();
+        x_open.emplace(number, Open{std::move(responder), too_late, is_awaited});
+        ++x_desk->posted;
+        x_loop.post([this, desk = x_desk, &route, number, asked = std::move(asked),
+                     awaited = std::weak_ptr(is_awaited)] {
+            --desk->posted;
+            const bool is_in_vain = asked.method == "GET" && awaited.expired();
+            if (!desk->closed && !is_in_vain) {
                 answer_by(route, asked, std::make_shared<Reply>(*this, number));
             }
         });
     }
 
-    void answer(std::uint64_t number, AdminResponse response) {
+    // Null if the request was answered for lateness, or its client has left.
+    std::shared_ptr<HttpResponder> take_open(std::uint64_t number) {
         const auto open = x_open.extract(number);
         if (open.empty()) {
+            return nullptr;
+        }
+        x_own_loop.cancel(open.mapped().too_late);
+        return open.mapped().responder;
+    }
+
+    void answer(std::uint64_t number, AdminResponse response) {
+        const std::shared_ptr<HttpResponder> responder = take_open(number);
+        if (responder == nullptr) {
             return;
         }
         HttpHeaders headers = std::move(response.headers);
         headers["content-type"] = std::move(response.content_type);
         headers["cache-control"] = "no-store";
         if (!response.file) {
-            open.mapped()->send(response.status, std::move(headers), std::move(response.body));
+            responder->send(response.status, std::move(headers), std::move(response.body));
         } else if (const Result<std::uint64_t> size = response.file->size()) {
-            open.mapped()->send_file(response.status, std::move(headers), response.file, *size);
+            responder->send_file(response.status, std::move(headers), response.file, *size);
         }
     }
 
@@ -283,7 +314,7 @@ class ThreadAdminHttp final : public AdminHttp {
             tell(fail(Errc::connection_lost, "the peer is gone"));
             return;
         }
-        receive_body(*open->second, std::move(into), bytes_max, tell);
+        receive_body(*open->second.responder, std::move(into), bytes_max, tell);
     }
 
     Loop& x_loop;
@@ -296,7 +327,7 @@ class ThreadAdminHttp final : public AdminHttp {
     std::atomic<bool> x_loop_turns = false;
     std::string x_progress = "starting";  // of the own thread
     std::uint64_t x_next_number = 0;
-    std::map<std::uint64_t, std::shared_ptr<HttpResponder>> x_open;
+    std::map<std::uint64_t, Open> x_open;
     std::unique_ptr<HttpServer> x_server;
     std::thread x_thread;
 };

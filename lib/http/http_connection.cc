@@ -2,13 +2,16 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 
 namespace millrace::runtime {
 namespace {
 
-// Bytes of further requests that a client may send ahead of the answer.
-constexpr std::size_t kSentAheadMax = 256 * 1024;
+// Reading pauses while requests wait, so the stream holds no more of them than one read brings.
+constexpr std::size_t kSentAheadMax = 512UZ << 10;
+// No request is taken while more than this waits for the peer.
+constexpr std::size_t kUnsentHigh = 128UZ << 10;
 constexpr int kStatusTooLarge = 413;
 
 Bytes chunk_of(std::string_view text) {
@@ -111,11 +114,41 @@ void HttpConnection::start(std::unique_ptr<Stream> stream) {
     x_stream = std::move(stream);
     // An answer in one piece is bounded by who makes it, a stream by write_chunk.
     x_stream->set_limits({.input_bytes_max = kSentAheadMax,
-                          .output_bytes_high = x_options.stream_bytes_max,
+                          .output_bytes_high = kUnsentHigh,
                           .output_bytes_max = SIZE_MAX});
     x_stream->set_handler(this);
-    x_waiting_since = x_loop.now();
+    x_last_progress = x_loop.now();
     set_deadline(x_options.read_timeout);
+}
+
+void HttpConnection::drop() {
+    x_phase = Phase::closing;
+    forget_responder();
+    x_stream.reset();
+    set_deadline(Duration{});
+}
+
+bool HttpConnection::is_live_stream() const {
+    return x_phase == Phase::streaming && !x_stream->write_queue_full();
+}
+
+std::size_t HttpConnection::held_bytes() const {
+    if (!is_open()) {
+        return 0;
+    }
+    const std::size_t unsent = x_stream->queued_bytes();
+    return (x_sends_file ? std::min(unsent, kUnsentHigh) : unsent) + x_request_bytes +
+           x_ahead_bytes;
+}
+
+Instant HttpConnection::last_progress() {
+    const std::size_t unsent = is_open() ? x_stream->queued_bytes() : 0;
+    // An empty queue does not tell when its last bytes left.
+    if (unsent > 0 && unsent < x_seen_unsent) {
+        x_last_progress = x_loop.now();
+    }
+    x_seen_unsent = unsent;
+    return x_last_progress;
 }
 
 void HttpConnection::set_deadline(Duration after) {
@@ -127,7 +160,7 @@ void HttpConnection::set_deadline(Duration after) {
 }
 
 void HttpConnection::on_deadline() {
-    const std::size_t unsent = x_stream->queued_bytes();
+    const std::size_t unsent = is_open() ? x_stream->queued_bytes() : 0;
     if (x_phase == Phase::answering) {
         send(503, {{"connection", "close"}}, "no answer in time\n");
     } else if (x_phase == Phase::receiving) {
@@ -150,39 +183,58 @@ std::size_t HttpConnection::on_bytes(BytesView bytes) {
         return take_piece(bytes);
     }
     if (x_phase != Phase::reading) {
+        hold_input(bytes.size());
         return 0;
     }
+    return take_request(bytes);
+}
+
+void HttpConnection::hold_input(std::size_t bytes) {
+    x_ahead_bytes = bytes;
+    x_stream->pause_reading();
+}
+
+std::size_t HttpConnection::take_request(BytesView bytes) {
     const auto before = x_parser.state();
     const std::size_t used = x_parser.feed(bytes);
+    x_request_bytes += used;
+    x_ahead_bytes = 0;
     if (x_parser.state() == HttpRequestParser::State::refused) {
         refuse(x_parser.status(), x_parser.reason());
         return bytes.size();
     }
     if (x_parser.state() == HttpRequestParser::State::complete) {
+        if (used < bytes.size()) {
+            hold_input(bytes.size() - used);
+        }
         dispatch(x_parser.take());
         return used;
     }
     if (x_parser.state() == HttpRequestParser::State::streamed) {
-        x_stream->pause_reading();
+        hold_input(bytes.size() - used);
         dispatch(x_parser.take_head());
         return used;
     }
     // The head has one deadline, counted from its first byte; a body gets more time with each piece.
     const bool in_body = x_parser.state() == HttpRequestParser::State::body;
     if (!x_has_part || (in_body && used > 0)) {
+        x_last_progress = x_loop.now();
         set_deadline(x_options.read_timeout);
     }
     x_has_part = true;
     if (in_body && before == HttpRequestParser::State::head && x_parser.take_expects_continue()) {
         x_stream->write(to_bytes("HTTP/1.1 100 Continue\r\n\r\n"));
     }
+    x_owner.on_growth();
     return used;
 }
 
 void HttpConnection::dispatch(const HttpRequest& request) {
     x_phase = Phase::answering;
     x_has_part = false;
-    x_unsent = 0;
+    x_sends_file = false;
+    x_request_bytes = 0;
+    x_last_progress = x_loop.now();
     x_is_head = request.method == "HEAD";
     x_unchunked = x_parser.is_http_1_0();
     allow(x_options.answer_timeout);
@@ -239,9 +291,11 @@ void HttpConnection::send_file(int status, const HttpHeaders& headers, std::shar
     if (!x_is_head) {
         x_stream->write_file(std::move(file), 0, size);
     }
+    x_sends_file = true;
     finish_answer();
-    x_unsent = x_stream->queued_bytes();
-    set_deadline(x_options.keep_alive);
+    if (is_open()) {
+        set_deadline(x_options.keep_alive);
+    }
 }
 
 void HttpConnection::allow(Duration time) {
@@ -274,6 +328,7 @@ std::size_t HttpConnection::take_piece(BytesView bytes) {
         return 0;
     }
     const std::size_t used = x_parser.feed(bytes);
+    x_last_progress = x_loop.now();
     const std::string piece = x_parser.take_piece();
     const Status status = x_parser.state() == HttpRequestParser::State::refused
                               ? fail(Errc::malformed, std::string(x_parser.reason()))
@@ -314,14 +369,17 @@ bool HttpConnection::write_chunk(std::string_view chunk) {
         return true;
     }
     x_stream->write(x_unchunked ? to_bytes(chunk) : chunk_of(chunk));
-    if (!x_stream->write_queue_full()) {
-        return true;
+    if (x_stream->queued_bytes() > x_options.stream_bytes_max) {
+        drop();
+    } else if (x_stream->write_queue_full()) {
+        note_output();
     }
-    // Not at once: the caller may be in the midst of writing to many.
-    x_phase = Phase::closing;
-    forget_responder();
-    set_deadline(Duration{});
-    return false;
+    return is_open();
+}
+
+void HttpConnection::note_output() {
+    x_seen_unsent = x_stream->queued_bytes();
+    x_owner.on_growth();
 }
 
 void HttpConnection::end_stream() {
@@ -345,29 +403,46 @@ void HttpConnection::finish_answer() {
     if (has_body_left) {
         x_stream->resume_reading();
     }
-    if (!x_parser.keeps_alive()) {
+    x_unsent = x_stream->queued_bytes();
+    x_last_progress = x_loop.now();
+    if (x_parser.keeps_alive()) {
+        await_request();
+    } else if (x_parser.status() == kStatusTooLarge || has_body_left) {
+        // The peer is likely sending still. Closing now would reset the connection and could take the answer with it, so
+        // what comes is read over until the peer is done or out of time.
         x_phase = Phase::closing;
-        if (x_parser.status() == kStatusTooLarge || has_body_left) {
-            // The peer is likely sending still. Closing now would reset the connection and could take the answer with it, so
-            // what comes is read over until the peer is done or out of time.
-            set_deadline(x_options.read_timeout);
-            return;
-        }
+        set_deadline(x_options.read_timeout);
+    } else {
         // A peer that does not read the rest has so long.
+        x_phase = Phase::closing;
         set_deadline(x_options.answer_timeout);
         x_stream->close();
-        return;
     }
-    await_request();
+    note_output();
 }
 
 void HttpConnection::await_request() {
     x_phase = Phase::reading;
-    x_waiting_since = x_loop.now();
     set_deadline(x_options.keep_alive);
-    // Requests sent ahead lie in the stream and are shown again only on request.
+    // Requests that were sent ahead are shown again when reading resumes. If it resumed within
+    // on_bytes, the stream would read more of them than are taken.
     x_stream->pause_reading();
-    x_stream->resume_reading();
+    x_loop.post([connection = weak_from_this()] {
+        if (const auto self = connection.lock()) {
+            self->read_on();
+        }
+    });
+}
+
+void HttpConnection::read_on() {
+    if (x_phase == Phase::reading && !x_stream->write_queue_full()) {
+        x_stream->resume_reading();
+    }
+}
+
+void HttpConnection::on_writable() {
+    x_last_progress = x_loop.now();
+    read_on();
 }
 
 void HttpConnection::refuse(int status, std::string_view reason) {

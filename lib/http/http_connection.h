@@ -1,4 +1,5 @@
-// One connection of the HTTP server: requests one after the other, each answered before the next is looked at.
+// One connection of the HTTP server: requests one after the other, each answered before the next is looked at. No request is
+// taken while the peer is behind with reading the answers.
 #pragma once
 
 #include <functional>
@@ -17,6 +18,8 @@ class HttpConnectionOwner {
     virtual ~HttpConnectionOwner() = default;
     virtual void on_request(const HttpRequest& request,
                             std::shared_ptr<HttpResponder> responder) = 0;
+    // A connection holds more memory for its peer than before. The owner may drop any connection.
+    virtual void on_growth() = 0;
     // Lets go of the connection.
     virtual void on_ended(HttpConnection& connection) = 0;
 };
@@ -36,8 +39,18 @@ class HttpConnection final : public StreamHandler,
     // Sends an answer to a request that will not be read, and closes.
     void refuse(int status, std::string_view reason);
 
-    bool is_waiting_for_request() const { return x_phase == Phase::reading; }
-    Instant waiting_since() const { return x_waiting_since; }
+    // Closes the socket at once. The handler and the owner learn of it in a later turn.
+    void drop();
+
+    bool is_open() const { return x_stream != nullptr; }
+    // Whether a handler is working on a request of this connection.
+    bool is_being_answered() const { return x_phase == Phase::answering; }
+    // Whether it carries a stream, such as a watch, whose reader keeps up.
+    bool is_live_stream() const;
+    // The memory of unsent answers, and of requests that no handler has seen yet.
+    std::size_t held_bytes() const;
+    // When the peer was last seen to send a request or a part of a body, or to read an answer.
+    Instant last_progress();
 
     // The calls of the responder.
     Endpoint peer() const { return x_stream->peer(); }
@@ -57,7 +70,12 @@ class HttpConnection final : public StreamHandler,
 
     std::size_t on_bytes(BytesView bytes) override;
     void on_closed(const Status& why) override;
+    void on_writable() override;
 
+    std::size_t take_request(BytesView bytes);
+    void hold_input(std::size_t bytes);
+    void read_on();
+    void note_output();
     void dispatch(const HttpRequest& request);
     std::size_t take_piece(BytesView bytes);
     void end_receiving(const Status& status);
@@ -77,12 +95,16 @@ class HttpConnection final : public StreamHandler,
     std::unique_ptr<Stream> x_stream;
     HttpRequestParser x_parser;
     Phase x_phase = Phase::reading;
-    bool x_is_head = false;    // HEAD: the answer has no body
-    bool x_unchunked = false;  // HTTP/1.0: a stream ends with the connection
-    bool x_has_part = false;   // a part of a request has come
-    Instant x_waiting_since{};
+    bool x_is_head = false;     // HEAD: the answer has no body
+    bool x_unchunked = false;   // HTTP/1.0: a stream ends with the connection
+    bool x_has_part = false;    // a part of a request has come
+    bool x_sends_file = false;  // the last answer is a file, which takes no memory
+    Instant x_last_progress{};
+    std::size_t x_seen_unsent = 0;    // the stream's queue at the last look for progress
+    std::size_t x_request_bytes = 0;  // of an incomplete request, which the parser holds
+    std::size_t x_ahead_bytes = 0;    // of later requests, which the stream holds
     Duration x_patience{};  // for the answer, and for each piece of a body that the handler takes
-    std::size_t x_unsent = 0;  // of a file, when the deadline was set
+    std::size_t x_unsent = 0;  // of the answers, when the deadline was set
     // While the handler takes a body.
     std::function<Status(std::string_view)> x_on_piece;
     std::function<void(const Status&)> x_received;

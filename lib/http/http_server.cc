@@ -1,6 +1,8 @@
 #include "lib/http/http_server.h"
 
+#include <algorithm>
 #include <map>
+#include <utility>
 
 #include "lib/http/http_connection.h"
 
@@ -8,6 +10,10 @@ namespace millrace::runtime {
 namespace {
 
 constexpr int kStatusWhenFull = 503;
+// All connections together may hold this much for their peers, and several times what the largest
+// holds, so that a few readers of a large answer do not push each other out.
+constexpr std::size_t kHeldBytesMax = 16UZ << 20;
+constexpr std::size_t kLargeAnswersMax = 4;
 
 class StreamHttpServer final : public HttpServer, public HttpConnectionOwner {
  public:
@@ -27,7 +33,7 @@ class StreamHttpServer final : public HttpServer, public HttpConnectionOwner {
 
  private:
     void accept(std::unique_ptr<Stream> stream) {
-        const bool full = x_connections.size() >= x_options.connections_max && !close_idlest();
+        const bool full = open_count() >= x_options.connections_max && !drop_stalest(0);
         const std::uint64_t id = x_next_id++;
         const auto connection = std::make_shared<HttpConnection>(id, x_loop, x_options, *this);
         x_connections.emplace(id, connection);
@@ -37,16 +43,48 @@ class StreamHttpServer final : public HttpServer, public HttpConnectionOwner {
         }
     }
 
-    // False when every connection is being answered.
-    bool close_idlest() {
-        const HttpConnection* idlest = nullptr;
+    std::size_t open_count() const {
+        return static_cast<std::size_t>(std::ranges::count_if(
+            x_connections, [](const auto& entry) { return entry.second->is_open(); }));
+    }
+
+    // Drops the connection that has waited longest for its peer, among those that hold at least so
+    // many bytes. Live streams go last. False if every such connection is being answered.
+    bool drop_stalest(std::size_t held_bytes_min) {
+        HttpConnection* stalest = nullptr;
+        std::pair<bool, Instant> lowest;
         for (const auto& [id, connection] : x_connections) {
-            if (connection->is_waiting_for_request() &&
-                (idlest == nullptr || connection->waiting_since() < idlest->waiting_since())) {
-                idlest = connection.get();
+            if (!connection->is_open() || connection->is_being_answered() ||
+                connection->held_bytes() < held_bytes_min) {
+                continue;
+            }
+            const std::pair rank(connection->is_live_stream(), connection->last_progress());
+            if (stalest == nullptr || rank < lowest) {
+                stalest = connection.get();
+                lowest = rank;
             }
         }
-        return idlest != nullptr && x_connections.erase(idlest->id()) > 0;
+        if (stalest != nullptr) {
+            stalest->drop();
+        }
+        return stalest != nullptr;
+    }
+
+    bool holds_too_much() const {
+        std::size_t total = 0;
+        std::size_t largest = 0;
+        for (const auto& [id, connection] : x_connections) {
+            const std::size_t held = connection->held_bytes();
+            total += held;
+            largest = std::max(largest, held);
+        }
+        return total > kHeldBytesMax + (kLargeAnswersMax * largest);
+    }
+
+    // A connection that holds no more than its share of the limit is never dropped for memory.
+    void on_growth() override {
+        while (holds_too_much() && drop_stalest(kHeldBytesMax / x_connections.size())) {
+        }
     }
 
     void on_request(const HttpRequest& request, std::shared_ptr<HttpResponder> responder) override {

@@ -53,7 +53,7 @@ class HttpResponder {
 };
 
 struct HttpServerOptions {
-    // Open at once. Above it the one that has waited longest for a request is closed; with none waiting, the new one is (503).
+    // Open at once. Above it the one that has waited longest for its peer is closed; if all are being answered, the new one is (503).
     unsigned connections_max = 256;
     std::size_t body_bytes_max = 4 << 20;    // above: 413
     std::size_t stream_bytes_max = 8 << 20;  // queued for a peer that does not read

@@ -66,6 +66,12 @@ class HttpFixture {
     std::unique_ptr<HttpClient> client;
 };
 
+constexpr std::string_view kGet = "GET / HTTP/1.1\r\nHost: x\r\n\r\n";
+
+void say(const OwnedDescriptor& socket, std::string_view text) {
+    REQUIRE(::send(socket.get(), text.data(), text.size(), 0) == std::ssize(text));
+}
+
 void echo(const HttpRequest& request, const std::shared_ptr<HttpResponder>& responder) {
     responder->send(200, {{"content-type", "application/json"}, {"x-path", request.path}},
                     request.method + ":" + request.body);
@@ -309,6 +315,71 @@ TEST_CASE_METHOD(HttpFixture, "a new connection takes the place of the longest i
     std::string received;
     REQUIRE(receive(idle[0].get(), received));
     REQUIRE_FALSE(receive(idle[2].get(), received));
+}
+
+TEST_CASE_METHOD(HttpFixture, "no request is taken while the peer does not read the answers") {
+    constexpr std::size_t kRequests = 64;
+    constexpr std::size_t kAnswerBytes = 1 << 20;
+    std::size_t taken = 0;
+    serve([&](const HttpRequest&, const std::shared_ptr<HttpResponder>& responder) {
+        ++taken;
+        responder->send(200, {}, std::string(kAnswerBytes, 'x'));
+    });
+    const OwnedDescriptor socket = dial();
+    for (std::size_t i = 0; i < kRequests; ++i) {
+        say(socket, kGet);
+    }
+    run_until(loop, [&] { return taken > 0; });
+    for (std::size_t i = 0; i < 4 * kRequests; ++i) {
+        loop.run_turn(0ms);
+    }
+    REQUIRE(taken < kRequests / 2);
+
+    std::size_t received = 0;
+    std::vector<char> buffer(kAnswerBytes);
+    run_until(loop, [&] {
+        const ssize_t count = ::recv(socket.get(), buffer.data(), buffer.size(), MSG_DONTWAIT);
+        received += static_cast<std::size_t>(std::max<ssize_t>(count, 0));
+        return received > kRequests * kAnswerBytes;
+    });
+    REQUIRE(taken == kRequests);
+}
+
+TEST_CASE_METHOD(HttpFixture,
+                 "peers that do not read are closed when together they hold too much") {
+    std::vector<std::shared_ptr<HttpResponder>> streams;
+    std::size_t dropped = 0;
+    serve([&](const HttpRequest&, const std::shared_ptr<HttpResponder>& responder) {
+        responder->begin_stream(200, {});
+        responder->on_disconnect([&] { ++dropped; });
+        streams.push_back(responder);
+    });
+    std::vector<OwnedDescriptor> sockets;
+    while (sockets.size() < 40) {
+        say(sockets.emplace_back(dial()), kGet);
+        run_until(loop, [&] { return streams.size() == sockets.size(); });
+    }
+    for (const auto& stream : streams) {
+        REQUIRE(stream->write(std::string(1 << 20, 'x')));
+    }
+    run_until(loop, [&] { return dropped >= 20; });
+    REQUIRE_FALSE(streams.front()->write("more"));
+    REQUIRE(streams.back()->write("more"));
+}
+
+TEST_CASE_METHOD(HttpFixture, "a connection whose request was refused gives way to a new one") {
+    serve(echo, {.connections_max = 2, .body_bytes_max = 10});
+    std::vector<OwnedDescriptor> refused;
+    for (int i = 0; i < 2; ++i) {
+        say(refused.emplace_back(dial()),
+            "PUT / HTTP/1.1\r\nHost: x\r\nContent-Length: 99\r\n\r\n");
+        std::string received;
+        run_until(loop, [&] {
+            receive(refused.back().get(), received);
+            return received.starts_with("HTTP/1.1 413");
+        });
+    }
+    REQUIRE(call({})->status == 200);
 }
 
 TEST_CASE_METHOD(HttpFixture, "the server may be destroyed by a handler") {
