@@ -20,6 +20,14 @@ namespace {
 // one that has half-closed, and its fetch may wait for days.
 constexpr Duration kLingerMax = 30s;
 
+// No request is taken while more than this waits for the client.
+constexpr std::size_t kUnsentHigh = 128UZ << 10;
+// The same for a client that fetches records. They wait as file ranges, and need a longer queue to
+// fill a fast network.
+constexpr std::size_t kUnsentHighWithRecords = 4UZ << 20;
+// A response with this many bytes of records shows that the client is of that kind.
+constexpr std::size_t kManyRecordBytes = 16UZ << 10;
+
 // What a client of another protocol says first looks like the length of a huge frame.
 std::string_view other_protocol(BytesView bytes) {
     constexpr std::string_view kTls = "\x16\x03";
@@ -97,6 +105,7 @@ class Connection::Slot : public api::Exchange {
         x_when_gone = nullptr;
         if (*x_alive) {
             done_at = x_owner.x_services.loop.now();
+            x_owner.x_finished_bytes += x_frame.size();
             x_owner.mute(throttle);
             x_owner.send_ready();
         }
@@ -131,7 +140,7 @@ Connection::Connection(api::Services& services, std::unique_ptr<runtime::Stream>
         });
     }
     ++x_counters.opened;
-    limit_input();
+    limit_stream();
     x_stream->expect_frames(std::max(frame_bytes_max(), options.request_bytes_max));
     if (x_authenticator == nullptr) {
         x_stream->inspect_frames(api::scan_produce_frame);
@@ -145,11 +154,13 @@ std::size_t Connection::frame_bytes_max() const {
                : x_options.request_bytes_max;
 }
 
-void Connection::limit_input() {
+void Connection::limit_stream() {
     const std::size_t held = x_login_buffer ? x_login_buffer->reserve() : frame_bytes_max();
     // Answers are queued one at a time once the queue is full, so it holds the mark and one answer at most.
-    x_stream->set_limits({.input_bytes_max = held + kafka::kFrameLengthSize,
-                          .output_bytes_max = std::numeric_limits<std::size_t>::max()});
+    x_stream->set_limits(
+        {.input_bytes_max = held + kafka::kFrameLengthSize,
+         .output_bytes_high = x_fetches_records ? kUnsentHighWithRecords : kUnsentHigh,
+         .output_bytes_max = std::numeric_limits<std::size_t>::max()});
 }
 
 Connection::~Connection() {
@@ -272,7 +283,7 @@ bool Connection::handle_login(BytesView frame) {
         x_stream->inspect_frames(api::scan_produce_frame);
     }
     if (!was_known) {
-        limit_input();
+        limit_stream();
     }
     if (step.answer) {
         answer_login(std::move(*step.answer));
@@ -317,6 +328,7 @@ void Connection::send_ready() {
            (x_ended || !x_stream->write_queue_full())) {
         const std::shared_ptr<Slot> slot = std::move(x_slots.front());
         x_slots.pop_front();
+        x_finished_bytes -= slot->frame().size();
         if (slot->meter) {
             slot->meter->count_queues(slot->queued, x_services.loop.now() - slot->done_at);
         }
@@ -335,6 +347,10 @@ void Connection::send(wire::Writer frame, std::vector<api::FilePiece>& pieces) {
     if (frame.gaps().empty()) {
         x_stream->write(frame.take());
         return;
+    }
+    if (!x_fetches_records && frame.size_with_gaps() - frame.size() >= kManyRecordBytes) {
+        x_fetches_records = true;
+        limit_stream();
     }
     const std::vector<wire::Gap> gaps = frame.gaps();
     const SharedBytes bytes(frame.take());
@@ -471,7 +487,8 @@ bool Connection::takes_requests() const {
         return false;
     }
     return !x_ended && !x_is_draining && x_holds == 0 && x_unmute == runtime::TimerId::none &&
-           x_slots.size() < x_options.requests_max && !x_stream->write_queue_full();
+           x_slots.size() < x_options.requests_max && x_finished_bytes <= kUnsentHigh &&
+           !x_stream->write_queue_full();
 }
 
 void Connection::update_reading() {

@@ -83,7 +83,7 @@ class Connection : public runtime::HalfCloseHandler {
     void fail_login(const Error& why, std::optional<wire::Writer> answer);
     void answer_login(wire::Writer answer);
     std::size_t frame_bytes_max() const;
-    void limit_input();
+    void limit_stream();
     void send_ready();
     void send(wire::Writer frame, std::vector<api::FilePiece>& pieces);
     void refuse(const Error& why);
@@ -111,6 +111,9 @@ class Connection : public runtime::HalfCloseHandler {
     api::ConnectionEnd x_end_hook;
     Instant x_last_active;
     std::optional<Instant> x_queued_since;
+    std::size_t x_finished_bytes =
+        0;  // of the responses that wait in x_slots, without their records
+    bool x_fetches_records = false;
     bool x_paused = false;
     std::size_t x_holds = 0;  // requests under way that later ones have to wait for
     Instant x_muted_until;

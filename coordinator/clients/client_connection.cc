@@ -30,7 +30,7 @@ using zk::OpCode;
 constexpr std::size_t kLengthSize = 4;
 constexpr std::size_t kReplyHeadSize = 20;  // length, xid, zxid, error
 // Above so many bytes of answers no request is taken until the client has read.
-constexpr std::size_t kAnswerBytesHigh = 4 << 20;
+constexpr std::size_t kAnswerBytesHigh = 512 << 10;
 constexpr std::size_t kUsualBytesMax = 4 << 10;
 // Reads that wait for a write are answered together, so their number bounds what one turn collects.
 constexpr std::size_t kReadsWaitingMax = 32;

@@ -1,6 +1,7 @@
 #include "coordinator/quorum/election_port.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "lib/base/check.h"
 #include "lib/base/limited_log.h"
@@ -13,8 +14,12 @@ namespace {
 constexpr Duration kListenRetry = 1s;
 // A caller that says nothing in this time is no server, where the options name none.
 constexpr Duration kIntroductionMax = 10s;
+// A TLS handshake or a login, which come before the introduction counts, may take so long.
+constexpr Duration kHandshakeTime = 10s;
+// A server has so long to read the rest of a connection that is being closed.
+constexpr Duration kClosingMax = 20s;
 // Notifications that a server has not read. It gets the newest vote when it connects again.
-constexpr std::size_t kElectionOutputBytesMax = 4 << 20;
+constexpr std::size_t kElectionOutputBytesMax = 1 << 20;
 constexpr std::size_t kCallersMax = 1'000;
 
 template <class T>
@@ -64,29 +69,42 @@ class ElectionPort::Connection final : public runtime::StreamHandler {
     // is_caller: the other side opened it, and introduces itself first.
     Connection(ElectionPort& port, zab::ConnectionId id, std::unique_ptr<runtime::Stream> stream,
                bool is_caller)
-        : x_port(port),
-          x_id(id),
-          x_stream(std::move(stream)),
-          x_is_unknown(is_caller),
-          x_since(port.x_runtime.loop.now()) {
+        : x_port(port), x_id(id), x_stream(std::move(stream)), x_is_unknown(is_caller) {
         x_stream->set_handler(this);
         x_stream->set_limits({.input_bytes_max = zab::kNotificationBytesMax + 64,
                               .output_bytes_high = kElectionOutputBytesMax,
                               .output_bytes_max = kElectionOutputBytesMax});
+        if (is_caller) {
+            end_after(port.introduction_time());
+        }
     }
+    ~Connection() override { x_port.x_runtime.loop.cancel(x_end); }
+    Connection(const Connection&) = delete;
+    Connection& operator=(const Connection&) = delete;
 
     runtime::Stream& stream() { return *x_stream; }
-    bool is_unknown() const { return x_is_unknown; }
-    Instant since() const { return x_since; }
+    // Whether it has not introduced itself yet, or is being closed.
+    bool is_dispensable() const { return x_end != runtime::TimerId::none; }
+    void close() {
+        x_stream->close();
+        if (!is_dispensable()) {
+            end_after(kClosingMax);
+        }
+    }
 
  private:
+    void end_after(Duration time) {
+        x_end =
+            x_port.x_runtime.loop.run_after(time, [&port = x_port, id = x_id] { port.closed(id); });
+    }
+
     std::size_t on_bytes(BytesView bytes) override {
         BytesView rest = bytes;
         if (const Status heard = hear(rest); !heard) {
             log_limited(LogLevel::warning, "election", x_port.x_runtime.loop.now(),
                         "{}: {}; the connection is closed", x_stream->peer().to_string(),
                         heard.error().message);
-            x_stream->close();
+            close();
             return bytes.size();
         }
         return bytes.size() - rest.size();
@@ -99,6 +117,7 @@ class ElectionPort::Connection final : public runtime::StreamHandler {
                 return {};
             }
             x_is_unknown = false;
+            x_port.x_runtime.loop.cancel(std::exchange(x_end, runtime::TimerId::none));
             x_port.introduced(x_id, *who);
         }
         while (const std::optional<BytesView> body = TRY(zab::take_notification(rest))) {
@@ -125,7 +144,7 @@ class ElectionPort::Connection final : public runtime::StreamHandler {
     zab::ConnectionId x_id;
     std::unique_ptr<runtime::Stream> x_stream;
     bool x_is_unknown;
-    Instant x_since;
+    runtime::TimerId x_end = runtime::TimerId::none;
 };
 
 ElectionPort::ElectionPort(const runtime::Runtime& runtime, const ServerOptions& options,
@@ -173,12 +192,8 @@ void ElectionPort::listen(std::int32_t tries_left) {
     x_listeners.clear();
     for (const runtime::Endpoint& at :
          endpoints_of(x_own, &zab::PeerAddress::election_port, x_options.listen_on_all)) {
-        auto listener =
-            x_runtime.network.listen(at, {}, [this](std::unique_ptr<runtime::Stream> stream) {
-                if (x_connections.size() < kCallersMax) {
-                    add(std::move(stream), true);
-                }
-            });
+        auto listener = x_runtime.network.listen(
+            at, {}, [this](std::unique_ptr<runtime::Stream> stream) { accept(std::move(stream)); });
         // A shortage of file descriptors passes, and does not count as a try.
         const bool is_shortage = !listener && listener.error().code == Errc::busy;
         if (!listener && (tries_left != 1 || is_shortage)) {
@@ -206,22 +221,29 @@ void ElectionPort::appoint(zab::ServerId leader, const zab::LoggedHistory& histo
 }
 
 zab::ConnectionId ElectionPort::add(std::unique_ptr<runtime::Stream> stream, bool is_caller) {
-    end_silent_callers();
     const zab::ConnectionId id{++x_last_connection};
     x_connections[id] = std::make_unique<Connection>(*this, id, std::move(stream), is_caller);
     return id;
 }
 
-void ElectionPort::end_silent_callers() {
-    const Instant now = x_runtime.loop.now();
-    const Duration allowed = x_options.introduction_max > Duration::zero()
-                                 ? x_options.introduction_max
-                                 : kIntroductionMax;
-    for (const auto& [id, connection] : x_connections) {
-        if (connection->is_unknown() && now - connection->since() > allowed) {
-            connection->stream().close();
+// The oldest caller that has said nothing gives way, so that such callers cannot keep a member out.
+void ElectionPort::accept(std::unique_ptr<runtime::Stream> stream) {
+    if (x_connections.size() >= kCallersMax) {
+        const auto oldest = std::ranges::find_if(
+            x_connections, [](const auto& entry) { return entry.second->is_dispensable(); });
+        if (oldest == x_connections.end()) {
+            return;
         }
+        closed(oldest->first);
     }
+    add(std::move(stream), true);
+}
+
+Duration ElectionPort::introduction_time() const {
+    const bool is_secured = x_options.security.tls.context || x_options.security.sasl;
+    const Duration own = x_options.introduction_max > Duration::zero() ? x_options.introduction_max
+                                                                       : kIntroductionMax;
+    return is_secured ? own + kHandshakeTime : own;
 }
 
 void ElectionPort::introduced(zab::ConnectionId connection, const zab::Introduction& who) {
@@ -247,7 +269,7 @@ void ElectionPort::perform(const zab::LinkStep& step) {
         x_connections.at(connection)->stream().write(encoded(who));
     }
     for (const zab::ConnectionId connection : step.close) {
-        x_connections.at(connection)->stream().close();
+        x_connections.at(connection)->close();
     }
     for (const zab::LinkStep::Call& call : step.call) {
         x_runtime.network.connect(

@@ -58,7 +58,8 @@ class ElectionPort {
 
     void listen(std::int32_t tries_left);
     zab::ConnectionId add(std::unique_ptr<runtime::Stream> stream, bool is_caller);
-    void end_silent_callers();
+    void accept(std::unique_ptr<runtime::Stream> stream);
+    Duration introduction_time() const;
     void introduced(zab::ConnectionId connection, const zab::Introduction& who);
     void notified(zab::ConnectionId connection, const zab::Notification& notification);
     void closed(zab::ConnectionId connection);

@@ -1,5 +1,7 @@
 #include "coordinator/quorum/learner_port.h"
 
+#include <algorithm>
+
 #include "coordinator/storage/snapshot_encoder.h"
 #include "coordinator/zab/zxid.h"
 #include "lib/base/limited_log.h"
@@ -52,6 +54,7 @@ class LearnerPort::Connection final : public runtime::StreamHandler {
         }
     }
     void close() { x_stream->close(); }
+    bool is_introduced() const { return x_is_introduced; }
     runtime::Endpoint peer() const { return x_stream->peer(); }
 
  private:
@@ -140,9 +143,15 @@ Status LearnerPort::listen(const std::vector<runtime::Endpoint>& endpoints) {
     return {};
 }
 
+// The oldest caller that has said nothing gives way, so that such callers cannot keep a member out.
 void LearnerPort::accept(std::unique_ptr<runtime::Stream> stream) {
     if (x_connections.size() >= kConnectionsMax) {
-        return;
+        const auto silent = std::ranges::find_if(
+            x_connections, [](const auto& entry) { return !entry.second->is_introduced(); });
+        if (silent == x_connections.end()) {
+            return;
+        }
+        closed(silent->first);
     }
     const zab::LearnerId id{++x_last_connection};
     x_connections[id] = std::make_unique<Connection>(*this, id, std::move(stream));

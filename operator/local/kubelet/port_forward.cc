@@ -14,6 +14,8 @@ using kube::text_at;
 using kube::value_at;
 
 constexpr Duration kConnectTime = 2s;
+// After one side has ended, the other has so long to read the rest.
+constexpr Duration kLingerMax = 30s;
 
 bool is_ready(const Json& pod) {
     const Json& conditions = value_at(pod, {"status", "conditions"});
@@ -77,6 +79,7 @@ struct PortForward::Connection {
             stream.reset();
             if (other->stream) {
                 other->stream->close();
+                linger = loop->run_after(kLingerMax, on_end);
             } else {
                 const std::function<void()> end = std::move(on_end);
                 end();  // destroys this
@@ -85,15 +88,25 @@ struct PortForward::Connection {
 
         std::unique_ptr<runtime::Stream> stream;
         Side* other = nullptr;
+        runtime::Loop* loop = nullptr;
+        runtime::TimerId linger = runtime::TimerId::none;
         std::function<void()> on_end;
     };
 
-    explicit Connection(const std::function<void()>& on_end) {
+    Connection(runtime::Loop& loop, const std::function<void()>& on_end) {
+        client.loop = &loop;
+        pod.loop = &loop;
         client.other = &pod;
         pod.other = &client;
         client.on_end = on_end;
         pod.on_end = on_end;
     }
+    ~Connection() {
+        client.loop->cancel(client.linger);
+        pod.loop->cancel(pod.linger);
+    }
+    Connection(const Connection&) = delete;
+    Connection& operator=(const Connection&) = delete;
 
     Side client;
     Side pod;
@@ -119,7 +132,8 @@ void PortForward::accept(std::uint16_t pod_port, std::unique_ptr<runtime::Stream
         return;
     }
     const std::uint64_t id = x_next++;
-    const auto connection = std::make_shared<Connection>([this, id] { x_connections.erase(id); });
+    const auto connection =
+        std::make_shared<Connection>(x_runtime.loop, [this, id] { x_connections.erase(id); });
     x_connections.emplace(id, connection);
     client->set_handler(&connection->client);
     client->pause_reading();
