@@ -24,7 +24,8 @@ constexpr Duration kPauseWithRequest = std::chrono::milliseconds(100);
 constexpr Duration kPauseWithoutRequest = std::chrono::seconds(1);
 
 bool lowers(const LevelsRecord& record, const FeatureChange& change) {
-    return change.level < record.levels.of(change.feature);
+    return change.level < record.levels.of(change.feature) ||
+           (change.is_downgrade && record.required().of(change.feature) == 0);
 }
 
 }  // namespace
@@ -99,6 +100,20 @@ Result<LevelsRecord> FeatureUpdates::plan(const Task& task) const {
         return fail(Errc::malformed,
                     fmt::format("The znode {} cannot be read: {}.", paths::kLevels, x_damage));
     }
+    for (const auto& [id, broker] : x_brokers.registered()) {
+        if (!broker.supports(task.left_over)) {
+            return fail(Errc::conflict,
+                        fmt::format("The levels are 0, but the brokers still hold data of {}. It "
+                                    "can be cleaned up only while every broker supports that, and "
+                                    "broker {} runs {}. Start it with this release of Millrace.",
+                                    task.left_over.to_string(), id, broker.software()));
+        }
+    }
+    for (const kafka::FeatureInfo& info : kafka::kFeatures) {
+        if (task.left_over.of(info.feature) > 0 && next.levels.of(info.feature) == 0) {
+            next.lowered_from.set(info.feature, info.max_level);
+        }
+    }
     if (x_record.levels.covers(next.levels)) {
         return next;
     }
@@ -135,6 +150,9 @@ void FeatureUpdates::begin(Task& task) {
         task.changes, [this](const FeatureChange& change) { return lowers(x_record, change); });
     if (!next) {
         answer(task, ErrorCode::invalid_update_version, next.error().message);
+    } else if (is_lowering && x_record.epoch == 0) {
+        write(
+            {.epoch = 1});  // a survey needs the znode, and the task begins again when it is there
     } else if (is_lowering && task.stage == Stage::fresh) {
         task.stage = Stage::checking;
         open_survey();
@@ -220,6 +238,7 @@ void FeatureUpdates::reports_read(Reports reports, Instant now) {
     std::erase_if(reports, [this](const auto& entry) {
         return x_survey == 0 || entry.second.survey != x_survey;
     });
+    add_reports_of_others(reports);
     const auto silent = std::ranges::find_if(
         x_context.live, [&](std::int32_t id) { return !reports.contains(id); });
     const bool is_complete = x_survey != 0 && silent == x_context.live.end();
@@ -257,6 +276,30 @@ void FeatureUpdates::reports_read(Reports reports, Instant now) {
     }
 }
 
+// While all levels are 0, brokers without the features are live. They answer no survey, and serve
+// nothing that depends on a level.
+void FeatureUpdates::add_reports_of_others(Reports& reports) const {
+    const auto led_by = [this](std::int32_t id, std::string_view name) {
+        std::vector<std::int32_t> led;
+        if (const TopicInfo* topic = x_context.state.topic(name)) {
+            for (const auto& [number, partition] : topic->partitions) {
+                if (partition.state && partition.state->leader == id) {
+                    led.push_back(number);
+                }
+            }
+        }
+        return led;
+    };
+    for (const auto& [id, broker] : x_context.state.brokers) {
+        if (!x_record.required().is_any_raised() &&
+            !broker.supports(kafka::FeatureLevels::highest())) {
+            reports[id] = {.survey = x_survey,
+                           .group_partitions = led_by(id, kafka::kGroupTopic),
+                           .transaction_partitions = led_by(id, kafka::kTransactionTopic)};
+        }
+    }
+}
+
 void FeatureUpdates::check(Task& task, const Reports& reports) {
     std::string refusal;
     task.obstacle.clear();
@@ -266,6 +309,13 @@ void FeatureUpdates::check(Task& task, const Reports& reports) {
         }
         const std::string_view name = kafka::info_of(change.feature).name;
         const kafka::Dependents sum = sum_of_reports(change.feature, reports, x_context.state);
+        const bool has_state_topic = change.feature == kafka::Feature::share &&
+                                     x_context.state.topic(kafka::kShareTopic) != nullptr &&
+                                     !x_deletions.contains(std::string(kafka::kShareTopic));
+        if (x_record.required().of(change.feature) == 0 &&
+            (sum.state.count > 0 || sum.leftovers.count > 0 || has_state_topic)) {
+            task.left_over.set(change.feature, kafka::info_of(change.feature).max_level);
+        }
         if (sum.clients.count > 0) {
             refusal += fmt::format(" {} is in use: {}. Stop those clients{} first.", name,
                                    sum.clients.to_string(),

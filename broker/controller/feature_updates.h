@@ -5,6 +5,9 @@
 // request. Then the level is written, together with the former one. Further surveys follow until
 // the brokers have cleaned up, and only then is the former level forgotten and other brokers are
 // admitted again. A new controller resumes the last step from the znode.
+//
+// A restore can put a level at 0 while the brokers still hold what depended on it. A request to lower
+// a level that is 0 therefore takes the same steps, unless the first survey finds nothing.
 #pragma once
 
 #include <cstdint>
@@ -54,12 +57,14 @@ class FeatureUpdates {
         bool validate_only = false;
         Instant deadline;
         Stage stage = Stage::fresh;
+        kafka::FeatureLevels left_over = {};  // features at level 0 that something depends on
         std::string obstacle = "the brokers have not reported yet";
     };
     using Reports = std::map<std::int32_t, FeatureReport>;
 
     void begin(Task& task);
     Result<LevelsRecord> plan(const Task& task) const;
+    void add_reports_of_others(Reports& reports) const;
     void check(Task& task, const Reports& reports);
     // Returns what each feature that stays in the last step of lowering still waits for.
     std::map<kafka::Feature, std::string> finish_lowering(const Reports& reports);

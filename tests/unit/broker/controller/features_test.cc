@@ -89,7 +89,6 @@ TEST_CASE("feature levels go up and down under a rising epoch, and leave /featur
     FeatureCluster cluster;
     const Bytes kafka_features = cluster.zk.nodes.at("/feature").data;
     REQUIRE(cluster.ask(kAllOn, kUp, true) == "NONE ");
-    REQUIRE(cluster.ask(kAllOff, kDown) == "NONE ");
     REQUIRE_FALSE(cluster.zk.nodes.contains(std::string(paths::kLevels)));
     for (int round = 0; round < 2; ++round) {
         REQUIRE(cluster.ask(kAllOn, kUp) == "NONE ");
@@ -216,6 +215,35 @@ TEST_CASE("lowering is refused while something depends on the level, or might") 
     }
     REQUIRE_THAT(cluster.ask(kAllOff, type), Contains(why));
     REQUIRE(cluster.stored().levels == kafka::FeatureLevels::highest());
+}
+
+TEST_CASE("lowering levels that are 0 asks the brokers, and refuses or cleans up") {
+    FeatureCluster cluster;
+    cluster.dependents(Feature::group).leftovers.add("consumer group readers");
+    cluster.dependents(Feature::share).state.add("share group jobs");
+    REQUIRE_THAT(cluster.ask(kAllOff, kDown), Contains("would delete stored state"));
+    REQUIRE(cluster.ask(kAllOff, kUnsafe, true) == "NONE ");
+    REQUIRE_FALSE(cluster.is_marked());
+    REQUIRE_THAT(cluster.ask(kAllOff, kUnsafe), Contains("still waits: consumer group readers"));
+    REQUIRE(cluster.stored().lowered_from.has(Feature::share));
+    REQUIRE(cluster.is_marked());
+    cluster.reports[2].dependents = {};
+    REQUIRE(cluster.ask(kAllOff, kDown) == "NONE ");
+    REQUIRE(cluster.stored() == LevelsRecord{1, {}, {}});
+    REQUIRE_FALSE(cluster.is_marked());
+}
+
+TEST_CASE("lowering levels that are 0 neither waits for Apache Kafka nor keeps it out") {
+    FeatureCluster cluster;
+    cluster.java_brokers = {3};
+    cluster.silent = {3};
+    cluster.start(3);
+    cluster.create("__transaction_state", R"({"version":1,"partitions":{"0":[3]}})");
+    cluster.run();
+    REQUIRE(cluster.ask(kAllOff, kDown) == "NONE ");
+    cluster.dependents(Feature::group).leftovers.add("consumer group readers");
+    REQUIRE_THAT(cluster.ask(kAllOff, kDown), Contains("broker 3 runs Apache Kafka"));
+    REQUIRE(cluster.is_live(3));
 }
 
 TEST_CASE("lowering share.version deletes the topic of the share state") {
