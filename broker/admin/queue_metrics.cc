@@ -20,6 +20,10 @@ void write_queue_metrics(const queue::Queues& queues, runtime::MetricText& out) 
     }
     out.single("kafka_server_sharepartitionmetrics_acquisitionlocktimeout_total",
                "Records whose acquisition lock has expired.", queues.context().expired_locks);
+    out.single(
+        "millrace_broker_share_partition_loads_beyond_end_total",
+        "Loads of share partitions whose group has finished offsets beyond the end of the log.",
+        queues.context().loads_beyond_end);
     std::size_t loaded = 0;
     std::size_t at_limit = 0;
     std::int64_t in_flight = 0;

@@ -1,6 +1,7 @@
 #include "broker/api/group_service.h"
 
 #include "lib/base/check.h"
+#include "lib/base/log.h"
 #include "lib/kafka/record.h"
 #include "lib/kafka/record_batch.h"
 #include "lib/kafka/topic_name.h"
@@ -27,7 +28,34 @@ GroupService::GroupService(runtime::Loop& loop, replica::ReplicaSet& replicas,
                   .clean_up = [this] { perform(x_core.force_classic(moment())); }});
     for (const kafka::Feature feature : {kafka::Feature::group, kafka::Feature::share}) {
         features.add({.feature = feature,
+                      .on_level = [this] { warn_of_unserved_groups(std::nullopt); },
                       .report = [this](kafka::Dependents& out) { report_uncommitted_loads(out); }});
+    }
+}
+
+// A restore of the coordinators can set the levels back without the cleanup of a lowering.
+void GroupService::warn_of_unserved_groups(std::optional<std::int32_t> partition) const {
+    for (const auto& [feature, type] :
+         {std::pair(kafka::Feature::group, group::GroupType::consumer),
+          std::pair(kafka::Feature::share, group::GroupType::share)}) {
+        if (x_features.has(feature) || x_features.is_being_lowered(feature)) {
+            continue;
+        }
+        kafka::Dependents::List unserved;
+        x_core.for_each_group([&](const group::GroupSummary& summary) {
+            if (summary.type == type &&
+                (!partition || x_core.partition_of(summary.id) == *partition)) {
+                unserved.add(fmt::format("{:.200}", summary.id));
+            }
+        });
+        if (unserved.count > 0) {
+            log_warning("group",
+                        "{0} is 0, so these {1} groups of Kafka 4 are not served: {2}. The "
+                        "coordinators may have been restored from before the level was raised. "
+                        "Raise it with kafka-features.sh upgrade --feature {0}=1, or clean up "
+                        "with kafka-features.sh downgrade --feature {0}=0",
+                        kafka::info_of(feature).name, name_of(type), unserved.to_string());
+        }
     }
 }
 
@@ -113,11 +141,25 @@ void GroupService::lead(replica::Partition& partition) {
     if (!x_core.begin_load(number, epoch)) {
         return;
     }
-    x_load_ends[number] = partition.log().log_end_offset();
-    x_logs.replay(partition,
-                  {.is_wanted = [this, number, epoch] { return x_core.is_loading(number, epoch); },
-                   .on_record = std::bind_front(&GroupService::replay, this, number),
-                   .on_end = [this, number] { perform(x_core.finish_load(number, moment())); }});
+    const std::int64_t end = partition.log().log_end_offset();
+    x_load_ends[number] = end;
+    // The log begins with so many records that are no tombstones, and have no gap between them.
+    const auto unbroken = std::make_shared<std::int64_t>(0);
+    CoordinatorLogs::Replay load;
+    load.is_wanted = [this, number, epoch] { return x_core.is_loading(number, epoch); };
+    load.on_record = [this, number, unbroken](const kafka::BatchView& batch,
+                                              const kafka::Record& record) {
+        *unbroken += record.value && record.offset == *unbroken ? 1 : 0;
+        return replay(number, batch, record);
+    };
+    load.on_end = [this, number, end, unbroken] {
+        if (*unbroken < end) {
+            x_core.note_deletions(number, end);
+        }
+        perform(x_core.finish_load(number, moment()));
+        warn_of_unserved_groups(number);
+    };
+    x_logs.replay(partition, std::move(load));
 }
 
 Status GroupService::replay(std::int32_t partition, const kafka::BatchView& batch,

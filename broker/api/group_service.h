@@ -61,6 +61,8 @@ class GroupService final : public group::ClusterView {
                   const kafka::Record& record);
     void append(const group::Append& append);
     void arm_timer();
+    // Of one partition, or of all.
+    void warn_of_unserved_groups(std::optional<std::int32_t> partition) const;
     void report_uncommitted_loads(kafka::Dependents& out) const;
 
     runtime::Loop& x_loop;

@@ -19,6 +19,7 @@ ShareService::ShareService(const Peers& peers, const settings::BrokerConfig& con
                            const controller::MetadataCache& metadata, GroupService& groups,
                            std::function<void()> create_topic)
     : x_loop(peers.runtime.loop),
+      x_features(features),
       x_groups(groups),
       x_coordinator(x_loop, config.values(), replicas, metadata),
       x_client(peers, metadata, x_coordinator, std::move(create_topic)),
@@ -50,6 +51,7 @@ void ShareService::heartbeat(const kafka::ShareGroupHeartbeatRequest& request,
     struct Outcome {
         kafka::ShareGroupHeartbeatResponse response;
         Change initialization;
+        std::optional<std::uint64_t> audit;
     };
     const auto outcome = std::make_shared<Outcome>();
     const auto step = [&](group::ShareGroup& found, group::Step& now) {
@@ -58,6 +60,7 @@ void ShareService::heartbeat(const kafka::ShareGroupHeartbeatRequest& request,
             if (auto begun = found.begin_initialization(now)) {
                 outcome->initialization = std::make_shared<ShareStateChange>(std::move(*begun));
             }
+            outcome->audit = found.begin_audit(now);
         }
     };
     change(request.group_id, request.member_epoch == 0, step,
@@ -72,8 +75,68 @@ void ShareService::heartbeat(const kafka::ShareGroupHeartbeatRequest& request,
                if (outcome->initialization) {
                    perform(id, outcome->initialization, stored, nullptr);
                }
+               if (outcome->audit) {
+                   audit(id, *outcome->audit);
+               }
                then(std::move(outcome->response));
            });
+}
+
+void ShareService::audit(const std::string& group_id, std::uint64_t id) {
+    const group::ShareGroup* found = find(group_id);
+    if (found == nullptr) {
+        return;
+    }
+    struct Findings {
+        group::ShareTopics::Partitions lost;
+        bool is_complete = true;
+        std::size_t open = 1;  // one for the loop below
+    };
+    const auto findings = std::make_shared<Findings>();
+    const auto count_down = [this, group_id, id, findings] {
+        if (--findings->open == 0) {
+            finish_audit(group_id, id, findings->lost, findings->is_complete);
+        }
+    };
+    // A request would create __share_group_state again after the level has been lowered.
+    const auto is_wanted = [this] { return x_features.has(kafka::Feature::share); };
+    for (const auto& [topic_id, partitions] : found->topics().initialized()) {
+        for (const std::int32_t partition : partitions) {
+            share_state::Key key{group_id, topic_id, partition};
+            if (!x_coordinator.is_known(key)) {
+                continue;
+            }
+            ++findings->open;
+            x_client.submit_while(
+                is_wanted, {share_state::Operation::summarize, std::move(key)},
+                [findings, count_down, topic_id, partition](const share_state::Outcome& outcome) {
+                    // A group's epochs begin at 1, and the summary of missing state has epoch 0.
+                    if (outcome.error != ErrorCode::none) {
+                        findings->is_complete = false;
+                    } else if (outcome.state.state_epoch == 0 && outcome.state.start_offset < 0) {
+                        findings->lost.push_back({topic_id, partition});
+                    }
+                    count_down();
+                });
+        }
+    }
+    // In a later turn, since this runs among the effects of a heartbeat.
+    x_loop.post(x_life.guard(count_down));
+}
+
+void ShareService::finish_audit(const std::string& group_id, std::uint64_t id,
+                                const group::ShareTopics::Partitions& lost, bool is_complete) {
+    const auto begun = std::make_shared<Change>();
+    const auto step = [&](group::ShareGroup& found, group::Step& now) {
+        if (auto creation = found.finish_audit(id, lost, is_complete, now)) {
+            *begun = std::make_shared<ShareStateChange>(std::move(*creation));
+        }
+    };
+    change(group_id, false, step, [this, group_id, begun](const group::StoredResponse& stored) {
+        if (*begun) {
+            perform(group_id, *begun, stored, nullptr);
+        }
+    });
 }
 
 void ShareService::administer(Administration task) {
@@ -81,13 +144,21 @@ void ShareService::administer(Administration task) {
         Administration task;
         bool is_busy = false;
         Change begun = nullptr;
+        std::string refusal = {};
     };
     const auto attempt = std::make_shared<Attempt>(Attempt{std::move(task)});
     const auto step = [&attempt](group::ShareGroup& found, group::Step& now) {
         attempt->is_busy = found.size() == 0 && found.is_changing_state();
-        if (found.size() == 0 && !attempt->is_busy) {
-            attempt->begun = std::make_shared<ShareStateChange>(found.begin_change(
-                attempt->task.kind, attempt->task.choose(found.topics(), now.cluster), now));
+        if (found.size() > 0 || attempt->is_busy) {
+            return;
+        }
+        auto chosen = attempt->task.choose(found.topics(), now.cluster);
+        if (attempt->task.kind == ShareStateChange::Kind::alter) {
+            attempt->refusal = found.refusal_of_state(chosen, now);
+        }
+        if (attempt->refusal.empty()) {
+            attempt->begun = std::make_shared<ShareStateChange>(
+                found.begin_change(attempt->task.kind, std::move(chosen), now));
         }
     };
     const auto stored = [this, attempt](const group::StoredResponse& response) {
@@ -98,6 +169,8 @@ void ShareService::administer(Administration task) {
                     });
         } else if (response.error != ErrorCode::none) {
             attempt->task.then(response, {});
+        } else if (!attempt->refusal.empty()) {
+            attempt->task.then({ErrorCode::group_max_size_reached, attempt->refusal}, {});
         } else if (attempt->is_busy) {
             // The other change ends when the client gives up, at the latest.
             x_loop.run_after(kShareGroupBusyPause, x_life.guard([this, attempt] {
@@ -165,6 +238,12 @@ void ShareService::finish(const std::string& group_id, const Change& state_chang
 }
 
 void ShareService::delete_group(const std::string& group_id, GroupService::Reply reply) {
+    // At level 0 no share coordinator serves. The next lowering deletes what is left of their topic.
+    if (!x_features.has(kafka::Feature::share)) {
+        x_groups.perform(x_groups.core().delete_group(x_groups.expect(std::move(reply)), group_id,
+                                                      x_groups.moment()));
+        return;
+    }
     Administration task{.group_id = group_id};
     task.choose = [](const group::ShareTopics& topics, const group::ClusterView& cluster) {
         return topics.all_of(topics.ids(), cluster);

@@ -59,6 +59,10 @@ class ShareService {
     void perform(const std::string& group_id, const Change& state_change,
                  const group::StoredResponse& stored, Stored then);
     void finish(const std::string& group_id, const Change& state_change, Stored then);
+    // Asks the share coordinators for the group's state, and has what they lack created again.
+    void audit(const std::string& group_id, std::uint64_t id);
+    void finish_audit(const std::string& group_id, std::uint64_t id,
+                      const group::ShareTopics::Partitions& lost, bool is_complete);
     // Null unless this broker coordinates such a share group.
     const group::ShareGroup* find(const std::string& group_id) const;
     bool is_performing(const std::string& group_id, const group::ShareStateChange& change) const;
@@ -67,6 +71,7 @@ class ShareService {
     void clean_up();
 
     runtime::Loop& x_loop;
+    const Features& x_features;
     GroupService& x_groups;
     ShareStateService x_coordinator;
     ShareStateClient x_client;

@@ -195,6 +195,13 @@ ToDelete names_to_delete(const Services& services, const Access& access,
             result.refused.push_back(forbidden("", topic.topic_id));
         } else if (!access.may_on_topic(AclOperation::remove, *name)) {
             result.refused.push_back(forbidden(*name, topic.topic_id));
+        } else if (*name == kafka::kShareTopic && services.features.has(kafka::Feature::share)) {
+            result.refused.push_back(
+                {.topic = *name,
+                 .error = ErrorCode::invalid_request,
+                 .message = "Without this topic, share groups would lose their offsets. Lowering "
+                            "share.version with kafka-features.sh deletes it.",
+                 .topic_id = topic.topic_id});
         } else {
             result.names.push_back(*name);
         }

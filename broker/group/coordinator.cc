@@ -4,6 +4,7 @@
 
 #include "broker/group/consumer_checks.h"
 #include "lib/base/check.h"
+#include "lib/base/limited_log.h"
 #include "lib/base/text.h"
 
 namespace millrace::broker::group {
@@ -79,7 +80,12 @@ Coordinator::Coordinator(const CoordinatorConfig& config, Random& random,
 
 Step Coordinator::step(Moment at) {
     const std::size_t limit = x_config.subscription_bytes_max;
-    return {at, x_random, x_out, x_cluster, limit - std::min(x_subscription_bytes, limit)};
+    return {at,
+            x_random,
+            x_out,
+            x_cluster,
+            limit - std::min(x_subscription_bytes, limit),
+            x_share_limits.room(x_cluster.configs())};
 }
 
 ErrorCode Coordinator::check_group(const std::string& group_id, bool empty_allowed) const {
@@ -136,6 +142,7 @@ void Coordinator::erase_group(Groups::iterator group) {
         x_deadlines.erase({*group->second.filed, group->first});
     }
     x_subscription_bytes -= group->second.counted_bytes;
+    x_share_limits.forget(group->first);
     x_groups.erase(group);
 }
 
@@ -273,6 +280,13 @@ std::vector<Effect> Coordinator::change_share_group(
     } else if (response.error == ErrorCode::none && !is_new) {
         Found found = find(group_id, GroupType::share);
         response = {found.error, std::move(found.message)};
+    } else if (response.error == ErrorCode::none) {
+        response.message = x_share_limits.refusal_of_group(x_cluster.configs());
+        if (!response.message.empty()) {
+            response.error = ErrorCode::group_max_size_reached;
+            log_limited(LogLevel::warning, "group", at.now, "share group {:.255} is refused: {}",
+                        group_id, response.message);
+        }
     }
     if (response.error != ErrorCode::none) {
         x_out.respond(token, std::move(response));
@@ -280,7 +294,7 @@ std::vector<Effect> Coordinator::change_share_group(
     }
     const auto group = find_or_create(group_id, at);
     if (is_new) {
-        group->second.become_share_group(x_deleted_epochs.first_epoch(group_id));
+        group->second.become_share_group(x_past_share_epochs[partition_of(group_id)] + 1);
     }
     Step now = step(at);
     change(*group->second.modern(), now);

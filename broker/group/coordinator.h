@@ -15,8 +15,8 @@
 #include <string>
 #include <vector>
 
-#include "broker/group/deleted_epochs.h"
 #include "broker/group/group.h"
+#include "broker/group/share_limits.h"
 #include "broker/group/write_queue.h"
 #include "lib/kafka/features.h"
 #include "lib/kafka/hashing.h"
@@ -84,6 +84,8 @@ class Coordinator {
     Status replay(std::int32_t partition, const LoadedRecord& record);
     // A transaction marker.
     void replay_marker(std::int32_t partition, std::int64_t producer_id, bool commit);
+    // The log that was replayed ends at this offset, and has tombstones or has been compacted.
+    void note_deletions(std::int32_t partition, std::int64_t log_end);
     // Requests are served from here on.
     std::vector<Effect> finish_load(std::int32_t partition, Moment at);
     // No epoch: the partition is gone from this broker altogether.
@@ -225,7 +227,10 @@ class Coordinator {
     std::map<std::int32_t, std::int32_t> x_epochs;  // highest leader epoch seen, by partition
     std::map<Ticket, Pending> x_pending;
     std::optional<Instant> x_next_expiry;
-    DeletedEpochs x_deleted_epochs;
+    ShareLimits x_share_limits;
+    // By partition: no deleted share group had a higher epoch. A partition's leader may still hold
+    // the state of such a group, and only another state epoch keeps it out of a new group.
+    std::map<std::int32_t, std::int32_t> x_past_share_epochs;
 };
 
 }  // namespace millrace::broker::group

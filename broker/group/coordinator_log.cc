@@ -18,6 +18,17 @@ constexpr std::size_t kBusyWaitersMin = 4;
 constexpr Duration kBusyPeriod = std::chrono::seconds(1);
 constexpr Duration kLinger = std::chrono::milliseconds(5);
 
+// The epochs that are derived from offsets wrap around here, which leaves them room to count on.
+constexpr std::int32_t kShareEpochRange = 1 << 29;
+
+void warn_of_dropped_offset(const std::string& group_id, const TopicPartition& at,
+                            std::int64_t producer_id) {
+    log_warning("group",
+                "group {:.200}: the offset of {} was deleted while producer {} had it in an open "
+                "transaction, so a commit of that transaction does not restore it",
+                group_id, at.to_string(), producer_id);
+}
+
 // Commits and deletions of offsets go to the log directly, and commits are answered directly.
 bool is_commit_response(const Effect& effect) {
     const auto* respond = std::get_if<Respond>(&effect);
@@ -83,8 +94,6 @@ Status Coordinator::replay(std::int32_t partition, const LoadedRecord& record) {
             records[modern->key].assign(record.value->begin(), record.value->end());
             loaded.latest = type;
         } else {
-            x_deleted_epochs.note(modern->group_id,
-                                  ShareGroup::epoch_deleted_by(modern->key, records));
             records.erase(modern->key);
         }
         return {};
@@ -103,11 +112,7 @@ Status Coordinator::replay(std::int32_t partition, const LoadedRecord& record) {
         // As in Kafka 4 and after compaction, a later commit marker does not bring the offset back.
         for (auto& [producer_id, pending] : loading.transactional) {
             if (pending.erase(*offset) > 0) {
-                log_warning("group",
-                            "group {:.200}: the offset of {} was deleted while producer {} had it "
-                            "in an open transaction, so a commit of that transaction does not "
-                            "restore it",
-                            offset->group_id, offset->at.to_string(), producer_id);
+                warn_of_dropped_offset(offset->group_id, offset->at, producer_id);
             }
         }
     }
@@ -131,6 +136,12 @@ void Coordinator::replay_marker(std::int32_t partition, std::int64_t producer_id
             present->second = std::move(offset);
         }
     }
+}
+
+// Each epoch of a share group takes a record, so none is more than 2 above the offset of its record.
+// The end of the log therefore bounds the epochs of groups that compaction has removed altogether.
+void Coordinator::note_deletions(std::int32_t partition, std::int64_t log_end) {
+    x_past_share_epochs[partition] = static_cast<std::int32_t>((log_end + 1) % kShareEpochRange);
 }
 
 std::vector<Effect> Coordinator::finish_load(std::int32_t partition, Moment at) {
@@ -228,6 +239,9 @@ std::vector<Effect> Coordinator::finish(const std::string& group_id, Step& step)
         x_subscription_bytes -= group->second.counted_bytes;
         group->second.counted_bytes = modern == nullptr ? 0 : modern->subscription_bytes();
         x_subscription_bytes += group->second.counted_bytes;
+        if (const ShareGroup* share = group->second.share()) {
+            x_share_limits.count(group_id, share->topics().partition_count());
+        }
     }
     return effects;
 }
@@ -303,6 +317,7 @@ std::vector<Effect> Coordinator::unload(std::int32_t partition, std::optional<st
     }
     x_owned.erase(partition);
     x_loading.erase(partition);
+    x_past_share_epochs.erase(partition);
     std::erase_if(x_in_transaction,
                   [&](const auto& item) { return item.first.first == partition; });
     for (auto group = x_groups.begin(); group != x_groups.end();) {
@@ -398,13 +413,19 @@ std::vector<Effect> Coordinator::delete_with_tombstones(Groups::iterator group,
         append.records.push_back({encode_offset_key({group->first, each}), std::nullopt});
     }
     const std::string group_id = group->first;
+    for (const auto& [producer_id, dropped] : group->second.offsets().take_dropped()) {
+        warn_of_dropped_offset(group_id, dropped, producer_id);
+    }
     Step now = step(at);
     if (may_remove_group && group->second.is_empty() && !group->second.offsets().any()) {
         // Generation 0 never wrote a metadata record: the group stored offsets only.
         if (const ModernGroup* modern = group->second.modern()) {
             modern->write_tombstones(now);
-            if (modern->type() == GroupType::share) {
-                x_deleted_epochs.note(group_id, static_cast<const ShareGroup*>(modern)->epoch());
+            // An epoch that leaves no room to count on is ignored.
+            if (const ShareGroup* share = group->second.share();
+                share != nullptr && share->epoch() < 2 * kShareEpochRange) {
+                std::int32_t& past = x_past_share_epochs[append.partition];
+                past = std::max(past, share->epoch());
             }
         } else if (group->second.classic()->generation() > 0) {
             (x_queues.contains(group_id) ? now.records : append.records)

@@ -56,6 +56,10 @@ ConsumerGroup* Group::consumer() const {
     return type() == GroupType::consumer ? static_cast<ConsumerGroup*>(x_modern.get()) : nullptr;
 }
 
+const ShareGroup* Group::share() const {
+    return type() == GroupType::share ? static_cast<const ShareGroup*>(x_modern.get()) : nullptr;
+}
+
 std::string_view Group::state() const {
     return x_modern ? x_modern->state() : name_of(x_classic->state());
 }

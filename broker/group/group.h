@@ -12,6 +12,8 @@
 
 namespace millrace::broker::group {
 
+class ShareGroup;
+
 // What the log holds about the members of one group.
 struct LoadedGroup {
     std::optional<GroupValue> classic;
@@ -42,6 +44,7 @@ class Group {
     const Membership* classic() const { return x_classic ? &*x_classic : nullptr; }
     ModernGroup* modern() const { return x_modern.get(); }
     ConsumerGroup* consumer() const;
+    const ShareGroup* share() const;
     Offsets& offsets() { return x_offsets; }
     const Offsets& offsets() const { return x_offsets; }
 

@@ -56,6 +56,9 @@ struct GroupConfigs {
     Duration regex_refresh_interval = std::chrono::minutes(10);
     std::size_t share_size_max = 200;
     std::size_t share_sessions_max = 2000;
+    // Of the share groups that one broker coordinates.
+    std::size_t share_groups_max = 10'000;
+    std::size_t share_partitions_max = 100'000;
 
     bool operator==(const GroupConfigs&) const = default;
 };

@@ -56,6 +56,8 @@ struct Step {
     const ClusterView& cluster;
     // The bytes that the broker has left for the subscriptions of all its groups.
     std::size_t subscription_room = std::numeric_limits<std::size_t>::max();
+    // The share partitions that the broker's share groups may still add.
+    std::size_t share_partition_room = std::numeric_limits<std::size_t>::max();
     // The changes that the step has made in memory. The coordinator writes them in this order, and
     // repeats a write that fails.
     std::vector<GroupRecord> records = {};

@@ -108,9 +108,17 @@ FetchResponse Offsets::fetch(const FetchRequest& request) const {
 std::vector<TopicPartition> Offsets::remove(const std::vector<TopicPartition>& partitions) {
     std::vector<TopicPartition> removed;
     for (const TopicPartition& at : partitions) {
+        for (auto [staged, end] = x_staged.equal_range(at); staged != end; ++staged) {
+            if (staged->second.producer_id >= 0) {
+                x_dropped.emplace_back(staged->second.producer_id, at);
+            }
+        }
         std::size_t records = x_committed.erase(at) + x_staged.erase(at);
         for (auto producer = x_transactional.begin(); producer != x_transactional.end();) {
-            records += producer->second.erase(at);
+            if (producer->second.erase(at) > 0) {
+                x_dropped.emplace_back(producer->first, at);
+                ++records;
+            }
             producer = producer->second.empty() ? x_transactional.erase(producer) : ++producer;
         }
         if (records > 0) {

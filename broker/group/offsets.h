@@ -8,6 +8,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "broker/group/records.h"
@@ -55,6 +56,9 @@ class Offsets {
     std::vector<TopicPartition> remove_all();
     std::vector<TopicPartition> remove_expired(const ExpiryRule& rule, WallTime now,
                                                std::int64_t retention_ms);
+    // The offsets that were removed from open transactions since the last call, with their producers.
+    using Dropped = std::vector<std::pair<std::int64_t, TopicPartition>>;
+    Dropped take_dropped() { return std::exchange(x_dropped, {}); }
 
     // True while anything is committed, staged or in a transaction.
     bool any() const {
@@ -79,6 +83,7 @@ class Offsets {
     std::multimap<TopicPartition, Pending> x_staged;  // every commit whose append is under way
     // By producer id: what is in the log and waits for a marker.
     std::map<std::int64_t, std::map<TopicPartition, CommittedOffset>> x_transactional;
+    Dropped x_dropped;
 };
 
 }  // namespace millrace::broker::group

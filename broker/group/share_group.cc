@@ -4,9 +4,11 @@
 
 #include "broker/group/consumer_checks.h"
 #include "broker/group/consumer_records.h"
+#include "broker/group/share_limits.h"
 #include "lib/base/limited_log.h"
 #include "lib/base/log.h"
 #include "lib/kafka/share.h"
+#include "lib/kafka/topic_name.h"
 #include "lib/kafka/versioned.h"
 
 namespace millrace::broker::group {
@@ -23,6 +25,7 @@ constexpr std::int32_t kShareLeaveEpoch = -1;
 // Members that expire one after another are removed together, by one pass over the group.
 constexpr Duration kShareExpiryGrain = 100ms;
 constexpr Duration kInitializationRetry = 1s;
+constexpr Duration kNoRoomRetry = 10s;
 constexpr Duration kOversizedTopicsRetry = 60s;
 
 kafka::ShareGroupHeartbeatResponse share_error(ErrorCode error, std::string message) {
@@ -85,9 +88,8 @@ kafka::ShareGroupHeartbeatResponse ShareGroup::refusal(
     }
     if (epoch == 0 || epoch == found->second.epoch || epoch == found->second.previous_epoch) {
         const auto& names = request.subscribed_topic_names;
-        GroupError full = names ? check_subscription(x_subscriptions, {sorted_distinct(*names), ""},
-                                                     step.subscription_room)
-                                : GroupError();
+        const Member* known = found == x_members.end() ? nullptr : &found->second;
+        GroupError full = names ? check_topics(sorted_distinct(*names), known, step) : GroupError();
         return full ? share_error(full.error, std::move(full.message))
                     : kafka::ShareGroupHeartbeatResponse();
     }
@@ -104,6 +106,35 @@ kafka::ShareGroupHeartbeatResponse ShareGroup::refusal(
                                      member.previous_epoch)));
 }
 
+// Only topics that are new to the group count against the limit of share partitions, so that the
+// members of a group that is above the limit can always return.
+GroupError ShareGroup::check_topics(const std::vector<std::string>& names, const Member* member,
+                                    const Step& step) const {
+    GroupError full = check_subscription(x_subscriptions, {names, ""}, step.subscription_room);
+    if (full || (member != nullptr && member->subscription->first.names == names)) {
+        return full;
+    }
+    PartitionCounts added;
+    for (const std::string& name : names) {
+        if (const auto topic = step.cluster.topic(name); topic && !x_topics.contains(topic->id)) {
+            added[topic->id] = topic->partitions;
+        }
+    }
+    std::string why = refusal_of_state(x_topics.missing(added), step);
+    return why.empty() ? GroupError()
+                       : GroupError{ErrorCode::group_max_size_reached, std::move(why)};
+}
+
+std::string ShareGroup::refusal_of_state(const ShareTopics::Partitions& partitions,
+                                         const Step& step) const {
+    std::string why = ShareLimits::refusal_of_partitions(x_topics.count_new(partitions),
+                                                         step.share_partition_room);
+    if (!why.empty()) {
+        log_limited(LogLevel::warning, "group", step.at.now, "share group {:.255}: {}", x_id, why);
+    }
+    return why;
+}
+
 kafka::ShareGroupHeartbeatResponse ShareGroup::heartbeat(
     const kafka::ShareGroupHeartbeatRequest& request, const std::string& client_id,
     const std::string& client_host, Step& step) {
@@ -117,6 +148,9 @@ kafka::ShareGroupHeartbeatResponse ShareGroup::heartbeat(
         remove_member(member, step);
         response.member_epoch = kShareLeaveEpoch;
         return response;
+    }
+    if (is_new) {
+        x_audit.request(step.at.now);
     }
     confirm_epoch(step);
     const bool has_new_subscription =
@@ -334,7 +368,48 @@ std::optional<ShareStateChange> ShareGroup::begin_initialization(Step& step) {
     if (missing.empty()) {
         return std::nullopt;
     }
+    if (!refusal_of_state(missing, step).empty()) {
+        x_initialize_at = step.at.now + kNoRoomRetry;
+        return std::nullopt;
+    }
     return begin_change(ShareStateChange::Kind::start, std::move(missing), step);
+}
+
+std::optional<std::uint64_t> ShareGroup::begin_audit(Step& step) {
+    const kafka::Uuid state_topic =
+        step.cluster.topic(kafka::kShareTopic).value_or(TopicFacts{}).id;
+    if (x_change || !x_audit.is_due(step.at.now, state_topic)) {
+        return std::nullopt;
+    }
+    const std::uint64_t id = step.random.next();
+    x_audit.begin(id, step.at.now, state_topic);
+    return id;
+}
+
+// Nobody knows which records were finished, so the group starts at the beginning. The new epoch
+// fences the leaders that still hold the lost state.
+std::optional<ShareStateChange> ShareGroup::finish_audit(std::uint64_t id,
+                                                         ShareTopics::Partitions lost,
+                                                         bool is_complete, Step& step) {
+    if (!x_audit.end(id)) {
+        return std::nullopt;
+    }
+    if (!is_complete) {
+        x_audit.request(step.at.now + StateAudit::kRetryPause);
+    }
+    std::erase_if(lost, [this](const auto& item) { return !x_topics.contains(item.topic_id); });
+    if (lost.empty()) {
+        return std::nullopt;
+    }
+    log_warning("group",
+                "share group {:.255}: {} has lost the state of {} of its partitions; the group "
+                "reads them from their beginning, so finished records are delivered again",
+                x_id, kafka::kShareTopic, lost.size());
+    for (ShareStateChange::Partition& item : lost) {
+        item.start_offset = 0;
+    }
+    raise_epoch(step);
+    return begin_change(ShareStateChange::Kind::start, std::move(lost), step);
 }
 
 ShareStateChange ShareGroup::begin_change(ShareStateChange::Kind kind,
@@ -347,6 +422,7 @@ ShareStateChange ShareGroup::begin_change(ShareStateChange::Kind kind,
     if (!partitions.empty() || x_last_state_epoch > 0) {
         confirm_epoch(step);
     }
+    x_audit.cancel();
     x_last_state_epoch = x_epoch;
     x_change = {.kind = kind, .id = step.random.next(), .state_epoch = x_epoch};
     ShareStateChange change = *x_change;
@@ -369,6 +445,9 @@ void ShareGroup::finish_change(const ShareStateChange& change, Step& step) {
         const bool has_failed = std::ranges::any_of(
             change.partitions, [](const auto& one) { return one.error != ErrorCode::none; });
         x_initialize_at = step.at.now + (has_failed ? kInitializationRetry : Duration());
+        if (has_failed) {
+            x_audit.request(*x_initialize_at);
+        }
     }
 }
 
@@ -415,19 +494,6 @@ void ShareGroup::write_tombstones(Step& step) const {
             write({type, id}, std::nullopt, step);
         }
     }
-}
-
-// A group that has never raised its first epoch has no record of it.
-std::int32_t ShareGroup::epoch_deleted_by(const ModernKey& key, const StoredRecords& records) {
-    if (key.type != kShareEpochRecord) {
-        return 0;
-    }
-    const auto record = records.find(key);
-    if (record == records.end()) {
-        return 1;
-    }
-    const auto value = kafka::decode_versioned<kafka::ShareGroupMetadataValue>(record->second);
-    return value ? value->epoch : 1;
 }
 
 void ShareGroup::restore(const StoredRecords& records, Step& step) {

@@ -8,7 +8,9 @@
 #include <set>
 #include <string>
 
+#include "broker/group/consumer_checks.h"
 #include "broker/group/share_topics.h"
+#include "broker/group/state_audit.h"
 #include "broker/group/subscriptions.h"
 #include "lib/kafka/groups.h"
 
@@ -22,8 +24,6 @@ class ShareGroup final : public ModernGroup {
           x_target_epoch(first_epoch),
           x_is_epoch_unconfirmed(first_epoch > 1) {}
 
-    // The epoch that a tombstone with this key takes out of the records, or 0 if it takes none.
-    static std::int32_t epoch_deleted_by(const ModernKey& key, const StoredRecords& records);
     std::int32_t epoch() const { return x_epoch; }
 
     // Why a request is invalid whatever the state of its group; empty if it is valid.
@@ -50,6 +50,14 @@ class ShareGroup final : public ModernGroup {
     ShareStateChange begin_change(ShareStateChange::Kind kind, ShareTopics::Partitions partitions,
                                   Step& step);
     void finish_change(const ShareStateChange& change, Step& step);
+    // Why the broker's limit forbids state for these partitions; empty if it does not.
+    std::string refusal_of_state(const ShareTopics::Partitions& partitions, const Step& step) const;
+
+    // If it is time to ask for the state of the initialized partitions, returns the id of that audit.
+    std::optional<std::uint64_t> begin_audit(Step& step);
+    // Begins to create the state that the audit has found lost. is_complete: all were answered.
+    std::optional<ShareStateChange> finish_audit(std::uint64_t id, ShareTopics::Partitions lost,
+                                                 bool is_complete, Step& step);
 
     GroupType type() const override { return GroupType::share; }
     std::string_view state() const override { return x_members.empty() ? "Empty" : "Stable"; }
@@ -79,6 +87,8 @@ class ShareGroup final : public ModernGroup {
 
     kafka::ShareGroupHeartbeatResponse refusal(const kafka::ShareGroupHeartbeatRequest& request,
                                                const Step& step) const;
+    GroupError check_topics(const std::vector<std::string>& names, const Member* member,
+                            const Step& step) const;
     bool update_member(Members::iterator member, bool is_new,
                        const kafka::ShareGroupHeartbeatRequest& request,
                        const std::string& client_id, const std::string& client_host, Step& step);
@@ -111,6 +121,7 @@ class ShareGroup final : public ModernGroup {
     // When a heartbeat is to look for partitions without state; nullopt: all have state.
     std::optional<Instant> x_initialize_at = Instant();
     std::optional<ShareStateChange> x_change;  // without its partitions
+    StateAudit x_audit;
 };
 
 }  // namespace millrace::broker::group

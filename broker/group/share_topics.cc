@@ -51,6 +51,22 @@ std::set<kafka::Uuid> ShareTopics::ids() const {
     return all;
 }
 
+std::size_t ShareTopics::partition_count() const {
+    std::size_t count = 0;
+    for (const auto& [id, topic] : x_topics) {
+        count += topic.initializing.size() + topic.initialized.size();
+    }
+    return count;
+}
+
+std::size_t ShareTopics::count_new(const Partitions& partitions) const {
+    return static_cast<std::size_t>(std::ranges::count_if(partitions, [this](const auto& item) {
+        const auto topic = x_topics.find(item.topic_id);
+        return topic == x_topics.end() || (!topic->second.initializing.contains(item.partition) &&
+                                           !topic->second.initialized.contains(item.partition));
+    }));
+}
+
 Assignment ShareTopics::initialized() const {
     Assignment all;
     for (const auto& [id, topic] : x_topics) {

@@ -46,6 +46,9 @@ class ShareTopics {
     // Whether the topic has or may have state.
     bool contains(const kafka::Uuid& topic_id) const { return x_topics.contains(topic_id); }
     std::set<kafka::Uuid> ids() const;
+    // The number of partitions that have or are getting state, and how many of these would add to it.
+    std::size_t partition_count() const;
+    std::size_t count_new(const Partitions& partitions) const;
     Assignment initialized() const;
     // The partitions of these topics that are not initialized. Those that were added to a topic start
     // at offset 0, so that the group does not skip their first records.

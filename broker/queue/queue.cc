@@ -35,8 +35,9 @@ Refusal refusal_of_coordinator(ErrorCode error) {
         return {ErrorCode::not_leader_or_follower, "The group's offsets have been changed."};
     }
     return {ErrorCode::unknown_server_error,
-            "The share coordinator has no state of this group for the partition. A consumer must "
-            "be assigned a partition before it fetches from it."};
+            "The share coordinator has no state of this group for the partition. Either the "
+            "partition is not assigned to the group, or its state was lost and is created again "
+            "after a heartbeat."};
 }
 
 Refusal refusal_of_read(const Error& error) {
@@ -260,6 +261,15 @@ void Queue::open(const share_state::State& stored) {
     x_state.emplace(stored.start_offset, stored.batches);
     x_inherited_start.reset();
     x_stored_end = finished_end(stored);
+    const replica::Partition* held = x_context.replicas.find(x_name.topic, x_name.partition);
+    if (held != nullptr && x_stored_end > held->log().log_end_offset()) {
+        ++x_context.loads_beyond_end;
+        log_limited(LogLevel::warning, "queue", x_context.loop.now(),
+                    "share group {:.200} has finished offsets of {} up to {}, but the log ends at "
+                    "{}, so the group skips new records at those offsets; if the log has lost "
+                    "records, stop the consumers and run kafka-share-groups.sh --reset-offsets",
+                    *x_group, x_name.to_string(), x_stored_end - 1, held->log().log_end_offset());
+    }
     configure(x_context.configs.of(*x_group));
     x_was_loaded = true;
     x_wakes_all = true;
@@ -357,7 +367,11 @@ std::uint64_t Queue::measure(replica::Partition& partition, std::uint32_t bytes_
 Queue::Delivery Queue::acquire(replica::Partition& partition, const Demand& demand,
                                std::uint64_t bytes_max, std::size_t batches_min) {
     const auto batches = x_window.batches(x_state->next_offset(), bytes_max, batches_min);
+    const std::int64_t start = x_state->start_offset();
     Delivery delivery{x_state->acquire(demand, batches, x_context.loop.now()), {}};
+    if (x_state->start_offset() > start) {
+        schedule();  // it has passed markers or aborted records, which a write is to store
+    }
     if (!delivery.acquired.empty()) {
         delivery.records = x_window.cut(partition.log(), delivery.acquired.front().first_offset,
                                         delivery.acquired.back().last_offset);

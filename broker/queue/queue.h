@@ -43,6 +43,7 @@ struct QueueContext {
     std::uint64_t round = 0;                      // rises before each series of steps
     std::array<std::uint64_t, 5> acknowledged{};  // records, by AcknowledgeType
     std::uint64_t expired_locks = 0;              // records
+    std::uint64_t loads_beyond_end = 0;  // of queues that have finished offsets beyond their log
 };
 
 // A ShareFetch request that waits.

@@ -223,6 +223,18 @@ std::vector<Setting> group_protocol_settings() {
          .fallback = "200",
          .min = 1,
          .doc = "The maximum number of members in a share group"},
+        {.name = "millrace.share.max.groups",
+         .type = KeyType::int32,
+         .fallback = "10000",
+         .min = 1,
+         .doc = "The number of share groups that this broker coordinates, above which it refuses "
+                "new ones"},
+        {.name = "millrace.share.max.partitions",
+         .type = KeyType::int32,
+         .fallback = "100000",
+         .min = 1,
+         .doc = "The number of partitions that the share groups of this coordinator read, counted "
+                "once for each group, above which it refuses new ones"},
     };
     for (std::size_t i = 0; i < kBoundedNumbers.size(); ++i) {
         const BoundedNumber& number = kBoundedNumbers.at(i);
@@ -313,6 +325,8 @@ group::GroupConfigs fill_group_defaults(const Config& broker) {
         broker_number(broker, "group.consumer.regex.refresh.interval.ms"));
     configs.share_size_max = size("group.share.max.size");
     configs.share_sessions_max = size("group.share.max.share.sessions");
+    configs.share_groups_max = size("millrace.share.max.groups");
+    configs.share_partitions_max = size("millrace.share.max.partitions");
     const std::string listed = broker_text(broker, kAssignors);
     std::vector<std::string> assignors;
     for (const std::string_view text : java::parse_list(listed)) {

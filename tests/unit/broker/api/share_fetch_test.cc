@@ -387,6 +387,30 @@ TEST_CASE_METHOD(Queueing, "A first start offset that was not stored ends with i
     REQUIRE(stored[0].start_offset == (is_same_group ? 5 : 7));
 }
 
+TEST_CASE_METHOD(Queueing, "A queue that has finished offsets beyond its log is counted") {
+    append(3);
+    const std::int64_t start = GENERATE(3, 5);
+    stored[0].start_offset = start;
+    REQUIRE(shown(poll(a)) == "waits");
+    REQUIRE(queues->context().loads_beyond_end == (start > 3 ? 1 : 0));
+}
+
+TEST_CASE_METHOD(Queueing, "A queue stores at once that it has passed a late transaction marker") {
+    append(1, 0,
+           {.producer_id = kafka::ProducerId(9),
+            .producer_epoch = kafka::ProducerEpoch(0),
+            .base_sequence = 0,
+            .transactional = true});
+    REQUIRE(shown(poll(a)) == "0:0-0x1 ");
+    REQUIRE(say(a, 0, 0, kAccept) == ErrorCode::none);
+    kafka::WriteTxnMarkersRequest commit;
+    commit.markers.push_back(
+        {.producer_id = 9, .transaction_result = true, .topics = {{"t", {0}}}});
+    REQUIRE(ask(commit, 1));
+    REQUIRE(shown(poll(a)) == "waits");
+    REQUIRE(stored[0].start_offset == 2);
+}
+
 TEST_CASE_METHOD(Queueing, "A queue follows retention and an administrator's reset") {
     append(10);
     REQUIRE(partition().delete_records_before(4));

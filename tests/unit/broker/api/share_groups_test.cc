@@ -15,7 +15,8 @@ namespace {
 const kafka::Uuid kJobsId{{std::byte{7}}};
 
 struct Sharing : broker::testing::LoneBroker {
-    Sharing() : LoneBroker({{"offsets.topic.num.partitions", "1", 0}}) {
+    explicit Sharing(const Property& setting = {"group.share.max.size", "200", 0})
+        : LoneBroker({{"offsets.topic.num.partitions", "1", 0}, setting}) {
         features.set(kafka::FeatureLevels::highest(), {}, 1);
         start();
     }
@@ -162,13 +163,81 @@ TEST_CASE("A share group that is created again refuses the writes of the deleted
     REQUIRE(broker.highest_state_epoch() > created);
 }
 
-TEST_CASE("Only a usable epoch of a deleted share group raises that of the next one") {
-    group::DeletedEpochs epochs;
-    for (const std::int32_t epoch : {7, 3, -1, INT32_MAX}) {
-        epochs.note("q", epoch);
+TEST_CASE("The epochs of a deleted share group are not repeated when its records are gone") {
+    Sharing broker;
+    for (int round = 0; round < 3; ++round) {
+        broker.beat(0);
+        broker.beat(-1);
     }
-    REQUIRE(epochs.first_epoch("q") == 8);
-    REQUIRE(epochs.first_epoch("other") == 1);
+    REQUIRE(broker.alter(0) == ErrorCode::none);
+    const std::int32_t deleted = broker.highest_state_epoch();
+    REQUIRE(broker.delete_group() == ErrorCode::none);
+    replica::Partition& log = *broker.replicas->find(kafka::kGroupTopic, 0);
+    REQUIRE(log.delete_records_before(log.high_watermark()));
+    broker.pass(0s);
+    REQUIRE(log.log().log_start_offset() == log.log().log_end_offset());
+    broker.groups->resign(0, std::nullopt);
+    broker.groups->lead(log);
+    broker.pass(0s);
+    REQUIRE(broker.alter(0) == ErrorCode::none);
+    REQUIRE(broker.highest_state_epoch() > deleted);
+}
+
+TEST_CASE("Lost state of a share group is created again at the beginning, under a new epoch") {
+    Sharing broker;
+    broker.beat(0);
+    REQUIRE(broker.write(2, 7, 0) == ErrorCode::none);
+    broker.pass(1s);
+    const std::int32_t epoch = broker.beat(2).member_epoch;
+    const auto removal = broker.call(kafka::DeleteShareGroupStateRequest{"q", {{kJobsId, {{1}}}}});
+    REQUIRE(removal.results.at(0).partitions.at(0).error_code == 0);
+    REQUIRE(broker.stored() == 1);
+    SECTION("when a member joins") {
+        broker.beat(-1);
+        broker.beat(0);
+    }
+    SECTION("while the members stay") {
+        broker.pass(group::StateAudit::kInterval);
+        broker.beat(epoch);
+    }
+    broker.pass(0s);
+    REQUIRE(broker.offsets() == "7+0 0+0 ");
+    REQUIRE(broker.highest_state_epoch() > epoch);
+}
+
+TEST_CASE("A broker refuses share groups and share partitions above its limits, but loads them") {
+    const bool counts_groups = GENERATE(true, false);
+    const std::string setting =
+        counts_groups ? "millrace.share.max.groups" : "millrace.share.max.partitions";
+    Sharing broker({setting, counts_groups ? "1" : "2", 0});
+    const kafka::ShareGroupHeartbeatRequest other{
+        "other", "b", 0, {}, std::vector<std::string>{"jobs"}};
+    REQUIRE(broker.beat(0).error_code == 0);
+    for (int round = 0; round < 2; ++round) {
+        const auto refused = broker.call(other);
+        REQUIRE(error_from_wire(refused.error_code) == ErrorCode::group_max_size_reached);
+        REQUIRE(refused.error_message.value_or("").contains(setting));
+        const auto reset =
+            broker.call(kafka::AlterShareGroupOffsetsRequest{"other", {{"jobs", {{0, 0}}}}});
+        REQUIRE(error_from_wire(reset.error_code) == ErrorCode::group_max_size_reached);
+        REQUIRE((broker.groups->core().group_count() == 1 && broker.stored() == 2));
+        broker.crash();
+        broker.start();
+    }
+    broker.beat(-1);
+    REQUIRE(broker.beat(0).error_code == 0);
+    broker.beat(-1);
+    REQUIRE(broker.delete_group() == ErrorCode::none);
+    REQUIRE(broker.call(other).error_code == 0);
+}
+
+TEST_CASE("A share group that is left over at level 0 can be deleted") {
+    Sharing broker;
+    REQUIRE(broker.alter(0) == ErrorCode::none);
+    broker.features.set({}, {}, 0);
+    broker.share->coordinator().resign(0);
+    REQUIRE(broker.delete_group() == ErrorCode::none);
+    REQUIRE(!broker.has_group());
 }
 
 TEST_CASE("Lowering a level waits until what a group coordinator has loaded is committed") {

@@ -26,6 +26,7 @@ struct Queue {
     }
     void run(const std::function<void(Step&)>& work) {
         Step step{at, random, out, cluster};
+        step.share_partition_room = room;
         work(step);
         written = step.records.size();
         for (const GroupRecord& record : step.records) {
@@ -92,11 +93,45 @@ struct Queue {
     Moment at{Instant{}, WallTime{1'700'000'000'000}};
     std::optional<ShareGroup> group{"q"};
     StoredRecords log;
+    std::size_t room = 100;   // for share partitions
     std::size_t written = 0;  // by the latest step
     std::optional<ShareStateChange> change;
 };
 
 }  // namespace
+
+TEST_CASE("An audit does not create state that was changed or deleted since it began") {
+    Queue queue;
+    queue.join("a");
+    const ShareTopics::Partitions lost = queue.change->partitions;
+    queue.finish();
+    std::optional<std::uint64_t> audit;
+    queue.run([&](Step& step) { audit = queue.group->begin_audit(step); });
+    REQUIRE(audit);
+    queue.beat("a", -1);
+    const bool is_reset = GENERATE(true, false);
+    if (is_reset) {
+        queue.begin(Kind::alter);
+        queue.finish();
+    }
+    queue.run(
+        [&](Step& step) { queue.change = queue.group->finish_audit(*audit, lost, true, step); });
+    REQUIRE(queue.change.has_value() == !is_reset);
+}
+
+TEST_CASE("Partitions that are added above the broker's limit wait until there is room") {
+    Queue queue;
+    queue.join("a");
+    queue.finish();
+    queue.cluster.set_topic("jobs", 4);
+    queue.room = 1;
+    REQUIRE(queue.join("b").ends_with("has 1"));
+    REQUIRE(!queue.change);
+    queue.room = 2;
+    queue.pass(10s);
+    queue.join("b");
+    REQUIRE(queue.change->partitions.size() == 2);
+}
 
 TEST_CASE("A share group assigns a partition only when its state exists") {
     Queue queue;
@@ -220,7 +255,7 @@ TEST_CASE("A share group that starts above epoch 1 stores that epoch before anyt
     }
 }
 
-TEST_CASE("A coordinator knows the epoch of a deleted share group until a load cannot find it") {
+TEST_CASE("A coordinator starts a share group above the epochs of the deleted ones") {
     broker::group::testing::ConsumerWorld world;
     const auto use_and_delete = [&world] {
         std::int32_t joined_at = 0;
@@ -239,11 +274,11 @@ TEST_CASE("A coordinator knows the epoch of a deleted share group until a load c
     };
     REQUIRE(use_and_delete() == 2);
     REQUIRE(use_and_delete() == 5);
-    world.load();
-    REQUIRE(use_and_delete() == 8);
+    const std::int64_t log_end = std::ssize(world.log);
     world.compact();
     world.load();
-    REQUIRE(use_and_delete() == 2);
+    world.core->note_deletions(0, log_end);
+    REQUIRE(use_and_delete() > 6);
 }
 
 TEST_CASE("A share group drops what the log cannot hold or cannot give back") {
