@@ -13,8 +13,8 @@ constexpr auto kBrokerKeys = std::to_array<std::string_view>(
     {"broker.id", "broker.id.generation.enable", "log.dir", "log.dirs", "zookeeper.connect",
      "inter.broker.listener.name", "control.plane.listener.name", "listeners",
      "listener.security.protocol.map", "advertised.listeners", "millrace.admin.listener"});
-constexpr auto kBrokerPrefixes =
-    std::to_array<std::string_view>({"listener", "advertised.", "millrace.admin."});
+constexpr auto kBrokerPrefixes = std::to_array<std::string_view>(
+    {"listener", "advertised.", "millrace.admin.", "millrace.retention.hold"});
 
 constexpr auto kCoordinatorKeys = std::to_array<std::string_view>(
     {"dataDir", "dataLogDir", "clientPort", "clientPortAddress", "dynamicConfigFile",

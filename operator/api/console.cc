@@ -35,6 +35,10 @@ void describe(FieldVisitor& v, ConsoleSpec& console) {
         "Whether the console reads the ensemble with the credentials of the brokers. Without it, an ensemble that requires "
         "credentials or has networkPolicyPeers is not shown.",
         false);
+    v.passthrough("resources", console.resources, "object",
+                  "The CPU and memory requests and limits of the console. Defaults to requests of "
+                  "10m and 64Mi, a memory limit of 512Mi, and a CPU limit of 500m if the brokers "
+                  "have a CPU limit.");
     v.begin_object(
         "service",
         {.doc = "Serves the console on port 8080 of the Service <cluster>-console, with a login.",

@@ -19,6 +19,7 @@ struct ConsoleSpec {
     std::string tls_secret;
     bool is_plaintext = false;
     std::vector<std::string> hosts;
+    std::string resources;  // JSON; empty: the defaults
 };
 
 void describe(FieldVisitor& visitor, ConsoleSpec& console);

@@ -76,6 +76,34 @@ void describe_features(FieldVisitor& v, FeaturesStatus& status) {
     v.end_object();
 }
 
+void describe_hold(FieldVisitor& v, RetentionHoldStatus& hold) {
+    constexpr std::int64_t kBytesMax = std::int64_t{1} << 62;
+    v.begin_object("retentionHold",
+                   {.doc = "Present while retention and compaction wait for a confirmation, after "
+                           "a take-over or a restore."});
+    v.text("id", hold.id,
+           {.doc = "The ID of this hold. To end the hold, set the annotation "
+                   "millrace.dev/confirm-retention of the KafkaCluster to this value.",
+            .length_max = 32});
+    v.text("cause", hold.cause,
+           {.doc = "Why the hold began: TakeOver, Restore, or Brokers if it was set on the "
+                   "brokers, as they do themselves after a restore of the coordinators.",
+            .length_max = 32});
+    v.integer("retentionBytes", hold.retention_bytes,
+              {.doc = "The number of bytes that retention would delete now, over all replicas. "
+                      "It is absent while no broker knows it.",
+               .min = 0,
+               .max = kBytesMax});
+    v.integer("compactionBytes", hold.compaction_bytes,
+              {.doc = "The number of bytes that are due for compaction, over all replicas. It is "
+                      "absent while no broker knows it.",
+               .min = 0,
+               .max = kBytesMax});
+    v.boolean("partial", hold.is_partial,
+              "Whether retentionBytes or compactionBytes lacks the figure of a broker.", false);
+    v.end_object();
+}
+
 }  // namespace
 
 void describe(FieldVisitor& v, KafkaClusterSpec& spec) {
@@ -170,6 +198,7 @@ void describe(FieldVisitor& v, KafkaClusterStatus& status) {
               {.doc = "The number of partitions that have fewer in-sync replicas than assigned "
                       "replicas."});
     describe_features(v, status.features);
+    describe_hold(v, status.retention_hold);
     describe(v, status.listeners);
     v.text_list("routeKinds", status.route_kinds,
                 {.doc = "The kinds of routes that the operator has created for the listeners: "

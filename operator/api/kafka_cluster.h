@@ -42,6 +42,17 @@ struct FeaturesStatus {
     bool operator==(const FeaturesStatus&) const = default;
 };
 
+// On a KafkaCluster: the RetentionHoldStatus::id of the hold that is to end.
+inline constexpr std::string_view kAnnotationConfirmRetention = "millrace.dev/confirm-retention";
+
+struct RetentionHoldStatus {
+    std::string id;     // empty: there is no hold
+    std::string cause;  // TakeOver, Restore or Brokers
+    std::optional<std::int64_t> retention_bytes;
+    std::optional<std::int64_t> compaction_bytes;
+    bool is_partial = false;  // a figure lacks a broker
+};
+
 struct KafkaClusterSpec {
     std::string ensemble;  // name of a CoordinatorEnsemble; or
     std::string connect;   // a connect string of any ZooKeeper
@@ -78,6 +89,7 @@ struct KafkaClusterStatus {
     std::int64_t offline_partitions = 0;
     std::int64_t under_replicated = 0;
     FeaturesStatus features;
+    RetentionHoldStatus retention_hold;
     std::vector<ListenerStatus> listeners;
     std::vector<std::string> route_kinds;      // of which the cluster may have objects
     std::vector<std::int64_t> used_ids;        // every broker.id ever given

@@ -79,6 +79,7 @@ void describe(FieldVisitor& v, KafkaTopicStatus& status) {
            {.doc = "The names of the settings that differ, as one string for the output of "
                    "kubectl get.",
             .length_max = 1024});
+    describe_name_proof(v, status.name_proof);
     describe(v, status.conditions);
 }
 

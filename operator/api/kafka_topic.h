@@ -34,6 +34,7 @@ struct KafkaTopicStatus {
     std::map<std::string, std::string> adopted_config;  // that the topic had before its resource
     std::vector<TopicDrift> drift;
     std::string drift_summary;  // "-" or the keys
+    std::string name_proof;     // see describe_name_proof
     std::vector<Condition> conditions;
 };
 

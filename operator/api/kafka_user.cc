@@ -137,6 +137,7 @@ void describe(FieldVisitor& v, KafkaUserStatus& status) {
     v.text("passwordVersion", status.password_version,
            {.doc = "The version of the Secret whose password was last applied to the "
                    "brokers."});
+    describe_name_proof(v, status.name_proof);
     describe(v, status.conditions);
 }
 

@@ -37,6 +37,7 @@ struct KafkaUserStatus {
     std::string secret;
     std::string expires;           // RFC 3339; of the certificate
     std::string password_version;  // of the Secret whose password the brokers have
+    std::string name_proof;        // see describe_name_proof
     std::vector<Condition> conditions;
 };
 

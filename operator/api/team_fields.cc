@@ -55,4 +55,11 @@ void describe_cluster_reference(FieldVisitor& v, std::string& name, std::string&
     v.end_object();
 }
 
+void describe_name_proof(FieldVisitor& v, std::string& proof) {
+    v.text("nameProof", proof,
+           {.doc = "The operator's signature that it has managed the name for this resource. Only "
+                   "resources outside the namespace of their cluster have it.",
+            .length_max = 64});
+}
+
 }  // namespace millrace::kube_operator::api

@@ -25,4 +25,7 @@ const std::string& cluster_namespace(const Resource& resource) {
                                                    : resource.spec.cluster_namespace;
 }
 
+// The field nameProof of the status of a KafkaTopic or a KafkaUser.
+void describe_name_proof(FieldVisitor& visitor, std::string& proof);
+
 }  // namespace millrace::kube_operator::api

@@ -58,7 +58,8 @@ class Round : public std::enable_shared_from_this<Round> {
 
     void run(const reconcile::BrokerRequests& requests, std::size_t moves_max) {
         x_open = 1 + requests.settings.size() + requests.drains.size() + (requests.cordon ? 1 : 0) +
-                 (requests.elects_leaders ? 1 : 0) + (requests.features ? 1 : 0);
+                 (requests.elects_leaders ? 1 : 0) + (requests.features ? 1 : 0) +
+                 (requests.defaults.empty() ? 0 : 1) + requests.hold_resets.size();
         for (const auto& [id, change] : requests.settings) {
             alter(id, change);
         }
@@ -68,6 +69,12 @@ class Round : public std::enable_shared_from_this<Round> {
         if (requests.cordon) {
             const std::string ids = fmt::format("{}", fmt::join(*requests.cordon, ","));
             alter(std::nullopt, {{kCordonKey, ids.empty() ? std::nullopt : std::optional(ids)}});
+        }
+        if (!requests.defaults.empty()) {
+            alter(std::nullopt, requests.defaults);
+        }
+        for (const std::int64_t id : requests.hold_resets) {
+            reset_hold(id);
         }
         if (requests.elects_leaders) {
             elect();
@@ -98,6 +105,16 @@ class Round : public std::enable_shared_from_this<Round> {
                               ? Status()
                               : fail(Errc::busy, "changing settings: " + done.error().message));
         });
+    }
+
+    void reset_hold(std::int64_t id) {
+        x_link->alter_broker_config(
+            id, {{reconcile::kRetentionHoldKey, std::nullopt}},
+            [self = shared_from_this()](const auto& done) {
+                self->end_one(done
+                                  ? Status()
+                                  : fail(Errc::busy, "changing the hold: " + done.error().message));
+            });
     }
 
     void drain(std::int32_t id, const std::set<std::string>& paths, std::size_t moves_max) {

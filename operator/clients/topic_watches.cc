@@ -9,18 +9,19 @@
 namespace millrace::kube_operator::server {
 namespace {
 
-// Their children are named as the topics, and hold their assignments and their settings.
-constexpr std::array<std::string_view, 2> kFolders{"/brokers/topics", "/config/topics"};
+constexpr std::string_view kBrokerSettings = "/config/brokers";
+// The children of the first two are named as the topics, and hold their assignments and settings.
+constexpr std::array<std::string_view, 3> kFolders{"/brokers/topics", "/config/topics",
+                                                   kBrokerSettings};
 
-// Null: none.
+}  // namespace
+
 std::unique_ptr<sasl::Login> login_of(const TopicWatches::Access& access) {
     return access.user.empty() ? nullptr
                                : sasl::make_digest_md5_login({std::string(zk::kSaslProtocol),
                                                               std::string(zk::kSaslServerName)},
                                                              access.user, access.password);
 }
-
-}  // namespace
 
 // One session. It makes no request after those for its watches.
 class TopicWatches::Watch {
@@ -59,6 +60,7 @@ class TopicWatches::Watch {
         const bool is_watched = x_client.connected() && x_watches == kFolders.size();
         Changes changes{is_watched, is_watched && x_is_complete, std::exchange(x_given, x_changed)};
         changes.topics.merge(x_changed);
+        changes.has_broker_settings = std::exchange(x_has_broker_settings, false);
         x_changed.clear();
         x_is_complete = is_watched;
         return changes;
@@ -79,7 +81,9 @@ class TopicWatches::Watch {
         if (path.size() <= folder.size() || path.rfind('/') != folder.size()) {
             return;  // the folder, or the state of a partition
         }
-        if (x_changed.size() < kChangedMax) {
+        if (folder == kBrokerSettings) {
+            x_has_broker_settings = true;
+        } else if (x_changed.size() < kChangedMax) {
             x_changed.emplace(path.substr(folder.size() + 1));
         } else {
             x_is_complete = false;
@@ -94,6 +98,7 @@ class TopicWatches::Watch {
     std::size_t x_watches = 0;
     bool x_is_complete = false;
     bool x_is_broken = false;
+    bool x_has_broker_settings = false;
     Access x_access;
     std::unique_ptr<sasl::Login> x_login;        // null: none
     std::unique_ptr<runtime::Network> x_secure;  // null: plain text

@@ -1,4 +1,4 @@
-// Watches the znodes of the topics of each cluster, so that drift is found at once and nobody has to ask brokers while nothing changes.
+// Watches the znodes of the topics and of the brokers' settings of each cluster, so that drift is found at once and nobody has to ask brokers while nothing changes.
 #pragma once
 
 #include <functional>
@@ -7,6 +7,7 @@
 #include <set>
 
 #include "lib/runtime/runtime.h"
+#include "lib/sasl/mechanism.h"
 #include "lib/zk/connect_string.h"
 #include "operator/clients/topic_link.h"
 #include "operator/kube/client.h"
@@ -24,6 +25,7 @@ class TopicWatches {
         bool is_complete = false;  // false: any topic may have changed
         // Each is given twice, in two calls: brokers may learn of a change after the operator.
         std::set<std::string> topics{};
+        bool has_broker_settings = false;  // an override of a broker or a cluster default
     };
 
     // How the operator gets in at the coordinators.
@@ -55,5 +57,8 @@ class TopicWatches {
     std::function<void(const kube::ObjectName&)> x_on_change;
     std::map<kube::ObjectName, std::unique_ptr<Watch>> x_watches;
 };
+
+// Null if the coordinators need no login.
+std::unique_ptr<sasl::Login> login_of(const TopicWatches::Access& access);
 
 }  // namespace millrace::kube_operator::server

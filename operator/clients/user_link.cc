@@ -137,7 +137,32 @@ void change_acls(Calls& calls, const std::string& principal,
     }
 }
 
+// principal: none for all.
+kafka::DescribeAclsRequest acls_request(std::optional<std::string> principal) {
+    kafka::DescribeAclsRequest acls;
+    acls.resource_type_filter = code_of<kafka::ResourceType>("Any");
+    acls.resource_name_filter = std::nullopt;
+    acls.pattern_type_filter = code_of<kafka::PatternType>("Any");
+    acls.principal_filter = std::move(principal);
+    acls.host_filter = std::nullopt;
+    acls.operation = code_of<kafka::AclOperation>("Any");
+    acls.permission_type = code_of<kafka::AclPermission>("Any");
+    return acls;
+}
+
 }  // namespace
+
+void observe_all_acls(kafka::ClusterClient& client,
+                      std::move_only_function<void(Result<AllAcls>)> then) {
+    client.call<kafka::DescribeAclsRequest>(
+        kafka::TheController{}, acls_request(std::nullopt),
+        [then = std::move(then)](const auto& answer) mutable {
+            const Status status = answer ? answer_status(*answer, ErrorCode::security_disabled)
+                                         : fail(answer.error());
+            status ? then(answer->error_code == 0 ? AllAcls(acls_of(*answer)) : AllAcls())
+                   : then(fail(status.error()));
+        });
+}
 
 void observe_user(kafka::ClusterClient& client, const std::string& username,
                   std::move_only_function<void(Result<reconcile::ObservedUser>)> then) {
@@ -146,15 +171,7 @@ void observe_user(kafka::ClusterClient& client, const std::string& username,
         std::make_shared<Calls>(client, [seen, then = std::move(then)](const Status& end) mutable {
             end ? then(std::move(*seen)) : then(fail(end.error()));
         });
-    kafka::DescribeAclsRequest acls;
-    acls.resource_type_filter = code_of<kafka::ResourceType>("Any");
-    acls.resource_name_filter = std::nullopt;
-    acls.pattern_type_filter = code_of<kafka::PatternType>("Any");
-    acls.principal_filter = "User:" + username;
-    acls.host_filter = std::nullopt;
-    acls.operation = code_of<kafka::AclOperation>("Any");
-    acls.permission_type = code_of<kafka::AclPermission>("Any");
-    calls->add(std::move(acls), [seen](const auto& answer) {
+    calls->add(acls_request("User:" + username), [seen](const auto& answer) {
         if (kafka::error_from_wire(answer.error_code) == ErrorCode::none) {
             seen->acls = acls_of(answer);
         }

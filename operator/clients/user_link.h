@@ -11,6 +11,11 @@ namespace millrace::kube_operator::server {
 void observe_user(kafka::ClusterClient& client, const std::string& username,
                   std::move_only_function<void(Result<reconcile::ObservedUser>)> then);
 
+// The ACLs of all users; none if the brokers have no authorizer. Errors: as for observe_user.
+using AllAcls = std::optional<std::set<reconcile::UserAcl>>;
+void observe_all_acls(kafka::ClusterClient& client,
+                      std::move_only_function<void(Result<AllAcls>)> then);
+
 // The first refusal ends it. password is used when changes.sets_password.
 void change_user(kafka::ClusterClient& client, const std::string& username,
                  const reconcile::UserChanges& changes, const std::string& password,

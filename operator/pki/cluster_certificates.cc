@@ -57,12 +57,32 @@ void load_node_authority(PkiContext& context, const kube::JsonPtr& object, Wante
                    });
 }
 
+// The PEM certificates in a text, without any key that stands between them.
+std::string certificates_only(std::string_view text) {
+    constexpr std::string_view kEnd = "-----END CERTIFICATE-----";
+    std::string certificates;
+    while (true) {
+        const std::size_t begin = text.find("-----BEGIN CERTIFICATE-----");
+        const std::size_t end = text.find(kEnd, begin);
+        if (end == std::string_view::npos) {
+            return certificates;
+        }
+        certificates += fmt::format("{}{}\n", text.substr(begin, end - begin), kEnd);
+        text.remove_prefix(end);
+    }
+}
+
 // Adds the stores that listeners take from Secrets of the user.
 Status add_listener_stores(const std::vector<api::ListenerSpec>& listeners, const Secrets& secrets,
-                           SecretEntries& entries) {
+                           ClusterCertificates& all) {
+    SecretEntries& entries = all.for_all_nodes;
     for (const api::ListenerSpec& listener : listeners) {
         if (!listener.certificate.secret.empty()) {
-            entries[listener.name + ".pem"] = TRY(key_store_in(secrets, listener.certificate));
+            const std::string store = TRY(key_store_in(secrets, listener.certificate));
+            entries[listener.name + ".pem"] = store;
+            // The chain itself is trusted too, because a public CA leaves ca.crt out.
+            all.listener_trust[listener.name] = certificates_only(
+                trusted_in(secrets, listener.certificate.secret, "").value_or("") + store);
         }
         if (const api::ListenerOAuth& oauth = listener.oauth; !oauth.trusted_secret.empty()) {
             entries[reconcile::oauth_entry(listener)] =
@@ -82,9 +102,8 @@ void load_listener_stores(PkiContext& context, const api::KafkaCluster& cluster,
     read_secrets(context, cluster.metadata.namespace_name, std::move(names),
                  [listeners = cluster.spec.listeners, all = std::move(all),
                   then = std::move(then)](const Result<Secrets>& secrets) mutable {
-                     const Status added =
-                         secrets ? add_listener_stores(listeners, *secrets, all.for_all_nodes)
-                                 : fail(secrets.error());
+                     const Status added = secrets ? add_listener_stores(listeners, *secrets, all)
+                                                  : fail(secrets.error());
                      added ? then(std::move(all)) : then(fail(added.error()));
                  });
 }

@@ -11,6 +11,7 @@ struct ClusterCertificates {
     SecretEntries for_all_nodes;  // trust stores, and key stores with certificates of the user
     std::optional<api::Condition> key_replacement{};             // as in reconcile::NodeKnowledge
     api::KeyAlgorithm key_algorithm = api::KeyAlgorithm::ecdsa;  // of the nodes; see node_keys.h
+    std::map<std::string, std::string> listener_trust{};         // as in reconcile::ConsoleView
 };
 using CertificatesLoaded = std::move_only_function<void(Result<ClusterCertificates>)>;
 

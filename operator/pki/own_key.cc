@@ -74,6 +74,13 @@ void OwnKey::later(const std::string& why) {
     x_timer = x_loop.run_after(kRetry, [this] { ask(); });
 }
 
+std::string OwnKey::sign(std::string_view text) const {
+    constexpr std::size_t kBytes = 16;
+    return loaded()
+               ? to_hex(as_bytes(sasl::hmac(sasl::Hash::sha256, x_key, text).substr(0, kBytes)))
+               : "";
+}
+
 std::string OwnKey::login(const kube::ObjectName& ensemble) const {
     CHECK(loaded());
     const Result<std::string> hashed =

@@ -25,6 +25,9 @@ class OwnKey {
     // "user:password" at one ensemble; always the same.
     std::string login(const kube::ObjectName& ensemble) const;
 
+    // 32 hexadecimal digits that nobody can compute without the key. Empty until it is loaded.
+    std::string sign(std::string_view text) const;
+
  private:
     void ask();
     void make();

@@ -10,15 +10,20 @@ namespace millrace::kube_operator::reconcile {
 // Sets the keys with a value, removes those without.
 using SettingsChange = std::map<std::string, std::optional<std::string>>;
 
+inline constexpr const char* kRetentionHoldKey = "millrace.retention.hold";
+
 struct BrokerRequests {
     std::map<std::int64_t, SettingsChange> settings;  // by broker
     std::optional<NodeIds> cordon;  // the brokers that are to get no new partitions
     std::map<std::int64_t, std::set<std::string>> drains;  // log directories to empty, by broker
     bool elects_leaders = false;                           // the preferred ones
     std::optional<kafka::FeatureLevels> features;          // the highest levels, or all at 0
+    SettingsChange defaults;                               // of the whole cluster
+    NodeIds hold_resets;  // the brokers whose own value of kRetentionHoldKey is removed
 
     bool empty() const {
-        return settings.empty() && !cordon && drains.empty() && !elects_leaders && !features;
+        return settings.empty() && !cordon && drains.empty() && !elects_leaders && !features &&
+               defaults.empty() && hold_resets.empty();
     }
 };
 

@@ -73,8 +73,9 @@ std::optional<api::Condition> claims_warning(const std::vector<resources::Node>&
 }
 
 bool has_other_size_limit(const resources::Node& node, const PodView& pod) {
-    // The API server rewrites quantities, such as 1024Mi to 1Gi.
-    return node.storage.type == "Ephemeral" && pod.size_limit &&
+    // The API server rewrites quantities, such as 1024Mi to 1Gi. A size that is removed waits for
+    // the next restart: it may be the default of an earlier CRD, which an apply has dropped.
+    return node.storage.type == "Ephemeral" && pod.size_limit && !node.storage.size.empty() &&
            api::Quantity::parse(*pod.size_limit) != api::Quantity::parse(node.storage.size);
 }
 

@@ -16,7 +16,7 @@ bool is_passing(const std::string& reason) {
            reason == "ChangingReplicas" || reason == "ContainerCreating" ||
            reason == "PodInitializing" || reason == kWaitingForNodes ||
            reason == kWaitingForClients || reason == "ConsoleStarting" ||
-           reason == "ConsoleServing";
+           reason == "ConsoleServing" || reason == "Releasing";
 }
 
 std::optional<Announce> change_of(const api::Condition* before, const api::Condition& after) {

@@ -1,11 +1,13 @@
 #include "operator/reconcile/live_settings.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 
 #include "lib/base/java_values.h"
 #include "lib/base/properties.h"
+#include "operator/reconcile/claim_marks.h"
 #include "operator/reconcile/nodes.h"
 
 namespace millrace::kube_operator::reconcile {
@@ -112,17 +114,47 @@ void converge(const ClusterInput& input, const Node& node, const Settings& wante
     }
 }
 
-}  // namespace
+// Null if the broker has not described its settings, or has no override of its own for the key.
+const SettingLayers* find_override(const ClusterInput& input, const Node& node,
+                                   const std::string& key) {
+    const auto described = input.settings.find(node.id);
+    if (described == input.settings.end()) {
+        return nullptr;
+    }
+    const auto found = described->second.find(key);
+    return found == described->second.end() || !found->second.own ? nullptr : &found->second;
+}
 
-LiveSettings plan_live_settings(const ClusterInput& input, const PoolNodes& pool, const Node& node,
-                                ClusterPlan& plan) {
+// The keys of the status, and those that only the claim records and that the broker still has.
+std::string recalled_keys(const ClusterInput& input, const Node& node,
+                          const api::ClusterNode& record) {
+    std::set<std::string> keys = own_override_keys(input, node);
+    const auto listed = java::parse_list(record.status.live_keys);
+    std::erase_if(keys, [&](const std::string& key) {
+        return std::ranges::count(listed, key) == 0 && find_override(input, node, key) == nullptr;
+    });
+    return fmt::format("{}", fmt::join(keys, ","));
+}
+
+// Whether somebody has changed or removed an override that the broker had taken.
+bool has_drifted(const ClusterInput& input, const Node& node, const Settings& wanted) {
+    return input.settings.contains(node.id) && std::ranges::any_of(wanted, [&](const auto& entry) {
+               const SettingLayers* layers = find_override(input, node, entry.first);
+               return layers == nullptr ||
+                      (!is_hidden(layers->type) &&
+                       !is_same_value(layers->type, *layers->own, entry.second));
+           });
+}
+
+LiveSettings decide_live_settings(const ClusterInput& input, const PoolNodes& pool,
+                                  const Node& node, ClusterPlan& plan) {
     LiveSettings live{.node = node};
     const api::ClusterNode* record = find_record(input.nodes, node.name());
     if (record == nullptr) {
         return live;
     }
     const std::string wanted_hash = node.settings_hash();
-    live.keys = record->status.live_keys;
+    live.keys = recalled_keys(input, node, *record);
     const PodView* pod = find_pod(input.pods, node.name());
     if (pod == nullptr) {
         return live;
@@ -143,6 +175,9 @@ LiveSettings plan_live_settings(const ClusterInput& input, const PoolNodes& pool
         live.hash.clear();
         return live;
     }
+    if (live.keys != record->status.live_keys || has_drifted(input, node, *wanted)) {
+        live.hash.clear();
+    }
     if (serves(*pod) && (!is_outdated || live.hash != wanted_hash)) {
         converge(input, node, *wanted, live, plan);
     }
@@ -151,6 +186,36 @@ LiveSettings plan_live_settings(const ClusterInput& input, const PoolNodes& pool
     } else if (live.is_pending || live.hash == wanted_hash) {
         live.node = *started;
     }
+    return live;
+}
+
+}  // namespace
+
+std::set<std::string> own_override_keys(const ClusterInput& input, const Node& node) {
+    const api::ClusterNode* record = find_record(input.nodes, node.name());
+    std::set<std::string> keys;
+    for (const std::string& list : {mark_of(input.known, node, kAnnotationLiveKeys),
+                                    record == nullptr ? "" : record->status.live_keys}) {
+        for (const std::string_view key : java::parse_list(list)) {
+            keys.emplace(key);
+        }
+    }
+    return keys;
+}
+
+LiveSettings plan_live_settings(const ClusterInput& input, const PoolNodes& pool, const Node& node,
+                                ClusterPlan& plan) {
+    LiveSettings live = decide_live_settings(input, pool, node, plan);
+    // The claim forgets a key only while the broker describes its settings.
+    std::set<std::string> keys =
+        input.settings.contains(node.id) && find_record(input.nodes, node.name()) != nullptr
+            ? std::set<std::string>()
+            : own_override_keys(input, node);
+    for (const std::string_view key : java::parse_list(live.keys)) {
+        keys.emplace(key);
+    }
+    set_mark(input.known, node, kAnnotationLiveKeys, fmt::format("{}", fmt::join(keys, ",")),
+             plan.actions);
     return live;
 }
 

@@ -16,7 +16,11 @@ struct LiveSettings {
     std::string restart_hash;
 };
 
-// Keys are recorded in the ClusterNode before they are set, so that the next operator finds them. Adds the request and the Events.
+// The overrides of a broker that its ClusterNode or its claim records as the operator's.
+std::set<std::string> own_override_keys(const ClusterInput& input, const resources::Node& node);
+
+// Keys are recorded in the ClusterNode and on the claim before they are set, so that they are found
+// after a restore too. Adds the request and the Events.
 LiveSettings plan_live_settings(const ClusterInput& input, const PoolNodes& pool,
                                 const resources::Node& node, ClusterPlan& plan);
 

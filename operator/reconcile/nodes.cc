@@ -230,6 +230,7 @@ api::ClusterNodeStatus node_status(const api::ClusterNode* before, const PodView
         status.conditions = before->status.conditions;
         status.observed_generation = before->metadata.generation;
         status.served_hash = before->status.served_hash;
+        status.live_keys = before->status.live_keys;
         status.claim_generation = before->status.claim_generation;
     }
     if (pod != nullptr) {

@@ -11,6 +11,10 @@ namespace millrace::kube_operator::reconcile {
 // Annotations of a claim. They hold what a restore needs of the status, which it does not bring back.
 inline constexpr std::string_view kAnnotationChroot = "millrace.dev/chroot";
 inline constexpr std::string_view kAnnotationImage = "millrace.dev/image";
+// The UIDs of the KafkaCluster and of the claim itself. A restore changes at least one of them.
+inline constexpr std::string_view kAnnotationKnownTo = "millrace.dev/known-to";
+// The ClusterNode's status.liveKeys: the overrides of the broker that the operator has set.
+inline constexpr std::string_view kAnnotationLiveKeys = "millrace.dev/live-keys";
 // Of a pod that was restored from another namespace. It outlasts the ConfigMap that showed this.
 inline constexpr std::string_view kAnnotationCopied = "millrace.dev/copied";
 

@@ -109,6 +109,7 @@ struct ClaimView {
     std::optional<WallTime> resizing_since{};
     std::string taken_over_at{};  // empty: the operator created it
     std::string directory{};      // as in api::ExistingClaim
+    std::string uid{};
 };
 
 // What decisions about nodes need to know beside pods.
@@ -178,9 +179,10 @@ struct ClusterInput {
     // What the controller has said just now, by the brokers asked about; none: its image lacks the call.
     std::optional<std::map<NodeIds, RestartRisk>> risks;
     BrokerAnswers answers;
-    std::map<std::string, ServiceView> services;  // by name
-    std::map<std::string, RoutesOfKind> routes;   // by kind
-    std::string certificates_problem;             // why none can be issued; empty: they can
+    std::map<std::int64_t, BrokerSettings> settings;  // of the brokers that described them
+    std::map<std::string, ServiceView> services;      // by name
+    std::map<std::string, RoutesOfKind> routes;       // by kind
+    std::string certificates_problem;                 // why none can be issued; empty: they can
     std::string
         access_problem;  // why the Secrets that spec.access names are of no use; empty: they are
     std::string nodes_problem;  // why a wanted_node_check could not read Nodes; empty: it could
@@ -192,6 +194,7 @@ struct ClusterPlan {
     // What ClusterInput::risks lacks. The plan is safe as it is; made again with the answers it gets further.
     std::vector<NodeIds> risk_questions;
     BrokerRequests requests;  // the same for ClusterInput::answers; they are sent first
+    NodeIds held_starts;      // brokers that the actions start with retention held
     std::vector<Action> actions;
     std::vector<std::string> routes;  // JSON, to be applied after the actions
     api::KafkaClusterStatus status;

@@ -13,10 +13,12 @@
 #include "operator/reconcile/machine_values.h"
 #include "operator/reconcile/members.h"
 #include "operator/reconcile/nodes.h"
+#include "operator/reconcile/overrides.h"
 #include "operator/reconcile/plan_console.h"
 #include "operator/reconcile/progress.h"
 #include "operator/reconcile/resize.h"
 #include "operator/reconcile/restart_gate.h"
+#include "operator/reconcile/retention_hold.h"
 #include "operator/reconcile/scaling.h"
 #include "operator/reconcile/volumes.h"
 
@@ -188,6 +190,19 @@ std::string drain_activity(const ClusterPlan& plan) {
     return "";
 }
 
+// A cluster that serves names what a person should look at, since `kubectl get` shows only Ready.
+api::Condition with_reservations(api::Condition ready, const std::vector<api::Condition>& others) {
+    if (const api::Condition* held = api::find_condition(others, kRetentionHeld)) {
+        ready.message += held->status == "True" ? "; retention is held"
+                                                : "; retention cannot be held by this image";
+    }
+    if (const api::Condition* overridden = api::find_condition(others, kSettingsOverridden)) {
+        ready.reason = overridden->reason;
+        ready.message += "; " + overridden->message.substr(0, overridden->message.find("; "));
+    }
+    return ready;
+}
+
 api::Condition cluster_readiness(const ClusterInput& input, const ClusterPlan& plan) {
     if (input.pools.empty()) {
         return not_ready("NoBrokerPool", fmt::format("no BrokerPool refers to the cluster {}",
@@ -215,9 +230,11 @@ api::Condition cluster_readiness(const ClusterInput& input, const ClusterPlan& p
     }
     const std::string& waiting = plan.status.rollout.waiting_for;
     const std::string doing = waiting.empty() ? drain_activity(plan) : "; waiting for " + waiting;
-    return condition("Ready", true, "Serving",
-                     fmt::format("{} brokers serve{}", plan.status.brokers_summary,
-                                 doing.empty() ? rebalance_activity(input) : doing));
+    return with_reservations(
+        condition("Ready", true, "Serving",
+                  fmt::format("{} brokers serve{}", plan.status.brokers_summary,
+                              doing.empty() ? rebalance_activity(input) : doing)),
+        plan.status.conditions);
 }
 
 // The brokers as the roll sees them.
@@ -499,12 +516,14 @@ ClusterPlan plan_cluster(const ClusterInput& input) {
         if (coordinators.connect.empty()) {
             hold(input, coordinators.missing, plan);
         } else {
-            const std::vector<PoolNodes> pools = wanted_brokers(input, coordinators.connect);
+            std::vector<PoolNodes> pools = wanted_brokers(input, coordinators.connect);
+            plan_retention_hold(input, pools, plan);
             plan_listeners(input, pools, plan);
             fill_view(input, plan.status);
             plan_features(input, plan);
             plan.status.rack_key = rack_key_in_effect(input);
             build_brokers(input, pools, plan);
+            report_overrides(input, pools, plan);
             plan_scaling(input, pools, plan);
             plan_broker_evictions(input, pools, plan);
             plan_console(input, coordinators.connect, plan);

@@ -82,8 +82,13 @@ void connect_to_brokers(const ClusterInput& input, const api::ListenerSpec& list
     const auto user_entry = [](const char* entry) {
         return fmt::format("${{directory:{}:{}}}", kConsoleUserPath, entry);
     };
-    // A certificate of the user's own is checked against the authorities of the image.
-    if (listener.tls && listener.certificate.secret.empty()) {
+    // The Secret with a certificate of the user's is not mounted, because it holds the key too.
+    if (listener.tls && !listener.certificate.secret.empty()) {
+        console.files["listener.crt"] = input.console.listener_trust.at(listener.name);
+        properties["ssl.truststore.type"] = "PEM";
+        properties["ssl.truststore.location"] =
+            fmt::format("{}/listener.crt", resources::kConfigPath);
+    } else if (listener.tls) {
         console.secrets[kConsoleTrustPath] = input.cluster.metadata.name + "-cluster-ca-cert";
         properties["ssl.truststore.type"] = "PEM";
         properties["ssl.truststore.location"] = fmt::format("{}/ca.crt", kConsoleTrustPath);
@@ -170,11 +175,13 @@ Result<resources::Console> wanted_console(const ClusterInput& input, const std::
     resources::Console console{.namespace_name = cluster.namespace_name,
                                .owner = {"KafkaCluster", cluster.name, cluster.uid},
                                .image = image,
+                               .resources = spec.resources,
                                .secret_versions = input.console.secret_versions};
     // The console runs the brokers' image, so it needs what they need to pull and run it.
     console.pod.defaults_to_platform_ids = input.environment.platform_user_ids;
     if (!input.pools.empty()) {
         const api::PodTemplate& brokers = input.pools.front().spec.pod;
+        console.broker_resources = input.pools.front().spec.resources;
         console.pod.user_ids = brokers.user_ids;
         for (const auto& [name, value] : brokers.spec) {
             if (name == "imagePullSecrets" || name == "tolerations" || name == "nodeSelector" ||
@@ -234,6 +241,13 @@ api::Condition run_console(const resources::Console& console, const ConsoleView&
                   name, resources::kConsolePort));
 }
 
+// Whether the certificate of the console's listener could not be read in this pass.
+bool lacks_listener_trust(const ClusterInput& input) {
+    const Result<api::ListenerSpec> listener = console_listener(input);
+    return listener && listener->tls && !listener->certificate.secret.empty() &&
+           !input.console.listener_trust.contains(listener->name);
+}
+
 }  // namespace
 
 std::string console_listener_name(const ClusterInput& input) {
@@ -256,6 +270,10 @@ void plan_console(const ClusterInput& input, const std::string& connect, Cluster
     bool runs = false;
     bool has_service = false;
     if (input.cluster.spec.console.enabled && !input.nodes.empty()) {
+        // The condition Ready has the reason. A console that runs is left as it is.
+        if (lacks_listener_trust(input)) {
+            return;
+        }
         const auto console = wanted_console(input, connect, plan.status.image);
         runs = console.has_value();
         has_service = runs && console->has_service;

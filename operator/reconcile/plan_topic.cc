@@ -140,7 +140,9 @@ std::string mend(const TopicInput& input, const std::vector<api::TopicDrift>& dr
     const TopicConfig settings = wanted_config(input);
     AlterTopicConfig alter{.name = name, .changes = {}};
     for (const api::TopicDrift& item : drift) {
-        if (item.key == "partitions") {
+        // spec.config and status.adoptedConfig may hold any key, which the brokers then refuse.
+        const bool is_setting = settings.contains(item.key);
+        if (item.key == "partitions" && !is_setting) {
             const std::int64_t wanted = *input.topic.spec.partitions;
             if (is_internal_topic(name)) {
                 refused = fmt::format(
@@ -154,7 +156,7 @@ std::string mend(const TopicInput& input, const std::vector<api::TopicDrift>& dr
                     "the topic has {} partitions; Kafka cannot reduce the partition count",
                     input.observed->partitions);
             }
-        } else if (item.key == "replicas") {
+        } else if (item.key == "replicas" && !is_setting) {
             change_replicas(input, actions);
         } else {
             // An empty value is one too: whether the key is there decides.
@@ -313,6 +315,7 @@ void plan_present(const TopicInput& input, TopicPlan& plan, api::Condition& read
     const ObservedTopic& observed = *input.observed;
     plan.status.topic_id = observed.topic_id;
     plan.status.partitions = observed.partitions;
+    plan.status.name_proof = input.name_proof;
     plan.status.replicas = observed.replicas;
     plan.status.adopted_config = adopted_config(input);
     plan.status.drift = drift_of(input.topic.spec, wanted_config(input), observed);

@@ -52,6 +52,7 @@ struct TopicInput {
     std::string new_broker;  // a broker of the cluster that has not served yet; empty: none
     std::optional<ObservedTopic> observed;  // none: the brokers know no such topic
     NameAccess access;
+    std::string name_proof;                  // for the status, once the resource holds its name
     std::vector<api::Rebalance> rebalances;  // those that the resource owns
     Environment environment;
 };

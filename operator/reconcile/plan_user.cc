@@ -32,6 +32,13 @@ std::string username_of(const api::KafkaUser& user) {
     return (user.spec.authentication.starts_with("tls") ? "CN=" : "") + user.metadata.name;
 }
 
+void screen_status(api::KafkaUser& user) {
+    api::KafkaUserStatus& status = user.status;
+    if (status.username != user.metadata.name && status.username != "CN=" + user.metadata.name) {
+        status.username = status.password_version = status.name_proof = "";
+    }
+}
+
 bool is_retired(const api::KafkaUser& user) {
     return user.metadata.deleting() ||
            (!user.status.username.empty() && user.status.username != username_of(user));

@@ -41,6 +41,10 @@ struct UserChanges {
 // The name by which brokers are to know the user: "CN=alice" for a certificate, otherwise "alice".
 std::string username_of(const api::KafkaUser& user);
 
+// A team may be able to write its status. This removes a status.username that is neither spelling
+// of the resource's own name, together with what the status says about that user.
+void screen_status(api::KafkaUser& user);
+
 // Whether all that brokers hold under status.username has to go: the resource is deleted, or its user has another name now.
 bool is_retired(const api::KafkaUser& user);
 

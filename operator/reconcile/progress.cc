@@ -39,6 +39,7 @@ constexpr auto kPermanent = std::to_array<std::string_view>({
     "Refused",
     "ResizeFailed",
     "TakeOverInvalid",
+    "TopicDeletionDisabled",
     "TopicMissing",
     "TopicOwned",
     "UserOwned",

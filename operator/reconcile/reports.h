@@ -1,17 +1,25 @@
-// What brokers and coordinators say over their admin ports.
+// What brokers and coordinators say of themselves.
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
 #include <vector>
 
 #include "operator/api/kafka_cluster.h"
+#include "operator/reconcile/setting_values.h"
 
 namespace millrace::kube_operator::reconcile {
 
 using NodeIds = std::vector<std::int64_t>;
+
+// What a broker would delete and compact without its hold. A figure is none until it is measured.
+struct HeldBytes {
+    std::optional<std::int64_t> retention{};
+    std::optional<std::int64_t> compaction{};
+};
 
 // What a broker says of itself and of the cluster, asked over its admin port.
 struct BrokerReport {
@@ -25,7 +33,20 @@ struct BrokerReport {
     std::optional<NodeIds> cordoned{};  // in rising order; none: its image knows no cordon
     bool knows_admin_tls = false;
     std::optional<api::FeaturesStatus> features{};  // none: its image has no feature levels
+    std::optional<HeldBytes> held{};                // none: it does not hold retention
 };
+
+// The values that a broker has under one name of a setting, strongest first. Hidden ones are empty.
+struct SettingLayers {
+    SettingType type = SettingType::unknown;  // unknown: the broker has no such setting
+    bool is_read_only = false;                // overrides have no effect
+    std::optional<std::string> own{};         // the override for this broker
+    std::optional<std::string> for_all{};     // the cluster default
+    std::optional<std::string> file{};
+    std::optional<std::string> fallback{};
+};
+// A broker's answer to DescribeConfigs, by name.
+using BrokerSettings = std::map<std::string, SettingLayers>;
 
 // What a member of an ensemble says of itself, and of the ensemble, while it serves.
 struct MemberReport {

@@ -6,6 +6,7 @@
 
 #include "lib/base/properties.h"
 #include "operator/reconcile/nodes.h"
+#include "operator/resources/console.h"
 #include "operator/resources/templates.h"
 
 namespace millrace::kube_operator::reconcile {
@@ -216,11 +217,20 @@ std::vector<Action> repair_objects(const ClusterInput& input,
     if (input.cluster.spec.paused || input.cluster.metadata.deleting()) {
         return {};
     }
-    return repair_all(
+    std::vector<Action> actions = repair_all(
         owners_of(input),
         {{std::string(kAnnotationChroot), chroot_of(input.cluster)},
          {std::string(kAnnotationImage), proven_image(status.image, status.rollout, input.known)}},
         input.pods, input.known);
+    const api::Metadata& cluster = input.cluster.metadata;
+    for (const auto& [kind, uid] : input.console.unowned) {
+        actions.emplace_back(
+            PatchMetadata{.kind = kind,
+                          .name = resources::console_name(cluster.name),
+                          .uid = uid,
+                          .owner = resources::Owner{"KafkaCluster", cluster.name, cluster.uid}});
+    }
+    return actions;
 }
 
 std::vector<Action> repair_objects(const EnsembleInput& input,

@@ -13,8 +13,12 @@ struct DatedCluster {
     std::string created;  // metadata.creationTimestamp
 };
 
+// The name of a host that works from every namespace. A pod looks a short name up in its own
+// namespace: that of a Service, "zookeeper", or of a pod behind one, "zookeeper-0.zookeeper-headless".
+std::string qualified_host(std::string_view host, std::string_view name_space);
+
 // Returns "namespace/name" of the first candidate that is older than `own` and has the same
-// coordinators and chroot, or an empty string. Namespace and name break a tie in age.
+// chroot on one of the same servers, or an empty string. Namespace and name break a tie in age.
 std::string find_state_owner(const DatedCluster& own, std::span<const DatedCluster> candidates);
 
 }  // namespace millrace::kube_operator::reconcile

@@ -107,6 +107,40 @@ bool allows_operation(const api::AllowedNamespace& grant, const api::AclRule& ru
             is_any_of(operation, {"Read", "Describe", "DescribeConfigs"}));
 }
 
+// Whether the resources of a rule are the team's alone.
+bool is_teams_own(const api::AllowedNamespace& grant, const api::AclRule& rule) {
+    return allows_operation(grant, rule, "All");
+}
+
+// A value with a variable may be true.
+bool opens_resources_without_acls(const api::KafkaCluster& cluster,
+                                  std::span<const api::BrokerPool> pools) {
+    const auto opens = [](const std::map<std::string, std::string>& config) {
+        const auto found = config.find("allow.everyone.if.no.acl.found");
+        return found != config.end() &&
+               java::parse_boolean(java::trim(found->second)).value_or(true);
+    };
+    return opens(cluster.spec.config) ||
+           std::ranges::any_of(pools, [&](const auto& pool) { return opens(pool.spec.config); });
+}
+
+// Whether the ACL applies to every resource that the rule names.
+bool covers_rule(const UserAcl& acl, const api::AclRule& rule) {
+    if (!java::equals_ignoring_case(acl.resource_type, rule.resource_type)) {
+        return false;
+    }
+    const std::string name = rule.resource_type == "cluster" ? "kafka-cluster" : rule.resource_name;
+    const bool is_single = rule.resource_type == "cluster" || rule.pattern_type != "prefix";
+    return acl.pattern_type == "Prefixed"
+               ? name.starts_with(acl.resource_name)
+               : acl.resource_name == "*" || (is_single && acl.resource_name == name);
+}
+
+std::string resource_title(const api::AclRule& rule) {
+    return rule.resource_type == "cluster" ? "the cluster"
+                                           : rule.resource_type + " " + rule.resource_name;
+}
+
 }  // namespace
 
 bool is_internal_topic(std::string_view topic) {
@@ -141,14 +175,23 @@ std::string user_refusal(const api::KafkaCluster& cluster, std::span<const api::
     return refusal;
 }
 
-std::string acl_refusal(const api::KafkaCluster& cluster, const api::KafkaUser& user) {
+std::string acl_refusal(const api::KafkaCluster& cluster, std::span<const api::BrokerPool> pools,
+                        const api::KafkaUser& user) {
     const std::string& name_space = user.metadata.namespace_name;
     if (name_space == cluster.metadata.namespace_name) {
         return "";
     }
     const std::optional<api::AllowedNamespace> grant = grant_for(cluster, name_space);
+    const bool is_open = opens_resources_without_acls(cluster, pools);
     for (std::size_t i = 0; i < user.spec.acls.size(); ++i) {
         const api::AclRule& rule = user.spec.acls[i];
+        if (rule.type == "deny" && is_open && !(grant && is_teams_own(*grant, rule))) {
+            return fmt::format(
+                "spec.authorization.acls[{}]: namespace {} may not deny anything on {}, because "
+                "with allow.everyone.if.no.acl.found the rule would lock out all other users; "
+                "remove the rule",
+                i, name_space, resource_title(rule));
+        }
         for (const std::string& operation : rule.operations) {
             if (rule.type == "deny" || (grant && allows_operation(*grant, rule, operation))) {
                 continue;
@@ -157,10 +200,32 @@ std::string acl_refusal(const api::KafkaCluster& cluster, const api::KafkaUser& 
             return fmt::format(
                 "spec.authorization.acls[{}]: namespace {} may not allow {} on {}; remove the "
                 "rule, or ask for {} in {}",
-                i, name_space, operation,
-                is_cluster ? "the cluster" : rule.resource_type + " " + rule.resource_name,
+                i, name_space, operation, resource_title(rule),
                 is_cluster || is_internal_topic(rule.resource_name) ? "clusterAdmin" : "a prefix",
                 grants_field(cluster));
+        }
+    }
+    return "";
+}
+
+std::string lockout_refusal(const api::KafkaCluster& cluster,
+                            std::span<const api::BrokerPool> pools, const api::KafkaUser& user,
+                            const std::set<UserAcl>& present) {
+    const std::string& name_space = user.metadata.namespace_name;
+    const std::optional<api::AllowedNamespace> grant = grant_for(cluster, name_space);
+    if (name_space == cluster.metadata.namespace_name || !grant ||
+        !opens_resources_without_acls(cluster, pools)) {
+        return "";
+    }
+    for (std::size_t i = 0; i < user.spec.acls.size(); ++i) {
+        const api::AclRule& rule = user.spec.acls[i];
+        const auto covers = [&rule](const UserAcl& acl) { return covers_rule(acl, rule); };
+        if (!is_teams_own(*grant, rule) && std::ranges::none_of(present, covers)) {
+            return fmt::format(
+                "spec.authorization.acls[{}]: {} has no ACL and is open to everybody by "
+                "allow.everyone.if.no.acl.found, so the rule would lock out all other users; "
+                "remove the rule until its owner has given it an ACL",
+                i, resource_title(rule));
         }
     }
     return "";
@@ -170,11 +235,13 @@ const Claimant* find_name_owner(std::span<const Claimant> claimants,
                                 std::string_view cluster_namespace) {
     const auto rank = [cluster_namespace](const Claimant& one) {
         return std::tuple(!(one.holds && one.is_allowed), one.name_space != cluster_namespace,
-                          !one.holds, one.created, one.name_space, one.name);
+                          !one.holds, !(one.holds && one.is_proven), one.created, one.name_space,
+                          one.name);
     };
     const Claimant* owner = nullptr;
     for (const Claimant& one : claimants) {
-        if ((one.is_allowed || one.holds) && (owner == nullptr || rank(one) < rank(*owner))) {
+        if ((one.is_allowed || (one.holds && one.is_proven)) &&
+            (owner == nullptr || rank(one) < rank(*owner))) {
             owner = &one;
         }
     }

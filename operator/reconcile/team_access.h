@@ -6,6 +6,7 @@
 #include "operator/api/broker_pool.h"
 #include "operator/api/kafka_cluster.h"
 #include "operator/api/kafka_user.h"
+#include "operator/reconcile/plan_user.h"
 
 namespace millrace::kube_operator::reconcile {
 
@@ -19,7 +20,15 @@ std::string topic_refusal(const api::KafkaCluster& cluster, const std::string& n
 // pools: those of the cluster, whose settings may name super users.
 std::string user_refusal(const api::KafkaCluster& cluster, std::span<const api::BrokerPool> pools,
                          const std::string& name_space, std::string_view user);
-std::string acl_refusal(const api::KafkaCluster& cluster, const api::KafkaUser& user);
+std::string acl_refusal(const api::KafkaCluster& cluster, std::span<const api::BrokerPool> pools,
+                        const api::KafkaUser& user);
+
+// With allow.everyone.if.no.acl.found, the first ACL on a resource closes it to everybody else. This
+// returns why a rule of the user would close a resource that is not its team's, or an empty string.
+// present: the ACLs of all users. The result for none tells whether they need to be read.
+std::string lockout_refusal(const api::KafkaCluster& cluster,
+                            std::span<const api::BrokerPool> pools, const api::KafkaUser& user,
+                            const std::set<UserAcl>& present);
 
 // A KafkaTopic or a KafkaUser that asks for a name.
 struct Claimant {
@@ -27,11 +36,12 @@ struct Claimant {
     std::string name;
     std::string created;  // RFC 3339
     bool is_allowed = true;
-    bool holds = false;  // the operator has managed the name for it
+    bool holds = false;     // its status says that the operator has managed the name for it
+    bool is_proven = true;  // false: its team may have written that status
 };
 
 // The claimant that gets the name; null if none can. A holder keeps its name. If its permission is
-// withdrawn, it yields only to the cluster's own namespace.
+// withdrawn, it yields only to the cluster's own namespace, and needs a proof.
 const Claimant* find_name_owner(std::span<const Claimant> claimants,
                                 std::string_view cluster_namespace);
 

@@ -49,6 +49,12 @@ json unmarked_console_pod(const Console& console) {
     json& container = spec["containers"][0];
     container["image"] = console.image;
     container["args"] = console.arguments;
+    if (!console.resources.empty()) {
+        container["resources"] = json_or_null(console.resources);
+    } else if (json_or_null(console.broker_resources).contains(json::json_pointer("/limits/cpu"))) {
+        // A ResourceQuota may demand the limit of every pod in the namespace.
+        container["resources"]["limits"]["cpu"] = "500m";
+    }
     for (const auto& [name, value] : console.variables) {
         container["env"].push_back(
             std::map<std::string, std::string>{{"name", name}, {"value", value}});

@@ -21,6 +21,8 @@ struct Console {
     Owner owner;
     std::string image;
     api::PodTemplate pod;
+    std::string resources;         // JSON; empty: the defaults
+    std::string broker_resources;  // JSON of a pool; the defaults follow its CPU limit
     std::vector<std::string> arguments;
     std::map<std::string, std::string> variables;
     std::map<std::string, std::string> files;    // by their names under kConfigPath

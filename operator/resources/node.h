@@ -73,6 +73,8 @@ inline constexpr const char* kMachineVariable = "MILLRACE_MACHINE_NAME";
 // Keys of zoo.cfg that name the members of an ensemble. A member needs them at its first start: their change asks for no restart.
 inline constexpr std::string_view kServerKeys = "server.";
 
+inline constexpr std::string_view kRetentionHoldLine = "millrace.retention.hold=true\n";
+
 // Where servers listen: kubectl port-forward comes in over loopback. The local mode reads it as the pod's own address.
 inline constexpr std::string_view kAnyAddress = "0.0.0.0";
 // In the arguments of a node: Kubernetes puts the address of its machine there.
@@ -125,6 +127,8 @@ struct Node {
     // One more argument of a broker. It matters only when a cluster is created, so it is not in the
     // settings hash.
     bool starts_with_features = false;
+    // The broker's file ends with kRetentionHoldLine, which is not in `files` nor in the hash.
+    bool holds_retention = false;
     std::vector<Port> ports;
     bool mounts_certificates = false;  // its Secret, at kCertificatesPath
     TlsStep tls = TlsStep::off;

@@ -251,6 +251,9 @@ std::string config_map_name(const Node& node) {
 
 std::string config_map(const Node& node) {
     std::map<std::string, std::string> data = node.files;
+    if (node.holds_retention) {
+        data["server.properties"] += kRetentionHoldLine;
+    }
     data.insert(node.variables.begin(), node.variables.end());
     data.insert(node.machine_values.begin(), node.machine_values.end());
     return json{{"apiVersion", "v1"},

@@ -2,7 +2,9 @@
 
 #include "lib/base/log.h"
 #include "operator/clients/broker_admin.h"
+#include "operator/clients/broker_settings.h"
 #include "operator/clients/coordinator_access.h"
+#include "operator/clients/stored_holds.h"
 #include "operator/kube/json_text.h"
 #include "operator/pki/cluster_certificates.h"
 #include "operator/pki/node_keys.h"
@@ -15,6 +17,7 @@
 #include "operator/reconcile/scaling.h"
 #include "operator/reconcile/spec_check.h"
 #include "operator/reconcile/state_owner.h"
+#include "operator/server/name_access.h"
 #include "operator/server/pass.h"
 #include "operator/server/settings_check.h"
 #include "operator/server/take_over.h"
@@ -29,47 +32,11 @@ using kube::ObjectName;
 using reconcile::BrokerReport;
 using reconcile::ClusterPlan;
 
-BrokerReport report_of(const nlohmann::json& answer) {
-    BrokerReport report;
-    report.broker_id = kube::number_at(answer, {"brokerId"}, -1);
-    const std::int64_t controller = kube::number_at(answer, {"controllerId"}, -1);
-    report.controller_id = controller < 0 ? std::nullopt : std::optional(controller);
-    report.cluster_id = kube::text_at(answer, {"clusterId"});
-    report.version = kube::text_at(answer, {"version"});
-    report.leaders = std::max<std::int64_t>(kube::number_at(answer, {"leaders"}), 0);
-    report.offline_partitions =
-        std::max<std::int64_t>(kube::number_at(answer, {"offlinePartitions"}), 0);
-    report.under_replicated =
-        std::max<std::int64_t>(kube::number_at(answer, {"underReplicated"}), 0);
-    if (const nlohmann::json& ids = kube::value_at(answer, {"cordoned"}); ids.is_array()) {
-        report.cordoned.emplace();
-        for (const nlohmann::json& id : ids) {
-            report.cordoned->push_back(kube::number_at(id, {}, -1));
-        }
-    }
-    report.knows_admin_tls = kube::flag_at(answer, {"knowsAdminTls"});
-    if (const nlohmann::json& features = kube::value_at(answer, {"features"});
-        features.is_object()) {
-        api::FeaturesStatus& status = report.features.emplace();
-        for (const kafka::FeatureInfo& info : kafka::kFeatures) {
-            status.levels.set(info.feature, static_cast<std::int16_t>(
-                                                kube::number_at(features, {info.name, "level"})));
-            status.is_lowering |= kube::flag_at(features, {info.name, "lowering"});
-        }
-    }
-    return report;
-}
-
 // The pools to plan for. Their finalizers are changed on the side: a refusal holds up nothing else, and a later pass tries again.
 std::vector<api::BrokerPool> settle_pools(World& world, const ObjectName& cluster,
                                           const std::vector<api::ClusterNode>& nodes,
                                           bool has_cluster) {
-    std::vector<api::BrokerPool> pools;
-    for (const kube::JsonPtr& object : world.caches.referring("BrokerPool", cluster)) {
-        if (Result<api::BrokerPool> pool = read_resource<api::BrokerPool>(object)) {
-            pools.push_back(std::move(*pool));
-        }
-    }
+    const std::vector<api::BrokerPool> pools = pools_of(world.caches, cluster);
     reconcile::PoolDeletions plan = reconcile::plan_pool_deletions(pools, nodes, has_cluster);
     for (const auto& [pool, present] : plan.finalizers) {
         set_finalizer(world, "BrokerPool", pool, {reconcile::kDrainFinalizer, present},
@@ -103,7 +70,11 @@ std::string state_owner(const Caches& caches, const nlohmann::json& object,
     };
     std::vector<reconcile::DatedCluster> candidates;
     for (const kube::JsonPtr& other : caches.all("KafkaCluster", "")) {
-        if (kube::text_at(*other, {"spec", "ensembleRef", "name"}) != cluster.spec.ensemble) {
+        // Two ensembles are two sets of servers, but a connect string may name any of them.
+        const kube::ObjectName ensemble{kube::name_of(*other).name_space,
+                                        kube::text_at(*other, {"spec", "ensembleRef", "name"})};
+        if (!ensemble.name.empty() && !cluster.spec.ensemble.empty() &&
+            ensemble != kube::ObjectName{cluster.metadata.namespace_name, cluster.spec.ensemble}) {
             continue;
         }
         if (Result<api::KafkaCluster> read = read_resource<api::KafkaCluster>(other)) {
@@ -206,7 +177,7 @@ class ClusterPass : public std::enable_shared_from_this<ClusterPass> {
     }
 
     // Reads the Secrets that spec.coordinator refers to. A cluster that is paused or terminating
-    // skips this step and the next three.
+    // skips this step and the next four.
     void load_secrets() {
         if (x_input.cluster.spec.paused || x_input.cluster.metadata.deleting()) {
             probe_brokers();
@@ -245,20 +216,21 @@ class ClusterPass : public std::enable_shared_from_this<ClusterPass> {
     // stale.
     void reconcile_certificates() {
         if (!reconcile::listener_layout(x_input).needs_certificates) {
-            probe_brokers();
+            read_settings();
             return;
         }
         load_certificates(x_world, x_object, x_input.cluster,
                           [self = shared_from_this()](Result<ClusterCertificates> loaded) {
                               if (loaded) {
                                   self->x_input.known.key_replacement = loaded->key_replacement;
+                                  self->x_input.console.listener_trust = loaded->listener_trust;
                                   self->x_certificates = std::move(*loaded);
                                   self->choose_keys();
                               } else if (is_stale_read(loaded.error())) {
                                   self->requeue();
                               } else {
                                   self->x_input.certificates_problem = loaded.error().message;
-                                  self->probe_brokers();
+                                  self->read_settings();
                               }
                           });
     }
@@ -269,8 +241,28 @@ class ClusterPass : public std::enable_shared_from_this<ClusterPass> {
             self->x_certificates->key_algorithm = keys.algorithm;
             self->x_input.known.refused_settings.merge(keys.refused);
             self->x_awaited_keys = std::move(keys.awaited);
-            self->probe_brokers();
+            self->read_settings();
         });
+    }
+
+    // Reads the overrides of the brokers that serve.
+    void read_settings() {
+        reconcile::NodeIds brokers;
+        for (const reconcile::PodView& pod : x_input.pods) {
+            if (reconcile::serves(pod)) {
+                brokers.push_back(pod.node_id);
+            }
+        }
+        const std::shared_ptr<TopicLink> link = link_to(x_world, x_input.cluster);
+        if (!link || brokers.empty()) {
+            probe_brokers();
+            return;
+        }
+        describe_brokers(x_world.loop, link, brokers,
+                         [self = shared_from_this()](SettingsByBroker settings) {
+                             self->x_input.settings = std::move(settings);
+                             self->probe_brokers();
+                         });
     }
 
     // Asks each running pod for its status, and applies the plan if it needs no other answers.
@@ -278,16 +270,31 @@ class ClusterPass : public std::enable_shared_from_this<ClusterPass> {
         ask_nodes(x_world, x_name, resources::Role::broker, x_input.pods, x_input.known,
                   [self = shared_from_this()](const NodeProbe::Answers& answers) {
                       for (const auto& [host, answer] : answers) {
-                          self->x_input.reports.push_back(report_of(*answer));
+                          self->x_input.reports.push_back(read_broker_report(*answer));
                       }
                       ClusterPlan plan = self->make_plan();
-                      if (plan.risk_questions.empty() && plan.requests.empty()) {
+                      if (plan.risk_questions.empty() && plan.requests.empty() &&
+                          plan.held_starts.empty()) {
                           self->apply(std::move(plan));
                           return;
                       }
                       self->x_risk_questions = std::move(plan.risk_questions);
-                      self->send_broker_requests(plan.requests);
+                      self->prepare_held_starts(plan);
                   });
+    }
+
+    // Removes what would switch the hold off in the brokers that are about to start.
+    void prepare_held_starts(const ClusterPlan& plan) {
+        const auto coordinators = coordinators_of(x_world, x_input.cluster);
+        const auto access = watch_access(x_world.caches, x_input.cluster);
+        if (plan.held_starts.empty() || !coordinators || !access || !x_world.may_act()) {
+            send_broker_requests(plan.requests);
+            return;
+        }
+        remove_stored_releases(x_world.runtime, *coordinators, *access, plan.held_starts,
+                               [self = shared_from_this(), requests = plan.requests] {
+                                   self->send_broker_requests(requests);
+                               });
     }
 
     // Sends the plan's admin requests to the brokers, if this operator still holds the Lease.

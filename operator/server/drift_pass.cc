@@ -1,5 +1,4 @@
 #include "operator/clients/coordinator_access.h"
-#include "operator/reconcile/nodes.h"
 #include "operator/server/pass.h"
 
 namespace millrace::kube_operator::server {
@@ -11,22 +10,6 @@ using kube::ObjectName;
 constexpr Duration kShortestPause = 5s;
 constexpr Duration kPausePerTopic = 5ms;
 constexpr Duration kUntilSecondLook = 1s;
-
-// None while no member serves.
-std::optional<zk::ConnectString> coordinators_of(const Caches& caches,
-                                                 const api::KafkaCluster& cluster) {
-    Result<zk::ConnectString> named = zk::ConnectString::parse(cluster.spec.connect);
-    zk::ConnectString found = named ? std::move(*named) : zk::ConnectString();
-    const ObjectName ensemble{cluster.metadata.namespace_name, cluster.spec.ensemble};
-    for (const reconcile::PodView& pod : caches.pods(ensemble, resources::Role::coordinator)) {
-        if (reconcile::serves(pod) && !pod.ip.empty()) {
-            found.servers.push_back({pod.ip, resources::kClientPort});
-        }
-    }
-    const std::string chroot = reconcile::chroot_of(cluster);
-    found.chroot = chroot == "/" ? "" : chroot;
-    return found.servers.empty() ? std::nullopt : std::optional(std::move(found));
-}
 
 // One look at the topics of a cluster that may have changed; kept alive by the callbacks under way.
 class DriftPass : public std::enable_shared_from_this<DriftPass> {
@@ -44,6 +27,13 @@ class DriftPass : public std::enable_shared_from_this<DriftPass> {
                                                : kUntilSecondLook;
         std::erase_if(world.links.seen(cluster),
                       [this](const auto& entry) { return !x_waiting.contains(entry.first); });
+        // The status of a broker, by which an idle cluster is checked, does not show overrides.
+        if (changes.has_broker_settings || !changes.is_complete) {
+            world.idle.wake(WorkKey{Subject::cluster, cluster});
+        }
+        if (changes.has_broker_settings) {
+            x_end.enqueue.push_back({Subject::cluster, cluster});
+        }
         if (changes.is_complete) {
             std::erase_if(x_waiting, [&changes](const auto& entry) {
                 return !changes.topics.contains(entry.first);
@@ -119,7 +109,7 @@ void run_drift_pass(World& world, const ObjectName& cluster, PassDone done) {
         done({fail(read.error()), {}});
         return;
     }
-    const std::optional<zk::ConnectString> coordinators = coordinators_of(world.caches, *read);
+    const std::optional<zk::ConnectString> coordinators = coordinators_of(world, *read);
     const std::optional<TopicWatches::Access> access = watch_access(world.caches, *read);
     const TopicWatches::Changes changes = coordinators && access
                                               ? world.watches.take(cluster, *coordinators, *access)

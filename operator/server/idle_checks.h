@@ -26,6 +26,8 @@ class IdleChecks {
                   Instant now);
     // A watched object of the namespace has changed.
     void wake(const std::string& name_space);
+    // The next pass over this resource must be a whole one.
+    void wake(const WorkKey& key) { x_entries.erase(key); }
 
     // The question for the next node in turn; none if a whole pass is due.
     std::optional<NodeProbe::Question> next_question(const WorkKey& key, Instant now);

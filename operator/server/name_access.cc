@@ -18,13 +18,8 @@ std::string refusal_for(const Caches& caches, const nlohmann::json& resource,
     if (kube::text_at(resource, {"kind"}) == "KafkaTopic") {
         return reconcile::topic_refusal(cluster, name_space, claimed_name(resource));
     }
-    std::vector<api::BrokerPool> pools;
-    for (const kube::JsonPtr& object : caches.referring("BrokerPool", cluster_of(resource))) {
-        if (Result<api::BrokerPool> pool = read_resource<api::BrokerPool>(object)) {
-            pools.push_back(std::move(*pool));
-        }
-    }
-    return reconcile::user_refusal(cluster, pools, name_space, claimed_name(resource));
+    return reconcile::user_refusal(cluster, pools_of(caches, cluster_of(resource)), name_space,
+                                   claimed_name(resource));
 }
 
 // A resource that is being deleted keeps its name until the operator has cleaned up after it.
@@ -38,15 +33,40 @@ bool has_let_go(const nlohmann::json& resource) {
 
 }  // namespace
 
-reconcile::NameAccess claim_name(Caches& caches, const nlohmann::json& resource,
+std::vector<api::BrokerPool> pools_of(const Caches& caches, const kube::ObjectName& cluster) {
+    std::vector<api::BrokerPool> pools;
+    for (const kube::JsonPtr& object : caches.referring("BrokerPool", cluster)) {
+        if (Result<api::BrokerPool> pool = read_resource<api::BrokerPool>(object)) {
+            pools.push_back(std::move(*pool));
+        }
+    }
+    return pools;
+}
+
+std::string name_proof(const OwnKey& key, const nlohmann::json& resource) {
+    if (cluster_of(resource).name_space == kube::name_of(resource).name_space) {
+        return "";
+    }
+    return key.loaded()
+               ? key.sign(fmt::format("name {} {} {}", kube::text_at(resource, {"metadata", "uid"}),
+                                      cluster_of(resource).to_string(), claimed_name(resource)))
+               : kube::text_at(resource, {"status", "nameProof"});
+}
+
+reconcile::NameAccess claim_name(Caches& caches, const OwnKey& key, const nlohmann::json& resource,
                                  const api::KafkaCluster& cluster) {
     const std::string kind = kube::text_at(resource, {"kind"});
     NameClaims& claims = caches.claims(kind);
     const auto claimant = [&](const nlohmann::json& one) {
         const auto [name_space, name] = kube::name_of(one);
         return reconcile::Claimant{
-            name_space, name, kube::text_at(one, {"metadata", "creationTimestamp"}),
-            refusal_for(caches, one, cluster, name_space).empty(), claims.holds(one)};
+            name_space,
+            name,
+            kube::text_at(one, {"metadata", "creationTimestamp"}),
+            refusal_for(caches, one, cluster, name_space).empty(),
+            claims.holds(one),
+            !shows_holding(one) ||
+                kube::text_at(one, {"status", "nameProof"}) == name_proof(key, one)};
     };
     std::vector<reconcile::Claimant> claimants{claimant(resource)};
     for (const kube::ObjectName& name : claims.rivals(resource)) {
@@ -57,7 +77,7 @@ reconcile::NameAccess claim_name(Caches& caches, const nlohmann::json& resource,
     const reconcile::Claimant& own = claimants.front();
     const reconcile::Claimant* owner = find_name_owner(claimants, cluster.metadata.namespace_name);
     // A namespace that is not allowed learns nothing about the resources of others.
-    if (owner != nullptr && owner != &own && (own.is_allowed || own.holds)) {
+    if (owner != nullptr && owner != &own && (own.is_allowed || (own.holds && own.is_proven))) {
         claims.assume_holding(resource, false);
         return {.owner = owner->name_space == own.name_space
                              ? owner->name
@@ -67,7 +87,8 @@ reconcile::NameAccess claim_name(Caches& caches, const nlohmann::json& resource,
         return {.refusal = refusal_for(caches, resource, cluster, own.name_space)};
     }
     for (const std::string& name_space : caches.unread()) {
-        if (!own.holds && refusal_for(caches, resource, cluster, name_space).empty()) {
+        if (!(own.holds && own.is_proven) &&
+            refusal_for(caches, resource, cluster, name_space).empty()) {
             return {.unread = name_space};
         }
     }

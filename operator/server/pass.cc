@@ -6,6 +6,7 @@
 #include "operator/pki/cluster_certificates.h"
 #include "operator/reconcile/listeners.h"
 #include "operator/reconcile/nodes.h"
+#include "operator/reconcile/state_owner.h"
 #include "operator/state/network_reader.h"
 #include "operator/state/origin_reader.h"
 #include "operator/state/resource_types.h"
@@ -40,6 +41,27 @@ std::shared_ptr<TopicLink> link_to(World& world, const api::KafkaCluster& cluste
                                  ? operator_credentials(world.caches, name, resources::Role::broker)
                                  : LinkCredentials();
     return credentials ? world.links.find(name, endpoints, *credentials) : nullptr;
+}
+
+std::optional<zk::ConnectString> coordinators_of(const World& world,
+                                                 const api::KafkaCluster& cluster) {
+    const std::string& name_space = cluster.metadata.namespace_name;
+    Result<zk::ConnectString> named = zk::ConnectString::parse(cluster.spec.connect);
+    zk::ConnectString found = named ? std::move(*named) : zk::ConnectString();
+    if (world.addressing == reconcile::Addressing::dns) {
+        for (runtime::Endpoint& server : found.servers) {
+            server.host = reconcile::qualified_host(server.host, name_space);
+        }
+    }
+    for (const reconcile::PodView& pod :
+         world.caches.pods({name_space, cluster.spec.ensemble}, resources::Role::coordinator)) {
+        if (reconcile::serves(pod) && !pod.ip.empty()) {
+            found.servers.push_back({pod.ip, resources::kClientPort});
+        }
+    }
+    const std::string chroot = reconcile::chroot_of(cluster);
+    found.chroot = chroot == "/" ? "" : chroot;
+    return found.servers.empty() ? std::nullopt : std::optional(std::move(found));
 }
 
 void set_finalizer(World& world, std::string_view kind, const api::Metadata& resource,
@@ -131,7 +153,10 @@ reconcile::NodeKnowledge knowledge_of(const Caches& caches, const kube::ObjectNa
         }
         const kube::JsonPtr map = caches.find("ConfigMap", {cluster.name_space, name + "-config"});
         if (map && !caches.is_left_behind(*map)) {
-            known.stored_settings[name] = kube::text_at(*map, {"data", file});
+            std::string& text = known.stored_settings[name] = kube::text_at(*map, {"data", file});
+            if (text.ends_with(resources::kRetentionHoldLine)) {
+                text.resize(text.size() - resources::kRetentionHoldLine.size());
+            }
         }
     }
     known.claims = claims_of(caches, cluster, role);

@@ -76,6 +76,10 @@ void run_rebalance_pass(World& world, const kube::ObjectName& cluster, PassDone 
 // A client of the brokers that serve, at the listener that they use among themselves; null when none does.
 std::shared_ptr<TopicLink> link_to(World& world, const api::KafkaCluster& cluster);
 
+// Where the operator reaches the coordinators of a cluster. None while no member serves.
+std::optional<zk::ConnectString> coordinators_of(const World& world,
+                                                 const api::KafkaCluster& cluster);
+
 struct Finalizer {
     std::string_view name;
     bool present = false;

@@ -145,7 +145,8 @@ class TakeOverStep : public std::enable_shared_from_this<TakeOverStep> {
                         {"labels", adoption.labels},
                         {"annotations", adoption.annotations}}}};
         // An earlier take-over may have left these.
-        for (const char* mark : {"drained", "abandoned", "image", "chroot", "tls"}) {
+        for (const char* mark :
+             {"drained", "abandoned", "image", "chroot", "tls", "known-to", "live-keys"}) {
             patch["metadata"]["annotations"][fmt::format("millrace.dev/{}", mark)] = nullptr;
         }
         x_world.client.merge_patch(

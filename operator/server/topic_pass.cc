@@ -98,7 +98,11 @@ class TopicPass : public std::enable_shared_from_this<TopicPass> {
         }
         x_input.topic = std::move(*topic);
         x_input.environment = x_world.environment();
-        x_input.rebalances = own_rebalances(x_world.caches, x_input.topic.metadata);
+        x_input.name_proof = name_proof(x_world.key, *x_object);
+        // A team can create a Rebalance with any name and owner in its own namespace.
+        if (cluster_name().name_space == x_input.topic.metadata.namespace_name) {
+            x_input.rebalances = own_rebalances(x_world.caches, x_input.topic.metadata);
+        }
         for (const JsonPtr& one : marked_rebalances(x_world.caches, cluster_name().name_space,
                                                     kube::name_of(*x_object))) {
             if (Result<api::Rebalance> read = read_resource<api::Rebalance>(one)) {
@@ -108,7 +112,7 @@ class TopicPass : public std::enable_shared_from_this<TopicPass> {
         if (const ClusterView* view = view_of(x_world, cluster_name())) {
             x_input.cluster = view->cluster;
             x_cluster_object = x_world.caches.find("KafkaCluster", cluster_name());
-            x_input.access = claim_name(x_world.caches, *x_object, *x_input.cluster);
+            x_input.access = claim_name(x_world.caches, x_world.key, *x_object, *x_input.cluster);
             x_link = is_denied() ? nullptr : view->link;
         }
         if (!x_link) {
@@ -209,7 +213,17 @@ class TopicPass : public std::enable_shared_from_this<TopicPass> {
     void perform(const reconcile::AlterTopicConfig& action) {
         x_link->alter_config(action, answer());
     }
-    void perform(const reconcile::DeleteTopic& action) { x_link->remove(action, answer()); }
+    void perform(const reconcile::DeleteTopic& action) {
+        x_link->remove(action, [then = answer()](std::expected<void, TopicRefusal> result) mutable {
+            if (!result && !result.error().unreachable) {
+                std::string& message = result.error().message;
+                message.erase(message.find_last_not_of('.') + 1);
+                message +=
+                    "; to remove the resource and keep the topic, set spec.deletionPolicy: Retain";
+            }
+            then(std::move(result));
+        });
+    }
     void perform(const reconcile::Announce& action) {
         x_news.push_back(action);
         next_action();

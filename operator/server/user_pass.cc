@@ -42,7 +42,7 @@ class UserPass : public std::enable_shared_from_this<UserPass> {
         } else if (x_cluster->spec.paused) {
             finish("Paused", x_title + " is paused");
         } else {
-            claim(claim_name(x_world.caches, *x_object, *x_cluster));
+            claim(claim_name(x_world.caches, x_world.key, *x_object, *x_cluster));
         }
     }
 
@@ -63,7 +63,7 @@ class UserPass : public std::enable_shared_from_this<UserPass> {
         } else if (access.owner.empty()) {
             finish("NotAllowed", access.refusal);
         } else {
-            x_status.username = x_status.password_version = "";
+            x_status.username = x_status.password_version = x_status.name_proof = "";
             finish("UserOwned", fmt::format("user {} belongs to KafkaUser {}; choose another "
                                             "metadata.name, or delete one of the two resources",
                                             x_name.name, access.owner));
@@ -100,16 +100,35 @@ class UserPass : public std::enable_shared_from_this<UserPass> {
     }
 
     void begin() {
+        x_pools = pools_of(x_world.caches, cluster_of(*x_object));
         const bool names_key = x_name.name_space == x_world.own_namespace &&
                                !x_world.key_secret.empty() &&
                                x_user.spec.password_secret == x_world.key_secret;
         const std::string refusal =
             names_key
                 ? "spec.authentication.password names the Secret with the operator's key; name another Secret"
-                : reconcile::acl_refusal(*x_cluster, x_user);
+                : reconcile::acl_refusal(*x_cluster, x_pools, x_user);
         if (!refusal.empty() && !x_user.metadata.deleting()) {
             finish("NotAllowed", refusal);
-        } else if (!is_held() && !x_status.username.empty()) {
+        } else if (x_user.metadata.deleting() ||
+                   reconcile::lockout_refusal(*x_cluster, x_pools, x_user, {}).empty()) {
+            manage();
+        } else if (connect()) {
+            observe_all_acls(x_link->client(),
+                             [self = shared_from_this()](const Result<AllAcls>& acls) {
+                                 acls ? self->check_lockout(*acls) : self->failed(acls.error());
+                             });
+        }
+    }
+
+    void check_lockout(const AllAcls& acls) {
+        const std::string refusal =
+            acls ? reconcile::lockout_refusal(*x_cluster, x_pools, x_user, *acls) : "";
+        refusal.empty() ? manage() : finish("NotAllowed", refusal);
+    }
+
+    void manage() {
+        if (!is_held() && !x_status.username.empty()) {
             hold(true);
         } else if (reconcile::is_retired(x_user)) {
             observe();
@@ -335,6 +354,7 @@ class UserPass : public std::enable_shared_from_this<UserPass> {
         if (x_status.username.empty()) {
             x_status.username = reconcile::username_of(x_user);
         }
+        x_status.name_proof = name_proof(x_world.key, *x_object);
         observe_user(x_link->client(), x_status.username,
                      [self = shared_from_this()](const Result<reconcile::ObservedUser>& seen) {
                          seen ? self->change(*seen) : self->failed(seen.error());
@@ -416,6 +436,7 @@ class UserPass : public std::enable_shared_from_this<UserPass> {
     PassDone x_done;
     Secrets x_authorities;
     std::optional<api::KafkaCluster> x_cluster;
+    std::vector<api::BrokerPool> x_pools;
     std::shared_ptr<TopicLink> x_link;
     bool x_needs_rsa_key = false;
     std::string x_rsa_key;
@@ -436,6 +457,7 @@ void run_user_pass(World& world, const ObjectName& name, PassDone done) {
         done({fail(user.error()), {}});
         return;
     }
+    reconcile::screen_status(*user);
     std::make_shared<UserPass>(world, object, std::move(*user), std::move(done))->run();
 }
 

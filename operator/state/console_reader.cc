@@ -23,6 +23,13 @@ reconcile::ConsoleView read_console(const Caches& caches, const api::KafkaCluste
     reconcile::ConsoleView view{.pod_uid = uid_of("Pod"),
                                 .config_map_uid = uid_of("ConfigMap"),
                                 .service_uid = uid_of("Service")};
+    for (const char* kind : {"Pod", "ConfigMap", "Service"}) {
+        if (const std::string uid = uid_of(kind);
+            !uid.empty() &&
+            kube::value_at(*caches.find(kind, name), {"metadata", "ownerReferences"}).empty()) {
+            view.unowned[kind] = uid;
+        }
+    }
     if (!view.pod_uid.empty()) {
         const reconcile::PodView pod = read_pod(*caches.find("Pod", name));
         view.hash = pod.settings_hash;

@@ -246,6 +246,7 @@ reconcile::ClaimView read_claim(const json& claim) {
         .is_abandoned =
             text_at(claim, {"metadata", "annotations", resources::kAnnotationAbandoned}) == "true"};
     read_claim_volume(claim, view);
+    view.uid = text_at(claim, {"metadata", "uid"});
     view.taken_over_at = text_at(claim, {"metadata", "annotations", api::kAnnotationTakenOver});
     view.directory = text_at(claim, {"metadata", "annotations", api::kAnnotationDirectory});
     read_origin(claim, view);
@@ -269,6 +270,43 @@ reconcile::ServiceView read_service(const json& service) {
         }
     }
     return view;
+}
+
+reconcile::BrokerReport read_broker_report(const json& answer) {
+    reconcile::BrokerReport report;
+    report.broker_id = kube::number_at(answer, {"brokerId"}, -1);
+    const std::int64_t controller = kube::number_at(answer, {"controllerId"}, -1);
+    report.controller_id = controller < 0 ? std::nullopt : std::optional(controller);
+    report.cluster_id = kube::text_at(answer, {"clusterId"});
+    report.version = kube::text_at(answer, {"version"});
+    report.leaders = std::max<std::int64_t>(kube::number_at(answer, {"leaders"}), 0);
+    report.offline_partitions =
+        std::max<std::int64_t>(kube::number_at(answer, {"offlinePartitions"}), 0);
+    report.under_replicated =
+        std::max<std::int64_t>(kube::number_at(answer, {"underReplicated"}), 0);
+    if (const json& ids = kube::value_at(answer, {"cordoned"}); ids.is_array()) {
+        report.cordoned.emplace();
+        for (const json& id : ids) {
+            report.cordoned->push_back(kube::number_at(id, {}, -1));
+        }
+    }
+    report.knows_admin_tls = kube::flag_at(answer, {"knowsAdminTls"});
+    if (const json& features = kube::value_at(answer, {"features"}); features.is_object()) {
+        api::FeaturesStatus& status = report.features.emplace();
+        for (const kafka::FeatureInfo& info : kafka::kFeatures) {
+            status.levels.set(info.feature, static_cast<std::int16_t>(
+                                                kube::number_at(features, {info.name, "level"})));
+            status.is_lowering |= kube::flag_at(features, {info.name, "lowering"});
+        }
+    }
+    if (const json& hold = value_at(answer, {"retentionHold"}); hold.is_object()) {
+        const auto figure = [&hold](std::string_view name) {
+            const std::int64_t bytes = kube::number_at(hold, {name}, -1);
+            return bytes < 0 ? std::nullopt : std::optional(bytes);
+        };
+        report.held = {figure("retentionBytes"), figure("compactionBytes")};
+    }
+    return report;
 }
 
 std::optional<reconcile::RestartRisk> read_restart_risk(const json& answer) {

@@ -46,4 +46,7 @@ reconcile::ServiceView read_service(const nlohmann::json& service);
 // None when a count is missing: an incomplete answer must not pass for a harmless one.
 std::optional<reconcile::RestartRisk> read_restart_risk(const nlohmann::json& answer);
 
+// A broker's answer to GET /v1/status.
+reconcile::BrokerReport read_broker_report(const nlohmann::json& answer);
+
 }  // namespace millrace::kube_operator::server

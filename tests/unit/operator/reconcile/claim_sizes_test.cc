@@ -58,7 +58,10 @@ TEST_CASE("Ephemeral storage has a limit only with a size, and another size rest
     input = settled(input, 0);
     input.pods[0].size_limit = "1Gi";
     REQUIRE(deleted_pods(plan_cluster(input)).empty());
-    input.pools[0].spec.storage.size = GENERATE("50Gi", "");
+    // The default of an earlier CRD disappears with a server-side apply.
+    input.pools[0].spec.storage.size = "";
+    REQUIRE(deleted_pods(plan_cluster(input)).empty());
+    input.pools[0].spec.storage.size = "50Gi";
     REQUIRE(deleted_pods(plan_cluster(input)).size() == 1);
     REQUIRE(plan_cluster(input).status.rollout.reason == "settings changed");
 }

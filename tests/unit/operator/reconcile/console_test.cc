@@ -82,4 +82,27 @@ TEST_CASE("A console gets only the credentials that its field names") {
     REQUIRE(planned(input) == "ConsoleInvalid");
 }
 
+TEST_CASE("A console has a CPU limit if the brokers have one, or the resources of its spec") {
+    ClusterInput input = with_console();
+    REQUIRE(planned(input).contains(R"("limits":{"memory":"512Mi"})"));
+    input.pools[0].spec.resources = R"({"limits":{"cpu":4}})";
+    REQUIRE(planned(input).contains(R"("limits":{"cpu":"500m","memory":"512Mi"})"));
+    input.cluster.spec.console.resources = R"({"limits":{"cpu":2}})";
+    REQUIRE(planned(input).contains(R"("resources":{"limits":{"cpu":2}})"));
+}
+
+TEST_CASE("A console trusts the certificate of its listener without mounting the key") {
+    ClusterInput input = with_console();
+    api::ListenerSpec& listener = input.cluster.spec.listeners.emplace_back();
+    listener.name = "own";
+    listener.type = "internal";
+    listener.tls = true;
+    listener.certificate.secret = "from-cert-manager";
+    input.console.pod_uid = "p";
+    REQUIRE(planned(input).empty());
+    input.console = {.listener_trust = {{"own", "PEM"}}};
+    REQUIRE(planned(input).contains(R"("listener.crt":"PEM")"));
+    REQUIRE_FALSE(planned(input).contains("from-cert-manager"));
+}
+
 }  // namespace millrace::kube_operator::reconcile::console_test

@@ -16,7 +16,11 @@ bool allows(const api::AllowedNamespace& grant, const api::AclRule& rule) {
     api::KafkaUser user;
     user.metadata.namespace_name = "shop";
     user.spec.acls = {rule};
-    return acl_refusal(cluster_with({grant}), user).empty();
+    return acl_refusal(cluster_with({grant}), {}, user).empty();
+}
+
+std::set<UserAcl> acl_on(const char* type, const char* name, const char* pattern) {
+    return {{type, name, pattern, "*", "Describe", "Allow"}};
 }
 
 std::string owner_among(const std::vector<Claimant>& claimants) {
@@ -97,6 +101,39 @@ TEST_CASE("a withdrawn permission hands a name to no other team") {
     REQUIRE(owner_among({bank, shop, {"kafka", "orders", "2026-03-01T00:00:00Z"}}) == "kafka");
     shop.holds = false;
     REQUIRE(owner_among({shop}).empty());
+}
+
+TEST_CASE("where resources without ACLs are open, a team cannot close those of others") {
+    const auto cluster = cluster_with({{"shop", {"shop."}, {"bank."}}});
+    std::vector<api::BrokerPool> pools(1);
+    api::KafkaUser user;
+    user.metadata.namespace_name = "shop";
+    user.spec.acls = {{"topic", "*", "literal", {"Read"}, "*", "deny"}};
+    REQUIRE(acl_refusal(cluster, pools, user).empty());
+    pools[0].spec.config["allow.everyone.if.no.acl.found"] = GENERATE("true", "${env:OPEN}");
+    REQUIRE(acl_refusal(cluster, pools, user).contains("may not deny anything on topic *"));
+    user.spec.acls[0].resource_name = "shop.orders";
+    REQUIRE(acl_refusal(cluster, pools, user).empty());
+    REQUIRE(lockout_refusal(cluster, pools, user, {}).empty());
+
+    user.spec.acls = {{"topic", "bank.rates", "prefix", {"Read"}, "*", "allow"}};
+    REQUIRE(acl_refusal(cluster, pools, user).empty());
+    REQUIRE(lockout_refusal(cluster, pools, user, acl_on("Topic", "bank.rates", "Literal"))
+                .contains("lock out"));
+    REQUIRE(lockout_refusal(cluster, pools, user, acl_on("Topic", "bank.", "Prefixed")).empty());
+    user.spec.acls = {{"cluster", "", "literal", {"Describe"}, "*", "allow"}};
+    REQUIRE(
+        lockout_refusal(cluster, pools, user, acl_on("Topic", "*", "Literal")).contains("cluster"));
+    REQUIRE(lockout_refusal(cluster, pools, user, acl_on("Cluster", "kafka-cluster", "Literal"))
+                .empty());
+}
+
+TEST_CASE(
+    "a status without the operator's proof neither blocks a name nor takes it from its holder") {
+    Claimant forged{"shop", "app", "2026-01-01", false, true, false};
+    REQUIRE(owner_among({forged, {"bank", "app", "2026-01-02", true, false}}) == "bank");
+    forged.is_allowed = true;
+    REQUIRE(owner_among({forged, {"bank", "app", "2026-01-02", true, true}}) == "bank");
 }
 
 }  // namespace millrace::kube_operator::reconcile::team_access_test

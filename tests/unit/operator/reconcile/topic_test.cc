@@ -305,4 +305,16 @@ TEST_CASE("the Rebalance of a team's topic is in the cluster's namespace and has
     REQUIRE_FALSE(made.contains("ownerReferences"));
 }
 
+TEST_CASE("a setting that is named like a field of the spec is only a setting") {
+    TopicInput input = input_of(ObservedTopic{"id", 6, 1, {}});
+    input.topic.spec.partitions.reset();
+    input.topic.status.applied_generation = 1;
+    const std::string key = GENERATE("partitions", "replicas");
+    (GENERATE(true, false) ? input.topic.spec.config : input.topic.status.adopted_config)[key] =
+        "9";
+    const TopicPlan plan = plan_topic(input);
+    REQUIRE(find<AlterTopicConfig>(plan) != nullptr);
+    REQUIRE((find<AddPartitions>(plan) == nullptr && find<ApplyObject>(plan) == nullptr));
+}
+
 }  // namespace millrace::kube_operator::reconcile::topic_test

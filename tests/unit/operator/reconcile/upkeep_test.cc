@@ -94,6 +94,21 @@ TEST_CASE("a setting that the broker takes while it runs restarts nobody") {
     REQUIRE(pass(input).requests.empty());
 }
 
+TEST_CASE("a live setting that somebody changes or removes on the broker is set again") {
+    ClusterInput input = running(fresh(1));
+    input.cluster.spec.config["log.retention.ms"] = "900";
+    pass(input);
+    input.answers.settings[0] = "";
+    pass(input);
+    SettingLayers& layers = input.settings[0]["log.retention.ms"];
+    layers = {.type = SettingType::int64, .own = "900"};
+    REQUIRE(pass(input).requests.empty());
+    layers.own = GENERATE(std::optional<std::string>("5"), std::optional<std::string>());
+    const ClusterPlan plan = pass(input);
+    REQUIRE(plan.requests.settings.at(0) == SettingsChange{{"log.retention.ms", "900"}});
+    REQUIRE(deleted_pods(plan).empty());
+}
+
 TEST_CASE("a setting that a broker refuses at run time is rolled, once all have answered") {
     ClusterInput input = running(fresh(2));
     input.cluster.spec.config["log.retention.hours"] = "5";

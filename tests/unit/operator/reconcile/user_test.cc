@@ -56,5 +56,14 @@ TEST_CASE("nothing stays of a user that is deleted or has another name") {
     REQUIRE(!changes.quotas.at("producer_byte_rate"));
 }
 
+TEST_CASE("a status can retire only a spelling of the resource's own name") {
+    api::KafkaUser user = alice();
+    user.status.username = GENERATE("legacy", "CN=legacy", "alice2", "CN=alice");
+    const bool is_own = user.status.username == "CN=alice";
+    screen_status(user);
+    REQUIRE(is_retired(user) == is_own);
+    REQUIRE(user.status.username.empty() != is_own);
+}
+
 }  // namespace
 }  // namespace millrace::kube_operator::reconcile::user_test

@@ -10,12 +10,14 @@ struct Claims {
     testing::ManualLoop loop;
     FakeApi api{loop};
     Caches caches{loop, api, {}};
+    OwnKey key{loop, api, {"ops", "millrace-operator"}};
     api::KafkaCluster cluster;
 
     Claims() {
         cluster.metadata.name = "demo";
         cluster.metadata.namespace_name = "kafka";
         cluster.spec.allowed_namespaces = {{"bank"}, {"shop"}};
+        key.load([] {});
         caches.start([](const auto&, const auto&) {}, [] {});
         loop.run_until_idle();
     }
@@ -38,10 +40,10 @@ struct Claims {
 TEST_CASE_METHOD(Claims, "the first pass holds a name before any status shows it") {
     const std::string kind = GENERATE("KafkaTopic", "KafkaUser");
     const json first = add(kind, "shop");
-    REQUIRE(claim_name(caches, first, cluster).owner.empty());
-    REQUIRE(claim_name(caches, add(kind, "bank"), cluster).owner == "shop/app");
-    REQUIRE(claim_name(caches, add(kind, "kafka"), cluster).owner == "shop/app");
-    const reconcile::NameAccess stranger = claim_name(caches, add(kind, "other"), cluster);
+    REQUIRE(claim_name(caches, key, first, cluster).owner.empty());
+    REQUIRE(claim_name(caches, key, add(kind, "bank"), cluster).owner == "shop/app");
+    REQUIRE(claim_name(caches, key, add(kind, "kafka"), cluster).owner == "shop/app");
+    const reconcile::NameAccess stranger = claim_name(caches, key, add(kind, "other"), cluster);
     REQUIRE(stranger.owner.empty());
     REQUIRE(stranger.refusal.contains("namespace other is not in"));
 }
@@ -53,10 +55,27 @@ TEST_CASE_METHOD(Claims, "a holder that is deleted keeps its name until its fina
     holder["metadata"]["finalizers"] = {"millrace.dev/user", "example.org/other"};
     put(holder);
     const json waiting = add("KafkaUser", "bank");
-    REQUIRE(claim_name(caches, waiting, cluster).owner == "shop/app");
+    REQUIRE(claim_name(caches, key, waiting, cluster).owner == "shop/app");
     holder["metadata"]["finalizers"].erase(0);
     put(holder);
-    REQUIRE(claim_name(caches, waiting, cluster).owner.empty());
+    REQUIRE(claim_name(caches, key, waiting, cluster).owner.empty());
+}
+
+TEST_CASE_METHOD(Claims, "a resource that is not allowed keeps a name only with its own proof") {
+    const json waiting = add("KafkaTopic", "bank");
+    json stranger = add("KafkaTopic", "other");
+    stranger["status"]["partitions"] = 1;
+    stranger["status"]["nameProof"] = name_proof(key, waiting);
+    put(stranger);
+    REQUIRE(claim_name(caches, key, stranger, cluster).owner.empty());
+    SECTION("copied from another resource") {
+        REQUIRE(claim_name(caches, key, waiting, cluster).owner.empty());
+    }
+    SECTION("from the time when it was allowed") {
+        stranger["status"]["nameProof"] = name_proof(key, stranger);
+        put(stranger);
+        REQUIRE(claim_name(caches, key, waiting, cluster).owner == "other/app");
+    }
 }
 
 }  // namespace millrace::kube_operator::server::name_access_test

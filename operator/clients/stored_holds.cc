@@ -1,0 +1,112 @@
+#include "operator/clients/stored_holds.h"
+
+#include <nlohmann/json.hpp>
+
+#include "lib/base/java_values.h"
+#include "lib/base/log.h"
+#include "lib/zk/client.h"
+#include "operator/kube/json_text.h"
+
+namespace millrace::kube_operator::server {
+namespace {
+
+// The new text of a znode under /config/brokers; none if it does not switch the hold off.
+std::optional<std::string> without_release(BytesView data) {
+    Result<nlohmann::json> stored = kube::parse_json(as_text(data));
+    if (!stored || java::parse_boolean(java::trim(kube::text_at(
+                       *stored, {"config", reconcile::kRetentionHoldKey}))) != false) {
+        return std::nullopt;
+    }
+    (*stored)["config"].erase(reconcile::kRetentionHoldKey);
+    return kube::to_text(*stored);
+}
+
+// One session. Its timer keeps it alive, so that no callback of its client destroys it.
+class ReleaseRemoval : public std::enable_shared_from_this<ReleaseRemoval> {
+ public:
+    ReleaseRemoval(const runtime::Runtime& runtime, const zk::ConnectString& coordinators,
+                   const TopicWatches::Access& access, std::unique_ptr<runtime::Network> secure,
+                   runtime::Task then)
+        : x_loop(runtime.loop),
+          x_then(std::move(then)),
+          x_login(login_of(access)),
+          x_secure(std::move(secure)),
+          x_client(runtime.loop, x_secure ? *x_secure : runtime.network,
+                   {.servers = coordinators, .login = x_login.get()}, [](zk::SessionEvent) {}) {}
+
+    void start(const reconcile::NodeIds& brokers) {
+        constexpr Duration kPatience = 3s;
+        finish_after(kPatience);
+        x_open = brokers.size() + 1;
+        x_client.start();
+        read("/config/brokers/<default>");
+        for (const std::int64_t id : brokers) {
+            read(fmt::format("/config/brokers/{}", id));
+        }
+    }
+
+ private:
+    void finish_after(Duration delay) {
+        const runtime::TimerId former = x_timer;
+        x_timer = x_loop.run_after(delay, [self = shared_from_this()] {
+            if (self->x_open > 0) {
+                log_warning("brokers",
+                            "the coordinators did not answer; overrides of {} are checked once "
+                            "the brokers serve",
+                            reconcile::kRetentionHoldKey);
+            }
+            self->x_then();
+        });
+        x_loop.cancel(former);
+    }
+
+    void read(const std::string& path) {
+        x_client.get_data(path, nullptr, [this, path](const zk::Answer<zk::NodeData>& found) {
+            const auto text = found.ok() ? without_release(found.value.data) : std::nullopt;
+            if (!text) {
+                end_one(path, found.ok() || found.error == zk::ErrorCode::no_node);
+                return;
+            }
+            x_client.set_data(
+                path, as_bytes(*text), found.value.stat.version,
+                [this, path](const zk::Answer<zk::Stat>& set) { end_one(path, set.ok()); });
+        });
+    }
+
+    void end_one(const std::string& path, bool is_done) {
+        if (!is_done) {
+            log_warning("brokers",
+                        "{} cannot be read or changed; its {} is checked once the "
+                        "brokers serve",
+                        path, reconcile::kRetentionHoldKey);
+        }
+        if (--x_open == 0) {
+            x_client.close([this] { finish_after({}); });
+        }
+    }
+
+    runtime::Loop& x_loop;
+    runtime::Task x_then;
+    runtime::TimerId x_timer = runtime::TimerId::none;
+    std::size_t x_open = 0;
+    std::unique_ptr<sasl::Login> x_login;        // null: none
+    std::unique_ptr<runtime::Network> x_secure;  // null: plain text
+    zk::Client x_client;
+};
+
+}  // namespace
+
+void remove_stored_releases(const runtime::Runtime& runtime, const zk::ConnectString& coordinators,
+                            const TopicWatches::Access& access, const reconcile::NodeIds& brokers,
+                            runtime::Task then) {
+    auto secure = secure_network(runtime, access.tls, access.checks_names);
+    if (!secure) {
+        then();
+        return;
+    }
+    std::make_shared<ReleaseRemoval>(runtime, coordinators, access, std::move(*secure),
+                                     std::move(then))
+        ->start(brokers);
+}
+
+}  // namespace millrace::kube_operator::server

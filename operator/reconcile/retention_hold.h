@@ -1,0 +1,18 @@
+// Holds retention and compaction after a take-over or a restore until a person confirms them.
+//
+// Brokers are started with the hold in their file. A confirmation ends it without a restart, by
+// the cluster default "false", which is removed once no running broker has that file.
+#pragma once
+
+#include "operator/reconcile/broker_nodes.h"
+
+namespace millrace::kube_operator::reconcile {
+
+inline constexpr const char* kRetentionHeld = "RetentionHeld";
+
+// Call it before the brokers are built. It sets holds_retention of the nodes, status.retentionHold
+// and the condition RetentionHeld, and adds the requests and the marks of the claims.
+void plan_retention_hold(const ClusterInput& input, std::vector<PoolNodes>& pools,
+                         ClusterPlan& plan);
+
+}  // namespace millrace::kube_operator::reconcile
