@@ -12,7 +12,9 @@
 namespace millrace::console {
 namespace {
 
-constexpr std::size_t kFailingPeersMax = 4096;
+// The counters for all users. As many again are kept for those of the login file.
+constexpr std::size_t kCountersMax = 4096;
+constexpr std::size_t kUserBytesMax = 256;
 
 std::string_view header_of(const runtime::HttpRequest& request, const char* name) {
     const auto found = request.headers.find(name);
@@ -95,24 +97,42 @@ bool Access::is_authenticated(const runtime::HttpRequest& request) const {
     return matches;
 }
 
+std::optional<std::string> Access::user_of(const runtime::HttpRequest& request) const {
+    if (!needs_login()) {
+        return std::nullopt;
+    }
+    const std::string login =
+        from_base64(split_text(header_of(request, "authorization"), ' ', 2).back()).value_or("");
+    // Without a colon, the whole text may be a password.
+    return login.contains(':') ? login.substr(0, login.find(':')) : "";
+}
+
 std::optional<Refusal> Access::check_login(const runtime::HttpRequest& request,
                                            const std::string& peer, Instant now) {
     if (now >= x_window_end) {
         x_failures.clear();
         x_window_end = now + kFailureWindow;
     }
-    const auto failures = x_failures.find(peer);
-    if (failures == x_failures.end() ? x_failures.size() >= kFailingPeersMax
+    Refusal refusal{401, "Log in with a user and a password from the console's login file.",
+                    request.headers.contains("authorization")};
+    if (!refusal.is_of_login) {
+        return refusal;
+    }
+    const std::string user = *user_of(request);
+    const bool is_listed = std::ranges::any_of(x_rules.logins, [&user](const std::string& login) {
+        return login.starts_with(user + ':');
+    });
+    const std::pair key{peer, user.substr(0, kUserBytesMax)};
+    const auto failures = x_failures.find(key);
+    if (failures == x_failures.end() ? x_failures.size() >= kCountersMax * (is_listed ? 2 : 1)
                                      : failures->second >= kFailuresMax) {
-        return Refusal{429, "There were too many wrong passwords. Try again in 10 seconds."};
+        return Refusal{429, "There were too many wrong passwords. Try again in 10 seconds.", true};
     }
     if (is_authenticated(request)) {
         return std::nullopt;
     }
-    if (request.headers.contains("authorization")) {
-        ++x_failures[peer];
-    }
-    return Refusal{401, "Log in with a user and a password from the console's login file."};
+    ++x_failures[key];
+    return refusal;
 }
 
 std::optional<Refusal> Access::check(const runtime::HttpRequest& request, const std::string& peer,
@@ -131,7 +151,8 @@ std::optional<Refusal> Access::check(const runtime::HttpRequest& request, const 
         }
     } else if (is_api && request.path != "/api/access" && !is_authenticated(request)) {
         return Refusal{401,
-                       "The token is missing or wrong. Open the address that the console printed."};
+                       "The token is missing or wrong. Open the address that the console printed.",
+                       request.headers.contains("authorization")};
     }
     if (request.method == "GET" || request.method == "HEAD") {
         return std::nullopt;

@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "lib/base/result.h"
@@ -26,11 +27,13 @@ Result<std::vector<std::string>> parse_logins(std::string_view text);
 struct Refusal {
     int status = 0;
     std::string_view message;
+    bool is_of_login = false;  // the request has a password or a token, which is not accepted
 };
 
 class Access {
  public:
-    // A peer that sends so many wrong passwords within the window is refused until it ends.
+    // After so many wrong passwords for one user from one address, that pair is refused until the
+    // window ends. Other users are not, because behind a proxy they all have the same address.
     static constexpr int kFailuresMax = 20;
     static constexpr Duration kFailureWindow = 10s;
 
@@ -40,6 +43,8 @@ class Access {
     std::optional<Refusal> check(const runtime::HttpRequest& request, const std::string& peer,
                                  Instant now);
     bool is_authenticated(const runtime::HttpRequest& request) const;
+    // The user that the request names, also with a wrong password. Nothing if a token is used.
+    std::optional<std::string> user_of(const runtime::HttpRequest& request) const;
     bool needs_login() const { return !x_rules.logins.empty(); }
     bool allows_changes() const { return x_rules.allows_changes; }
 
@@ -49,7 +54,8 @@ class Access {
                                        Instant now);
 
     AccessRules x_rules;
-    std::map<std::string, int> x_failures;  // by peer, in the present window
+    std::map<std::pair<std::string, std::string>, int>
+        x_failures;  // by peer and user, in the present window
     Instant x_window_end;
 };
 

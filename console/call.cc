@@ -29,10 +29,14 @@ json real_json(double value) {
     return value < 0 ? json() : json(std::round(value * 10) / 10);
 }
 
-bool is_printable(std::string_view text) {
-    return unicode::is_utf8(text) && std::ranges::none_of(text, [](unsigned char c) {
-               return (c < ' ' && c != '\t' && c != '\n' && c != '\r') || c == 0x7f;
-           });
+// Binary numbers are often valid UTF-8 too, but consist mostly of control characters. The escape
+// character does not count, because colored text is full of it.
+bool is_mostly_text(std::string_view text) {
+    const auto controls = std::ranges::count_if(text, [](unsigned char c) {
+        return (c < ' ' && c != '\t' && c != '\n' && c != '\r' && c != 0x1b) || c == 0x7f;
+    });
+    const bool is_single = controls == 1 && text.size() > 2;
+    return unicode::is_utf8(text) && (is_single || controls * 8 <= std::ssize(text));
 }
 
 }  // namespace
@@ -101,7 +105,7 @@ json bytes_json(std::optional<BytesView> bytes, std::size_t bytes_max, bool as_h
         return nullptr;
     }
     std::string_view shown = unicode::prefix(as_text(*bytes), bytes_max);
-    const bool is_text = !as_hex && is_printable(shown);
+    const bool is_text = !as_hex && is_mostly_text(shown);
     if (!is_text) {
         shown = as_text(*bytes).substr(0, std::min(bytes_max, kHexBytesMax));
     }
@@ -126,7 +130,15 @@ bool contains_ignoring_case(std::string_view text, std::string_view lowered) {
 
 Call::Call(Query query, Send send) : x_query(std::move(query)), x_send(std::move(send)) {}
 
-Call::~Call() = default;
+Call::~Call() {
+    report({Trouble::unconfirmed, "The console has stopped before the answer came."});
+}
+
+void Call::report(const Trouble& trouble) {
+    if (x_witness) {
+        std::exchange(x_witness, nullptr)(x_subject, trouble);
+    }
+}
 
 Trouble Call::check() const {
     for (const char* const name : {"offset", "limit", "at", "broker", "partition"}) {
@@ -212,6 +224,7 @@ void Call::warn(const std::string& sentence) {
 }
 
 void Call::answer(std::initializer_list<Field> fields) {
+    report({});
     if (x_send) {
         json result = object(fields);
         result["warnings"] = x_warnings;
@@ -220,6 +233,7 @@ void Call::answer(std::initializer_list<Field> fields) {
 }
 
 void Call::fail(const Trouble& trouble) {
+    report(trouble);
     if (x_send) {
         std::exchange(x_send, nullptr)(trouble_body(trouble));
     }

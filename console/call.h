@@ -39,6 +39,12 @@ struct Trouble {
     explicit operator bool() const { return !message.empty(); }
 };
 
+// What a call changes, for the log.
+struct Subject {
+    std::string text;
+    bool has_secret = false;  // the change has one, which `text` leaves out
+};
+
 // An entry of a list before it is searched, sorted and paged.
 struct Row {
     std::string_view name;        // what the search looks at
@@ -86,7 +92,7 @@ class Field {
 };
 nlohmann::json object(std::initializer_list<Field> fields);
 
-// Bytes as text if they are printable UTF-8, and otherwise as hexadecimal digits.
+// Bytes as text if they are UTF-8 with few control characters, and otherwise as hexadecimal digits.
 nlohmann::json bytes_json(std::optional<BytesView> bytes, std::size_t bytes_max,
                           bool as_hex = false);
 // The body of an answer that has no data.
@@ -100,6 +106,7 @@ class Call {
     static constexpr std::int64_t kPageSizeMax = 500;
     using Query = std::map<std::string, std::string>;
     using Send = std::function<void(std::string body)>;
+    using Witness = std::function<void(const Subject&, const Trouble&)>;
 
     Call(Query query, Send send);
     Call(const Call&) = delete;
@@ -122,6 +129,10 @@ class Call {
     nlohmann::json page(std::vector<Row> rows,
                         const std::function<nlohmann::json(const Row&)>& render) const;
 
+    // The witness learns how the call has ended, also if it is destroyed without an answer.
+    void report_to(Witness witness) { x_witness = std::move(witness); }
+    Subject& subject() { return x_subject; }
+
     // Adds a sentence about a part of the answer that is missing. An empty one is ignored.
     void warn(const std::string& sentence);
     // Only the first of these calls has an effect.
@@ -130,8 +141,12 @@ class Call {
     void fail(Trouble::Kind kind, std::string message) { fail({kind, std::move(message)}); }
 
  private:
+    void report(const Trouble& trouble);
+
     Query x_query;
     Send x_send;
+    Witness x_witness;
+    Subject x_subject;
     std::vector<std::string> x_warnings;
 };
 using CallPtr = std::shared_ptr<Call>;

@@ -7,7 +7,6 @@
 
 #include "lib/base/json.h"
 #include "lib/base/text.h"
-#include "lib/base/time.h"
 #include "lib/base/unicode.h"
 
 namespace millrace::console {
@@ -107,19 +106,6 @@ bool read_field(const std::string& name, const json& value, ChangeRequest& chang
     return name == "apply" && value.is_boolean();
 }
 
-// The first of the candidates that occurs nowhere in the record.
-std::string unused_separator(const ChangeRequest& change, std::string_view plain, char letter) {
-    std::string all = change.key.value_or("") + '\0' + change.value.value_or("");
-    for (const auto& [key, value] : change.headers) {
-        all += '\0' + key + '\0' + value.value_or("");
-    }
-    std::string separator(plain);
-    for (std::size_t size = 1; all.contains(separator); size *= 2) {
-        separator = '@' + std::string(size, letter) + '%';
-    }
-    return separator;
-}
-
 std::int64_t present_target(const ChangeRequest& change, const Extent& extent) {
     return change.to == "earliest" ? extent.start
            : change.to == "latest" ? extent.end
@@ -190,98 +176,6 @@ std::expected<std::vector<std::int64_t>, Trouble> reset_targets(
         targets.push_back(target);
     }
     return targets;
-}
-
-std::string shell_word(std::string_view text) {
-    const bool is_plain = !text.empty() && std::ranges::all_of(text, [](char c) {
-        return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
-               std::string_view("-_./:,=@%").contains(c);
-    });
-    std::string word;
-    for (const char c : text) {
-        word += c == '\'' ? std::string_view("'\\''") : std::string_view(&c, 1);
-    }
-    return is_plain ? word : "'" + word + "'";
-}
-
-std::string send_command(const ChangeRequest& change, std::string_view connection) {
-    std::string options;
-    const auto property = [&options](const char* name, const std::string& value) {
-        options += " --property " + shell_word(name + ("=" + value));
-        return value;
-    };
-    const bool has_null =
-        !change.value ||
-        std::ranges::any_of(change.headers, [](const auto& pair) { return !pair.second; });
-    const std::string null =
-        has_null ? property("null.marker", unused_separator(change, "NULL", 'n')) : "";
-    std::string line;
-    if (!change.headers.empty()) {
-        property("parse.headers", "true");
-        const std::string between =
-            property("headers.separator", unused_separator(change, ",", 's'));
-        const std::string within =
-            property("headers.key.separator", unused_separator(change, ":", 'w'));
-        for (const auto& [key, value] : change.headers) {
-            line.append(line.empty() ? "" : between)
-                .append(key)
-                .append(within)
-                .append(value.value_or(null));
-        }
-        line += property("headers.delimiter", unused_separator(change, ";", 'h'));
-    }
-    if (change.key) {
-        property("parse.key", "true");
-        line += *change.key + property("key.separator", unused_separator(change, "|", 'k'));
-    }
-    line += change.value.value_or(null);
-    return fmt::format("printf '%s\\n' {} | kafka-console-producer.sh {} --topic {}{}",
-                       shell_word(line), connection, shell_word(change.topic), options);
-}
-
-std::string create_command(const ChangeRequest& change, std::string_view connection) {
-    std::string command =
-        fmt::format("kafka-topics.sh {} --create --topic {}", connection, shell_word(change.name));
-    command += change.partitions < 0 ? "" : " --partitions " + std::to_string(change.partitions);
-    command +=
-        change.replication < 0 ? "" : " --replication-factor " + std::to_string(change.replication);
-    for (const auto& [name, value] : change.settings) {
-        command += " --config " + shell_word(fmt::format("{}={}", name, value));
-    }
-    return command;
-}
-
-std::string setting_command(const ChangeRequest& change, std::string_view connection,
-                            bool hides_value) {
-    const SettingsOwner owner = change.owner();
-    const std::string value = change.value.value_or("");
-    // With ":?" the shell refuses to run the command while the variable is unset or empty.
-    const std::string entry =
-        hides_value
-            ? fmt::format(R"({}"[${{{}:?}}]")", shell_word(change.name + "="), kValueVariable)
-            : shell_word(change.name + "=" + (value.contains(',') ? "[" + value + "]" : value));
-    const std::string action =
-        change.value ? "--add-config " + entry : "--delete-config " + shell_word(change.name);
-    return fmt::format("kafka-configs.sh {} --alter --entity-type {}s --entity-name {} {}",
-                       connection, owner.kind(), shell_word(owner.name), action);
-}
-
-std::string reset_command(const ChangeRequest& change, bool is_share_group,
-                          std::string_view connection) {
-    std::string target = "--to-" + change.to;
-    if (change.to == "offset") {
-        target += " " + std::to_string(change.at);
-    } else if (change.to == "time") {
-        const std::string seconds = to_iso8601(WallTime{change.at});
-        target = fmt::format("--to-datetime {}.{:03}Z", seconds.substr(0, seconds.size() - 1),
-                             change.at % 1000);
-    }
-    return fmt::format(
-        "kafka-{}-groups.sh {} --group {} --reset-offsets --topic {} {} --execute",
-        is_share_group ? "share" : "consumer", connection, shell_word(change.group),
-        shell_word(change.partition < 0 ? change.topic
-                                        : change.topic + ":" + std::to_string(change.partition)),
-        target);
 }
 
 }  // namespace millrace::console

@@ -1,4 +1,4 @@
-// The changes that a page may ask for, and the commands that make the same changes. Pure.
+// The changes that a page may ask for. Pure.
 #pragma once
 
 #include <cstdint>
@@ -49,19 +49,5 @@ Result<ChangeRequest> parse_change(std::string_view body, std::string_view field
 // The new offset of each partition. Previewed offsets are kept, or refused if they no longer fit.
 std::expected<std::vector<std::int64_t>, Trouble> reset_targets(const ChangeRequest& change,
                                                                 const std::vector<Extent>& extents);
-
-// The shell variable from which a command takes a value that must not be shown.
-inline constexpr std::string_view kValueVariable = "SETTING_VALUE";
-
-// The text as one word of a POSIX shell.
-std::string shell_word(std::string_view text);
-
-// `connection` has the options that lead to the cluster, such as "--bootstrap-server host:9092".
-std::string send_command(const ChangeRequest& change, std::string_view connection);
-std::string create_command(const ChangeRequest& change, std::string_view connection);
-std::string setting_command(const ChangeRequest& change, std::string_view connection,
-                            bool hides_value = false);
-std::string reset_command(const ChangeRequest& change, bool is_share_group,
-                          std::string_view connection);
 
 }  // namespace millrace::console

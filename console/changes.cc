@@ -6,7 +6,12 @@
 #include <array>
 #include <nlohmann/json.hpp>
 
+#include "console/audit.h"
+#include "console/commands.h"
+#include "console/consequences.h"
 #include "console/secrets.h"
+#include "console/wording.h"
+#include "lib/base/java_values.h"
 #include "lib/kafka/hashing.h"
 #include "lib/kafka/record.h"
 #include "lib/kafka/topic_name.h"
@@ -44,9 +49,27 @@ const char* tense(const ChangeRequest& change) {
     return change.applies ? "was" : "will be";
 }
 
-std::string counted(std::int64_t count, std::string_view noun) {
-    return count < 0 ? fmt::format("the default number of {}s", noun)
-                     : fmt::format("{} {}{}", count, noun, count == 1 ? "" : "s");
+std::string counted_or_default(std::int64_t count, std::string_view noun) {
+    return count < 0 ? fmt::format("the default number of {}s", noun) : counted(count, noun);
+}
+
+// The command, or the empty text and a warning that says why there is none.
+std::string offered(Call& call, const Result<std::string>& command) {
+    if (!command) {
+        call.warn(fmt::format("No command is shown, because {}.", command.error().message));
+    }
+    return command.value_or("");
+}
+
+void warn_of_new_topic(Call& call, const kafka::CreateTopicsResponse::Topic& made,
+                       const ChangeRequest& change) {
+    for (const auto& [name, value] : change.settings) {
+        if (name == "min.insync.replicas") {
+            call.warn(in_sync_min_warning(
+                java::parse_int64(java::trim(value)).value_or(kUnknown),
+                std::max<std::int64_t>(made.replication_factor, change.replication)));
+        }
+    }
 }
 
 }  // namespace
@@ -57,14 +80,18 @@ struct Changes::Reset {
     std::vector<Extent> extents;
     bool is_share_group = false;
     nlohmann::json offsets = nlohmann::json::array();
+    ResetEffect effect{};
 
     void answer(const std::string& connection) const {
         call->answer(
             {{"applied", change->applies},
-             {"summary", fmt::format("The group {} {} reset in {} of the topic {}.", change->group,
-                                     tense(*change), counted(std::ssize(extents), "partition"),
-                                     change->topic)},
-             {"command", reset_command(*change, is_share_group, connection)},
+             {"summary", fmt::format("The group {} {} reset in {} of the topic {}. {}",
+                                     shown_name(change->group), tense(*change),
+                                     counted(std::ssize(extents), "partition"), change->topic,
+                                     effect.sentence())},
+             {"command", offered(*call, reset_command(*change, is_share_group, connection))},
+             {"skipped", effect.skipped.value},
+             {"repeated", effect.repeated.value},
              {"offsets", offsets}});
     }
 };
@@ -77,7 +104,7 @@ std::string Changes::connection(const char* config_option) const {
 
 bool Changes::conclude(Call& call, const ChangeRequest& change, Trouble trouble) {
     if (change.applies) {
-        x_sampler.invalidate();
+        x_sampler.invalidate(change.topic);
         trouble = of_change(std::move(trouble));
     }
     if (trouble) {
@@ -109,10 +136,6 @@ void Changes::send_record(const CallPtr& call, const ChangePtr& change) {
             if (change->partition >= 0) {
                 call->warn("The command cannot choose a partition.");
             }
-            if (change->value.value_or("").contains('\n') ||
-                change->key.value_or("").contains('\n')) {
-                call->warn("The command would send each line as a record of its own.");
-            }
             if (change->applies) {
                 return produce(call, change, to);
             }
@@ -127,11 +150,13 @@ void Changes::send_record(const CallPtr& call, const ChangePtr& change) {
                           : "tombstone",
                       is_chosen ? "partition " + std::to_string(to.partition) : "any partition",
                       change->topic)},
-                 {"command", send_command(*change, connection("--producer.config"))}});
+                 {"command",
+                  offered(*call, send_command(*change, connection("--producer.config")))}});
         });
 }
 
 void Changes::produce(const CallPtr& call, const ChangePtr& change, const Extent& to) {
+    call->subject().text += fmt::format(", partition {}", to.partition);
     kafka::Record record{.timestamp = x_loop.wall_now().millis,
                          .key = optional_bytes(change->key),
                          .value = optional_bytes(change->value)};
@@ -152,13 +177,15 @@ void Changes::produce(const CallPtr& call, const ChangePtr& change, const Extent
                                     const Trouble& trouble) {
             if (conclude(*call, *change, trouble ? trouble : first_trouble(response->topics))) {
                 const auto& result = response->topics[0].partitions[0];
+                call->subject().text += fmt::format(", offset {}", result.base_offset);
                 call->answer(
                     {{"applied", true},
                      {"summary",
                       fmt::format(
                           "The record was appended to partition {} of the topic {} at offset {}.",
                           result.index, change->topic, result.base_offset)},
-                     {"command", send_command(*change, connection("--producer.config"))},
+                     {"command",
+                      offered(*call, send_command(*change, connection("--producer.config")))},
                      {"partition", result.index},
                      {"offset", result.base_offset}});
             }
@@ -177,6 +204,7 @@ void Changes::create_topic(const CallPtr& call, const ChangePtr& change) {
          .replication_factor = static_cast<std::int16_t>(change->replication)});
     for (const auto& [name, value] : change->settings) {
         request.topics[0].configs.push_back({name, value});
+        call->subject().has_secret |= names_secret(name) || embeds_secret(value);
     }
     // The request is not retried, so it goes to the controller that the latest sample names.
     x_sampler.with_state(call, [=, this](const ClusterState& state) {
@@ -188,17 +216,19 @@ void Changes::create_topic(const CallPtr& call, const ChangePtr& change) {
                     return;
                 }
                 const auto& made = response->topics[0];
+                warn_of_new_topic(*call, made, *change);
                 call->answer(
                     {{"applied", change->applies},
-                     {"summary", fmt::format("The topic {} {} created with {} and {} of each.",
-                                             change->name, tense(*change),
-                                             counted(std::max<std::int64_t>(made.num_partitions,
+                     {"summary",
+                      fmt::format("The topic {} {} created with {} and {} of each.", change->name,
+                                  tense(*change),
+                                  counted_or_default(std::max<std::int64_t>(made.num_partitions,
                                                                             change->partitions),
                                                      "partition"),
-                                             counted(std::max<std::int64_t>(made.replication_factor,
+                                  counted_or_default(std::max<std::int64_t>(made.replication_factor,
                                                                             change->replication),
                                                      "replica"))},
-                     {"command", create_command(*change, connection())}});
+                     {"command", offered(*call, create_command(*change, connection()))}});
             });
     });
 }
@@ -217,30 +247,37 @@ void Changes::change_setting(const CallPtr& call, const ChangePtr& change) {
     }
     describe_settings(
         x_link, call, change->owner(), [=, this](const std::vector<Setting>& settings) {
-            const auto before = std::ranges::find(settings, change->name, &Setting::name);
-            alter(call, change, before == settings.end() ? nullptr : &*before);
+            const auto found = std::ranges::find(settings, change->name, &Setting::name);
+            const auto before = found == settings.end() ? std::nullopt : std::optional(*found);
+            call->subject() = setting_subject(*change, before ? &*before : nullptr);
+            if (!depends_on_cluster(change->name)) {
+                return alter(call, change, before, {});
+            }
+            x_sampler.invalidate();
+            x_sampler.with_state(
+                call, [=, this](const ClusterState& state) { alter(call, change, before, state); });
         });
 }
 
-void Changes::alter(const CallPtr& call, const ChangePtr& change, const Setting* before) {
+void Changes::alter(const CallPtr& call, const ChangePtr& change,
+                    const std::optional<Setting>& before, const ClusterState& state) {
     const SettingsOwner owner = change->owner();
-    const bool is_secret = before != nullptr ? before->is_sensitive : names_secret(change->name);
-    const bool hides_value = change->value && (is_secret || embeds_secret(*change->value));
-    std::optional<std::string> shown = change->value;
-    if (hides_value) {
-        shown = kHidden;
+    const bool hides_value = call->subject().has_secret;
+    std::string command = offered(*call, setting_command(*change, connection(), hides_value));
+    const auto shown = hides_value ? std::optional(std::string(kHidden)) : change->value;
+    if (hides_value && !command.empty()) {
         call->warn(fmt::format(
             "The command does not contain the value. Set the shell variable {} to it before you run the command.",
             kValueVariable));
     }
-    const auto old = before != nullptr ? shown_value(*before, before->value) : std::nullopt;
+    const auto old = before ? shown_value(*before, before->value) : std::nullopt;
     std::string summary =
         fmt::format("The setting {} of the {} {} {} changed{} to {}.", change->name, owner.kind(),
-                    owner.name, tense(*change), old ? " from '" + *old + "'" : "",
+                    shown_name(owner.name), tense(*change), old ? " from '" + *old + "'" : "",
                     shown ? "'" + *shown + "'" : "its default");
-    if (change->name.contains("retention.") || change->name.ends_with("cleanup.policy")) {
-        call->warn(
-            "This setting decides which records are deleted. Deleted records cannot be restored.");
+    const auto next = change->value || !before ? change->value : inherited_value(*before, owner);
+    for (const std::string& warning : setting_warnings(state, owner, change->name, next)) {
+        call->warn(warning);
     }
     kafka::IncrementalAlterConfigsRequest request{.validate_only = !change->applies};
     request.resources.push_back(
@@ -249,8 +286,7 @@ void Changes::alter(const CallPtr& call, const ChangePtr& change, const Setting*
          {{change->name, static_cast<std::int8_t>(change->value ? 0 : 1), change->value}}});
     x_link.ask(
         owner.target(), std::move(request),
-        [this, call, change, summary = std::move(summary),
-         command = setting_command(*change, connection(), hides_value)](
+        [this, call, change, summary = std::move(summary), command = std::move(command)](
             const kafka::IncrementalAlterConfigsResponse* response, const Trouble& trouble) {
             if (conclude(*call, *change, trouble ? trouble : first_trouble(response->responses))) {
                 call->answer(
@@ -283,7 +319,8 @@ void Changes::plan_reset(const std::shared_ptr<Reset>& reset, const ClusterState
     Call& call = *reset->call;
     const auto found = state.groups.find(change.group);
     if (found == state.groups.end()) {
-        return call.fail(Trouble::not_found, fmt::format("There is no group {}.", change.group));
+        return call.fail(Trouble::not_found,
+                         fmt::format("There is no group {}.", shown_name(change.group)));
     }
     const Group& group = found->second;
     if (!group.members.empty()) {
@@ -310,14 +347,22 @@ void Changes::plan_reset(const std::shared_ptr<Reset>& reset, const ClusterState
         const std::int64_t to = (*targets)[i];
         const auto before =
             group.positions.find({change.topic, kafka::PartitionId(extent.partition)});
+        const std::int64_t from = before == group.positions.end() || group.offsets_trouble
+                                      ? kUnknown
+                                      : before->second.committed;
         reset->offsets.push_back(
-            object({{"partition", extent.partition},
-                    {"from", before == group.positions.end() ? kUnknown : before->second.committed},
-                    {"to", to}}));
+            object({{"partition", extent.partition}, {"from", from}, {"to", to}}));
+        reset->effect.add(extent, from, to);
+        call.subject().text += fmt::format(", partition {} from {} to {}", extent.partition,
+                                           from < 0 ? "no known offset" : std::to_string(from), to);
         committed.topics[0].partitions.push_back({.partition_index = extent.partition,
                                                   .committed_offset = to,
                                                   .committed_metadata = ""});
         shared.topics[0].partitions.push_back({extent.partition, to});
+    }
+    if (reset->effect.skipped.value > 0) {
+        call.warn(fmt::format("The group will not read {} that it has not read yet.",
+                              counted(reset->effect.skipped.value, "record")));
     }
     if (!change.applies) {
         return reset->answer(connection());

@@ -32,7 +32,8 @@ class Changes {
     struct Reset;
 
     void produce(const CallPtr& call, const ChangePtr& change, const Extent& to);
-    void alter(const CallPtr& call, const ChangePtr& change, const Setting* before);
+    void alter(const CallPtr& call, const ChangePtr& change, const std::optional<Setting>& before,
+               const ClusterState& state);
     void plan_reset(const std::shared_ptr<Reset>& reset, const ClusterState& state);
     template <class Request>
     void commit(const std::shared_ptr<Reset>& reset, Request request);

@@ -1,10 +1,12 @@
 #include "console/cluster_state.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
+#include <utility>
 
 #include "console/kafka_link.h"
+#include "console/lag.h"
+#include "console/settings.h"
+#include "lib/base/java_values.h"
 #include "lib/base/text.h"
 
 namespace millrace::console {
@@ -12,19 +14,9 @@ namespace {
 
 // A group that changes its coordinator is missing from the lists for a moment.
 constexpr int kTimesUnlistedMax = 2;
-// Offsets and sizes are capped at what JavaScript counts exactly, and sums saturate there.
-constexpr std::int64_t kExactMax = std::int64_t{1} << 53;
 
 bool has_id(const Ids& ids, std::int32_t id) {
     return std::ranges::find(ids, id) != ids.end();
-}
-
-template <class Number>
-void add_known(Number& sum, Number term) {
-    constexpr auto kMost = static_cast<Number>(kExactMax);
-    if (term >= 0) {
-        sum = std::min(std::max<Number>(sum, 0) + std::min(term, kMost), kMost);
-    }
 }
 
 void append(Series& series, double value, std::size_t points_max) {
@@ -48,52 +40,62 @@ void update(Topic& topic, const kafka::MetadataResponse::Topic& described) {
         Partition& partition = topic.partitions[index];
         if (partition.leader != one.leader_id) {
             partition.size = {};  // the log of another replica has another size
+            partition.in_sync_min = kUnknown;
         }
         partition.leader = one.leader_id;
         partition.replicas = one.replica_nodes;
         partition.isr = one.isr_nodes;
         partition.offline = one.offline_replicas;
-    }
-}
-
-// "3 partitions have no leader, among them orders-1."
-std::string about_partitions(std::int64_t count, std::string_view what, const std::string& first) {
-    return count == 1 ? fmt::format("The partition {} has {}.", first, what)
-                      : fmt::format("{} partitions have {}, among them {}.", count, what, first);
-}
-
-void add_problems(std::int32_t id, const Broker& broker, std::vector<Problem>& found) {
-    if (!broker.is_live) {
-        found.push_back({false, "brokers", fmt::format("Broker {} is down.", id)});
-        return;
-    }
-    if (broker.offsets_trouble) {
-        found.push_back({false, "brokers", broker.offsets_trouble.message});
-    }
-    for (const LogDirectory& directory : broker.directories) {
-        if (directory.trouble) {
-            found.push_back(
-                {false, "brokers",
-                 fmt::format("The log directory {} of broker {} is offline.", directory.path, id)});
+        if (partition.is_offline()) {
+            partition.forget_offsets();
+        }
+        if (!partition.may_refuse_writes()) {
+            partition.in_sync_min = kUnknown;
         }
     }
 }
 
-}  // namespace
-
-void Gauge::read(std::int64_t next, Instant now) {
-    next = std::clamp(next, kUnknown, kExactMax);
-    const Duration passed = now - read_at;
-    if (value >= 0 && passed < 200ms) {
-        return;  // too short for a rate
-    }
-    // When retention shrinks a log, the growth in that interval is not known.
-    if (value >= 0 && next >= value) {
-        rate = static_cast<double>(next - value) / std::chrono::duration<double>(passed).count();
-    }
-    value = next;
-    read_at = now;
+std::optional<std::string> value_of(const std::vector<Setting>& settings, std::string_view name) {
+    const auto found = std::ranges::find(settings, name, &Setting::name);
+    return found == settings.end() ? std::nullopt : found->value;
 }
+
+void take_settings(Topic& topic, std::int32_t broker, const std::vector<Setting>& settings) {
+    topic.cleanup_policy = value_of(settings, "cleanup.policy");
+    topic.retention_ms = value_of(settings, "retention.ms");
+    topic.retention_bytes = value_of(settings, "retention.bytes");
+    const auto least = java::parse_int32(value_of(settings, "min.insync.replicas").value_or(""));
+    for (Partition& partition : topic.partitions) {
+        if (partition.leader == broker && partition.may_refuse_writes()) {
+            partition.in_sync_min = least.value_or(kUnknown);
+        }
+    }
+}
+
+void take_size(Partition& partition, std::int32_t broker, std::int64_t size, Instant now) {
+    if (partition.leader == broker) {
+        partition.size.read(size, now);
+    }
+    if (has_id(partition.adding, broker)) {
+        partition.copied[broker] = size;
+    } else {
+        partition.copied.erase(broker);
+    }
+}
+
+void take_offset(Partition& partition, OffsetKind kind, std::int64_t offset, Instant asked_at) {
+    if (kind == OffsetKind::start) {
+        partition.start = offset;
+    } else if (kind == OffsetKind::stable) {
+        partition.stable = offset;
+    } else {
+        partition.end.read(offset, asked_at);
+        partition.open_transaction.observe(partition.stable < offset ? partition.stable : kUnknown,
+                                           asked_at);
+    }
+}
+
+}  // namespace
 
 bool Partition::is_out_of_sync(std::int32_t replica) const {
     return !has_id(isr, replica) && !has_id(adding, replica);
@@ -104,18 +106,49 @@ bool Partition::is_under_replicated() const {
            std::ranges::any_of(replicas, [this](std::int32_t id) { return is_out_of_sync(id); });
 }
 
+std::int64_t Partition::least_copied() const {
+    std::int64_t least = adding.empty() ? kUnknown : kExactMax;
+    for (const std::int32_t id : adding) {
+        const auto found = copied.find(id);
+        least = std::min(least, found == copied.end() ? kUnknown : found->second);
+    }
+    return least;
+}
+
+void Partition::forget_offsets() {
+    start = stable = kUnknown;
+    end = {};
+}
+
+Sum<std::int64_t> Broker::stored() const {
+    Sum<std::int64_t> sum;
+    for (const LogDirectory& directory : directories) {
+        sum.add(directory.bytes, is_slow);
+    }
+    return sum;
+}
+
+void Broker::forget_directories(const char* why) {
+    for (LogDirectory& directory : directories) {
+        directory = {directory.path, {Trouble::unreachable, why}};
+    }
+}
+
 void Totals::add(const std::vector<Partition>& more) {
     for (const Partition& partition : more) {
         ++partitions;
         under_replicated += partition.is_under_replicated();
-        offline += partition.leader < 0;
+        offline += partition.is_offline();
+        refusing += partition.refuses_writes();
         moving += partition.is_moving();
-        if (partition.start >= 0 && partition.end.value >= 0) {
-            add_known(records, std::max<std::int64_t>(partition.end.value - partition.start, 0));
-        }
-        add_known(bytes, partition.size.value);
-        add_known(record_rate, partition.end.rate);
-        add_known(byte_rate, partition.size.rate);
+        const Gauge& end = partition.end;
+        records.add(partition.start >= 0 && end.value >= 0
+                        ? std::max<std::int64_t>(end.value - partition.start, 0)
+                        : kUnknown,
+                    end.is_stale);
+        bytes.add(partition.size.value, partition.size.is_stale);
+        record_rate.add(end.rate);
+        byte_rate.add(partition.size.rate);
     }
 }
 
@@ -141,9 +174,18 @@ Partition* ClusterState::find(const std::string& topic, std::int32_t partition) 
                : nullptr;
 }
 
+const Partition* ClusterState::find(const kafka::TopicPartition& partition) const {
+    const auto topic = topics.find(partition.topic);
+    const auto index = static_cast<std::size_t>(partition.partition.value());
+    return topic != topics.end() && index < topic->second.partitions.size()
+               ? &topic->second.partitions[index]
+               : nullptr;
+}
+
 void ClusterState::take(const kafka::MetadataResponse& response) {
     cluster_id = response.cluster_id;
     controller = response.controller_id;
+    knows_moves &= controller >= 0;
     for (auto& [id, broker] : brokers) {
         broker.is_live = false;
     }
@@ -153,6 +195,11 @@ void ClusterState::take(const kafka::MetadataResponse& response) {
         broker.port = live.port;
         broker.rack = live.rack;
         broker.is_live = true;
+    }
+    for (auto& [id, broker] : brokers) {
+        if (!broker.is_live) {
+            broker.forget_directories("The broker is down.");
+        }
     }
     std::map<std::string, Topic> before = std::exchange(topics, {});
     for (const auto& described : response.topics) {
@@ -183,6 +230,7 @@ void ClusterState::count_replicas() {
 }
 
 void ClusterState::take(const kafka::ListPartitionReassignmentsResponse& response) {
+    knows_moves = true;
     for (auto& [name, topic] : topics) {
         for (Partition& partition : topic.partitions) {
             partition.adding.clear();
@@ -202,21 +250,50 @@ void ClusterState::take(const kafka::ListPartitionReassignmentsResponse& respons
 
 void ClusterState::take(std::int32_t broker, const kafka::DescribeLogDirsResponse& response,
                         Instant now) {
+    if (!brokers[broker].is_live) {
+        return;  // the answer was overtaken by the news that the broker is down
+    }
     std::vector<LogDirectory>& directories = brokers[broker].directories;
     directories.clear();
     for (const auto& described : response.results) {
-        std::int64_t bytes = 0;
+        if (Trouble trouble = kafka_trouble(described.error_code)) {
+            directories.push_back({described.log_dir, std::move(trouble), true});
+            continue;
+        }
+        Sum<std::int64_t> bytes{0};
         for (const auto& topic : described.topics) {
             for (const auto& log : topic.partitions) {
-                add_known(bytes, log.partition_size);
+                bytes.add(log.partition_size);
                 Partition* const partition = find(topic.name, log.partition_index);
-                if (partition != nullptr && partition->leader == broker && !log.is_future_key) {
-                    partition->size.read(log.partition_size, now);
+                if (partition != nullptr && !log.is_future_key) {
+                    take_size(*partition, broker, log.partition_size, now);
                 }
             }
         }
-        directories.push_back({described.log_dir, kafka_trouble(described.error_code), bytes,
-                               described.total_bytes, described.usable_bytes});
+        directories.push_back({described.log_dir,
+                               {},
+                               false,
+                               bytes.value,
+                               described.total_bytes,
+                               described.usable_bytes});
+    }
+}
+
+void ClusterState::take(std::int32_t broker, const kafka::DescribeConfigsResponse& response,
+                        Instant now) {
+    Broker& asked = brokers[broker];
+    for (const auto& result : response.results) {
+        const Trouble trouble = kafka_trouble(result.error_code, result.error_message);
+        const bool is_broker = result.resource_type == SettingsOwner::broker;
+        if (is_broker) {
+            asked.settings_trouble = needing("DescribeConfigs on the cluster", trouble);
+            asked.holds_retention =
+                java::parse_boolean(value_of(result.configs, kRetentionHold).value_or(""))
+                    .value_or(false);
+        } else if (const auto topic = topics.find(result.resource_name); topic != topics.end()) {
+            take_settings(topic->second, broker, result.configs);
+            topic->second.settings_read_at = now;
+        }
     }
 }
 
@@ -236,111 +313,116 @@ void ClusterState::take(std::int32_t broker, const kafka::ListGroupsResponse& re
                   [](const auto& one) { return one.second.times_unlisted > kTimesUnlistedMax; });
 }
 
-void ClusterState::take_offsets(const kafka::ListOffsetsResponse& response, bool are_ends,
-                                Instant now) {
+void ClusterState::take_offsets(const kafka::ListOffsetsResponse& response, OffsetKind kind,
+                                Instant asked_at) {
     for (const auto& topic : response.topics) {
         for (const auto& found : topic.partitions) {
             Partition* const partition = find(topic.name, found.partition_index);
-            if (partition == nullptr || found.error_code != 0) {
+            if (partition == nullptr) {
                 continue;
             }
-            if (are_ends) {
-                partition->end.read(found.offset, now);
+            if (found.error_code != 0 || partition->is_offline()) {
+                partition->forget_offsets();
             } else {
-                partition->start = found.offset;
+                take_offset(*partition, kind, found.offset, asked_at);
             }
         }
     }
 }
 
-std::int64_t ClusterState::end_of(const kafka::TopicPartition& partition) const {
-    const auto topic = topics.find(partition.topic);
-    const auto index = static_cast<std::size_t>(partition.partition.value());
-    return topic != topics.end() && index < topic->second.partitions.size()
-               ? topic->second.partitions[index].end.value
-               : kUnknown;
-}
-
-std::int64_t ClusterState::lag_of(const kafka::TopicPartition& partition,
-                                  const Position& position) const {
-    if (position.reported_lag >= 0) {
-        return position.reported_lag;
-    }
-    // The end was read a moment before the committed offset, which may have passed it since.
-    const std::int64_t end = end_of(partition);
-    return end < 0 || position.committed < 0 ? kUnknown
-                                             : std::max<std::int64_t>(end - position.committed, 0);
-}
-
-std::int64_t ClusterState::lag_of(const Group& group, const std::string& topic) const {
-    std::int64_t lag = kUnknown;
-    for (const auto& [partition, position] : group.positions) {
-        if (topic.empty() || partition.topic == topic) {
-            add_known(lag, lag_of(partition, position));
+void ClusterState::take_positions(Group& group, Positions next, Instant now) const {
+    for (const Member& member : group.members) {
+        for (const auto& [topic, partitions] : member.assignment) {
+            for (const std::int32_t number : partitions) {
+                next[{topic, kafka::PartitionId(number)}].is_assigned = true;
+            }
         }
     }
-    return lag;
+    const Partition absent;
+    for (auto& [at, position] : next) {
+        const Partition* const found = find(at);
+        const Partition& log = found != nullptr ? *found : absent;
+        position.seen_at = now;
+        position.log_start = log.start;
+        if (const auto old = group.positions.find(at); old != group.positions.end()) {
+            const Position& before = old->second;
+            const bool is_same = before.committed == position.committed;
+            position.has_moved = before.has_moved || !is_same;
+            position.seen_at = is_same ? before.seen_at : now;
+            position.first_end = is_same ? before.first_end : kUnknown;
+            position.standstill = before.standstill;
+        }
+        position.first_end = position.first_end < 0 ? log.end.value : position.first_end;
+        // A lag of 1 can be a transaction marker.
+        const bool has_work = position.committed < log.end.value - 1;
+        position.standstill.observe(has_work ? position.committed : kUnknown, now);
+    }
+    group.positions = std::move(next);
+    group.positions_read_at = now;
+    group.is_stale = false;
 }
 
-void ClusterState::record(WallTime time, Instant stale) {
+void ClusterState::forget_offsets(std::int32_t broker) {
+    for (auto& [name, topic] : topics) {
+        for (Partition& partition : topic.partitions) {
+            if (partition.leader == broker) {
+                partition.forget_offsets();
+            }
+        }
+    }
+}
+
+void ClusterState::forget_sizes(std::int32_t broker) {
+    brokers[broker].forget_directories("The broker does not report its log directories.");
+    for (auto& [name, topic] : topics) {
+        for (Partition& partition : topic.partitions) {
+            partition.size = partition.leader == broker ? Gauge{} : partition.size;
+            partition.copied.erase(broker);
+        }
+    }
+}
+
+void ClusterState::expire(Instant stale) {
+    for (auto& [name, topic] : topics) {
+        for (Partition& partition : topic.partitions) {
+            partition.end.expire(stale);
+            partition.size.expire(stale);
+        }
+    }
+    for (auto& [id, group] : groups) {
+        group.is_stale = group.positions_read_at < stale;
+        const auto coordinator = brokers.find(group.coordinator);
+        const bool is_down = coordinator == brokers.end() || !coordinator->second.is_live;
+        if (is_down || group.times_unlisted > 0) {
+            group.state = "Unknown";
+            group.members_trouble = group.offsets_trouble = {
+                Trouble::unreachable, is_down ? "The group's coordinator is down."
+                                              : "The group's coordinator no longer lists it."};
+        }
+    }
+}
+
+void ClusterState::record(WallTime time, bool is_reachable) {
+    const auto add = [is_reachable](Series& series, auto value,
+                                    std::size_t points = kSeriesPointsMax) {
+        append(series, is_reachable ? static_cast<double>(value) : kUnknown, points);
+    };
     const std::size_t points = std::clamp<std::size_t>(
         kPointsMax / (topics.size() + groups.size() + 1), 2, kSeriesPointsMax);
     for (auto& [name, topic] : topics) {
-        for (Partition& partition : topic.partitions) {
-            for (Gauge* const gauge : {&partition.end, &partition.size}) {
-                gauge->rate = gauge->read_at < stale ? kUnknown : gauge->rate;
-            }
-        }
-        append(topic.record_rate, topic.totals().record_rate, points);
+        add(topic.record_rate, topic.totals().record_rate.if_complete(), points);
     }
     for (auto& [id, group] : groups) {
-        const auto coordinator = brokers.find(group.coordinator);
-        if (coordinator == brokers.end() || !coordinator->second.is_live) {
-            group.state = "Unknown";
-            group.offsets_trouble = {Trouble::unreachable, "The group's coordinator is down."};
-        }
-        append(group.lag, static_cast<double>(group.offsets_trouble ? kUnknown : lag_of(group)),
-               points);
+        add(group.lag, lag_of(*this, group).lag.if_complete(), points);
     }
     const Totals sums = totals();
     append(history.time, static_cast<double>(time.millis), kSeriesPointsMax);
-    append(history.record_rate, sums.record_rate, kSeriesPointsMax);
-    append(history.byte_rate, sums.byte_rate, kSeriesPointsMax);
-    append(history.under_replicated, static_cast<double>(sums.under_replicated), kSeriesPointsMax);
-    append(history.offline, static_cast<double>(sums.offline), kSeriesPointsMax);
-}
-
-std::vector<Problem> ClusterState::problems() const {
-    std::string offline;
-    std::string under_replicated;
-    for (const auto& [name, topic] : topics) {
-        for (std::size_t i = 0; i < topic.partitions.size(); ++i) {
-            const Partition& partition = topic.partitions[i];
-            std::string& example = partition.leader < 0 ? offline : under_replicated;
-            // A topic of the user's is a better example than an internal one.
-            if ((partition.leader < 0 || partition.is_under_replicated()) &&
-                (example.empty() || (example.starts_with("__") && !topic.is_internal))) {
-                example = fmt::format("{}-{}", name, i);
-            }
-        }
-    }
-    std::vector<Problem> found;
-    const Totals sums = totals();
-    if (sums.offline > 0) {
-        found.push_back({true, "topics", about_partitions(sums.offline, "no leader", offline)});
-    }
-    if (controller < 0) {
-        found.push_back({true, "brokers", "The cluster has no controller."});
-    }
-    for (const auto& [id, broker] : brokers) {
-        add_problems(id, broker, found);
-    }
-    if (sums.under_replicated > 0) {
-        found.push_back(
-            {false, "topics",
-             about_partitions(sums.under_replicated, "a replica out of sync", under_replicated)});
-    }
-    return found;
+    add(history.record_rate, sums.record_rate.value);
+    add(history.byte_rate, sums.byte_rate.value);
+    add(history.record_rate_partial, sums.record_rate.is_partial());
+    add(history.byte_rate_partial, sums.byte_rate.is_partial());
+    add(history.under_replicated, sums.under_replicated);
+    add(history.offline, sums.offline);
 }
 
 }  // namespace millrace::console

@@ -1,13 +1,15 @@
-// What the console knows of a cluster, and the figures that follow from it. Pure.
+// What the console knows of a cluster, and the history of its figures. Pure.
 #pragma once
 
 #include <cstdint>
 #include <map>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "console/call.h"
+#include "console/figures.h"
 #include "lib/base/time.h"
 #include "lib/kafka/response_of.h"
 
@@ -17,14 +19,8 @@ using Ids = std::vector<std::int32_t>;
 // Values for the last entries of History::time. Negative values are unknown.
 using Series = std::vector<double>;
 
-// A number that grows, such as an end offset, and its growth per second between two readings.
-struct Gauge {
-    std::int64_t value = kUnknown;
-    Instant read_at;
-    double rate = kUnknown;
-
-    void read(std::int64_t next, Instant now);
-};
+// The broker setting that keeps retention and compaction from deleting records.
+inline constexpr std::string_view kRetentionHold = "millrace.retention.hold";
 
 struct Partition {
     std::int32_t leader = -1;
@@ -33,27 +29,39 @@ struct Partition {
     Ids offline;
     Ids adding;
     Ids removing;
+    // The figures are unknown while no leader reports them.
     std::int64_t start = kUnknown;
+    std::int64_t stable = kUnknown;  // the last stable offset
     Gauge end;
-    Gauge size;  // of the leader's log
+    Gauge size;                                   // of the leader's log
+    std::map<std::int32_t, std::int64_t> copied;  // the sizes of the replicas that are moving in
+    Standstill open_transaction;
+    std::int32_t in_sync_min = kUnknown;  // min.insync.replicas, known only if may_refuse_writes
 
     // A replica that a reassignment is still copying does not count, as in Kafka's own metric.
     bool is_out_of_sync(std::int32_t replica) const;
+    bool is_offline() const { return leader < 0; }
     bool is_under_replicated() const;
+    // Brokers never ask for more replicas in sync than a partition has.
+    bool may_refuse_writes() const { return leader >= 0 && isr.size() < replicas.size(); }
+    bool refuses_writes() const { return may_refuse_writes() && std::ssize(isr) < in_sync_min; }
     bool is_moving() const { return !adding.empty() || !removing.empty(); }
-    bool has_problem() const { return leader < 0 || is_under_replicated() || is_moving(); }
+    // The size of the smallest replica that is moving in.
+    std::int64_t least_copied() const;
+    void forget_offsets();
 };
 
-// Sums over partitions. A sum is unknown if none of its terms is known.
+// Sums over partitions.
 struct Totals {
     std::int64_t partitions = 0;
     std::int64_t under_replicated = 0;
     std::int64_t offline = 0;
+    std::int64_t refusing = 0;
     std::int64_t moving = 0;
-    std::int64_t records = kUnknown;
-    std::int64_t bytes = kUnknown;
-    double record_rate = kUnknown;
-    double byte_rate = kUnknown;
+    Sum<std::int64_t> records;
+    Sum<std::int64_t> bytes;  // of the leaders' logs
+    Sum<double> record_rate;
+    Sum<double> byte_rate;
 
     void add(const std::vector<Partition>& more);
 };
@@ -63,14 +71,19 @@ struct Topic {
     bool is_internal = false;
     std::vector<Partition> partitions;  // by their numbers
     Series record_rate;
+    std::optional<std::string> cleanup_policy;
+    std::optional<std::string> retention_ms;
+    std::optional<std::string> retention_bytes;
+    std::optional<Instant> settings_read_at;
 
     Totals totals() const;
 };
 
 struct LogDirectory {
     std::string path;
-    Trouble trouble;
-    std::int64_t bytes = 0;
+    Trouble trouble;  // it is offline, or its broker does not report it
+    bool is_offline = false;
+    std::int64_t bytes = kUnknown;
     std::int64_t total_bytes = kUnknown;
     std::int64_t usable_bytes = kUnknown;
 };
@@ -80,6 +93,8 @@ struct Broker {
     std::int32_t port = -1;
     std::optional<std::string> rack;
     bool is_live = false;
+    bool is_slow = false;
+    bool holds_retention = false;
     std::int64_t leaders = 0;
     std::int64_t replicas = 0;
     std::int64_t out_of_sync = 0;
@@ -88,6 +103,11 @@ struct Broker {
     Trouble offsets_trouble;
     Trouble sizes_trouble;
     Trouble groups_trouble;
+    Trouble settings_trouble;
+
+    Sum<std::int64_t> stored() const;
+    // Keeps only the paths of the directories.
+    void forget_directories(const char* why);
 };
 
 struct TopicPartitions {
@@ -106,7 +126,14 @@ struct Member {
 struct Position {
     std::int64_t committed = kUnknown;
     std::int64_t reported_lag = kUnknown;  // of a share group, which finishes records out of order
+    bool is_assigned = false;
+    bool has_moved = false;             // since the console first saw it
+    Instant seen_at{};                  // when `committed` was first seen
+    std::int64_t first_end = kUnknown;  // the end of the log at that time
+    std::int64_t log_start = kUnknown;  // when `committed` was last read
+    Standstill standstill{};
 };
+using Positions = std::map<kafka::TopicPartition, Position>;
 
 struct Group {
     std::string type;
@@ -117,25 +144,31 @@ struct Group {
     int times_unlisted = 0;
     bool is_described = false;
     std::vector<Member> members;
-    std::map<kafka::TopicPartition, Position> positions;
+    Positions positions;  // also of assigned partitions without an offset
+    Instant positions_read_at;
+    bool is_stale = false;
     Trouble members_trouble;
     Trouble offsets_trouble;
     Series lag;
+
+    bool knows_members() const { return is_described && !members_trouble && !is_stale; }
 };
 
 struct History {
     Series time;
     Series record_rate;
     Series byte_rate;
+    Series record_rate_partial;  // 1 where the rate leaves out partitions
+    Series byte_rate_partial;
     Series under_replicated;
     Series offline;
+
+    Series times_of(const Series& values) const {
+        return {time.end() - std::ssize(values), time.end()};
+    }
 };
 
-struct Problem {
-    bool is_critical = false;
-    const char* view = "";  // the page that has the details
-    std::string message;
-};
+enum class OffsetKind { start, stable, end };
 
 struct ClusterState {
     // The points of all series together, and of each one.
@@ -148,6 +181,8 @@ struct ClusterState {
     std::map<std::int32_t, Broker> brokers;  // those that are live or have replicas
     std::map<std::string, Topic> topics;
     std::map<std::string, Group> groups;
+    bool is_slow = false;  // the metadata is overdue
+    bool knows_moves = false;
     Trouble moves_trouble;
     History history;
 
@@ -155,18 +190,24 @@ struct ClusterState {
     void take(const kafka::ListPartitionReassignmentsResponse& response);
     void take(std::int32_t broker, const kafka::DescribeLogDirsResponse& response, Instant now);
     void take(std::int32_t broker, const kafka::ListGroupsResponse& response);
-    void take_offsets(const kafka::ListOffsetsResponse& response, bool are_ends, Instant now);
-    // Adds a point to every series. Rates that were read before `stale` become unknown.
-    void record(WallTime time, Instant stale);
+    void take(std::int32_t broker, const kafka::DescribeConfigsResponse& response, Instant now);
+    // `asked_at` is when the request was sent.
+    void take_offsets(const kafka::ListOffsetsResponse& response, OffsetKind kind,
+                      Instant asked_at);
+    // `next` has only the numbers that the coordinator has just reported.
+    void take_positions(Group& group, Positions next, Instant now) const;
+    // These two forget what a broker has reported before, because it has failed to report it again.
+    void forget_offsets(std::int32_t broker);
+    void forget_sizes(std::int32_t broker);
+    // Marks the figures that were read before `stale` as out of date.
+    void expire(Instant stale);
+    // Adds a point to every series. A partial sum of one topic or group is an unknown point.
+    void record(WallTime time, bool is_reachable = true);
 
     std::int32_t shown_controller() const { return is_kraft ? -1 : controller; }
     Partition* find(const std::string& topic, std::int32_t partition);
-    std::int64_t end_of(const kafka::TopicPartition& partition) const;
-    std::int64_t lag_of(const kafka::TopicPartition& partition, const Position& position) const;
-    // The lag in one topic, or in all if `topic` is empty.
-    std::int64_t lag_of(const Group& group, const std::string& topic = {}) const;
+    const Partition* find(const kafka::TopicPartition& partition) const;
     Totals totals() const;
-    std::vector<Problem> problems() const;
 
  private:
     void count_replicas();

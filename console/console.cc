@@ -5,13 +5,16 @@
 #include <nlohmann/json.hpp>
 
 #include "console/assets/assets.h"
+#include "console/audit.h"
 #include "console/changes.h"
 #include "console/ensemble.h"
+#include "console/group_views.h"
 #include "console/record_reader.h"
 #include "console/sampler.h"
 #include "console/settings.h"
 #include "console/views.h"
 #include "console/znodes.h"
+#include "lib/base/log.h"
 #include "lib/http/http_server.h"
 #include "lib/runtime/version.h"
 
@@ -38,13 +41,14 @@ struct ChangeRoute {
     std::string_view name;
     std::string_view fields;
     void (Changes::*make)(const CallPtr&, const Changes::ChangePtr&);
+    std::string (*describe)(const ChangeRequest&);
 };
 
 constexpr auto kChanges = std::to_array<ChangeRoute>({
-    {"send-record", kRecordFields, &Changes::send_record},
-    {"create-topic", kTopicFields, &Changes::create_topic},
-    {"change-setting", kSettingFields, &Changes::change_setting},
-    {"reset-offsets", kResetFields, &Changes::reset_offsets},
+    {"send-record", kRecordFields, &Changes::send_record, describe_record},
+    {"create-topic", kTopicFields, &Changes::create_topic, describe_topic},
+    {"change-setting", kSettingFields, &Changes::change_setting, describe_setting},
+    {"reset-offsets", kResetFields, &Changes::reset_offsets, describe_reset},
 });
 
 // Every response has these headers, also a refusal.
@@ -64,10 +68,13 @@ class Server final : public Console {
  public:
     Server(runtime::Loop& loop, const Networks& networks, Options options)
         : x_loop(loop),
+          x_name(std::move(options.name)),
           x_access(std::move(options.access)),
+          x_refusals(loop),
           x_sampler_link(loop, networks.kafka, options.bootstrap, options.kafka),
+          x_settings_link(loop, networks.kafka, options.bootstrap, options.kafka),
           x_link(loop, networks.kafka, options.bootstrap, options.kafka),
-          x_sampler(loop, x_sampler_link),
+          x_sampler(loop, x_sampler_link, x_settings_link),
           x_records(loop, x_link),
           x_changes(loop, x_link, x_sampler, {x_link.bootstrap(), options.command_config}),
           x_http(runtime::make_http_server(loop, networks.browsers,
@@ -102,8 +109,27 @@ class Server final : public Console {
                        trouble_body({kind, std::string(refusal.message)}));
     }
 
+    Visitor visitor_of(const runtime::HttpRequest& request, const Responder& responder) const {
+        const auto forwarded = request.headers.find("x-forwarded-for");
+        return {x_access.user_of(request), responder->peer().host,
+                forwarded == request.headers.end() ? "" : forwarded->second};
+    }
+
+    void log_refusal(const runtime::HttpRequest& request, const Responder& responder,
+                     const Refusal& refusal) {
+        if (refusal.is_of_login) {
+            x_refusals.add("login", visitor_of(request, responder),
+                           refusal.status == 429    ? "there were too many wrong passwords"
+                           : x_access.needs_login() ? "the user or the password is wrong"
+                                                    : "the token is wrong");
+        } else if (request.method == "POST" && x_access.is_authenticated(request)) {
+            x_refusals.add("change", visitor_of(request, responder), refusal.message);
+        }
+    }
+
     void serve(const runtime::HttpRequest& request, const Responder& responder) {
         if (const auto refusal = x_access.check(request, responder->peer().host, x_loop.now())) {
+            log_refusal(request, responder, *refusal);
             return refuse(*responder, *refusal);
         }
         const bool is_known = request.path.starts_with(kApiPrefix)
@@ -139,10 +165,13 @@ class Server final : public Console {
         } else if (x_calls.use_count() > kCallsMax) {
             call->fail(Trouble::busy, "Too many requests are waiting for the cluster. Try again.");
         } else if (request.method == "POST") {
-            return change(route, call, request.body);
+            return change(route, call, request.body, visitor_of(request, responder));
         } else if (route == "access") {
-            call->answer({{"needs", x_access.needs_login() ? "login" : "token"},
-                          {"ok", x_access.is_authenticated(request)}});
+            const bool is_known = x_access.is_authenticated(request);
+            if (!is_known && request.headers.contains("authorization")) {
+                log_refusal(request, responder, {.is_of_login = true});
+            }
+            call->answer({{"needs", x_access.needs_login() ? "login" : "token"}, {"ok", is_known}});
         } else {
             return show_kafka(route, call) || show_zookeeper(route, call) ||
                    show_operator(route, call);
@@ -150,12 +179,20 @@ class Server final : public Console {
         return true;
     }
 
-    bool change(std::string_view route, const CallPtr& call, std::string_view body) {
-        for (const auto& [name, fields, make] : kChanges) {
+    bool change(std::string_view route, const CallPtr& call, std::string_view body,
+                const Visitor& visitor) {
+        for (const auto& [name, fields, make, describe] : kChanges) {
             if (name != route) {
                 continue;
             }
             if (auto parsed = parse_change(body, fields)) {
+                if (parsed->applies) {
+                    call->subject().text = describe(*parsed);
+                    call->report_to([visitor](const Subject& subject, const Trouble& trouble) {
+                        write_log(trouble ? LogLevel::warning : LogLevel::info, kAuditComponent,
+                                  change_line(visitor, subject, trouble));
+                    });
+                }
                 (x_changes.*make)(call, std::make_shared<const ChangeRequest>(std::move(*parsed)));
             } else {
                 call->fail(Trouble::invalid,
@@ -176,6 +213,7 @@ class Server final : public Console {
         }
         if (route == "session") {
             call->answer({{"version", runtime::version()},
+                          {"name", x_name},
                           {"allow_changes", x_access.allows_changes()},
                           {"bootstrap", x_link.bootstrap()},
                           {"has_zookeeper", x_znodes.has_value()},
@@ -194,7 +232,7 @@ class Server final : public Console {
 
     void overview(const CallPtr& call) {
         x_sampler.with_state(call, [this, call](const ClusterState& state) {
-            std::vector<Problem> problems = x_sampler.problems();
+            std::vector<Problem> problems = problems_of(state);
             for (Problem& problem :
                  x_ensemble ? ensemble_problems(x_ensemble->servers()) : std::vector<Problem>()) {
                 problems.push_back(std::move(problem));
@@ -234,9 +272,12 @@ class Server final : public Console {
     }
 
     runtime::Loop& x_loop;
+    std::string x_name;
     Access x_access;
+    RefusalLog x_refusals;
     // A broker answers the requests of one connection in order, so sampling has its own.
     KafkaLink x_sampler_link;
+    KafkaLink x_settings_link;
     KafkaLink x_link;
     Sampler x_sampler;
     RecordReader x_records;

@@ -14,6 +14,7 @@
 namespace millrace::console {
 
 struct Options {
+    std::string name;  // of the cluster, for the header of the page; may be empty
     std::vector<runtime::Endpoint> bootstrap;
     kafka::ClusterClientOptions kafka;
     std::string command_config;  // the file behind `kafka`, for the commands that changes show

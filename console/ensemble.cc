@@ -139,9 +139,23 @@ std::vector<Problem> ensemble_problems(const std::vector<EnsemblePoll::Server>& 
                                          server.address.to_string(), why)});
         }
     }
-    for (Problem& problem : found) {
-        problem.is_critical = found.size() == servers.size();
+    if (found.empty() || found.size() < servers.size()) {
+        return found;
     }
+    if (servers.size() > 1) {
+        const auto running = std::ranges::count_if(
+            servers, [](const EnsemblePoll::Server& one) { return !one.answer.empty(); });
+        found.resize(1);
+        found[0].message =
+            running == 0
+                ? fmt::format(
+                      "None of the {} ZooKeeper servers answers. The ensemble has no quorum, or the console cannot reach it.",
+                      servers.size())
+                : fmt::format(
+                      "The ensemble has no quorum: {} of its {} servers can be reached, and none has a leader. Until it is back, no partition can get a new leader.",
+                      running, servers.size());
+    }
+    found[0].is_critical = true;
     return found;
 }
 

@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "console/cluster_state.h"
+#include "console/verdict.h"
 #include "lib/runtime/life.h"
 #include "lib/runtime/loop.h"
 #include "lib/zk/four_letter_query.h"

@@ -52,24 +52,39 @@ void take_members(Group& group, const Described& described) {
     }
 }
 
+// A partition with an error is kept without an offset, so that the group's lag counts as partial.
 template <class Topics>
-void take_committed(Group& group, const Topics& topics) {
+Positions committed_positions(const Topics& topics) {
+    Positions positions;
     for (const auto& topic : topics) {
         for (const auto& partition : topic.partitions) {
-            if (partition.committed_offset >= 0) {
-                group.positions[{topic.name, kafka::PartitionId(partition.partition_index)}] = {
-                    partition.committed_offset};
+            if (partition.committed_offset >= 0 || partition.error_code != 0) {
+                positions[{topic.name, kafka::PartitionId(partition.partition_index)}] = {
+                    partition.error_code == 0 ? partition.committed_offset : kUnknown};
             }
         }
     }
+    return positions;
+}
+
+Positions share_positions(const kafka::DescribeShareGroupOffsetsResponse::Group& fetched) {
+    Positions positions;
+    for (const auto& topic : fetched.topics) {
+        for (const auto& partition : topic.partitions) {
+            positions[{topic.topic_name, kafka::PartitionId(partition.partition_index)}] =
+                partition.error_code == 0 ? Position{partition.start_offset, partition.lag}
+                                          : Position{};
+        }
+    }
+    return positions;
 }
 
 // Asks for one batch of groups of the same type after the other, so that few responses are held.
 class GroupProbe : public std::enable_shared_from_this<GroupProbe> {
  public:
-    GroupProbe(KafkaLink& link, ClusterState& state, std::int32_t broker,
+    GroupProbe(runtime::Loop& loop, KafkaLink& link, ClusterState& state, std::int32_t broker,
                std::function<void()> done)
-        : x_link(link), x_state(state), x_broker(broker), x_done(std::move(done)) {}
+        : x_loop(loop), x_link(link), x_state(state), x_broker(broker), x_done(std::move(done)) {}
 
     void list() {
         x_link.ask(x_broker, kafka::ListGroupsRequest{},
@@ -138,13 +153,10 @@ class GroupProbe : public std::enable_shared_from_this<GroupProbe> {
         return trouble ? nullptr : &found->second;
     }
 
-    // Returns the group without its earlier offsets, under the same conditions.
-    Group* accept_offsets(const std::string& id, std::int16_t error) {
-        Group* const group = accept(id, &Group::offsets_trouble, kafka_trouble(error));
-        if (group != nullptr) {
-            group->positions.clear();
+    void take_positions(const std::string& id, std::int16_t error, Positions positions) {
+        if (Group* const group = accept(id, &Group::offsets_trouble, kafka_trouble(error))) {
+            x_state.take_positions(*group, std::move(positions), x_loop.now());
         }
-        return group;
     }
 
     template <class Request>
@@ -154,6 +166,7 @@ class GroupProbe : public std::enable_shared_from_this<GroupProbe> {
             [this, self = shared_from_this()](const kafka::ResponseOf<Request>* response,
                                               const Trouble& trouble) {
                 if (trouble) {
+                    mark(&Group::members_trouble, trouble);
                     return give_up(trouble);
                 }
                 for (const auto& described : response->groups) {
@@ -172,6 +185,7 @@ class GroupProbe : public std::enable_shared_from_this<GroupProbe> {
     // The other batches are not tried, because each might wait for the same timeout.
     void give_up(const Trouble& trouble) {
         x_state.brokers[x_broker.value()].groups_trouble = trouble;
+        mark(&Group::offsets_trouble, trouble);
         trouble.kind == Trouble::unreachable ? x_done() : next_batch();
     }
 
@@ -185,24 +199,21 @@ class GroupProbe : public std::enable_shared_from_this<GroupProbe> {
                 request.groups.push_back({.group_id = id, .topics = std::nullopt});
             }
         }
-        x_link.ask(
-            x_broker, std::move(request),
-            [this, self = shared_from_this()](const kafka::OffsetFetchResponse* response,
-                                              const Trouble& trouble) {
-                if (trouble) {
-                    return give_up(trouble);
-                }
-                if (Group* const only =
-                        x_batch_size == 1 ? accept_offsets(x_batch[0], 0) : nullptr) {
-                    take_committed(*only, response->topics);
-                }
-                for (const auto& fetched : response->groups) {
-                    if (Group* const group = accept_offsets(fetched.group_id, fetched.error_code)) {
-                        take_committed(*group, fetched.topics);
-                    }
-                }
-                next_batch();
-            });
+        x_link.ask(x_broker, std::move(request),
+                   [this, self = shared_from_this()](const kafka::OffsetFetchResponse* response,
+                                                     const Trouble& trouble) {
+                       if (trouble) {
+                           return give_up(trouble);
+                       }
+                       if (x_batch_size == 1) {
+                           take_positions(x_batch[0], 0, committed_positions(response->topics));
+                       }
+                       for (const auto& fetched : response->groups) {
+                           take_positions(fetched.group_id, fetched.error_code,
+                                          committed_positions(fetched.topics));
+                       }
+                       next_batch();
+                   });
     }
 
     void fetch_share_offsets() {
@@ -218,28 +229,13 @@ class GroupProbe : public std::enable_shared_from_this<GroupProbe> {
                     return give_up(trouble);
                 }
                 for (const auto& fetched : response->groups) {
-                    take_share_offsets(fetched);
+                    take_positions(fetched.group_id, fetched.error_code, share_positions(fetched));
                 }
                 next_batch();
             });
     }
 
-    void take_share_offsets(const kafka::DescribeShareGroupOffsetsResponse::Group& fetched) {
-        Group* const group = accept_offsets(fetched.group_id, fetched.error_code);
-        if (group == nullptr) {
-            return;
-        }
-        for (const auto& topic : fetched.topics) {
-            for (const auto& partition : topic.partitions) {
-                if (partition.error_code == 0) {
-                    group->positions[{topic.topic_name,
-                                      kafka::PartitionId(partition.partition_index)}] = {
-                        partition.start_offset, partition.lag};
-                }
-            }
-        }
-    }
-
+    runtime::Loop& x_loop;
     KafkaLink& x_link;
     ClusterState& x_state;
     kafka::BrokerId x_broker;
@@ -252,9 +248,9 @@ class GroupProbe : public std::enable_shared_from_this<GroupProbe> {
 
 }  // namespace
 
-void probe_groups(KafkaLink& link, ClusterState& state, std::int32_t broker,
+void probe_groups(runtime::Loop& loop, KafkaLink& link, ClusterState& state, std::int32_t broker,
                   std::function<void()> done) {
-    std::make_shared<GroupProbe>(link, state, broker, std::move(done))->list();
+    std::make_shared<GroupProbe>(loop, link, state, broker, std::move(done))->list();
 }
 
 }  // namespace millrace::console

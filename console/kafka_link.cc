@@ -174,7 +174,7 @@ void KafkaLink::list_offsets(const std::string& topic, std::int64_t timestamp,
                              std::int64_t Extent::* field,
                              const std::shared_ptr<std::vector<Extent>>& extents,
                              std::int32_t leader, const std::function<void()>& done) {
-    kafka::ListOffsetsRequest request;
+    kafka::ListOffsetsRequest request{.isolation_level = field == &Extent::stable};
     for (const Extent& extent : *extents) {
         if (extent.leader == leader) {
             add_partition(request, topic, extent.partition, timestamp);
@@ -231,6 +231,8 @@ void KafkaLink::locate(const CallPtr& call, const std::string& topic, std::int64
                         list_offsets(topic, time, &Extent::at_time, extents, extent.leader,
                                      open.add());
                     }
+                    list_offsets(topic, kLatest, &Extent::stable, extents, extent.leader,
+                                 open.add());
                     list_offsets(topic, kLatest, &Extent::end, extents, extent.leader, open.add());
                 }
             }

@@ -29,6 +29,7 @@ struct Extent {
     std::int64_t at_time =
         kUnknown;  // the first offset from the requested time on, or else the end
     Trouble trouble{};
+    std::int64_t stable = kUnknown;  // the last stable offset
 };
 
 // Adds a partition to a ListOffsets request. Partitions of one topic must follow each other.

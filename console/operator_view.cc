@@ -35,6 +35,19 @@ std::int64_t count_at(const json& root, std::string_view path) {
     return value.is_number_integer() ? value.get<std::int64_t>() : 0;
 }
 
+// A number in a part of a status is unknown until the operator has written that part.
+std::int64_t count_if_reported(bool is_reported, const json& root, std::string_view path) {
+    return is_reported ? count_at(root, path) : kUnknown;
+}
+
+void warn_if_unobserved(Call& call, const json& resource) {
+    if (count_at(resource, "status.observedGeneration") <
+        count_at(resource, "metadata.generation")) {
+        call.warn(fmt::format("The status of {} does not reflect its latest spec yet.",
+                              text_at(resource, "metadata.name")));
+    }
+}
+
 json conditions_of(const json& resource) {
     json list = json::array();
     for (const json& one : value_at(resource, "status.conditions")) {
@@ -66,7 +79,8 @@ json node_json(const Row& row) {
                    {"phase", text_at(node, "status.phase")},
                    {"rack", text_at(node, "status.rack")},
                    {"version", text_at(node, "status.version")},
-                   {"restarts", count_at(node, "status.restarts")},
+                   {"restarts", count_if_reported(!text_at(node, "status.phase").empty(), node,
+                                                  "status.restarts")},
                    {"last_restart_reason", text_at(node, "status.lastRestartReason")},
                    {"conditions", conditions_of(node)}});
 }
@@ -78,8 +92,11 @@ json rebalance_json(const json& one) {
                    {"mode", text_at(one, "spec.mode")},
                    {"phase", text_at(one, "status.phase")},
                    {"moves", text_at(progress, "moves")},
-                   {"bytes", count_at(proposal, "bytes")},
-                   {"bytes_left", count_at(progress, "bytesLeft")},
+                   {"bytes", count_if_reported(count_at(proposal, "revision") > 0 ||
+                                                   count_at(proposal, "bytes") > 0,
+                                               proposal, "bytes")},
+                   {"bytes_left",
+                    count_if_reported(!text_at(progress, "moves").empty(), progress, "bytesLeft")},
                    {"seconds_left", value_at(progress, "secondsLeft")},
                    {"before", text_at(proposal, "before")},
                    {"after", text_at(proposal, "after")},
@@ -133,6 +150,8 @@ void show_resources(Call& call, const json& resources) {
             rebalances.push_back(rebalance_json(one));
         }
     }
+    warn_if_unobserved(call, cluster);
+    warn_if_unobserved(call, ensemble);
     call.answer({{"namespace", text_at(cluster, "metadata.namespace")},
                  {"name", name},
                  {"conditions", conditions_of(cluster)},
@@ -142,7 +161,9 @@ void show_resources(Call& call, const json& resources) {
                                                            {"conditions", conditions_of(ensemble)},
                                                            {"rollout", rollout_of(ensemble)}})},
                  {"nodes", call.page(std::move(nodes), node_json)},
-                 {"rebalances", rebalances}});
+                 {"knows_nodes", !value_at(resources, "nodes").is_null()},
+                 {"rebalances", rebalances},
+                 {"knows_rebalances", !value_at(resources, "rebalances").is_null()}});
 }
 
 OperatorView::OperatorView(runtime::Loop& loop, OperatorOptions options)

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <functional>
 #include <set>
 
 #include "console/record_scan.h"
@@ -100,6 +101,13 @@ class RecordReader::Job : public std::enable_shared_from_this<Job> {
             }
             return;
         }
+        // A request has one isolation level, so the partitions beyond their stable offset come later.
+        const auto is_stable = [this](const auto& one) { return x_scan.is_stable(one.partition); };
+        const bool is_committed = std::ranges::any_of(partitions, is_stable);
+        if (is_committed) {
+            std::erase_if(partitions, std::not_fn(is_stable));
+            request.isolation_level = 1;
+        }
         for (auto& partition : partitions) {
             partition.partition_max_bytes = std::max(
                 kFetchBytes / static_cast<std::int32_t>(partitions.size()), kPartitionBytesMin);
@@ -109,7 +117,7 @@ class RecordReader::Job : public std::enable_shared_from_this<Job> {
                             [=, this, self = shared_from_this()](
                                 const kafka::FetchResponse* response, const Trouble& trouble) {
                                 trouble ? abandon(leader, trouble.message)
-                                        : take(*response, leader, first);
+                                        : take(*response, leader, first, is_committed);
                                 fetch(leader);
                             });
     }
@@ -120,7 +128,9 @@ class RecordReader::Job : public std::enable_shared_from_this<Job> {
         }
     }
 
-    void take(const kafka::FetchResponse& response, std::int32_t leader, std::int32_t first) {
+    void take(const kafka::FetchResponse& response, std::int32_t leader, std::int32_t first,
+              bool is_committed) {
+        const AbortedTransactions none;
         bool has_advanced = false;
         for (const auto& topic : response.topics) {
             for (const auto& partition : topic.partitions) {
@@ -131,7 +141,10 @@ class RecordReader::Job : public std::enable_shared_from_this<Job> {
                 if (trouble) {
                     x_scan.abandon(partition.partition_index, trouble.message);
                 }
-                has_advanced |= x_scan.take(partition.partition_index, partition.records.bytes);
+                const auto& aborted =
+                    partition.aborted_transactions ? *partition.aborted_transactions : none;
+                has_advanced |= x_scan.take(partition.partition_index, partition.records.bytes,
+                                            is_committed ? &aborted : nullptr);
             }
         }
         if (has_advanced) {

@@ -182,7 +182,14 @@ void RecordScan::take_nothing(std::int32_t partition) {
     end_window(*lane);
 }
 
-bool RecordScan::take(std::int32_t partition, BytesView records) {
+bool RecordScan::is_stable(std::int32_t partition) {
+    const Lane* const lane = find(partition);
+    // After an empty fetch, the next batch may lie beyond the last stable offset.
+    return lane != nullptr && lane->next < lane->extent.stable && lane->empty_fetches == 0;
+}
+
+bool RecordScan::take(std::int32_t partition, BytesView records,
+                      const AbortedTransactions* aborted) {
     Lane* const lane = find(partition);
     if (lane == nullptr || lane->is_done) {
         return lane != nullptr;
@@ -194,7 +201,7 @@ bool RecordScan::take(std::int32_t partition, BytesView records) {
         const kafka::FormatRun run = kafka::first_format_run(records);
         records = records.subspan(run.bytes.size());
         if (!run.is_message_set) {
-            status = take_batches(*lane, run.bytes);
+            status = take_batches(*lane, run.bytes, aborted);
             continue;
         }
         kafka::MessageSetReader messages(run.bytes, kInflatedBytesMax);
@@ -216,7 +223,8 @@ bool RecordScan::take(std::int32_t partition, BytesView records) {
     return has_advanced;
 }
 
-Status RecordScan::take_batches(Lane& lane, BytesView bytes) {
+Status RecordScan::take_batches(Lane& lane, BytesView bytes, const AbortedTransactions* aborted) {
+    const TransactionMarks marks(bytes, aborted, lane.extent.end);
     kafka::BatchReader batches(bytes);
     while (x_bytes_left > 0 && lane.next < lane.stop && !lane.is_done && batches.next()) {
         const kafka::BatchView& batch = batches.batch();
@@ -227,8 +235,9 @@ Status RecordScan::take_batches(Lane& lane, BytesView bytes) {
         if (!batch.is_control()) {
             auto reader = kafka::RecordReader::open(batch, kInflatedBytesMax);
             if (reader) {
+                const char* const transaction = marks.outcome_of(batch);
                 while (!lane.is_done && reader->next()) {
-                    take_record(lane, reader->record());
+                    take_record(lane, reader->record(), transaction);
                 }
             }
             // The records behind a batch that is too large or malformed can still be read.
@@ -255,7 +264,7 @@ bool RecordScan::matches(const kafka::Record& record) const {
            });
 }
 
-void RecordScan::take_record(Lane& lane, const kafka::Record& record) {
+void RecordScan::take_record(Lane& lane, const kafka::Record& record, const char* transaction) {
     const std::size_t size = kafka::record_size_max(record);
     if (record.offset < lane.next) {
         return;
@@ -274,8 +283,12 @@ void RecordScan::take_record(Lane& lane, const kafka::Record& record) {
         return;
     }
     const std::int32_t partition = lane.extent.partition;
-    x_page[{lane.time, partition, record.offset}] = std::make_unique<json>(record_json(
-        partition, record, x_options.from == From::one ? kAlone : kInList, x_options.as_hex));
+    json shown = record_json(partition, record, x_options.from == From::one ? kAlone : kInList,
+                             x_options.as_hex);
+    if (transaction != nullptr) {
+        shown["transaction"] = transaction;
+    }
+    x_page[{lane.time, partition, record.offset}] = std::make_unique<json>(std::move(shown));
     if (x_page.size() > x_options.limit) {
         drop_farthest();
     }

@@ -16,6 +16,7 @@
 
 #include "console/call.h"
 #include "console/kafka_link.h"
+#include "console/transaction_marks.h"
 #include "lib/kafka/record.h"
 
 namespace millrace::console {
@@ -51,8 +52,12 @@ class RecordScan {
 
     // The partitions of this leader that have more to read, and their offsets.
     std::vector<kafka::FetchRequest::Topic::Partition> wanted(std::int32_t leader) const;
+    // Whether the partition's next fetch can be read_committed, which names the aborted transactions.
+    bool is_stable(std::int32_t partition);
     // Takes the bytes that were fetched from the wanted offset. Returns whether it has advanced.
-    bool take(std::int32_t partition, BytesView records);
+    // `aborted` is null unless the fetch was read_committed.
+    bool take(std::int32_t partition, BytesView records,
+              const AbortedTransactions* aborted = nullptr);
     // Notes a fetch without records and without an error. It is repeated before the page warns.
     void take_nothing(std::int32_t partition);
     void abandon(std::int32_t partition, const std::string& why);
@@ -83,8 +88,8 @@ class RecordScan {
     std::int64_t start_of(std::size_t index) const;
     Lane open_lane(const Extent& extent, std::size_t index, std::size_t lanes) const;
     Lane* find(std::int32_t partition);
-    Status take_batches(Lane& lane, BytesView bytes);
-    void take_record(Lane& lane, const kafka::Record& record);
+    Status take_batches(Lane& lane, BytesView bytes, const AbortedTransactions* aborted);
+    void take_record(Lane& lane, const kafka::Record& record, const char* transaction = nullptr);
     bool matches(const kafka::Record& record) const;
     void drop_farthest();
     void hold_back();

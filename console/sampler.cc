@@ -22,7 +22,8 @@ void Sampler::with_state(const CallPtr& call, std::function<void(const ClusterSt
         if (x_trouble) {
             return call->fail(x_trouble);
         }
-        if (x_sampling_since && x_loop.now() - *x_sampling_since > kHangTime) {
+        mark_slow();
+        if (x_state.is_slow) {
             call->warn("The cluster is slow to answer, so these figures may be out of date.");
         }
         then(x_state);
@@ -36,6 +37,13 @@ void Sampler::with_state(const CallPtr& call, std::function<void(const ClusterSt
 
 void Sampler::invalidate() {
     x_wanted = x_started + 1;
+}
+
+void Sampler::invalidate(const std::string& topic) {
+    if (const auto found = x_state.topics.find(topic); found != x_state.topics.end()) {
+        found->second.settings_read_at.reset();
+    }
+    invalidate();
 }
 
 // Larger clusters are sampled less often, so that the console remains a light client.
@@ -99,6 +107,9 @@ void Sampler::take_metadata(const kafka::MetadataResponse* metadata, const Troub
         if (broker.is_live && x_probing_since.emplace(id, x_loop.now()).second) {
             probe(id, open.add());
         }
+        if (broker.is_live) {
+            x_settings.probe(id, x_loop.now(), open.add());
+        }
     }
     const auto finish = [this, number = x_started] { finish_sample(number); };
     x_timer = x_loop.run_after(kProbeWait, x_life.guard(finish));
@@ -115,7 +126,8 @@ void Sampler::finish_sample(std::uint64_t number) {
         x_state.is_kraft |= broker.is_live && x_link.offers(id, kDescribeQuorum, 0);
     }
     const Duration pause = interval();
-    x_state.record(x_loop.wall_now(), x_loop.now() - 3 * pause);
+    x_state.expire(x_loop.now() - 3 * pause);
+    x_state.record(x_loop.wall_now(), !x_trouble);
     x_loop.cancel(x_timer);
     if (x_finished < x_wanted) {
         return sample();
@@ -134,6 +146,7 @@ void Sampler::list_moves(const std::function<void()>& done) {
                    // A controller that has just stopped is reported as a broker that is down.
                    x_state.moves_trouble =
                        trouble.kind == Trouble::unreachable ? Trouble{} : trouble;
+                   x_state.knows_moves = false;
                    if (response != nullptr) {
                        x_state.take(*response);
                    }
@@ -141,23 +154,29 @@ void Sampler::list_moves(const std::function<void()>& done) {
                });
 }
 
-void Sampler::list_offsets(std::int32_t broker, bool are_ends, const std::function<void()>& done) {
-    kafka::ListOffsetsRequest request{.replica_id = -1};
+void Sampler::list_offsets(std::int32_t broker, OffsetKind kind,
+                           const std::function<void()>& done) {
+    kafka::ListOffsetsRequest request{.replica_id = -1,
+                                      .isolation_level = kind == OffsetKind::stable};
     for (const auto& [name, topic] : x_state.topics) {
         std::int32_t number = 0;
         for (const Partition& partition : topic.partitions) {
             if (partition.leader == broker) {
-                add_partition(request, name, number,
-                              are_ends ? KafkaLink::kLatest : KafkaLink::kEarliest);
+                add_partition(
+                    request, name, number,
+                    kind == OffsetKind::start ? KafkaLink::kEarliest : KafkaLink::kLatest);
             }
             ++number;
         }
     }
     x_link.ask(kafka::BrokerId(broker), std::move(request),
-               [=, this](const kafka::ListOffsetsResponse* response, const Trouble& trouble) {
+               [=, this, asked_at = x_loop.now()](const kafka::ListOffsetsResponse* response,
+                                                  const Trouble& trouble) {
                    x_state.brokers[broker].offsets_trouble = trouble;
                    if (response != nullptr) {
-                       x_state.take_offsets(*response, are_ends, x_loop.now());
+                       x_state.take_offsets(*response, kind, asked_at);
+                   } else {
+                       x_state.forget_offsets(broker);
                    }
                    done();
                });
@@ -165,8 +184,9 @@ void Sampler::list_offsets(std::int32_t broker, bool are_ends, const std::functi
 
 void Sampler::probe(std::int32_t broker, const std::function<void()>& done) {
     runtime::CountDown open;
-    list_offsets(broker, false, open.add());
-    list_offsets(broker, true, open.add());
+    for (const OffsetKind kind : {OffsetKind::start, OffsetKind::stable, OffsetKind::end}) {
+        list_offsets(broker, kind, open.add());
+    }
     x_link.ask(kafka::BrokerId(broker), kafka::DescribeLogDirsRequest{.topics = std::nullopt},
                [this, broker, counted = open.add()](const kafka::DescribeLogDirsResponse* response,
                                                     const Trouble& trouble) {
@@ -179,26 +199,25 @@ void Sampler::probe(std::int32_t broker, const std::function<void()>& done) {
                            : trouble);
                    if (response != nullptr) {
                        x_state.take(broker, *response, x_loop.now());
+                   } else if (x_state.brokers[broker].is_live) {
+                       x_state.forget_sizes(broker);
                    }
                    counted();
                });
-    probe_groups(x_link, x_state, broker, open.add());
+    probe_groups(x_loop, x_link, x_state, broker, open.add());
     std::move(open).wait([this, broker, done] {
         x_probing_since.erase(broker);
         done();
     });
 }
 
-std::vector<Problem> Sampler::problems() const {
-    std::vector<Problem> found = x_state.problems();
-    for (const auto& [id, since] : x_probing_since) {
-        const auto broker = x_state.brokers.find(id);
-        if (x_loop.now() - since > kHangTime && broker != x_state.brokers.end() &&
-            broker->second.is_live && !broker->second.offsets_trouble) {
-            found.push_back({false, "brokers", fmt::format("Broker {} is slow to answer.", id)});
-        }
+void Sampler::mark_slow() {
+    const Instant limit = x_loop.now() - kHangTime;
+    x_state.is_slow = x_sampling_since && *x_sampling_since < limit;
+    for (auto& [id, broker] : x_state.brokers) {
+        const auto since = x_probing_since.find(id);
+        broker.is_slow = since != x_probing_since.end() && since->second < limit;
     }
-    return found;
 }
 
 }  // namespace millrace::console

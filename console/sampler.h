@@ -6,10 +6,12 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <string>
 #include <vector>
 
 #include "console/cluster_state.h"
 #include "console/kafka_link.h"
+#include "console/settings_probe.h"
 #include "lib/runtime/life.h"
 
 namespace millrace::console {
@@ -19,16 +21,17 @@ class Sampler {
     // Sampling stops when no page has asked for this long.
     static constexpr Duration kIdleTime = std::chrono::minutes(10);
 
-    // Nobody else sends requests on the link.
-    Sampler(runtime::Loop& loop, KafkaLink& link) : x_loop(loop), x_link(link) {}
+    // Nobody else sends requests on the links.
+    Sampler(runtime::Loop& loop, KafkaLink& link, KafkaLink& settings_link)
+        : x_loop(loop), x_link(link), x_settings(settings_link, x_state) {}
 
     // Runs `then` once the state has been read, which is at once for all but the first call. Fails
     // the call instead while the cluster is unreachable.
     void with_state(const CallPtr& call, std::function<void(const ClusterState&)> then);
     // Makes the next calls wait for a new sample, because the cluster has been changed.
     void invalidate();
-    // The problems of the state, and the brokers that hang.
-    std::vector<Problem> problems() const;
+    // The same, and the topic's settings are read again.
+    void invalidate(const std::string& topic);
 
  private:
     void sample();
@@ -36,13 +39,15 @@ class Sampler {
     void take_metadata(const kafka::MetadataResponse* metadata, const Trouble& trouble);
     void list_moves(const std::function<void()>& done);
     void probe(std::int32_t broker, const std::function<void()>& done);
-    void list_offsets(std::int32_t broker, bool are_ends, const std::function<void()>& done);
+    void list_offsets(std::int32_t broker, OffsetKind kind, const std::function<void()>& done);
     void finish_sample(std::uint64_t number);
+    void mark_slow();
     Duration interval() const;
 
     runtime::Loop& x_loop;
     KafkaLink& x_link;
     ClusterState x_state;
+    SettingsProbe x_settings;
     Trouble x_trouble;  // of the last Metadata request
     std::vector<std::function<void()>> x_waiting;
     std::map<std::int32_t, Instant> x_probing_since;  // by broker

@@ -4,6 +4,7 @@
 #include <array>
 #include <nlohmann/json.hpp>
 #include <utility>
+#include <vector>
 
 #include "lib/base/json.h"
 #include "lib/base/text.h"
@@ -16,10 +17,78 @@ using nlohmann::json;
 // A parsed document takes many times the memory of its text.
 constexpr std::size_t kScreenedJsonBytesMax = 256 << 10;
 
-constexpr auto kSecretWords = std::to_array<std::string_view>(
-    {"password", "passwd", "passphrase", "secret", "token", "credential", "scramsha", "jaas",
-     "hmac", "privatekey", "keystorekey", "apikey", "accesskey", "storedkey", "serverkey",
-     "authorization"});
+// These are no part of any harmless word, so anything may follow them.
+constexpr auto kSecretStems = std::to_array<std::string_view>(
+    {"password", "passwd", "passphrase", "credential", "scramsha", "jaas", "authorization"});
+// These must end a word, as in "authtoken" but not in "tokenizer", or have one of kEndings.
+constexpr auto kSecretWords =
+    std::to_array<std::string_view>({"secret", "token", "pwd", "hmac", "privatekey", "keystorekey",
+                                     "apikey", "accesskey", "storedkey", "serverkey"});
+constexpr auto kEndings = std::to_array<std::string_view>(
+    {"", "s", "key", "keys", "id", "value", "data", "hash", "str", "string", "sha", "pem", "base"});
+
+bool is_upper_letter(char c) {
+    return c >= 'A' && c <= 'Z';
+}
+
+bool is_lower_letter(char c) {
+    return c >= 'a' && c <= 'z';
+}
+
+// A text in lower case and without separators, so that "API_KEY", "api.key" and "apiKey" are equal.
+class Words {
+ public:
+    explicit Words(std::string_view given) {
+        // Zero bytes are left out, so that the words are found in UTF-16.
+        std::string text(given);
+        std::erase(text, '\0');
+        for (std::size_t i = 0; i < text.size(); ++i) {
+            if (!std::string_view("._- ").contains(text[i])) {
+                x_letters += text[i];
+                x_starts.push_back(starts_word(text, i));
+            }
+        }
+        x_letters = lower_case(x_letters);
+        x_starts.push_back(true);
+    }
+
+    // A match may begin inside a word, but then it must not go on into the next one.
+    bool has(std::string_view word, bool must_end) const {
+        for (std::size_t at = x_letters.find(word); at != std::string::npos;
+             at = x_letters.find(word, at + 1)) {
+            const std::size_t end = at + word.size();
+            bool spans_words = false;
+            for (std::size_t i = at + 1; i < end; ++i) {
+                spans_words |= x_starts[i];
+            }
+            if ((x_starts[at] || !spans_words || word.ends_with("key")) &&
+                (!must_end || has_ending(end))) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+ private:
+    static bool starts_word(std::string_view text, std::size_t i) {
+        const char before = i == 0 ? ' ' : text[i - 1];
+        if (is_upper_letter(text[i])) {
+            return !is_upper_letter(before) ||
+                   (i + 1 < text.size() && is_lower_letter(text[i + 1]));
+        }
+        return !is_lower_letter(text[i]) || !(is_lower_letter(before) || is_upper_letter(before));
+    }
+
+    bool has_ending(std::size_t at) const {
+        return std::ranges::any_of(kEndings, [&](std::string_view ending) {
+            return std::string_view(x_letters).substr(at).starts_with(ending) &&
+                   x_starts[at + ending.size()];
+        });
+    }
+
+    std::string x_letters;
+    std::vector<bool> x_starts;  // for each letter and for the end: whether a word begins there
+};
 
 // Whether the text has a URL such as "postgres://user:password@host".
 bool has_url_password(std::string_view text) {
@@ -101,12 +170,9 @@ bool is_secret_path(std::string_view path) {
 }  // namespace
 
 bool names_secret(std::string_view name) {
-    // Zero bytes are left out too, so that the words are found in UTF-16.
-    std::string letters = lower_case(name);
-    std::erase_if(letters,
-                  [](char c) { return c == 0 || c == '.' || c == '_' || c == '-' || c == ' '; });
-    return std::ranges::any_of(kSecretWords,
-                               [&](std::string_view word) { return letters.contains(word); });
+    const Words words(name);
+    return std::ranges::any_of(kSecretStems, [&](auto stem) { return words.has(stem, false); }) ||
+           std::ranges::any_of(kSecretWords, [&](auto word) { return words.has(word, true); });
 }
 
 bool embeds_secret(std::string_view value) {

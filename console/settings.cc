@@ -67,6 +67,16 @@ std::optional<std::string> shown_value(const Setting& setting,
     return setting.is_sensitive || (value && embeds_secret(*value)) ? std::nullopt : value;
 }
 
+std::optional<std::string> inherited_value(const Setting& setting, const SettingsOwner& owner) {
+    for (const auto& synonym : setting.synonyms) {
+        const auto source = static_cast<std::size_t>(std::max<int>(synonym.source, 0));
+        if (source >= kSources.size() || std::string_view(kSources.at(source)) != owner.kind()) {
+            return synonym.value;
+        }
+    }
+    return std::nullopt;
+}
+
 void describe_settings(KafkaLink& link, const CallPtr& call, const SettingsOwner& owner,
                        std::function<void(const std::vector<Setting>&)> then) {
     if (owner.name.empty() || owner.name.size() > INT16_MAX) {

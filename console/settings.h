@@ -31,6 +31,8 @@ void describe_settings(KafkaLink& link, const CallPtr& call, const SettingsOwner
 // The value, or nothing if it is a secret.
 std::optional<std::string> shown_value(const Setting& setting,
                                        const std::optional<std::string>& value);
+// The value that applies once the owner's own is removed, if the broker has told it.
+std::optional<std::string> inherited_value(const Setting& setting, const SettingsOwner& owner);
 
 void show_settings(KafkaLink& link, const CallPtr& call);
 

@@ -3,10 +3,14 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <deque>
 #include <nlohmann/json.hpp>
 
+#include "console/group_views.h"
 #include "console/kafka_link.h"
+#include "console/lag.h"
+#include "console/wording.h"
 
 namespace millrace::console {
 namespace {
@@ -14,7 +18,6 @@ namespace {
 using nlohmann::json;
 using BrokerEntry = std::pair<const std::int32_t, Broker>;
 using TopicEntry = std::pair<const std::string, Topic>;
-using GroupEntry = std::pair<const std::string, Group>;
 
 // Warns once of the live brokers that have not delivered one kind of data.
 void warn_of(Call& call, const ClusterState& state, Trouble Broker::* field,
@@ -24,6 +27,29 @@ void warn_of(Call& call, const ClusterState& state, Trouble Broker::* field,
             return call.warn(
                 fmt::format("{} are missing or out of date. {}", what, (broker.*field).message));
         }
+    }
+}
+
+void warn_of_hold(Call& call, const ClusterState& state) {
+    for (const auto& [id, broker] : state.brokers) {
+        if (broker.is_live && broker.settings_trouble && !broker.offsets_trouble) {
+            return call.warn("It is not known whether retention is on hold. " +
+                             broker.settings_trouble.message);
+        }
+    }
+}
+
+void warn_of_in_sync_min(Call& call, const ClusterState& state) {
+    std::int64_t undecided = 0;
+    for (const auto& [name, topic] : state.topics) {
+        undecided += std::ranges::any_of(topic.partitions, [](const Partition& one) {
+            return one.is_under_replicated() && one.in_sync_min < 0;
+        });
+    }
+    if (undecided > 0) {
+        call.warn(fmt::format(
+            "For {}, min.insync.replicas has not been read, so writes may be refused. The console needs the right DescribeConfigs on the topics.",
+            counted(undecided, "under-replicated topic")));
     }
 }
 
@@ -44,10 +70,7 @@ void warn_of_partitions(Call& call, const ClusterState& state) {
 
 json broker_json(const ClusterState& state, const BrokerEntry& entry) {
     const auto& [id, broker] = entry;
-    double bytes = broker.directories.empty() ? kUnknown : 0;
-    for (const LogDirectory& directory : broker.directories) {
-        bytes += static_cast<double>(directory.bytes);
-    }
+    const Sum<std::int64_t> bytes = broker.stored();
     return object({{"id", id},
                    {"host", broker.host},
                    {"port", broker.port},
@@ -57,7 +80,9 @@ json broker_json(const ClusterState& state, const BrokerEntry& entry) {
                    {"leaders", broker.leaders},
                    {"replicas", broker.replicas},
                    {"out_of_sync", broker.out_of_sync},
-                   {"bytes", bytes}});
+                   {"holds_retention", broker.is_live && broker.holds_retention},
+                   {"bytes", bytes.value},
+                   {"bytes_partial", bytes.is_partial()}});
 }
 
 json all_brokers(const ClusterState& state) {
@@ -68,7 +93,7 @@ json all_brokers(const ClusterState& state) {
     return list;
 }
 
-json topic_json(const TopicEntry& entry) {
+json topic_json(const ClusterState& state, const TopicEntry& entry) {
     const auto& [name, topic] = entry;
     const Totals sums = topic.totals();
     const Partition& first = topic.partitions.front();
@@ -78,33 +103,63 @@ json topic_json(const TopicEntry& entry) {
                    {"replication", std::ssize(first.replicas) - std::ssize(first.adding)},
                    {"under_replicated", sums.under_replicated},
                    {"offline", sums.offline},
-                   {"moving", sums.moving},
-                   {"records", sums.records},
-                   {"bytes", sums.bytes},
-                   {"rate", sums.record_rate}});
+                   {"refusing", sums.refusing},
+                   {"moving", state.knows_moves ? sums.moving : kUnknown},
+                   {"records", sums.records.value},
+                   {"records_partial", sums.records.is_partial()},
+                   {"bytes", sums.bytes.value},
+                   {"bytes_partial", sums.bytes.is_partial()},
+                   {"rate", sums.record_rate.value},
+                   {"rate_partial", sums.record_rate.is_partial()},
+                   {"cleanup_policy", topic.cleanup_policy},
+                   {"retention_ms", topic.retention_ms},
+                   {"retention_bytes", topic.retention_bytes}});
 }
 
-std::int64_t members_of(const Group& group) {
-    return group.is_described ? std::ssize(group.members) : kUnknown;
+json problems_json(const std::vector<Problem>& problems) {
+    json list = json::array();
+    for (const bool is_critical : {true, false}) {
+        for (const Problem& problem : problems) {
+            if (problem.is_critical == is_critical) {
+                list.push_back(object({{"severity", is_critical ? "critical" : "warning"},
+                                       {"message", problem.message},
+                                       {"view", problem.view},
+                                       {"subject", problem.subject}}));
+            }
+        }
+    }
+    return list;
 }
 
-json group_json(const ClusterState& state, const GroupEntry& entry) {
-    const auto& [id, group] = entry;
-    return object({{"id", id},
-                   {"type", group.type},
-                   {"protocol", group.protocol},
-                   {"state", group.state},
-                   {"coordinator", group.coordinator},
-                   {"members", members_of(group)},
-                   {"lag", state.lag_of(group)}});
+json counts_json(const ClusterState& state) {
+    const Totals sums = state.totals();
+    std::int64_t live = 0;
+    Sum<std::int64_t> stored;
+    for (const auto& [id, broker] : state.brokers) {
+        const Sum<std::int64_t> own = broker.stored();
+        live += broker.is_live;
+        stored.add(own.value, own.has_gap);
+    }
+    std::int64_t internal_topics = 0;
+    std::int64_t internal_partitions = 0;
+    for (const auto& [name, topic] : state.topics) {
+        internal_topics += topic.is_internal;
+        internal_partitions += topic.is_internal ? std::ssize(topic.partitions) : 0;
+    }
+    return object({{"brokers", live},
+                   {"topics", state.topics.size()},
+                   {"internal_topics", internal_topics},
+                   {"partitions", sums.partitions},
+                   {"internal_partitions", internal_partitions},
+                   {"under_replicated", sums.under_replicated},
+                   {"offline", sums.offline},
+                   {"refusing", sums.refusing},
+                   {"moving", state.knows_moves ? sums.moving : kUnknown},
+                   {"bytes", stored.value},
+                   {"bytes_partial", stored.is_partial()}});
 }
 
-json history_of(const ClusterState& state, const char* name, const Series& series) {
-    const Series time(state.history.time.end() - std::ssize(series), state.history.time.end());
-    return object({{"time", time}, {name, series}});
-}
-
-// These two fail the call if they return null. Brokers leave out what a login may not describe.
+// Fails the call if it returns null. Brokers leave out what a login may not describe.
 const TopicEntry* find_topic(Call& call, const ClusterState& state, const std::string& name) {
     const auto found = state.topics.find(name);
     if (found == state.topics.end()) {
@@ -113,19 +168,6 @@ const TopicEntry* find_topic(Call& call, const ClusterState& state, const std::s
             fmt::format("There is no topic {}, or the console's login may not describe it.", name));
         return nullptr;
     }
-    return &*found;
-}
-
-const GroupEntry* find_group(Call& call, const ClusterState& state, const std::string& id) {
-    const auto found = state.groups.find(id);
-    if (found == state.groups.end()) {
-        call.fail(
-            Trouble::not_found,
-            fmt::format("There is no group {}, or the console's login may not describe it.", id));
-        return nullptr;
-    }
-    warn_of(call, state, &Broker::groups_trouble, "Groups");
-    call.warn(found->second.members_trouble.message);
     return &*found;
 }
 
@@ -146,54 +188,46 @@ std::vector<const TopicEntry*> chosen_topics(const Call& call, const ClusterStat
 }
 
 double topic_rank(std::string_view field, const Totals& sums) {
-    return field == "rate" ? sums.record_rate
+    return field == "rate" ? sums.record_rate.value
                            : static_cast<double>(field == "partitions" ? sums.partitions
-                                                 : field == "records"  ? sums.records
-                                                 : field == "bytes"    ? sums.bytes
+                                                 : field == "records"  ? sums.records.value
+                                                 : field == "bytes"    ? sums.bytes.value
                                                                        : 0);
 }
 
-// A number that orders short texts by their first letters.
-double alphabetic_rank(std::string_view text) {
-    double rank = 0;
-    for (std::size_t i = 0; i < 6; ++i) {
-        rank = rank * 256 + (i < text.size() ? static_cast<unsigned char>(text[i]) : 0);
-    }
-    return rank;
+// Puts the worst partitions first. It is 0 for a partition that is in order.
+double trouble_rank(const Partition& partition) {
+    return partition.is_offline()            ? -4
+           : partition.refuses_writes()      ? -3
+           : partition.is_under_replicated() ? -2
+           : partition.is_moving()           ? -1
+                                             : 0;
 }
 
 }  // namespace
 
 void show_overview(Call& call, const ClusterState& state, const std::vector<Problem>& problems) {
     warn_of_partitions(call, state);
-    json list = json::array();
-    const char* health = problems.empty() ? "ok" : "warning";
-    for (const Problem& problem : problems) {
-        const char* const severity = problem.is_critical ? "critical" : "warning";
-        health = problem.is_critical ? severity : health;
-        list.push_back(
-            object({{"severity", severity}, {"message", problem.message}, {"view", problem.view}}));
-    }
-    const Totals sums = state.totals();
+    warn_of_in_sync_min(call, state);
+    warn_of_hold(call, state);
+    warn_of_groups(call, state);
+    const char* const health = std::ranges::any_of(problems, &Problem::is_critical) ? "critical"
+                               : problems.empty()                                   ? "ok"
+                                                                                    : "warning";
     const History& history = state.history;
-    const auto live = std::ranges::count_if(
-        state.brokers, [](const BrokerEntry& entry) { return entry.second.is_live; });
     call.answer({{"cluster_id", state.cluster_id},
                  {"controller", state.shown_controller()},
                  {"sampled_at", history.time.empty() ? kUnknown : history.time.back()},
                  {"health", health},
-                 {"problems", list},
-                 {"counts", object({{"brokers", live},
-                                    {"topics", state.topics.size()},
-                                    {"partitions", sums.partitions},
-                                    {"under_replicated", sums.under_replicated},
-                                    {"offline", sums.offline},
-                                    {"moving", sums.moving},
-                                    {"bytes", sums.bytes}})},
+                 {"problems", problems_json(problems)},
+                 {"counts", counts_json(state)},
+                 {"groups", groups_summary(state)},
                  {"brokers", all_brokers(state)},
                  {"history", object({{"time", history.time},
                                      {"records_per_second", history.record_rate},
                                      {"bytes_per_second", history.byte_rate},
+                                     {"records_partial", history.record_rate_partial},
+                                     {"bytes_partial", history.byte_rate_partial},
                                      {"under_replicated", history.under_replicated},
                                      {"offline", history.offline}})}});
 }
@@ -221,12 +255,16 @@ void show_broker(Call& call, const ClusterState& state) {
     call.warn(found->second.is_live ? found->second.sizes_trouble.message : "");
     json directories = json::array();
     for (const LogDirectory& one : found->second.directories) {
-        directories.push_back(
-            object({{"path", one.path},
-                    {"error", one.trouble ? std::optional(one.trouble.message) : std::nullopt},
-                    {"bytes", one.bytes},
-                    {"total_bytes", one.total_bytes},
-                    {"usable_bytes", one.usable_bytes}}));
+        constexpr std::array kStates{"unknown", "online", "filling", "nearly_full"};
+        const DiskUse use =
+            one.trouble ? DiskUse::unknown : std::max(disk_use(one), DiskUse::normal);
+        directories.push_back(object(
+            {{"path", one.path},
+             {"error", one.trouble ? std::optional(one.trouble.message) : std::nullopt},
+             {"state", one.is_offline ? "offline" : kStates.at(static_cast<std::size_t>(use))},
+             {"bytes", one.bytes},
+             {"total_bytes", one.total_bytes},
+             {"usable_bytes", one.usable_bytes}}));
     }
     call.answer({{"broker", broker_json(state, *found)}, {"log_dirs", directories}});
 }
@@ -242,10 +280,10 @@ void show_partitions(Call& call, const ClusterState& state) {
     for (const TopicEntry* const topic : chosen_topics(call, state)) {
         std::int32_t number = 0;
         for (const Partition& partition : topic->second.partitions) {
-            if ((wants_all || partition.has_problem()) &&
+            if ((wants_all || trouble_rank(partition) < 0) &&
                 (broker < 0 ||
                  std::ranges::find(partition.replicas, broker) != partition.replicas.end())) {
-                rows.push_back({topic->first, &partition, number});
+                rows.push_back({topic->first, &partition, number, trouble_rank(partition)});
             }
             ++number;
         }
@@ -260,6 +298,8 @@ void show_partitions(Call& call, const ClusterState& state) {
                        {"offline", one.offline},
                        {"adding", one.adding},
                        {"removing", one.removing},
+                       {"refuses_writes", one.refuses_writes()},
+                       {"copied", one.least_copied()},
                        {"start", one.start},
                        {"end", one.end.value},
                        {"size", one.size.value}});
@@ -270,6 +310,7 @@ void show_partitions(Call& call, const ClusterState& state) {
 
 void show_topics(Call& call, const ClusterState& state) {
     warn_of_partitions(call, state);
+    warn_of_in_sync_min(call, state);
     const bool wants_all = call.text("only") != "problems";
     const std::string_view field = call.sort_field();
     std::vector<Row> rows;
@@ -279,8 +320,8 @@ void show_topics(Call& call, const ClusterState& state) {
             rows.push_back({topic->first, topic, -1, topic_rank(field, sums)});
         }
     }
-    call.answer({{"topics", call.page(std::move(rows), [](const Row& row) {
-                      return topic_json(row.as<TopicEntry>());
+    call.answer({{"topics", call.page(std::move(rows), [&](const Row& row) {
+                      return topic_json(state, row.as<TopicEntry>());
                   })}});
 }
 
@@ -290,6 +331,7 @@ void show_topic(Call& call, const ClusterState& state) {
         return;
     }
     warn_of_partitions(call, state);
+    warn_of_groups(call, state);
     std::vector<Row> rows;
     for (const auto& [id, group] : state.groups) {
         const auto first = group.positions.lower_bound({topic->first, kafka::PartitionId(0)});
@@ -298,104 +340,16 @@ void show_topic(Call& call, const ClusterState& state) {
         }
     }
     const json groups = call.page(std::move(rows), [&](const Row& row) {
-        return object({{"id", row.name}, {"lag", state.lag_of(row.as<Group>(), topic->first)}});
+        const GroupLag lag = lag_of(state, row.as<Group>(), topic->first);
+        return object({{"id", row.name},
+                       {"lag", lag.lag.value},
+                       {"lag_partial", lag.lag.is_partial()},
+                       {"problem", hindrance_name(lag.worst.hindrance)}});
     });
-    call.answer({{"topic", topic_json(*topic)},
+    call.answer({{"topic", topic_json(state, *topic)},
                  {"groups", groups},
-                 {"history", history_of(state, "records_per_second", topic->second.record_rate)}});
-}
-
-void show_groups(Call& call, const ClusterState& state) {
-    warn_of(call, state, &Broker::groups_trouble, "Groups");
-    const std::string_view field = call.sort_field();
-    std::vector<Row> rows;
-    for (const GroupEntry& entry : state.groups) {
-        const Group& group = entry.second;
-        const std::int64_t count = field == "lag"       ? state.lag_of(group)
-                                   : field == "members" ? members_of(group)
-                                                        : 0;
-        rows.push_back(
-            {entry.first, &entry, -1,
-             field == "state" ? alphabetic_rank(group.state) : static_cast<double>(count)});
-    }
-    call.answer({{"groups", call.page(std::move(rows), [&](const Row& row) {
-                      return group_json(state, row.as<GroupEntry>());
-                  })}});
-}
-
-void show_group(Call& call, const ClusterState& state) {
-    const GroupEntry* const entry = find_group(call, state, call.text("id"));
-    if (entry == nullptr) {
-        return;
-    }
-    const Group& group = entry->second;
-    call.warn(group.offsets_trouble.message);
-    // A partition that is assigned is listed even if it has no committed offset.
-    std::map<kafka::TopicPartition, Position> positions = group.positions;
-    std::map<kafka::TopicPartition, std::string> owners;
-    for (const Member& member : group.members) {
-        for (const auto& [topic, partitions] : member.assignment) {
-            for (const std::int32_t number : partitions) {
-                const kafka::TopicPartition partition{topic, kafka::PartitionId(number)};
-                positions[partition];
-                owners[partition] = member.id;
-            }
-        }
-    }
-    using PositionEntry = std::pair<const kafka::TopicPartition, Position>;
-    const bool by_lag = call.sort_field() == "lag";
-    std::vector<Row> rows;
-    rows.reserve(positions.size());
-    for (const PositionEntry& one : positions) {
-        rows.push_back({one.first.topic, &one, one.first.partition.value(),
-                        by_lag ? static_cast<double>(state.lag_of(one.first, one.second)) : 0});
-    }
-    const auto render = [&](const Row& row) {
-        const auto& [partition, position] = row.as<PositionEntry>();
-        const auto owner = owners.find(partition);
-        return object(
-            {{"topic", partition.topic},
-             {"partition", partition.partition.value()},
-             {"committed", position.committed},
-             {"end", state.end_of(partition)},
-             {"lag", state.lag_of(partition, position)},
-             {"member", owner == owners.end() ? std::nullopt : std::optional(owner->second)}});
-    };
-    call.answer({{"group", group_json(state, *entry)},
-                 {"assignor", group.assignor},
-                 {"history", history_of(state, "lag", group.lag)},
-                 {"offsets", call.page(std::move(rows), render)}});
-}
-
-void show_members(Call& call, const ClusterState& state) {
-    const GroupEntry* const entry = find_group(call, state, call.text("group"));
-    if (entry == nullptr) {
-        return;
-    }
-    // Brokers list members in no particular order, and pages need a stable one.
-    std::map<std::string, const Member*> members;
-    for (const Member& one : entry->second.members) {
-        members[fmt::format("{} {} {} {}", one.id, one.instance.value_or(""), one.client,
-                            one.host)] = &one;
-    }
-    std::vector<Row> rows;
-    rows.reserve(members.size());
-    for (const auto& [words, member] : members) {
-        rows.push_back({words, member});
-    }
-    const auto render = [](const Row& row) {
-        const auto& member = row.as<Member>();
-        json assignment = json::array();
-        for (const auto& [topic, partitions] : member.assignment) {
-            assignment.push_back(object({{"topic", topic}, {"partitions", partitions}}));
-        }
-        return object({{"id", member.id},
-                       {"instance", member.instance},
-                       {"client", member.client},
-                       {"host", member.host},
-                       {"assignment", assignment}});
-    };
-    call.answer({{"members", call.page(std::move(rows), render)}});
+                 {"history", object({{"time", state.history.times_of(topic->second.record_rate)},
+                                     {"records_per_second", topic->second.record_rate}})}});
 }
 
 }  // namespace millrace::console

@@ -1,10 +1,11 @@
-// The answers that come from the sampled state alone. Pure.
+// The answers about the cluster, its brokers and its topics, made from the sampled state. Pure.
 #pragma once
 
 #include <vector>
 
 #include "console/call.h"
 #include "console/cluster_state.h"
+#include "console/verdict.h"
 
 namespace millrace::console {
 
@@ -14,8 +15,5 @@ void show_broker(Call& call, const ClusterState& state);
 void show_partitions(Call& call, const ClusterState& state);
 void show_topics(Call& call, const ClusterState& state);
 void show_topic(Call& call, const ClusterState& state);
-void show_groups(Call& call, const ClusterState& state);
-void show_group(Call& call, const ClusterState& state);
-void show_members(Call& call, const ClusterState& state);
 
 }  // namespace millrace::console

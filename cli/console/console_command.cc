@@ -24,6 +24,9 @@ constexpr std::string_view kServiceAccount = "/var/run/secrets/kubernetes.io/ser
 constexpr std::array kConsoleOptions{
     Option{"bootstrap-server", "host:port,...", "The brokers to connect to. Required."},
     Option{"command-config", "file", "The properties of an admin client, such as its login."},
+    Option{
+        "name", "text",
+        "The name of the cluster in the header of the page; default that of the KafkaCluster, or else the bootstrap servers."},
     Option{"zookeeper", "host:port,.../chroot",
            "The servers of the ensemble, to show it and its znodes."},
     Option{"zk-tls-config-file", "file",
@@ -109,10 +112,12 @@ Result<console::OperatorOptions> operator_options(const Options& options) {
 }
 
 Result<console::Options> console_options(const Options& options) {
-    console::Options result{.bootstrap = TRY(parse_bootstrap(*options.text("bootstrap-server"))),
-                            .command_config = options.text_or("command-config", ""),
-                            .access = {.hosts = options.all("allowed-host"),
-                                       .allows_changes = options.has("allow-changes")}};
+    console::Options result{
+        .name = options.text_or("name", options.text_or("kubernetes-cluster", "")),
+        .bootstrap = TRY(parse_bootstrap(*options.text("bootstrap-server"))),
+        .command_config = options.text_or("command-config", ""),
+        .access = {.hosts = options.all("allowed-host"),
+                   .allows_changes = options.has("allow-changes")}};
     const Config properties =
         TRY(client_properties(ClientKind::admin, {.file = result.command_config}));
     result.kafka = TRY(cluster_options(properties));
@@ -158,6 +163,7 @@ void run_until_interrupted(EventRunner& runner, const Options& options,
 Status serve_console(const Options& options, console::Options settings, std::uint16_t port) {
     EventRunner runner;
     runner.take_signals();
+    enable_console_log();
     std::unique_ptr<zk::ClientSecurity> security;
     if (settings.zookeeper) {
         ZkSecurity sources = ZkSecurity::of_kafka_script();

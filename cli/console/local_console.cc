@@ -4,13 +4,20 @@
 
 #include "cli/frame/port_user.h"
 #include "cli/kafka/connection/kafka_connection.h"
+#include "console/audit.h"
 #include "console/console.h"
+#include "lib/base/log_levels.h"
 #include "lib/sasl/crypto.h"
 
 namespace millrace::cli {
 
 std::string make_console_token() {
     return to_hex(as_bytes(sasl::random_bytes(16)));
+}
+
+void enable_console_log() {
+    set_log_thresholds({.by_component = {{std::string(console::kAuditComponent), LogLevel::info}},
+                        .others = LogLevel::error});
 }
 
 Result<runtime::Endpoint> listen_for_browsers(console::Console& server, const runtime::Endpoint& at,
@@ -42,7 +49,8 @@ std::string LocalConsole::start(EventRunner& runner, const Plan& plan, const Clu
 Result<std::string> LocalConsole::listen(EventRunner& runner, const Plan& plan,
                                          const Cluster& cluster) {
     const std::string token = make_console_token();
-    console::Options options{.bootstrap = TRY(parse_bootstrap(cluster.bootstrap)),
+    console::Options options{.name = cluster.name,
+                             .bootstrap = TRY(parse_bootstrap(cluster.bootstrap)),
                              .access = {.token = token, .allows_changes = plan.allows_changes}};
     options.kafka.connection.client_id = "millrace-console";
     if (!cluster.zookeeper.empty()) {
@@ -52,6 +60,7 @@ Result<std::string> LocalConsole::listen(EventRunner& runner, const Plan& plan,
         options.kubernetes = {
             {.base_url = cluster.kubernetes_api}, cluster.namespace_name, cluster.name};
     }
+    enable_console_log();
     runtime::Network& network = runner.network();
     x_server =
         console::make_console(runner.loop(), {network, network, network}, std::move(options));

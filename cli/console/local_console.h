@@ -23,6 +23,8 @@ inline constexpr Option kAllowChangesOption{
 inline constexpr std::string_view kConsoleHost = "127.0.0.1";
 
 std::string make_console_token();
+// The tools log only errors. This adds the console's lines about changes and refused logins.
+void enable_console_log();
 // Errors: those of Console::listen, with the program that has the port and the option to change.
 Result<runtime::Endpoint> listen_for_browsers(console::Console& server, const runtime::Endpoint& at,
                                               std::string_view port_option);

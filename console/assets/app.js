@@ -9,6 +9,7 @@ import { newTopicPage, topicsPage } from "./pages/topics.js";
 import { znodesPage } from "./pages/znodes.js";
 import { poll } from "./poll.js";
 import { Component, h, render } from "./preact/preact.js";
+import { showHiddenCharacters } from "./visible_text.js";
 import { badge, code, field, heading, link, notice, notices, tabs } from "./widgets.js";
 
 const THEME = "millrace.theme";
@@ -63,7 +64,7 @@ class App extends Component {
   }
 
   componentDidUpdate() {
-    document.title = `${document.querySelector("h1")?.textContent ?? "Console"} · Millrace`;
+    document.title = `${document.querySelector("h1")?.textContent ?? "Console"} · ${this.state.session?.name || "Millrace"}`;
     const path = JSON.stringify(current().path);
     if (this.shownPath && path !== this.shownPath) {
       scrollTo(0, 0);
@@ -130,7 +131,7 @@ class App extends Component {
       h(
         "div",
         { class: "controls session" },
-        h("code", { title: `Bootstrap servers: ${session.bootstrap}` }, session.bootstrap),
+        h(session.name ? "strong" : "code", { title: `Bootstrap servers: ${session.bootstrap}` }, session.name || session.bootstrap),
         first !== "" && health,
         badge(session.allow_changes ? "busy" : "plain", session.allow_changes ? "Changes allowed" : "Read-only"),
       ),
@@ -170,5 +171,6 @@ class App extends Component {
   }
 }
 
+showHiddenCharacters();
 takeToken();
 render(h(App, {}), document.body);

@@ -60,13 +60,12 @@ class ChangeForm extends Component {
       notice(outcome.applied ? "ok" : "busy", outcome.summary),
       notices(undefined, outcome.warnings),
       details?.(outcome),
-      h("h2", null, "The same as a command"),
-      h("pre", { class: "card bytes" }, outcome.command),
+      Boolean(outcome.command) && [h("h2", { key: "title" }, "The same as a command"), h("pre", { class: "card bytes" }, outcome.command)],
       h(
         "p",
         { class: "controls" },
         outcome.applied ? linkButton(...next(this.state.values, outcome)) : apply,
-        copyButton("Copy the command", () => outcome.command),
+        Boolean(outcome.command) && copyButton("Copy the command", () => outcome.command),
       ),
     );
   }

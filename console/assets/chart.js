@@ -1,6 +1,7 @@
 // A live chart of the console's samples, drawn by dygraphs.
 import { clock, UNKNOWN } from "./format.js";
 import { Component, h } from "./preact/preact.js";
+import { sum } from "./widgets.js";
 
 const SPAN_MIN_MS = 60000;
 
@@ -11,7 +12,7 @@ Dygraph.PLUGINS = Dygraph.PLUGINS.filter((plugin) => plugin !== Dygraph.Plugins.
  * @typedef {object} Props
  * @property {string} title
  * @property {number[]} time
- * @property {{label?: string, tone: Tone, values: Count[]}[]} series
+ * @property {{label?: string, tone: Tone, values: Count[], partial?: Count[]}[]} series `partial` is 1 where a value leaves something out
  * @property {(value: Count) => string} format
  * @property {"bytes" | "steps"} [scale] bytes have ticks at powers of two, and steps at whole numbers
  */
@@ -77,12 +78,12 @@ class Chart extends Component {
     const { title, time, series, format } = this.props;
     const pointed = time.indexOf(this.state.pointed ?? -1);
     // A count of problems that has always been zero is drawn in gray, not in the color of an alarm.
-    const readings = series.map(({ label, tone, values }) =>
+    const readings = series.map(({ label, tone, values, partial }) =>
       h(
         "span",
         { class: "reading" },
         h("i", { class: `swatch ${tone === "busy" || values.some(Boolean) ? tone : "plain"}` }),
-        h("b", null, values.length ? format(values.at(pointed) ?? null) : UNKNOWN),
+        h("b", null, values.length ? sum(format(values.at(pointed) ?? null), Boolean(partial?.at(pointed))) : UNKNOWN),
         label && ` ${label}`,
       ),
     );

@@ -14,7 +14,7 @@ export function compact(value) {
   return value === null ? UNKNOWN : SHORT.format(Math.round(value * 100) / 100);
 }
 
-/** @param {number} value @param {string} noun */
+/** @param {Count} value @param {string} noun */
 export function plural(value, noun) {
   return `${count(value)} ${noun}${value === 1 ? "" : "s"}`;
 }
@@ -44,7 +44,19 @@ export function clock(millis) {
 export function duration(seconds) {
   if (seconds < 90) return `${Math.max(0, Math.round(seconds))} s`;
   if (seconds < 5400) return `${Math.round(seconds / 60)} min`;
-  return seconds < 172800 ? `${(seconds / 3600).toFixed(1)} h` : `${Math.round(seconds / 86400)} days`;
+  return seconds < 172800 ? `${Number((seconds / 3600).toFixed(1))} h` : `${Number((seconds / 86400).toFixed(1))} days`;
+}
+
+/** The value of a setting in a readable unit, or the empty text. @param {string} name @param {string | null} value */
+export function inUnits(name, value) {
+  if (value === null || !/^-?\d+$/.test(value)) return "";
+  const number = Number(value);
+  if (number >= 2 ** 62 || (number === -1 && /retention\.(ms|bytes|minutes|hours)$/.test(name))) return "no limit";
+  if (number < 1000) return "";
+  if (/\.ms$/.test(name)) return duration(number / 1000);
+  if (/\.seconds$/.test(name)) return duration(number);
+  if (/bytes\.per\.second$|throttled\.rate$/.test(name)) return `${size(number)}/s`;
+  return /\.bytes(\.|$)|buffer\.size$/.test(name) && number >= 1024 ? size(number) : "";
 }
 
 /** @param {string} time in the format of RFC 3339 */

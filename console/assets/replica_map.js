@@ -35,11 +35,14 @@ function replica(state, isLeaving = false) {
 }
 
 /** @param {Partition} partition */
-function inSync({ leader, isr, replicas, adding }) {
+function inSync({ leader, isr, replicas, adding, refuses_writes, copied, size: bytes }) {
   if (leader === null) return badge("critical", "No leader");
   const text = `${isr.length} of ${replicas.length}`;
+  if (refuses_writes) return badge("critical", `${text}, refuses writes`);
   if (isr.length >= replicas.length) return muted(text);
-  return badge(replicas.every((id) => isr.includes(id) || adding.includes(id)) ? "busy" : "warning", text);
+  const isCopying = adding.some((id) => !isr.includes(id)) && copied !== null && bytes;
+  const progress = isCopying ? `, ${Math.min(Math.floor((100 * copied) / bytes), 99)}% copied` : "";
+  return badge(replicas.every((id) => isr.includes(id) || adding.includes(id)) ? "busy" : "warning", text + progress);
 }
 
 /** @param {Broker} broker @returns {import("./list.js").Column<Partition>} */

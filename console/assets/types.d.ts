@@ -37,6 +37,7 @@ interface Bytes {
 
 interface Session {
   version: string;
+  name: string;
   allow_changes: boolean;
   bootstrap: string;
   has_zookeeper: boolean;
@@ -53,7 +54,9 @@ interface Broker {
   leaders: number;
   replicas: number;
   out_of_sync: number;
+  holds_retention: boolean;
   bytes: Count;
+  bytes_partial: boolean;
 }
 
 interface Partition {
@@ -65,6 +68,8 @@ interface Partition {
   offline: number[];
   adding: number[];
   removing: number[];
+  refuses_writes: boolean;
+  copied: Count;
   start: Count;
   end: Count;
   size: Count;
@@ -77,10 +82,17 @@ interface Topic {
   replication: number;
   under_replicated: number;
   offline: number;
-  moving: number;
+  refusing: number;
+  moving: Count;
   records: Count;
+  records_partial: boolean;
   bytes: Count;
+  bytes_partial: boolean;
   rate: Count;
+  rate_partial: boolean;
+  cleanup_policy: string | null;
+  retention_ms: string | null;
+  retention_bytes: string | null;
 }
 
 interface Setting {
@@ -101,6 +113,7 @@ interface KafkaRecord {
   value: Bytes | null;
   headers: { key: string; value: Bytes | null }[];
   headers_total?: number;
+  transaction?: "committed" | "aborted" | "open" | "unknown";
 }
 
 interface Group {
@@ -108,9 +121,16 @@ interface Group {
   type: string;
   protocol: string;
   state: string;
-  coordinator: number;
+  coordinator: Count;
   members: Count;
+  topics: string[];
+  topics_total: number;
   lag: Count;
+  lag_partial: boolean;
+  trend: "rising" | "falling" | "steady" | null;
+  lost: Count;
+  problem: string | null;
+  explanation: string;
 }
 
 interface Member {
@@ -146,7 +166,7 @@ interface OperatorNode {
   phase: string;
   rack: string;
   version: string;
-  restarts: number;
+  restarts: Count;
   last_restart_reason: string;
   conditions: Condition[];
 }
@@ -172,6 +192,8 @@ interface Outcome {
   warnings?: string[];
   partition?: number;
   offset?: number;
+  skipped?: Count;
+  repeated?: Count;
   offsets?: { partition: number; from: Count; to: number }[];
 }
 
@@ -183,19 +205,31 @@ interface Routes {
     controller: Count;
     sampled_at: number;
     health: "ok" | "warning" | "critical";
-    problems: { severity: "warning" | "critical"; message: string; view: string }[];
-    counts: Record<"brokers" | "topics" | "partitions" | "under_replicated" | "offline" | "moving" | "bytes", Count>;
+    problems: { severity: "warning" | "critical"; message: string; view: string; subject: string | null }[];
+    counts: Record<"brokers" | "topics" | "internal_topics" | "partitions" | "internal_partitions", number> &
+      Record<"under_replicated" | "offline" | "refusing" | "moving" | "bytes", Count> & { bytes_partial: boolean };
+    groups: { total: number; total_partial: boolean; behind: Group[] };
     brokers: Broker[];
-    history: { time: number[] } & Record<"records_per_second" | "bytes_per_second" | "under_replicated" | "offline", Count[]>;
+    history: { time: number[] } & Record<
+      "records_per_second" | "bytes_per_second" | "records_partial" | "bytes_partial" | "under_replicated" | "offline",
+      Count[]
+    >;
   };
   ensemble: {
     members: { address: string; mode: string | null; error: string | null; zxid: string; znodes: Count; connections: Count }[];
   };
   brokers: { brokers: Page<Broker> };
-  broker: { broker: Broker; log_dirs: { path: string; error: string | null; bytes: Count; total_bytes: Count; usable_bytes: Count }[] };
+  broker: {
+    broker: Broker;
+    log_dirs: { path: string; state: string; error: string | null; bytes: Count; total_bytes: Count; usable_bytes: Count }[];
+  };
   partitions: { brokers: Broker[]; partitions: Page<Partition> };
   topics: { topics: Page<Topic> };
-  topic: { topic: Topic; groups: Page<{ id: string; lag: Count }>; history: { time: number[]; records_per_second: Count[] } };
+  topic: {
+    topic: Topic;
+    groups: Page<{ id: string; lag: Count; lag_partial: boolean; problem: string | null }>;
+    history: { time: number[]; records_per_second: Count[] };
+  };
   settings: { settings: Page<Setting> };
   records: { records: KafkaRecord[]; cursor: string; earlier: string | null; at_end: boolean; scanned: number; skipped: number };
   record: { record: KafkaRecord };
@@ -204,7 +238,17 @@ interface Routes {
     group: Group;
     assignor: string;
     history: { time: number[]; lag: Count[] };
-    offsets: Page<{ topic: string; partition: number; committed: Count; end: Count; lag: Count; member: string | null }>;
+    offsets: Page<{
+      topic: string;
+      partition: number;
+      committed: Count;
+      end: Count;
+      lag: Count;
+      lost: Count;
+      problem: string | null;
+      member: string | null;
+      members: string[];
+    }>;
   };
   members: { members: Page<Member> };
   znodes: { path: string; children: Page<{ name: string; children: Count; bytes: Count; ephemeral: boolean }> };
@@ -224,7 +268,9 @@ interface Routes {
     rollout: Rollout;
     ensemble: null | { name: string; conditions: Condition[]; rollout: Rollout };
     nodes: Page<OperatorNode>;
+    knows_nodes: boolean;
     rebalances: Rebalance[];
+    knows_rebalances: boolean;
   };
   rebalance: { moves: Page<{ topic: string; partition: number; from: number[]; to: number[] }> };
 }

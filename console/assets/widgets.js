@@ -34,6 +34,14 @@ export function muted(...text) {
   return h("span", { class: "muted" }, text);
 }
 
+/** A sum, with a mark if it leaves something out. @param {string} text @param {boolean} isPartial */
+export function sum(text, isPartial) {
+  return [
+    text,
+    isPartial && [" ", h("span", { class: "badge warning", title: "Some parts of this sum are unknown or out of date." }, "partial")],
+  ];
+}
+
 /** @param {Child} text */
 export function code(text) {
   return h("code", null, text);

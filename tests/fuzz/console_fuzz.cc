@@ -3,12 +3,14 @@
 
 #include "console/access.h"
 #include "console/change_request.h"
+#include "console/commands.h"
 #include "console/ensemble.h"
 #include "console/operator_view.h"
 #include "console/record_scan.h"
 #include "console/secrets.h"
 #include "lib/base/check.h"
 #include "lib/base/json.h"
+#include "lib/base/unicode.h"
 #include "tests/fuzz/fuzz_input.h"
 
 namespace millrace::console {
@@ -27,9 +29,10 @@ void check_headers(const std::vector<std::string_view>& parts) {
 void check_change(std::string_view body) {
     for (const auto fields : {kRecordFields, kTopicFields, kSettingFields, kResetFields}) {
         if (auto change = parse_change(body, fields)) {
-            (void)send_command(*change, "");
-            (void)create_command(*change, "");
-            (void)setting_command(*change, "");
+            for (const auto& command : {send_command(*change, ""), create_command(*change, ""),
+                                        setting_command(*change, "")}) {
+                CHECK(!command || unicode::visible(*command) == *command);
+            }
         }
     }
 }
@@ -53,7 +56,8 @@ void check_records(fuzz::Input& input, Call& call) {
             kafka::set_producer(std::span(batch).first(view->size()), kafka::kNoProducerId,
                                 kafka::kNoProducerEpoch, kafka::kNoSequence);
         }
-        if (!scan.take(0, batch)) {
+        const AbortedTransactions aborted{{kafka::kNoProducerId.value(), 0}};
+        if (!scan.take(0, batch, batch.size() % 2 == 0 ? &aborted : nullptr)) {
             scan.take_nothing(0);
         }
     }

@@ -1,4 +1,5 @@
 """`millrace console` as a process."""
+import base64
 import json
 import pathlib
 import re
@@ -11,9 +12,12 @@ START_SECONDS = 20
 
 
 class Console:
-    """For a with statement, at whose end the process ends. words are the options of the command."""
+    """For a with statement, at whose end the process ends. words are the options of the command. login is "user:password" if they
+    name a login file, and errors is a file for the log."""
 
-    def __init__(self, binaries, *words):
+    def __init__(self, binaries, *words, login=None, errors=None):
+        self.login = login
+        self.errors = errors
         self.command = [pathlib.Path(binaries, "millrace"), "console", *map(str, words)]
         self.process = None
         self.address = ""  # as printed, with the token
@@ -21,7 +25,7 @@ class Console:
         self.token = ""
 
     def __enter__(self):
-        self.process = subprocess.Popen(self.command, stdout=subprocess.PIPE, text=True)
+        self.process = subprocess.Popen(self.command, stdout=subprocess.PIPE, stderr=self.errors, text=True)
         line = self.process.stdout.readline() if select.select([self.process.stdout], [], [], START_SECONDS)[0] else ""
         if not (printed := re.search(r"(https?://\S+/)(?:#token=(\w+))?", line)):
             self.stop()
@@ -37,9 +41,16 @@ class Console:
         self.process.wait()
         self.process.stdout.close()
 
-    def get(self, route, **parameters):
+    def get(self, route, authorization=None, **parameters):
         """The answer of api/ROUTE."""
-        url = f"{self.url}api/{route}?{urllib.parse.urlencode(parameters)}"
-        request = urllib.request.Request(url, headers={"Authorization": f"Bearer {self.token}"})
+        return self.send(f"{route}?{urllib.parse.urlencode(parameters)}", None, authorization)
+
+    def post(self, route, **fields):
+        return self.send(route, json.dumps(fields).encode())
+
+    def send(self, route, body, authorization=None):
+        own = f"Basic {base64.b64encode(self.login.encode()).decode()}" if self.login else f"Bearer {self.token}"
+        headers = {"Authorization": authorization or own, "Content-Type": "application/json"}
+        request = urllib.request.Request(f"{self.url}api/{route}", body, headers)
         with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=30) as answer:
             return json.load(answer)

@@ -5,12 +5,26 @@ import { List, table } from "../list.js";
 import { poll } from "../poll.js";
 import { h } from "../preact/preact.js";
 import { replicaMap } from "../replica_map.js";
-import { badge, code, figures, heading, link, section, tabs } from "../widgets.js";
+import { badge, code, figures, heading, link, section, sum, tabs } from "../widgets.js";
 import { changeSettingView, settingsView } from "./settings.js";
 
+/** @type {Record<string, [Tone, string]>} */
+const DIRECTORY_STATES = {
+  online: ["ok", "Online"],
+  filling: ["warning", "Filling"],
+  nearly_full: ["critical", "Nearly full"],
+  offline: ["critical", "Offline"],
+  unknown: ["plain", "Unknown"],
+};
+
 /** @param {Broker} broker */
-function status({ live, controller }) {
-  return [live ? badge("ok", "Up") : badge("critical", "Down"), " ", controller && badge("busy", "Controller")];
+function status({ live, controller, holds_retention }) {
+  return [
+    live ? badge("ok", "Up") : badge("critical", "Down"),
+    " ",
+    controller && badge("busy", "Controller"),
+    holds_retention && badge("warning", "Retention on hold"),
+  ];
 }
 
 /** @param {Broker} broker */
@@ -23,13 +37,13 @@ function allBrokers() {
   const view = (/** @type {Routes["brokers"]} */ { brokers }) =>
     list.view(brokers, [
       { title: "Broker", cell: ({ id }) => link(address(["brokers", id]), `Broker ${id}`) },
-      { title: "Status", cell: status },
+      { title: "Status", class: "badges", cell: status },
       { title: "Address", class: "optional", cell: endpoint },
       { title: "Rack", class: "optional", cell: (one) => one.rack ?? UNKNOWN },
       { title: "Leaders", class: "number", cell: (one) => count(one.leaders) },
       { title: "Replicas", class: "number optional", cell: (one) => count(one.replicas) },
       { title: "Out of sync", class: "number", cell: (one) => (one.out_of_sync ? badge("warning", count(one.out_of_sync)) : 0) },
-      { title: "Size", class: "number optional", cell: (one) => size(one.bytes) },
+      { title: "Stored", class: "number optional", cell: (one) => sum(size(one.bytes), one.bytes_partial) },
     ]);
   return [heading("Brokers"), poll("brokers", list.query, view), section("Replicas", replicaMap({}))];
 }
@@ -56,15 +70,19 @@ function summary({ broker, log_dirs }) {
       ["Leaders", count(broker.leaders)],
       ["Replicas", count(broker.replicas)],
       ["Out of sync", count(broker.out_of_sync), broker.out_of_sync > 0 && "warning"],
-      ["Stored", size(broker.bytes)],
+      ["Stored", sum(size(broker.bytes), broker.bytes_partial)],
     ]),
     table(
       log_dirs,
       [
         { title: "Log directory", class: "wrap", cell: (one) => code(one.path) },
-        { title: "Status", cell: (one) => (one.error ? badge("critical", one.error) : badge("ok", "Online")) },
+        {
+          title: "Status",
+          class: "badges",
+          cell: (one) => [badge(...DIRECTORY_STATES[one.state]), one.error && h("div", null, h("small", null, one.error))],
+        },
         { title: "Size", class: "number optional", cell: (one) => size(one.bytes) },
-        { title: "Disk", class: "number", cell: diskUse },
+        { title: "Disk", class: "number badges", cell: diskUse },
       ],
       "The log directories are unknown.",
     ),

@@ -6,15 +6,55 @@ import { compact, count, ranges, UNKNOWN } from "../format.js";
 import { List } from "../list.js";
 import { poll } from "../poll.js";
 import { h } from "../preact/preact.js";
-import { badge, code, field, figures, heading, link, linkButton, muted, section, tabs } from "../widgets.js";
+import { badge, code, field, figures, heading, link, linkButton, muted, notice, section, sum, tabs, toggle } from "../widgets.js";
 import { changeSettingView, settingsView } from "./settings.js";
 
 const TOPICS_OF_MEMBER_MAX = 20;
+const MEMBERS_OF_PARTITION_MAX = 10;
 const RESETS = { earliest: "The oldest record", latest: "The end", offset: "An offset", time: "A time" };
 
+/** @type {Record<string, [Tone, string]>} */
+const PROBLEMS = {
+  idle: ["plain", "No members"],
+  no_members: ["warning", "No members"],
+  no_progress: ["warning", "No progress"],
+  open_transaction: ["warning", "Open transaction"],
+  beyond_end: ["warning", "Beyond the end"],
+  records_lost: ["critical", "Records lost"],
+  no_leader: ["critical", "No leader"],
+};
+/** @type {Record<string, string>} */
+const TRENDS = { rising: "↗ rising", falling: "↘ falling", steady: "→ steady" };
+
+/** @param {{problem: string | null}} holder */
+export function problemBadge({ problem }) {
+  return problem !== null && badge(...PROBLEMS[problem]);
+}
+
 /** @param {Group} group */
-function state({ state }) {
-  return badge(state === "Stable" ? "ok" : ["Empty", "Dead", "Unknown", ""].includes(state) ? "plain" : "warning", state || "Unknown");
+function topicsOf({ topics, topics_total }) {
+  const links = topics.map((topic, index) => [index > 0 && ", ", link(address(["topics", topic]), topic)]);
+  return [links, topics_total > topics.length && muted(` and ${count(topics_total - topics.length)} more`)];
+}
+
+/** @type {import("../list.js").Column<Group>[]} */
+export const GROUP_COLUMNS = [
+  { title: "Group", class: "name", sort: "id", cell: ({ id }) => link(address(["groups", id]), id || "(no name)") },
+  { title: "Kind", class: "optional", cell: kind },
+  { title: "State", class: "badges", sort: "state", cell: (one) => [state(one), problemBadge(one)] },
+  { title: "Members", class: "number optional", sort: "-members", cell: (one) => count(one.members) },
+  { title: "Topics", class: "wrap optional", cell: topicsOf },
+  { title: "Lag", class: "number badges", sort: "-lag", cell: (one) => sum(count(one.lag), one.lag_partial) },
+  { title: "Trend", class: "optional", cell: (one) => muted(one.trend ? TRENDS[one.trend] : UNKNOWN) },
+  { title: "Coordinator", class: "number optional", cell: coordinator },
+];
+
+/** @param {Group} group */
+function state({ state, problem }) {
+  return badge(
+    state === "Stable" && !problem ? "ok" : ["Stable", "Empty", "Dead", "Unknown", ""].includes(state) ? "plain" : "warning",
+    state || "Unknown",
+  );
 }
 
 /** @param {Group} group */
@@ -24,21 +64,18 @@ function kind({ type, protocol }) {
 
 function allGroups() {
   const list = new List("groups");
+  const only = parameter("problems") === "1" ? "problems" : null;
   const view = (/** @type {Routes["groups"]} */ { groups }) =>
-    list.view(groups, [
-      { title: "Group", class: "name", sort: "id", cell: ({ id }) => link(address(["groups", id]), id || "(no name)") },
-      { title: "Kind", class: "optional", cell: kind },
-      { title: "State", sort: "state", cell: state },
-      { title: "Members", class: "number optional", sort: "-members", cell: (one) => count(one.members) },
-      { title: "Lag", class: "number", sort: "-lag", cell: (one) => count(one.lag) },
-      { title: "Coordinator", class: "number optional", cell: coordinator },
-    ]);
-  return [heading("Groups"), poll("groups", list.query, view)];
+    list.view(groups, GROUP_COLUMNS, {
+      controls: toggle("problems", "Only problems"),
+      none: only ? "No listed group has a problem." : undefined,
+    });
+  return [heading("Groups"), poll("groups", { ...list.query, only }, view)];
 }
 
 /** @param {Group} group */
 function coordinator({ coordinator }) {
-  return coordinator >= 0 ? link(address(["brokers", coordinator]), `Broker ${coordinator}`) : UNKNOWN;
+  return coordinator !== null ? link(address(["brokers", coordinator]), `Broker ${coordinator}`) : UNKNOWN;
 }
 
 /** @param {string} id */
@@ -47,12 +84,20 @@ function lagView(id) {
   /** @param {Routes["group"]["offsets"]["items"][number]} one */
   const position = ({ topic, partition, committed: at }) =>
     at === null ? UNKNOWN : link(address(["topics", topic, "records"], { from: "offset", at, partition }), count(at));
+  /** @param {{members: string[]}} one */
+  const readers = ({ members }) => {
+    const shown = members
+      .slice(0, MEMBERS_OF_PARTITION_MAX)
+      .map((one) => h("div", null, link(address(["groups", id, "members"], { q: one }), one)));
+    return [shown, members.length > shown.length && muted(`and ${count(members.length - shown.length)} more`)];
+  };
   return poll("group", { id, ...list.query }, ({ group, assignor, history, offsets }) => [
+    group.problem !== null && notice(PROBLEMS[group.problem][0], group.explanation),
     figures([
       ["State", state(group)],
       ["Kind", kind(group)],
       ["Members", count(group.members)],
-      ["Lag", count(group.lag)],
+      ["Lag", sum(count(group.lag), group.lag_partial)],
       ["Assignor", assignor || UNKNOWN],
       ["Coordinator", coordinator(group)],
     ]),
@@ -66,18 +111,23 @@ function lagView(id) {
             title: "Partition",
             class: "name",
             sort: "topic",
-            cell: (one) => [link(address(["topics", one.topic]), one.topic), muted(`-${one.partition}`)],
+            cell: (one) => [link(address(["topics", one.topic]), one.topic), muted(`-${one.partition}`), " ", problemBadge(one)],
           },
           {
-            title: "Member",
+            title: "Members",
             class: "key optional",
-            cell: ({ member }) => (member ? link(address(["groups", id, "members"], { q: member }), member) : muted("none")),
+            cell: (one) => (one.members.length ? readers(one) : muted(group.members === null ? UNKNOWN : "none")),
           },
           { title: group.type === "share" ? "Start offset" : "Committed", class: "number", cell: position },
           { title: "End offset", class: "number optional", cell: (one) => count(one.end) },
-          { title: "Lag", class: "number", sort: "-lag", cell: (one) => count(one.lag) },
+          {
+            title: "Lag",
+            class: "number",
+            sort: "-lag",
+            cell: (one) => [count(one.lag), Boolean(one.lost) && h("div", null, muted(`${count(one.lost)} lost`))],
+          },
         ],
-        { none: "The group has no offsets and no assigned partitions." },
+        { none: group.members === null ? "No offsets of the group are known." : "The group has no offsets and no assigned partitions." },
       ),
     ),
   ]);

@@ -64,7 +64,8 @@ function roll({ phase: name, reason, done, total, waiting_for, last_progress }) 
 
 /** @param {OperatorNode} node */
 function nodeRemarks({ conditions }) {
-  return conditions.filter((one) => toneOf(one) !== "ok").map((one) => h("div", null, one.message || one.reason));
+  const remarks = conditions.filter((one) => toneOf(one) !== "ok").map((one) => one.message || one.reason);
+  return [...new Set(remarks)].map((remark) => h("div", null, remark));
 }
 
 /** @param {Rebalance} rebalance */
@@ -106,18 +107,23 @@ function clusterView() {
     ensemble && section(`CoordinatorEnsemble ${ensemble.name}`, conditions(ensemble.conditions), roll(ensemble.rollout)),
     section(
       "Nodes",
-      list.view(nodes, [
-        { title: "Node", cell: (one) => (one.role === "broker" ? link(address(["brokers", one.id]), one.name) : one.name) },
-        { title: "Role", class: "optional", cell: (one) => `${one.role} ${one.id}` },
-        { title: "Phase", cell: (one) => phase(one.phase) },
-        { title: "Remarks", class: "wrap rest", cell: nodeRemarks },
-        { title: "Rack", class: "optional", cell: (one) => one.rack || UNKNOWN },
-        { title: "Version", class: "optional", cell: (one) => one.version || UNKNOWN },
-        { title: "Container restarts", class: "number optional", cell: (one) => count(one.restarts) },
-        { title: "Last restart", class: "optional", cell: (one) => one.last_restart_reason || UNKNOWN },
-      ]),
+      !cluster.knows_nodes
+        ? h("p", null, muted("The nodes cannot be read."))
+        : list.view(nodes, [
+            { title: "Node", cell: (one) => (one.role === "broker" ? link(address(["brokers", one.id]), one.name) : one.name) },
+            { title: "Role", class: "optional", cell: (one) => `${one.role} ${one.id}` },
+            { title: "Phase", cell: (one) => phase(one.phase) },
+            { title: "Remarks", class: "wrap rest", cell: nodeRemarks },
+            { title: "Rack", class: "optional", cell: (one) => one.rack || UNKNOWN },
+            { title: "Version", class: "optional", cell: (one) => one.version || UNKNOWN },
+            { title: "Container restarts", class: "number optional", cell: (one) => count(one.restarts) },
+            { title: "Last restart", class: "optional", cell: (one) => one.last_restart_reason || UNKNOWN },
+          ]),
     ),
-    section("Rebalances", rebalances(cluster.rebalances)),
+    section(
+      "Rebalances",
+      cluster.knows_rebalances ? rebalances(cluster.rebalances) : h("p", null, muted("The rebalances cannot be read.")),
+    ),
   ]);
 }
 

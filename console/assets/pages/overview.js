@@ -2,11 +2,12 @@
 import { address } from "../address.js";
 import { chart } from "../chart.js";
 import { clock, compact, count, plural, size } from "../format.js";
-import { List } from "../list.js";
+import { List, table } from "../list.js";
 import { poll } from "../poll.js";
 import { h } from "../preact/preact.js";
 import { replicaMap } from "../replica_map.js";
-import { badge, code, figures, heading, link, muted, section } from "../widgets.js";
+import { badge, code, figures, heading, link, muted, section, sum } from "../widgets.js";
+import { GROUP_COLUMNS } from "./groups.js";
 
 export const HEALTH = { ok: "Healthy", warning: "Degraded", critical: "Critical" };
 const BROKERS_WITHOUT_SEARCH = 12;
@@ -15,13 +16,14 @@ const BROKERS_WITHOUT_SEARCH = 12;
 const PROBLEM_VIEWS = {
   brokers: [address(["brokers"], { "map.problems": 1 }), "Show brokers"],
   topics: [address(["topics"], { problems: 1 }), "Show topics"],
+  groups: [address(["groups"], { problems: 1 }), "Show groups"],
 };
 
 /** @param {Routes["overview"]} overview */
 function verdict({ health, problems, cluster_id, sampled_at }) {
-  const items = problems.map(({ message, view }) => {
+  const items = problems.map(({ message, view, subject }) => {
     const target = PROBLEM_VIEWS[view];
-    return h("li", null, message, " ", target && link(...target));
+    return h("li", null, message, " ", subject === null ? target && link(...target) : link(address([view, subject]), "Details"));
   });
   return h(
     "div",
@@ -36,17 +38,35 @@ function verdict({ health, problems, cluster_id, sampled_at }) {
   );
 }
 
+/** The lists leave out what is internal, unless it is asked for. @param {number} all @param {number} internal */
+function withInternal(all, internal) {
+  return [count(all - internal), internal > 0 && h("small", null, ` and ${count(internal)} internal`)];
+}
+
+/** @param {Routes["overview"]["groups"]} groups */
+function consumers({ total, total_partial, behind }) {
+  return [
+    h(
+      "p",
+      null,
+      link("#/groups", sum(plural(total, "group"), total_partial)),
+      behind.length > 0 && muted(". These are the furthest behind."),
+    ),
+    total > 0 && table(behind, GROUP_COLUMNS, "None of the listed groups is behind."),
+  ];
+}
+
 /** @param {Routes["overview"]} overview */
 function totals({ counts, brokers }) {
   const up = brokers.filter((broker) => broker.live).length;
   return figures([
     ["Brokers up", `${up} of ${brokers.length}`, up < brokers.length && "warning"],
-    ["Topics", count(counts.topics)],
-    ["Partitions", count(counts.partitions)],
+    ["Topics", withInternal(counts.topics, counts.internal_topics)],
+    ["Partitions", withInternal(counts.partitions, counts.internal_partitions)],
     ["Under-replicated", count(counts.under_replicated), Boolean(counts.under_replicated) && "warning"],
     ["Offline", count(counts.offline), Boolean(counts.offline) && "critical"],
     ["Moving", count(counts.moving), Boolean(counts.moving) && "busy"],
-    ["Stored", size(counts.bytes)],
+    ["Stored in all replicas", sum(size(counts.bytes), counts.bytes_partial)],
   ]);
 }
 
@@ -55,8 +75,19 @@ function charts({ time, ...values }) {
   return h(
     "div",
     { class: "charts", key: "charts" },
-    chart({ title: "Records per second", time, format: compact, series: [{ tone: "busy", values: values.records_per_second }] }),
-    chart({ title: "Bytes per second", time, format: size, scale: "bytes", series: [{ tone: "busy", values: values.bytes_per_second }] }),
+    chart({
+      title: "Records per second",
+      time,
+      format: compact,
+      series: [{ tone: "busy", values: values.records_per_second, partial: values.records_partial }],
+    }),
+    chart({
+      title: "Bytes per second",
+      time,
+      format: size,
+      scale: "bytes",
+      series: [{ tone: "busy", values: values.bytes_per_second, partial: values.bytes_partial }],
+    }),
     chart({
       title: "Partitions",
       time,
@@ -110,11 +141,7 @@ function members({ members }) {
     if (!mode) return server("critical", code(address), badge("critical", "Not serving"), error);
     const tone = mode === "read-only" ? "warning" : "ok";
     const role = badge(mode === "leader" ? "busy" : tone === "ok" ? "plain" : tone, mode[0].toUpperCase() + mode.slice(1));
-    return server(tone, code(address), role, [
-      `${count(znodes)} znodes, `,
-      plural(connections ?? 0, "connection"),
-      zxid && `, zxid ${zxid}`,
-    ]);
+    return server(tone, code(address), role, [`${count(znodes)} znodes, `, plural(connections, "connection"), zxid && `, zxid ${zxid}`]);
   });
   return h("ul", { class: "servers" }, cards);
 }
@@ -129,6 +156,7 @@ export function overviewPage(session) {
       totals(overview),
       charts(overview.history),
       section("Brokers", racks(overview.brokers)),
+      section("Consumers", consumers(overview.groups)),
     ]),
     section("Ensemble", session.has_zookeeper ? poll("ensemble", {}, members) : withoutEnsemble),
     section("Replicas", replicaMap({ internal: 0 }, 10)),

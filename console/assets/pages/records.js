@@ -17,12 +17,25 @@ const RETRY_MS = 2000;
 const HOUR_MS = 3600000;
 const STARTS = { newest: "Newest", live: "Live", oldest: "Oldest", offset: "From an offset", time: "From a time" };
 
+/** @type {Record<string, [Tone, string]>} */
+const TRANSACTIONS = {
+  committed: ["plain", "Committed"],
+  aborted: ["critical", "Aborted"],
+  open: ["warning", "Open"],
+  unknown: ["warning", "May be open"],
+};
+
 /** Counts the submissions of an unchanged selection, each of which reads the records again. */
 let repeats = 0;
 
 /** @param {string} topic @param {number | string} partition @param {number | string} offset */
 function recordAddress(topic, partition, offset) {
   return address(["topics", topic, "records", partition, offset]);
+}
+
+/** Marks a record that consumers with read_committed do not get, or not yet. @param {KafkaRecord} record */
+function transactionMark({ transaction }) {
+  return transaction && transaction !== "committed" && [badge(...TRANSACTIONS[transaction]), " "];
 }
 
 /**
@@ -165,7 +178,7 @@ class Feed extends Component {
       { title: "Partition", class: "number", cell: (one) => one.partition },
       { title: "Offset", class: "number", cell: (one) => link(recordAddress(topic, one.partition, one.offset), one.offset) },
       { title: "Key", class: "key", cell: (one) => preview(one.key) },
-      { title: "Value", class: "wide", cell: (one) => preview(one.value) },
+      { title: "Value", class: "wide", cell: (one) => [transactionMark(one), preview(one.value)] },
       { title: "Headers", class: "number optional", cell: (one) => (one.headers_total ?? one.headers.length) || muted(UNKNOWN) },
       { title: "Size", class: "number optional", cell: (one) => size(one.value?.size ?? null) },
     ];
@@ -262,6 +275,7 @@ export function recordView(topic, partition, offset) {
     facts([
       ["Partition", record.partition],
       ["Offset", record.offset],
+      ["Transaction", record.transaction ? badge(...TRANSACTIONS[record.transaction]) : muted("none")],
       ["Timestamp", [moment(record.timestamp), record.timestamp !== null && muted(` (${record.timestamp})`)]],
     ]),
     section("Key", viewer(record.key, "key")),

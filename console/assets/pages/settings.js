@@ -1,6 +1,7 @@
 // The settings of a topic, a broker or a group, and the form that changes one.
 import { address, parameter } from "../address.js";
 import { changeForm } from "../change.js";
+import { inUnits } from "../format.js";
 import { List } from "../list.js";
 import { poll } from "../poll.js";
 import { h } from "../preact/preact.js";
@@ -19,9 +20,10 @@ const SOURCES = {
 };
 
 /** @param {Setting} setting @param {string | null} value */
-function valueText({ sensitive }, value) {
+function valueText({ name, sensitive }, value) {
   if (sensitive) return muted("hidden");
-  return value ? code(value) : muted(value === null ? "not set" : "empty");
+  const readable = inUnits(name, value);
+  return value ? [code(value), readable && muted(` (${readable})`)] : muted(value === null ? "not set" : "empty");
 }
 
 /** @param {Session} session @param {Owner} owner @param {(string | number)[]} path of the owner's page */
@@ -35,7 +37,7 @@ export function settingsView(session, owner, path) {
     list.view(
       settings,
       [
-        { title: "Name", cell: (one) => (one.is_default ? one.name : h("strong", null, one.name)) },
+        { title: "Name", class: "name", cell: (one) => (one.is_default ? one.name : h("strong", null, one.name)) },
         { title: "Value", class: "wrap", cell: (one) => valueText(one, one.value) },
         { title: "Default", class: "wrap optional", cell: (one) => valueText(one, one.default) },
         { title: "Set by", class: "optional", cell: (one) => muted(SOURCES[one.source] ?? one.source) },

@@ -2,22 +2,33 @@
 import { address, parameter } from "../address.js";
 import { changeForm, optionalNumber, pairs } from "../change.js";
 import { chart } from "../chart.js";
-import { compact, count, size } from "../format.js";
+import { compact, count, inUnits, plural, size, UNKNOWN } from "../format.js";
 import { List } from "../list.js";
 import { poll } from "../poll.js";
 import { replicaMap } from "../replica_map.js";
-import { badge, field, figures, heading, link, linkButton, section, tabs, toggle } from "../widgets.js";
+import { badge, field, figures, heading, link, linkButton, notice, section, sum, tabs, toggle } from "../widgets.js";
+import { problemBadge } from "./groups.js";
 import { recordsView, recordView, sendView } from "./records.js";
 import { changeSettingView, settingsView } from "./settings.js";
 
 /** @param {Topic} topic */
-function health({ offline, under_replicated, moving }) {
+function health({ offline, refusing, under_replicated, moving }) {
   const badges = [
     offline > 0 && badge("critical", `${count(offline)} offline`),
+    refusing > 0 && badge("critical", "Refuses writes"),
     under_replicated > 0 && badge("warning", `${count(under_replicated)} under-replicated`),
-    moving > 0 && badge("busy", `${count(moving)} moving`),
+    Boolean(moving) && badge("busy", `${count(moving)} moving`),
   ].filter(Boolean);
   return badges.length ? badges : badge("ok", "In sync");
+}
+
+/** What the topic keeps, as in "7 days" or "compacted, 1 GiB per partition". @param {Topic} topic */
+function retention({ cleanup_policy: policy, retention_ms: millis, retention_bytes: bytes }) {
+  if (policy === null || millis === null || bytes === null) return UNKNOWN;
+  const time = inUnits("retention.ms", millis) || `${millis} ms`;
+  const room = inUnits("retention.bytes", bytes) || `${bytes} B`;
+  const limits = policy.includes("delete") ? [time, `${room} per partition`].filter((one) => !one.startsWith("no limit")) : [];
+  return [...(policy.includes("compact") ? ["compacted"] : []), ...limits].join(", ") || "no limit";
 }
 
 /** @param {Session} session */
@@ -31,12 +42,13 @@ function allTopics(session) {
       topics,
       [
         { title: "Topic", class: "name", sort: "name", cell: ({ name }) => link(address(["topics", name]), name) },
-        { title: "Replicas", cell: health },
-        { title: "Partitions", class: "number", sort: "-partitions", cell: (one) => count(one.partitions) },
+        { title: "Replicas", class: "badges", cell: health },
+        { title: "Partitions", class: "number optional", sort: "-partitions", cell: (one) => count(one.partitions) },
         { title: "Replication", class: "number optional", cell: (one) => count(one.replication) },
-        { title: "Records", class: "number optional", sort: "-records", cell: (one) => count(one.records) },
-        { title: "Records/s", class: "number optional", sort: "-rate", cell: (one) => compact(one.rate) },
-        { title: "Size", class: "number", sort: "-bytes", cell: (one) => size(one.bytes) },
+        { title: "Retention", class: "optional", cell: retention },
+        { title: "Records", class: "number optional", sort: "-records", cell: (one) => sum(count(one.records), one.records_partial) },
+        { title: "Records/s", class: "number optional", sort: "-rate", cell: (one) => sum(compact(one.rate), one.rate_partial) },
+        { title: "Size of one copy", class: "number", sort: "-bytes", cell: (one) => sum(size(one.bytes), one.bytes_partial) },
       ],
       {
         controls: [toggle("problems", "Only problems and moves"), toggle("internal", "Internal topics")],
@@ -50,13 +62,16 @@ function allTopics(session) {
 /** @param {Routes["topic"]} answer */
 function summary({ topic, history }) {
   return [
+    topic.refusing > 0 &&
+      notice("critical", `Writes with acks=all are refused in ${plural(topic.refusing, "partition")} with too few replicas in sync.`),
     figures([
       ["Partitions", count(topic.partitions)],
       ["Replication", count(topic.replication)],
       ["Under-replicated", count(topic.under_replicated), topic.under_replicated > 0 && "warning"],
       ["Offline", count(topic.offline), topic.offline > 0 && "critical"],
-      ["Records", count(topic.records)],
-      ["Size", size(topic.bytes)],
+      ["Records", sum(count(topic.records), topic.records_partial)],
+      ["Size of one copy", sum(size(topic.bytes), topic.bytes_partial)],
+      ["Retention", retention(topic)],
     ]),
     chart({
       title: "Records per second",
@@ -76,7 +91,8 @@ function readers(name) {
       groups,
       [
         { title: "Group", class: "name", cell: ({ id }) => link(address(["groups", id]), id) },
-        { title: "Lag in this topic", class: "number", cell: (one) => count(one.lag) },
+        { title: "Problem", cell: problemBadge },
+        { title: "Lag in this topic", class: "number", cell: (one) => sum(count(one.lag), one.lag_partial) },
       ],
       { none: "No group has offsets in this topic." },
     );

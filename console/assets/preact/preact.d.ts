@@ -2,7 +2,11 @@
 
 export interface VNode {
   readonly nodeName: unknown;
+  children: Child[];
 }
+
+/** `vnode` is called with every element that `h` creates. */
+export const options: { vnode?: (node: VNode) => void };
 
 export type Child = VNode | string | number | boolean | null | undefined | Child[];
 

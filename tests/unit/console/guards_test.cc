@@ -3,6 +3,7 @@
 
 #include "console/access.h"
 #include "console/change_request.h"
+#include "console/commands.h"
 #include "console/secrets.h"
 #include "lib/base/base64.h"
 
@@ -78,9 +79,14 @@ TEST_CASE("A login guards every path, and guessing is slowed down") {
     for (int i = 0; i < Access::kFailuresMax; ++i) {
         REQUIRE(status_of(access, "GET", "/", as("ann:b")) == 401);
     }
-    REQUIRE(status_of(access, "GET", "/", as("bob:b")) == 429);
-    REQUIRE(status_of(access, "GET", "/", as("bob:b"), {}, "10.0.0.2") == 200);
-    REQUIRE(status_of(access, "GET", "/", as("bob:b"), {Access::kFailureWindow}) == 200);
+    REQUIRE(status_of(access, "GET", "/", as("ann:a:b")) == 429);
+    REQUIRE(status_of(access, "GET", "/", as("ann:a:b"), {}, "10.0.0.2") == 200);
+    // Behind a proxy, the other users have the same address.
+    for (int i = 0; i < 10'000; ++i) {
+        status_of(access, "GET", "/", as((std::to_string(i) + ":x").c_str()));
+    }
+    REQUIRE(status_of(access, "GET", "/", as("bob:b")) == 200);
+    REQUIRE(status_of(access, "GET", "/", as("ann:a:b"), {Access::kFailureWindow}) == 200);
     for (const char* text : {"", "hunter2", "ann:", ":hunter2"}) {
         REQUIRE_FALSE(parse_logins(text).error().message.contains("hunter2"));
     }
@@ -97,6 +103,11 @@ TEST_CASE("Secrets in znodes are hidden") {
          {"/app", "user=ann\npassword=\\\n hunter2"},
          {"/app", "<password>\nhunter2\n</password>"},
          {"/app", "-----BEGIN PRIVATE KEY-----\nhunter2"},
+         {"/app", "Server=db;Uid=ann;Pwd=hunter2"},
+         {"/app", "MYSQL_PWD=hunter2"},
+         {"/app", "authtoken=hunter2"},
+         {"/app", "AWSSECRETKEY=hunter2"},
+         {"/app", "SECRETValue2=hunter2"},
          {"/app", "postgres://ann:hunter2@db/shop"},
          {"/app", R"({"url":"postgres:\/\/ann:hunter2@db"})"},
          {"/app", R"({"url":"jdbc:mysql://db/shop?password=hunter2"})"},
@@ -137,6 +148,10 @@ TEST_CASE("What is no secret is shown") {
             R"({"endpoints":["TOKEN://a:1"]})");
     REQUIRE(screen_znode("/app", R"(["TOKEN://a:1","B://a:2","--token","x","-v"])") ==
             R"(["TOKEN://a:1","B://a:2","--token","[hidden]","-v"])");
+    for (const char* const text : {R"(<tokenizer class="solr.StandardTokenizerFactory"/>)",
+                                   "role=secretary", "note: talk to Ken", "graph_macro=1"}) {
+        REQUIRE(screen_znode("/app", text) == text);
+    }
     REQUIRE(screen_acl_id("digest", "ann:aGFzaA==") == "ann:[hidden]");
     REQUIRE(screen_acl_id("sasl", "ann") == "ann");
 }
@@ -184,19 +199,21 @@ TEST_CASE("A command takes a hidden value from a variable that must be set") {
     REQUIRE(setting_command(
                 *parse_change(R"({"broker":0,"name":"a b","value":"hunter2"})", kSettingFields),
                 "C", true)
-                .ends_with(R"(--add-config 'a b='"[${SETTING_VALUE:?}]")"));
+                ->ends_with(R"(--add-config 'a b='"[${SETTING_VALUE:?}]")"));
 }
 
 TEST_CASE("Commands quote what users have typed") {
     REQUIRE(
         setting_command(
-            *parse_change(R"({"group":"a'b $c","name":"n","value":"x,y"})", kSettingFields), "C") ==
+            *parse_change(R"({"group":"a'b $c","name":"n","value":"x,y"})", kSettingFields), "C")
+            .value() ==
         R"(kafka-configs.sh C --alter --entity-type groups --entity-name 'a'\''b $c' --add-config 'n=[x,y]')");
     REQUIRE(
         reset_command(
             *parse_change(R"({"group":"g","topic":"t","partition":2,"to":"time","at":1007})",
                           kResetFields),
-            false, "C") ==
+            false, "C")
+            .value() ==
         "kafka-consumer-groups.sh C --group g --reset-offsets --topic t:2 --to-datetime 1970-01-01T00:00:01.007Z --execute");
 }
 

@@ -34,7 +34,7 @@ ClusterState three_topics() {
 TEST_CASE("Problems name the broker and the partitions, but not a replica that is moving in") {
     ClusterState state = three_topics();
     std::string all;
-    for (const Problem& problem : state.problems()) {
+    for (const Problem& problem : problems_of(state)) {
         all += (problem.is_critical ? "!" : "") + problem.message;
     }
     REQUIRE(
@@ -51,13 +51,15 @@ TEST_CASE("Rates and lag follow the end offsets, and a history has a bound") {
     state.take(1, kafka::ListGroupsResponse{.groups = {{.group_id = "g"}}});
     state.groups["g"].positions[{"a", kafka::PartitionId(0)}] = {40};
     for (const std::int64_t second : {1, 3}) {
-        state.take_offsets({.topics = {{"a", {{.offset = 100 * second}}}}}, true, {second * 1s});
-        state.record({second}, {});
+        state.take_offsets({.topics = {{"a", {{.offset = 100 * second}}}}}, OffsetKind::end,
+                           {second * 1s});
+        state.record({second});
     }
     REQUIRE(state.history.record_rate == Series{-1, 100});
     REQUIRE(state.groups["g"].lag == Series{60, 260});
     for (std::size_t i = 0; i < ClusterState::kSeriesPointsMax; ++i) {
-        state.record({9}, {9s});
+        state.expire({9s});
+        state.record({9});
     }
     REQUIRE(state.history.record_rate == Series(ClusterState::kSeriesPointsMax, -1));
 }
@@ -89,8 +91,9 @@ TEST_CASE("The groups of a topic are searched and paged") {
         state.groups[std::to_string(number)].positions[{"a", kafka::PartitionId(0)}] = {1};
     }
     const auto show = [&state](Call& call) { show_topic(call, state); };
-    REQUIRE(answer_of({{"name", "a"}, {"offset", "149"}}, show)["groups"].dump() ==
-            R"({"items":[{"id":"249","lag":null}],"offset":149,"total":150})");
+    REQUIRE(
+        answer_of({{"name", "a"}, {"offset", "149"}}, show)["groups"].dump() ==
+        R"({"items":[{"id":"249","lag":null,"lag_partial":false,"problem":null}],"offset":149,"total":150})");
     REQUIRE(answer_of({{"name", "a"}, {"q", "248"}}, show)["groups"]["total"] == 1);
 }
 
@@ -102,10 +105,12 @@ TEST_CASE("No broker of a KRaft cluster is shown as the controller") {
     REQUIRE(overview["brokers"][0]["controller"] == !state.is_kraft);
 }
 
-TEST_CASE("Bytes are text only if they are printable, and are cut between characters") {
+TEST_CASE("Bytes are text if they have few control characters, and are cut between characters") {
     REQUIRE(bytes_json(as_bytes("a\u00e4"), 2).dump() ==
             R"({"size":3,"text":"a","truncated":true})");
-    REQUIRE(bytes_json(as_bytes("a\x1b"), 9).dump() == R"({"hex":"611b","size":2})");
+    REQUIRE(bytes_json(as_bytes("\x1b[1ma\x1b[0m\a"), 99).contains("text"));
+    REQUIRE(bytes_json(as_bytes(std::string_view("\0\0\0a", 4)), 9).dump() ==
+            R"({"hex":"00000061","size":4})");
     REQUIRE(bytes_json(as_bytes("\xff"), 9).dump() == R"({"hex":"ff","size":1})");
 }
 
@@ -114,7 +119,10 @@ TEST_CASE("The ensemble is critical only if no server serves") {
                                               {{"b", 1}, "Zxid: 0x1\nMode: leader\n", ""}};
     REQUIRE_FALSE(ensemble_problems(servers).at(0).is_critical);
     servers[1].answer = "This ZooKeeper instance is not currently serving requests\n";
-    REQUIRE(ensemble_problems(servers).at(1).is_critical);
+    const std::vector<Problem> problems = ensemble_problems(servers);
+    REQUIRE(problems.size() == 1);
+    REQUIRE(problems[0].is_critical);
+    REQUIRE(problems[0].message.starts_with("The ensemble has no quorum"));
     REQUIRE(client_of_session(" /[0:0:0:0:0:0:0:1]:5[1](queued=0,sid=0x1f,lop=PING)\n", 31) ==
             "[0:0:0:0:0:0:0:1]:5");
 }
@@ -228,6 +236,37 @@ TEST_CASE("Hurried pages are in the order of time across partitions") {
         options.cursor = *parse_cursor(cursor.is_null() ? "0.0" : cursor.get<std::string>());
     }
     REQUIRE(partitions == (is_backward ? std::vector{0, 1} : std::vector{1, 0}));
+}
+
+TEST_CASE("A record says what has become of its transaction") {
+    const auto written = [](std::int64_t offset, std::int64_t producer) {
+        kafka::RecordBatchBuilder builder({.base_offset = kafka::Offset(offset),
+                                           .producer_id = kafka::ProducerId(producer),
+                                           .transactional = true});
+        builder.add_at({.offset = offset});
+        return builder.build();
+    };
+    // Producer 1 aborts a transaction at offset 1 and begins the next. Producer 2 writes offset 3.
+    Bytes marker = kafka::end_transaction_batch({.producer_id = kafka::ProducerId(1)});
+    marker[7] = std::byte{1};
+    Bytes fetched;
+    for (const Bytes& batch : {written(0, 1), marker, written(2, 1), written(3, 2)}) {
+        fetched.insert(fetched.end(), batch.begin(), batch.end());
+    }
+    const auto outcomes = [&fetched](std::int64_t end, const AbortedTransactions* aborted) {
+        RecordScan scan({.from = From::oldest, .limit = 9}, {{0, 1, 0, end}});
+        scan.take(0, fetched, aborted);
+        const json page = page_of(scan);
+        std::string all;
+        for (const json& record : page["records"]) {
+            all += record["transaction"].get<std::string>() + ' ';
+        }
+        return all;
+    };
+    const AbortedTransactions aborted{{1, 0}, {2, 3}};
+    REQUIRE(outcomes(9, &aborted) == "aborted committed aborted ");
+    REQUIRE(outcomes(4, nullptr) == "aborted open open ");
+    REQUIRE(outcomes(9, nullptr) == "aborted unknown unknown ");
 }
 
 TEST_CASE("An empty fetch is repeated, and then the page warns and keeps its place") {

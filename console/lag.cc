@@ -1,0 +1,171 @@
+#include "console/lag.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <numeric>
+#include <span>
+
+#include "console/wording.h"
+
+namespace millrace::console {
+namespace {
+
+// Two halves of this many points are compared, which evens out the steps of periodic commits.
+constexpr std::size_t kTrendPointsMax = 30;
+
+// A lag of 1 can be a transaction marker, which some consumers never commit.
+void find_standstill(const Group& group, const Position& position, const Partition& log,
+                     PartitionLag& result) {
+    const std::int64_t to_stable = log.stable - position.committed;
+    if (log.stable >= 0 && (to_stable == 0 || to_stable == 1) &&
+        log.open_transaction.is_overdue(kTransactionPatience)) {
+        result.hindrance = Hindrance::open_transaction;
+        result.waited = log.open_transaction.lasted();
+        return;
+    }
+    if (result.lag <= 1 || !group.knows_members()) {
+        return;
+    }
+    const Standstill& pause = position.standstill;
+    result.waited = pause.lasted();
+    if (!group.members.empty()) {
+        // The members may have left this topic, or be waiting for a transaction that is not late.
+        const bool is_reading = position.is_assigned || group.state != "Stable";
+        const bool is_held = log.stable >= 0 && (to_stable == 0 || to_stable == 1);
+        if (is_reading && !is_held && pause.is_overdue(kNoProgressPatience)) {
+            result.hindrance = Hindrance::no_progress;
+        }
+    } else if (pause.is_overdue(kNoMembersPatience)) {
+        const bool has_grown = position.first_end >= 0 && log.end.value > position.first_end;
+        result.hindrance = has_grown ? Hindrance::no_members : Hindrance::idle;
+    } else if (!position.has_moved) {
+        // Consumers that choose their own partitions commit without being members.
+        result.hindrance = Hindrance::idle;
+    }
+}
+
+}  // namespace
+
+std::optional<std::string> hindrance_name(Hindrance hindrance) {
+    constexpr std::array kNames{
+        "", "idle", "no_members", "no_progress", "open_transaction", "beyond_end", "records_lost"};
+    return hindrance == Hindrance::none
+               ? std::nullopt
+               : std::optional<std::string>(kNames.at(static_cast<std::size_t>(hindrance)));
+}
+
+PartitionLag lag_of(const ClusterState& state, const Group& group,
+                    const Positions::value_type& entry) {
+    const Position& position = entry.second;
+    const Partition* const log = state.find(entry.first);
+    if (group.offsets_trouble) {
+        return {};
+    }
+    if (log == nullptr || log->end.value < 0) {
+        return {.lag = position.reported_lag, .is_stale = group.is_stale};
+    }
+    PartitionLag result{.is_stale = group.is_stale || log->end.is_stale};
+    const std::int64_t end = log->end.value;
+    if (position.committed < 0) {
+        result.lag = log->start == end ? 0 : position.reported_lag;
+        return result;
+    }
+    if (position.committed > end) {
+        // Only an end that was read after the commit was seen proves that the commit is beyond it.
+        if (log->end.read_at > position.seen_at) {
+            result.hindrance = Hindrance::beyond_end;
+        } else if (position.has_moved || position.reported_lag >= 0) {
+            result.lag = std::max<std::int64_t>(position.reported_lag, 0);
+        }
+        return result;
+    }
+    const std::int64_t left =
+        std::max<std::int64_t>(end - std::max(position.committed, log->start), 0);
+    const std::int64_t start = position.log_start >= 0 ? position.log_start : log->start;
+    result.lag = position.reported_lag >= 0 ? position.reported_lag : left;
+    if (position.committed < start) {
+        result.lag = std::min(result.lag, left);
+        result.lost = start - position.committed;
+        result.hindrance = Hindrance::records_lost;
+    } else if (!result.is_stale) {
+        find_standstill(group, position, *log, result);
+    }
+    return result;
+}
+
+GroupLag lag_of(const ClusterState& state, const Group& group, const std::string& topic) {
+    GroupLag result;
+    Sum<std::int64_t> lost{0};
+    for (const auto& entry : group.positions) {
+        if (!topic.empty() && entry.first.topic != topic) {
+            continue;
+        }
+        const PartitionLag one = lag_of(state, group, entry);
+        result.lag.add(one.lag, one.is_stale);
+        lost.add(one.lost);
+        if (one.hindrance > result.worst.hindrance) {
+            result.worst = one;
+            result.worst_at = &entry;
+        }
+    }
+    result.lost = lost.value;
+    return result;
+}
+
+std::string explain_lag(const ClusterState& state, const std::string& id, const GroupLag& lag) {
+    if (lag.worst_at == nullptr) {
+        return "";
+    }
+    const auto& [at, position] = *lag.worst_at;
+    const Partition& log = *state.find(at);
+    const std::string group = "The group " + shown_name(id);
+    const std::string where = fmt::format("{}-{}", at.topic, at.partition.value());
+    const std::string waited = time_text(lag.worst.waited);
+    switch (lag.worst.hindrance) {
+        case Hindrance::none:
+            break;
+        case Hindrance::idle:
+            return fmt::format("{} has no members, and records wait for it in {}.", group, where);
+        case Hindrance::no_members:
+            return fmt::format(
+                "{} has no members, and its lag in {} grows. Start its consumers, or delete the group if it is obsolete.",
+                group, where);
+        case Hindrance::no_progress:
+            return fmt::format(
+                "{} is stalled: its offset in {} has not advanced for at least {}, although records wait.",
+                group, where, waited);
+        case Hindrance::open_transaction:
+            return fmt::format(
+                "{} is stalled by a transaction in {} that has been open for at least {}. Consumers with read_committed cannot pass offset {}.",
+                group, where, waited, log.stable);
+        case Hindrance::beyond_end:
+            return fmt::format(
+                "{} has the offset {} in {}, which is beyond the end of the log at {}. Its consumers will skip or repeat records.",
+                group, position.committed, where, log.end.value);
+        case Hindrance::records_lost:
+            return fmt::format(
+                "{} has lost up to {} that the brokers deleted unread. Its offset in {} is {}, before the start of the log.",
+                group, counted(lag.lost, "record"), where, position.committed);
+    }
+    return "";
+}
+
+std::optional<std::string> trend_of(const Series& lag) {
+    const auto gap = std::find_if(lag.rbegin(), lag.rend(), [](double one) { return one < 0; });
+    const std::size_t half =
+        std::min(static_cast<std::size_t>(gap - lag.rbegin()) / 2, kTrendPointsMax);
+    if (half == 0) {
+        return std::nullopt;
+    }
+    const auto mean = [half](std::span<const double> points) {
+        return std::accumulate(points.begin(), points.end(), 0.0) / static_cast<double>(half);
+    };
+    const auto earlier = std::span(lag).last(2 * half).first(half);
+    const auto [least, most] = std::ranges::minmax(earlier);
+    const double later = mean(std::span(lag).last(half));
+    return later > most ? "rising" : later < least ? "falling" : "steady";
+}
+
+}  // namespace millrace::console

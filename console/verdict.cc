@@ -1,0 +1,175 @@
+#include "console/verdict.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <map>
+
+#include "console/lag.h"
+#include "console/wording.h"
+
+namespace millrace::console {
+namespace {
+
+// The free part of a disk below which it is reported.
+constexpr double kFillingShare = 0.10;
+constexpr double kNearlyFullShare = 0.03;
+// The rule of the alert MillraceDiskFilling, which compares the free space with the logs alone.
+constexpr double kFillingShareOfLogs = 0.15;
+
+using Problems = std::vector<Problem>;
+
+// "3 partitions have no leader, among them orders-1."
+void add_partitions(const ClusterState& state, bool (Partition::*has_it)() const, Problem problem,
+                    Problems& found) {
+    std::int64_t count = 0;
+    std::string example;
+    for (const auto& [name, topic] : state.topics) {
+        for (std::size_t i = 0; i < topic.partitions.size(); ++i) {
+            if (!(topic.partitions[i].*has_it)()) {
+                continue;
+            }
+            // A topic of the user's is a better example than an internal one.
+            if (++count == 1 || (example.starts_with("__") && !topic.is_internal)) {
+                example = fmt::format("{}-{}", name, i);
+            }
+        }
+    }
+    if (count > 0) {
+        problem.message = count == 1
+                              ? fmt::format("The partition {} has {}.", example, problem.message)
+                              : fmt::format("{} partitions have {}, among them {}.", count,
+                                            problem.message, example);
+        found.push_back(std::move(problem));
+    }
+}
+
+void add_refusing_topics(const ClusterState& state, Problems& found) {
+    std::int64_t count = 0;
+    for (const bool is_internal : {false, true}) {
+        for (const auto& [name, topic] : state.topics) {
+            const auto first = std::ranges::find_if(topic.partitions, &Partition::refuses_writes);
+            if (topic.is_internal != is_internal || first == topic.partitions.end() ||
+                ++count > kNamedMax) {
+                continue;
+            }
+            found.push_back(
+                {true, "topics",
+                 fmt::format(
+                     "The topic {} refuses writes with acks=all: partition {} has {} in sync, and min.insync.replicas is {}.",
+                     name, first - topic.partitions.begin(),
+                     counted(std::ssize(first->isr), "replica"), first->in_sync_min),
+                 name});
+        }
+    }
+    if (count > kNamedMax) {
+        found.push_back({true, "topics",
+                         fmt::format("Writes are also refused by {}.",
+                                     counted(count - kNamedMax, "other topic"))});
+    }
+}
+
+void add_broker(std::int32_t id, const Broker& broker, Problems& found) {
+    const auto add = [&](bool is_critical, std::string message) {
+        found.push_back({is_critical, "brokers", std::move(message), std::to_string(id)});
+    };
+    if (!broker.is_live) {
+        return add(false, fmt::format("Broker {} is down.", id));
+    }
+    if (broker.offsets_trouble) {
+        add(false, broker.offsets_trouble.message);
+    } else if (broker.is_slow) {
+        add(false, fmt::format("Broker {} is slow to answer.", id));
+    }
+    for (const LogDirectory& directory : broker.directories) {
+        const DiskUse use = disk_use(directory);
+        if (directory.is_offline) {
+            add(false,
+                fmt::format("The log directory {} of broker {} is offline.", directory.path, id));
+        } else if (use > DiskUse::normal) {
+            add(use == DiskUse::nearly_full,
+                fmt::format(
+                    "The disk of the log directory {} of broker {} is {}: {} of {} are free. A full directory goes offline.",
+                    directory.path, id, use == DiskUse::filling ? "filling" : "nearly full",
+                    size_text(directory.usable_bytes), size_text(directory.total_bytes)));
+        }
+    }
+}
+
+void add_retention_hold(const ClusterState& state, Problems& found) {
+    Ids holding;
+    for (const auto& [id, broker] : state.brokers) {
+        if (broker.is_live && broker.holds_retention) {
+            holding.push_back(id);
+        }
+    }
+    if (!holding.empty()) {
+        found.push_back(
+            {false, "brokers",
+             fmt::format(
+                 "Retention and compaction are on hold on broker{} {}, so the logs only grow. Check the topics' retention, and then confirm it to end the hold ({}).",
+                 holding.size() == 1 ? "" : "s", fmt::join(holding, ", "), kRetentionHold)});
+    }
+}
+
+// An idle group is common and harms nobody, so only the pages of groups mark it.
+void add_groups(const ClusterState& state, Problems& found) {
+    std::map<Hindrance, std::int64_t> counts;
+    std::int64_t unnamed = 0;
+    for (const auto& [id, group] : state.groups) {
+        const GroupLag lag = lag_of(state, group);
+        if (lag.worst.hindrance <= Hindrance::idle) {
+            continue;
+        }
+        if (++counts[lag.worst.hindrance] > kNamedMax) {
+            ++unnamed;
+        } else {
+            found.push_back({false, "groups", explain_lag(state, id, lag), id});
+        }
+    }
+    if (unnamed > 0) {
+        found.push_back(
+            {false, "groups",
+             fmt::format("Such problems also affect {}.", counted(unnamed, "other group"))});
+    }
+}
+
+}  // namespace
+
+DiskUse disk_use(const LogDirectory& directory) {
+    if (directory.trouble || directory.total_bytes <= 0 || directory.usable_bytes < 0) {
+        return DiskUse::unknown;
+    }
+    const auto free = static_cast<double>(directory.usable_bytes);
+    const auto total = static_cast<double>(directory.total_bytes);
+    if (free < kNearlyFullShare * total) {
+        return DiskUse::nearly_full;
+    }
+    const bool is_filling =
+        free < kFillingShare * total ||
+        free < kFillingShareOfLogs * (free + static_cast<double>(directory.bytes));
+    return is_filling ? DiskUse::filling : DiskUse::normal;
+}
+
+std::vector<Problem> problems_of(const ClusterState& state) {
+    Problems found;
+    add_partitions(state, &Partition::is_offline, {true, "topics", "no leader"}, found);
+    add_refusing_topics(state, found);
+    if (state.controller < 0) {
+        found.push_back({true, "brokers", "The cluster has no controller."});
+    }
+    if (state.is_slow) {
+        found.push_back({false, "brokers", "The cluster is slow to answer."});
+    }
+    for (const auto& [id, broker] : state.brokers) {
+        add_broker(id, broker, found);
+    }
+    add_partitions(state, &Partition::is_under_replicated,
+                   {false, "topics", "a replica out of sync"}, found);
+    add_retention_hold(state, found);
+    add_groups(state, found);
+    return found;
+}
+
+}  // namespace millrace::console
