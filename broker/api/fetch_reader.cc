@@ -228,6 +228,10 @@ replica::Partition* FetchReader::admit(const AskedTopic& topic, const AskedParti
         error != ErrorCode::none) {
         return refuse(error);
     }
+    if (!is_follower() && x_request.isolation_level == kReadCommitted &&
+        !served.partition->knows_transactions()) {
+        return refuse(ErrorCode::not_leader_or_follower);  // the client retries until the repair
+    }
     const bool diverges = answer.diverging_epoch.epoch >= 0;
     if (is_follower() && !x_is_noted && !diverges) {
         const std::int64_t stored = asked.stored_offset < 0

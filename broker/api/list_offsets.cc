@@ -216,6 +216,11 @@ void OffsetListing::answer_or_search(const Item& item) {
         item.answer->error_code = wire_code(served.error);
         return;
     }
+    if (x_request.replica_id == kConsumer && x_request.isolation_level == 1 &&
+        !served.partition->knows_transactions()) {
+        item.answer->error_code = wire_code(ErrorCode::not_leader_or_follower);
+        return;
+    }
     const std::int64_t bound = bound_for(x_request, *served.partition);
     if (x_call.version() == 0) {
         item.answer->old_style_offsets =

@@ -6,6 +6,8 @@
 #include "broker/log/file_names.h"
 #include "broker/log/journal_link.h"
 #include "broker/log/log_state.h"
+#include "broker/log/replay.h"
+#include "broker/log/state_rebuild.h"
 #include "lib/base/check.h"
 #include "lib/kafka/record_batch.h"
 #include "lib/wire/crc32c.h"
@@ -65,6 +67,9 @@ AppendResult split(const LogState& state, BytesView records, std::int32_t leader
         }
         if (header->leader_epoch > leader_epoch) {
             break;
+        }
+        if (header->leader_epoch < -1) {
+            return refuse_append(state, ErrorCode::corrupt_message, std::string(kWrongEpoch));
         }
         const Incoming batch = take_batch(*header, records);
         end += header->size;
@@ -207,13 +212,14 @@ Status store(LogState& state, std::span<Incoming> batches, const SharedBytes& ow
     }
     const std::vector<EpochStart>& epochs = state.epochs.entries();
     bool new_epoch = !epochs.empty() && epochs.back().start_offset >= state.log_end;
+    const std::shared_ptr<AppendTrail> trail = state.append_trail.lock();
     for (const Incoming& batch : batches) {
         new_epoch |= state.epochs.assign(batch.header.leader_epoch, batch.header.base_offset);
-        const auto ended = state.producers.apply(batch.header, batch.marker);
-        if (ended && ended->aborted) {
-            TRY(active.txn_index().append({ended->producer_id, ended->first_offset,
-                                           ended->last_offset,
-                                           state.producers.stable_offset_after(*ended)}));
+        if (const auto aborted = apply_batch(state.producers, batch.header, batch.marker)) {
+            TRY(active.txn_index().append(*aborted));
+        }
+        if (trail) {
+            trail->note(batch.header, batch.marker);
         }
         position += batch.header.size;
     }

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <limits>
 
+#include "broker/log/epoch_check.h"
 #include "lib/wire/crc32c.h"
 #include "lib/wire/reader.h"
 
@@ -151,26 +152,53 @@ void BatchCursor::expect_offsets(std::int64_t first, std::int64_t end) {
     x_end_offset = end;
 }
 
+void BatchCursor::expect_epochs(const LeaderEpochs& epochs, bool is_strict) {
+    x_epochs = &epochs;
+    x_is_strict = is_strict;
+}
+
+Result<std::optional<BatchHeader>> BatchCursor::peek(std::uint64_t position) {
+    if (position >= x_limit) {
+        return std::nullopt;
+    }
+    const std::size_t wanted = std::min<std::uint64_t>(kBatchHeaderBytes, x_limit - position);
+    if (position >= x_buffer_at && position + wanted <= x_buffer_at + x_buffer.size()) {
+        return parse_batch_header(BytesView(x_buffer).subspan(position - x_buffer_at, wanted));
+    }
+    Bytes bytes(wanted);
+    bytes.resize(TRY(x_file->read_at(position, bytes)));
+    return parse_batch_header(bytes);
+}
+
 // A base offset that has become too high looks like a gap of compaction, until the next batch
 // begins below its end.
 Result<bool> BatchCursor::is_overtaken(const BatchHeader& header) {
-    const std::uint64_t behind = x_position + header.size;
-    if (header.base_offset == x_next_offset || behind == x_limit) {
+    if (header.base_offset == x_next_offset) {
         return false;
     }
-    const std::size_t wanted = std::min<std::uint64_t>(kBatchHeaderBytes, x_limit - behind);
-    Bytes ahead;
-    BytesView bytes;
-    if (behind >= x_buffer_at && behind + wanted <= x_buffer_at + x_buffer.size()) {
-        bytes = BytesView(x_buffer).subspan(behind - x_buffer_at, wanted);
-    } else {
-        ahead.resize(wanted);  // the window stays where the body of this batch is
-        ahead.resize(TRY(x_file->read_at(behind, ahead)));
-        bytes = ahead;
-    }
-    const auto following = parse_batch_header(bytes);
+    const auto following = TRY(peek(x_position + header.size));
     return following && following->base_offset > x_next_offset &&
            following->base_offset < header.next_offset();
+}
+
+Result<bool> BatchCursor::is_epoch_damaged(const BatchHeader& header) {
+    if (!contradicts_epochs(*x_epochs, header)) {
+        return false;
+    }
+    BatchNeighbors neighbors{.after = TRY(peek(x_position + header.size))};
+    if (!has_damaged_epoch(*x_epochs, header, neighbors, x_is_strict)) {
+        return false;
+    }
+    if (neighbors.after &&
+        neighbors.after->leader_epoch == x_epochs->epoch_at(header.base_offset)) {
+        return true;
+    }
+    // Only the batch before it can still clear it, and nothing points backwards in a file.
+    BatchCursor from_start(x_file, 0, x_position);
+    while (const auto earlier = TRY(from_start.next_intact())) {
+        neighbors.before = from_start.at_end() ? earlier : std::nullopt;
+    }
+    return has_damaged_epoch(*x_epochs, header, neighbors, x_is_strict);
 }
 
 // Returns what is wrong with the batch at the position of the walk; empty when nothing is.
@@ -183,10 +211,13 @@ Result<std::string_view> BatchCursor::find_fault(const std::optional<BatchHeader
     }
     if (x_checks_offsets && (header->base_offset < x_next_offset ||
                              header->last_offset() >= x_end_offset || TRY(is_overtaken(*header)))) {
-        return "the offset of the batch is out of order";
+        return kWrongOffset;
     }
     if (x_verifies_checksums && !batch_checksum_ok(TRY(window(x_position, header->size)))) {
-        return "the checksum of the batch is wrong";
+        return kWrongChecksum;
+    }
+    if (x_epochs != nullptr && TRY(is_epoch_damaged(*header))) {
+        return kWrongEpoch;
     }
     return "";
 }
@@ -230,6 +261,15 @@ Result<BytesView> BatchCursor::batch() {
         return report(*x_fault);
     }
     return bytes;
+}
+
+Result<bool> BatchCursor::confirm_checksum() {
+    if (x_verifies_checksums || batch_checksum_ok(TRY(window(x_batch, x_batch_size)))) {
+        return true;
+    }
+    const auto header = TRY(peek(x_batch));
+    (void)report({x_batch, header ? header->base_offset : 0, std::string(kWrongChecksum)});
+    return false;
 }
 
 }  // namespace millrace::broker::log

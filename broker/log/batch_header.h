@@ -8,6 +8,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "lib/base/bytes.h"
 #include "lib/base/result.h"
@@ -76,6 +77,18 @@ struct BatchFault {
     std::string reason;
 };
 
+// The batches directly before and after one in its file, as far as they are known.
+struct BatchNeighbors {
+    std::optional<BatchHeader> before;
+    std::optional<BatchHeader> after;
+};
+
+inline constexpr std::string_view kWrongChecksum = "the checksum of the batch is wrong";
+inline constexpr std::string_view kWrongEpoch = "the leader epoch of the batch is wrong";
+inline constexpr std::string_view kWrongOffset = "the offset of the batch is out of order";
+
+class LeaderEpochs;
+
 // Walks over the batches of [position, limit) in a file. It reads a window at a time and skips
 // the bodies outside of it.
 class BatchCursor {
@@ -88,6 +101,8 @@ class BatchCursor {
 
     // Makes it a fault when offsets leave [first, end) or do not rise. No checksum covers them.
     void expect_offsets(std::int64_t first, std::int64_t end);
+    // Makes a damaged leader epoch a fault (epoch_check.h). The epochs outlive the cursor.
+    void expect_epochs(const LeaderEpochs& epochs, bool is_strict = false);
     // Makes a wrong checksum a fault. Every body is read then.
     void verify_checksums() { x_verifies_checksums = true; }
     void report_to(Reporter reporter) { x_reporter = std::move(reporter); }
@@ -105,10 +120,15 @@ class BatchCursor {
     bool at_end() const { return x_position >= x_limit; }
     // All bytes of the batch yielded last; valid until the next call. Errors: io_error, malformed (the file is shorter).
     Result<BytesView> batch();
+    // Whether that batch has the right checksum. A wrong one is reported, and the walk can go on.
+    Result<bool> confirm_checksum();
+    // The header at a position, which leaves the walk and its window as they are.
+    Result<std::optional<BatchHeader>> peek(std::uint64_t position);
 
  private:
     Result<BytesView> window(std::uint64_t position, std::size_t size);
     Result<bool> is_overtaken(const BatchHeader& header);
+    Result<bool> is_epoch_damaged(const BatchHeader& header);
     Result<std::string_view> find_fault(const std::optional<BatchHeader>& header);
     std::unexpected<Error> report(const BatchFault& fault) const;
 
@@ -122,6 +142,8 @@ class BatchCursor {
     std::uint64_t x_buffer_at = 0;
     bool x_checks_offsets = false;
     bool x_verifies_checksums = false;
+    bool x_is_strict = false;
+    const LeaderEpochs* x_epochs = nullptr;
     std::int64_t x_next_offset = 0;
     std::int64_t x_end_offset = std::numeric_limits<std::int64_t>::max();
     std::optional<BatchFault> x_fault;

@@ -35,11 +35,12 @@ LastBatches last_batches_of(const LogState& log) {
 
 CompactionPlan compaction_plan_of(const LogState& log) {
     const LogConfig& config = log.config;
-    const CompactionBounds bounds{
-        .log_start = log.log_start,
-        .stable_end = std::min(log.last_stable_offset(), replaceable_end(log)),
-        .cleaned_to = log.cleaned_to,
-        .now_millis = log.now_millis()};
+    // Which records were aborted is not known while the producer state is in doubt.
+    const std::int64_t stable_end = log.is_in_doubt() ? log.log_start : log.last_stable_offset();
+    const CompactionBounds bounds{.log_start = log.log_start,
+                                  .stable_end = std::min(stable_end, replaceable_end(log)),
+                                  .cleaned_to = log.cleaned_to,
+                                  .now_millis = log.now_millis()};
     const bool needs_times =
         config.min_compaction_lag_ms > 0 || config.max_compaction_lag_ms != kNoLimit;
     bool lacks_times = false;
@@ -68,6 +69,7 @@ Compaction::Compaction(LogState& log, const CompactionPlan& plan, CompactionJob 
       x_files(log.context.files),
       x_directory(log.directory),
       x_config(log.config),
+      x_epochs(log.epochs),
       x_plan(plan),
       x_job(std::move(job)),
       x_generation(log.flushing.generation),
@@ -244,6 +246,7 @@ Status Compaction::open_source() {
     }
     x_cursor.emplace(source.segment->log_file(), 0, source.facts.size, x_job.piece_bytes);
     x_cursor->expect_offsets(source.facts.base_offset, source.facts.end_offset);
+    x_cursor->expect_epochs(x_epochs);
     x_cursor->verify_checksums();
     x_source_end = source.facts.base_offset;
     return {};

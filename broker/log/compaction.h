@@ -75,6 +75,7 @@ class Compaction : public std::enable_shared_from_this<Compaction> {
     runtime::FileSystem& x_files;
     const std::string x_directory;
     const LogConfig x_config;
+    const LeaderEpochs x_epochs;
     const CompactionPlan x_plan;
     const CompactionJob x_job;
     const std::uint64_t x_generation;  // of the log; a cut changes it

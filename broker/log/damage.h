@@ -26,9 +26,9 @@ struct RepairJob {
     runtime::DiskLane lane{};
     // Gets committed batches of another replica from an offset on; the last one may be cut short.
     std::function<void(std::int64_t offset, Fetched then)> fetch;
-    // Called once, on the loop. After an error the segment is as it was. Errors: busy (the log is
+    // Called once, on the loop. After an error the damaged segment is as it was. Errors: busy (the log is
     // being compacted or synced; try again soon), conflict (the log has changed, or the other
-    // replica has other records), disk_full, io_error, and those of fetch.
+    // replica has other records), disk_full, too_large, io_error, and those of fetch.
     std::function<void(const Status&)> then;
 };
 

@@ -11,6 +11,7 @@ namespace millrace::broker::log {
 
 namespace {
 
+constexpr std::string_view kReplacedSuffix = ".log.replaced-";
 constexpr std::size_t kOffsetDigits = 20;
 constexpr std::size_t kNameBytesMax = 255;
 constexpr std::string_view kDeleteFolderSuffix = "-delete";
@@ -70,6 +71,14 @@ std::optional<SegmentFileName> parse_segment_file_name(std::string_view name) {
         }
     }
     return std::nullopt;
+}
+
+std::string replaced_file_name(std::int64_t base_offset, std::int64_t now_millis) {
+    return fmt::format("{}{}", segment_file_name(base_offset, kReplacedSuffix), now_millis);
+}
+
+bool is_replaced_file(std::string_view name) {
+    return name.size() > kOffsetDigits && name.substr(kOffsetDigits).starts_with(kReplacedSuffix);
 }
 
 std::optional<TopicPartition> parse_partition_folder(std::string_view name) {

@@ -31,6 +31,12 @@ struct SegmentFileName {
 // Nothing for names that are no segment file or snapshot.
 std::optional<SegmentFileName> parse_segment_file_name(std::string_view name);
 
+// "<segment>.log.replaced-<milliseconds>": a segment as it was before a repair. Neither Apache
+// Kafka nor this broker reads or removes it. While it is being written it has the second name.
+std::string replaced_file_name(std::int64_t base_offset, std::int64_t now_millis);
+bool is_replaced_file(std::string_view name);
+inline constexpr std::string_view kUnfinishedCopyFile = "millrace.repair.tmp";
+
 // "topic-3"; nothing for other names.
 std::optional<TopicPartition> parse_partition_folder(std::string_view name);
 // "topic-3.<32 digits>-delete", the topic cut so that the whole fits 255 bytes.

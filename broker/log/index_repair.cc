@@ -52,6 +52,8 @@ class IndexRepair {
                             : Status{};
     }
 
+    std::int64_t last_unread() const { return x_last_unread; }
+
  private:
     // A segment without aborted transactions need not have the file. It is looked for only in a log
     // that is known to have transactions, or of which nothing is known.
@@ -90,6 +92,8 @@ class IndexRepair {
         TRY(set_producers_at(segment.base_offset()));
         std::vector<AbortedEntry> found;
         SegmentWalk walk(segment);
+        walk.on_damage(
+            [&](std::int64_t first, std::int64_t) { x_state.producers.note_unread(first); });
         while (const auto header = TRY(walk.next())) {
             if (const auto aborted = TRY(replay_batch(x_state.producers, walk.cursor(), *header))) {
                 found.push_back(*aborted);
@@ -97,7 +101,9 @@ class IndexRepair {
         }
         x_replayed_to = end;
         // Markers may be lost in damage, and then the stored entries know better.
-        found = segment.damage() ? merge_aborts(stored, found) : merge_aborts(found, stored);
+        const std::int64_t unread = x_state.producers.last_unread();
+        x_last_unread = std::max(x_last_unread, unread);
+        found = unread >= 0 ? merge_aborts(stored, found) : merge_aborts(found, stored);
         if (is_damaged || found.size() != stored.size()) {
             log_warning("log", "{} was missing or damaged, and is built again with {} entries",
                         segment.path(kTxnIndexSuffix), found.size());
@@ -116,6 +122,7 @@ class IndexRepair {
     LogState& x_state;
     const FolderContent& x_content;
     bool x_is_untouched;
+    std::int64_t x_last_unread = -1;
     std::optional<bool> x_has_transactions;
     std::optional<std::int64_t> x_replayed_to;  // the producer state is that at this offset
 };
@@ -149,13 +156,13 @@ std::vector<AbortedEntry> merge_aborts(const std::vector<AbortedEntry>& preferre
     return merged;
 }
 
-Status repair_indexes(LogState& state, const FolderContent& content, SegmentMap::iterator last,
-                      bool is_untouched) {
+Result<std::int64_t> repair_indexes(LogState& state, const FolderContent& content,
+                                    SegmentMap::iterator last, bool is_untouched) {
     IndexRepair repair(state, content, is_untouched);
     for (auto at = state.segments.begin(); at != last; ++at) {
         TRY(repair.check(at));
     }
-    return {};
+    return repair.last_unread();
 }
 
 }  // namespace millrace::broker::log

@@ -17,8 +17,9 @@ std::vector<AbortedEntry> merge_aborts(const std::vector<AbortedEntry>& preferre
                                        const std::vector<AbortedEntry>& others);
 
 // Checks the segments before `last`, and leaves the producer state undefined. is_untouched: no file
-// has come or gone since a clean shutdown. Errors: io_error, disk_full.
-Status repair_indexes(LogState& state, const FolderContent& content, SegmentMap::iterator last,
-                      bool is_untouched);
+// has come or gone since a clean shutdown. Returns the last offset of damage across which a
+// transaction index had to be built, or -1. Errors: io_error, disk_full.
+Result<std::int64_t> repair_indexes(LogState& state, const FolderContent& content,
+                                    SegmentMap::iterator last, bool is_untouched);
 
 }  // namespace millrace::broker::log

@@ -25,6 +25,21 @@ bool LeaderEpochs::assign(std::int32_t epoch, std::int64_t start_offset) {
     return true;
 }
 
+bool LeaderEpochs::amend(const EpochStart& start) {
+    const auto next =
+        std::ranges::upper_bound(x_entries, start.start_offset, {}, &EpochStart::start_offset);
+    if (next == x_entries.end() || next->epoch < start.epoch ||
+        epoch_at(start.start_offset) >= start.epoch) {
+        return false;
+    }
+    auto at = next->epoch == start.epoch ? next : x_entries.insert(next, start);
+    *at = start;
+    if (at != x_entries.begin() && std::prev(at)->start_offset == start.start_offset) {
+        x_entries.erase(std::prev(at));  // that epoch has no records
+    }
+    return true;
+}
+
 bool LeaderEpochs::truncate_end(std::int64_t end_offset) {
     return std::erase_if(x_entries, [&](const EpochStart& entry) {
                return entry.start_offset >= end_offset;
@@ -49,6 +64,11 @@ bool LeaderEpochs::truncate_start(std::int64_t start_offset) {
 std::int32_t LeaderEpochs::epoch_at(std::int64_t offset) const {
     const auto behind = std::ranges::upper_bound(x_entries, offset, {}, &EpochStart::start_offset);
     return behind == x_entries.begin() ? -1 : std::prev(behind)->epoch;
+}
+
+std::optional<EpochStart> LeaderEpochs::start_after(std::int64_t offset) const {
+    const auto behind = std::ranges::upper_bound(x_entries, offset, {}, &EpochStart::start_offset);
+    return behind == x_entries.end() ? std::nullopt : std::optional(*behind);
 }
 
 EpochEnd LeaderEpochs::end_of(std::int32_t epoch, std::int64_t log_end_offset) const {

@@ -30,10 +30,14 @@ class LeaderEpochs {
     // Both answer false when nothing changed. The first drops starts at or above; the second keeps the epoch of the offset.
     bool truncate_end(std::int64_t end_offset);
     bool truncate_start(std::int64_t start_offset);
+    // Notes an earlier start of an epoch, or an epoch between two known ones, that damage had
+    // hidden. Returns false and changes nothing if that contradicts the other entries.
+    bool amend(const EpochStart& start);
     void clear() { x_entries.clear(); }
 
     std::int32_t latest() const { return x_entries.empty() ? -1 : x_entries.back().epoch; }
     std::int32_t epoch_at(std::int64_t offset) const;
+    std::optional<EpochStart> start_after(std::int64_t offset) const;
     // The largest epoch at or below the one asked for and its end, as OffsetForLeaderEpoch answers.
     EpochEnd end_of(std::int32_t epoch, std::int64_t log_end_offset) const;
 

@@ -126,11 +126,6 @@ RecoveryBounds bounds_of(const LogState& state, const LoadHints& hints) {
 // Sets the log end and the epochs. Returns whether the log was in order, and needed no scan.
 Result<bool> find_or_recover_end(LogState& state, const LoadHints& hints,
                                  const FolderContent& content) {
-    const RecoveryBounds bounds = bounds_of(state, hints);
-    TRY(repair_indexes(state, content,
-                       hints.clean ? state.segments.end() : first_to_recover(state, bounds),
-                       hints.is_untouched));
-    state.producers.clear();
     if (ends_at_snapshot(state, hints, content)) {
         state.log_end = hints.recovery_point;
         return true;
@@ -143,12 +138,17 @@ Result<bool> find_or_recover_end(LogState& state, const LoadHints& hints,
                     "{}: the last segment is damaged despite a clean shutdown; recovering it",
                     state.partition.to_string());
     }
-    TRY(recover_segments(state, bounds, content));
+    TRY(recover_segments(state, bounds_of(state, hints), content));
     return false;
 }
 
 Status load_segments(LogState& state, const LoadHints& hints, const FolderContent& content) {
     const std::vector<EpochStart> stored_epochs = state.epochs.entries();
+    const std::int64_t last_unread = TRY(repair_indexes(
+        state, content,
+        hints.clean ? state.segments.end() : first_to_recover(state, bounds_of(state, hints)),
+        hints.is_untouched));
+    state.producers.clear();
     const bool clean = TRY(find_or_recover_end(state, hints, content));
     // Without its epochs a follower would cut its log back to the high watermark.
     if (!content.has_epochs && has_records(state)) {
@@ -172,6 +172,7 @@ Status load_segments(LogState& state, const LoadHints& hints, const FolderConten
             state.unrecalled_end = state.log_end;
         }
     }
+    state.producers.note_unread(last_unread);
     state.producers.on_high_watermark(state.high_watermark);
     state.recovery_point =
         clean ? state.log_end : std::clamp<std::int64_t>(hints.recovery_point, 0, state.log_end);
@@ -237,6 +238,9 @@ Status save_epochs_now(LogState& state) {
 }
 
 Status save_snapshot_now(LogState& state, std::int64_t offset) {
+    if (state.is_in_doubt()) {
+        return {};
+    }
     state.snapshots[offset] = false;
     return state.queue->write_file(segment_file_name(offset, kSnapshotSuffix),
                                    encode_producer_snapshot(state.producers));

@@ -20,6 +20,7 @@
 
 namespace millrace::broker::log {
 
+struct AppendTrail;
 class BackgroundRead;
 class CutOrder;
 
@@ -88,6 +89,7 @@ struct LogState {
     Instant unsynced_since{};  // when the first append after the recovery point came
 
     ProducerState producers;
+    std::weak_ptr<AppendTrail> append_trail;  // while a repair rebuilds the producer state
     LeaderEpochs epochs;
     RecentPositions positions;
     FreshOffsets fresh;
@@ -129,6 +131,11 @@ struct LogState {
     std::int64_t end_of_segment(SegmentMap::const_iterator segment) const;
     SegmentFacts facts_of(SegmentMap::const_iterator segment) const;  // without times of records
     std::int64_t last_stable_offset() const;
+    // The producer state has transactions and was built across damage. Until the repair, the last
+    // stable offset and the aborted transactions may be wrong.
+    bool is_in_doubt() const {
+        return producers.last_unread() >= log_start && producers.has_transactions();
+    }
     std::string path_of(std::string_view name) const;
     std::int64_t now_millis() const {
         return view ? view->now_millis : context.loop.wall_now().millis;
@@ -194,6 +201,7 @@ bool is_recalling(LogState& state, const BatchHeader& batch);
 // Writes the epochs before the next sync of the log ends; what the records say can be found again, so nobody waits.
 void save_epochs(LogState& state);
 Status save_epochs_now(LogState& state);
+// Writes nothing while the log is in doubt, so that the next start meets the damage again.
 Status save_snapshot_now(LogState& state, std::int64_t offset);
 Status remove_snapshots(LogState& state, const std::function<bool(std::int64_t)>& drop);
 

@@ -91,6 +91,7 @@ void LookUp::take_view(LogState& log) {
     view.log_end = log.end_of_segment(last);
     view.high_watermark = log.high_watermark;
     view.cleaned_to = log.cleaned_to;
+    view.epochs = log.epochs;
     view.positions = log.positions;
     view.snapshots.insert(first == log.segments.begin() ? log.snapshots.begin()
                                                         : log.snapshots.lower_bound(first->first),

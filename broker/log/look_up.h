@@ -28,7 +28,7 @@ struct LookUpRange {
 };
 
 // Runs on a read thread, and must not change a file. The view is taken when a thread is free, and
-// has no producers and no leader epochs.
+// has no producers.
 using LookUpWork = std::move_only_function<Status(LogState& view)>;
 // Runs on the loop in a later turn, unless the log directory has been destroyed. By then the log
 // has taken over the indexes that the work has loaded or rebuilt, and the damage that it has found.

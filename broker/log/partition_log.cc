@@ -458,6 +458,10 @@ std::vector<SegmentDamage> PartitionLog::damage() const {
     return found;
 }
 
+bool PartitionLog::is_in_doubt() const {
+    return x_state->is_in_doubt();
+}
+
 void PartitionLog::repair(RepairJob job) {
     SegmentRepair::start(*x_state, std::move(job));
 }
@@ -556,9 +560,6 @@ Status PartitionLog::close(SyncBy sync_by) {
     }
     TRY(state.active().ensure_indexes(state.config.index_interval_bytes));
     TRY(state.active().seal());
-    if (!state.snapshots.contains(state.log_end)) {
-        state.snapshots.emplace(state.log_end, false);
-    }
     TRY(save_snapshot_now(state, state.log_end));
     state.flushing.folder_dirty = true;
     return sync_all(state, sync_by);

@@ -111,8 +111,7 @@ class PartitionLog {
     std::size_t segment_count() const;
     std::int64_t active_segment_base_offset() const;
     std::int64_t first_segment_base_offset() const;
-    // For each segment, oldest first: when it was last modified, and its first readable offset.
-    std::vector<TimestampAndOffset> segment_starts() const;
+    std::vector<TimestampAndOffset> segment_starts() const;  // last change and first offset of each
     bool failed() const;
     // The disk below it is lost: no more appends.
     void take_offline(const Error& why);
@@ -208,6 +207,7 @@ class PartitionLog {
     std::optional<std::int64_t> cleaned_to() const;
 
     std::vector<SegmentDamage> damage() const;  // what has been found so far
+    bool is_in_doubt() const;  // damage may have hidden the start or the end of a transaction
     void repair(RepairJob job);
 
     std::vector<ActiveProducer> active_producers() const;

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "lib/base/check.h"
 
@@ -199,6 +200,14 @@ void ProducerState::clear() {
     x_producers.clear();
     x_ongoing.clear();
     x_unreplicated.clear();
+    forget_unread();
+}
+
+void ProducerState::forget_transaction(std::int64_t producer_id) {
+    if (const auto first =
+            std::exchange(x_producers.at(producer_id).transaction_first_offset, {})) {
+        x_ongoing.erase(*first);
+    }
 }
 
 bool ProducerState::has_transactions() const {

@@ -2,6 +2,7 @@
 // transactions, and aborted ones. Pure: it takes batch headers and answers; nothing here touches a file.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -78,6 +79,13 @@ class ProducerState {
     // Forgets producers without an open transaction that were silent for so long.
     void expire(std::int64_t now_millis, std::int64_t expiration_millis);
     void clear();
+    // Ends an open transaction whose marker and records are no longer in the log.
+    void forget_transaction(std::int64_t producer_id);
+
+    // Notes that damage has hidden batches up to this offset, which may have been markers.
+    void note_unread(std::int64_t offset) { x_last_unread = std::max(x_last_unread, offset); }
+    void forget_unread() { x_last_unread = -1; }
+    std::int64_t last_unread() const { return x_last_unread; }  // -1 when no batch was hidden
 
     const std::map<std::int64_t, ProducerEntry>& producers() const { return x_producers; }
     // Whether a known producer has begun or ended a transaction.
@@ -97,6 +105,7 @@ class ProducerState {
     std::map<std::int64_t, std::int64_t> x_ongoing;     // first offset -> producer id
     std::map<std::int64_t, EndedTransaction>
         x_unreplicated;  // first offset -> ended, marker not below the high watermark
+    std::int64_t x_last_unread = -1;
 };
 
 // The producer snapshot file (<offset>.snapshot): state of all batches below the offset in its name.

@@ -159,7 +159,7 @@ Result<std::optional<TimestampAndOffset>> find_record(Segment& segment, BatchCur
     const BytesView batch = TRY(walk.batch());
     if (!batch_checksum_ok(batch)) {
         return fail(segment.note_damage(
-            {walk.batch_position(), header.base_offset, "the checksum of the batch is wrong"}));
+            {walk.batch_position(), header.base_offset, std::string(kWrongChecksum)}));
     }
     TRY(visit_records(header, batch, [&](const kafka::Record& record) {
         if (wanted(record.timestamp, record.offset)) {
@@ -181,6 +181,7 @@ Result<std::optional<TimestampAndOffset>> find_in_segment(LogState& state, Segme
     }
     BatchCursor walk = TRY(segment.cursor(start));
     walk.expect_offsets(at->first, state.end_of_segment(at));
+    walk.expect_epochs(state.epochs);  // the answer names the epoch
     while (const auto header = TRY(walk.next())) {
         if (header->max_timestamp < timestamp || header->last_offset() < state.log_start) {
             continue;
@@ -308,7 +309,7 @@ Result<ReadResult> read_batches(LogState& state, const ReadRequest& request) {
                       .end_offset = stop.offset,
                       .segment_base_offset = start->segment->first};
     if (request.always_check || needs_check(state, *start)) {
-        result.check = std::make_shared<StretchCheck>(state, result);
+        result.check = std::make_shared<StretchCheck>(state, result, request.is_for_follower);
     }
     // A reader that is behind must not pass for one that keeps up when it comes near the end.
     const bool is_catching_up =

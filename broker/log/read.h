@@ -17,6 +17,7 @@ struct ReadRequest {
     std::uint32_t max_bytes = 0;
     bool whole_batch_min = false;  // yield the first batch even when it is above max_bytes
     bool always_check = false;     // also what was written a moment ago
+    bool is_for_follower = false;  // it cannot append a batch of a later epoch than the newest
 };
 
 // A stretch of whole batches in a file.

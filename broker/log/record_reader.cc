@@ -41,6 +41,7 @@ Result<bool> has_no_records(const ReadResult& read) {
 
 Result<ReadResult> find_stretch(LogState& log, const RecordRequest& request) {
     ReadRequest range = request.range;
+    range.is_for_follower = request.is_for_follower;
     ReadResult read = TRY(read_batches(log, range));
     for (int passed = 0; request.skips_empty_batches && passed < kEmptySegmentsMax &&
                          read.end_offset < range.upper_bound && TRY(has_no_records(read));

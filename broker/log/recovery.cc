@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "broker/log/epoch_check.h"
 #include "broker/log/file_names.h"
 #include "broker/log/index_repair.h"
 #include "broker/log/replay.h"
@@ -53,12 +54,14 @@ struct SegmentScan {
     LogState& state;
     Segment& segment;
     const RecoveryBounds& bounds;
+    const LeaderEpochs& stored_epochs;
     std::int64_t offset_limit;
     std::int64_t next_offset = segment.base_offset();  // behind the last batch that was taken
     std::uint64_t position = 0;
     bool follows_damage = false;
     std::optional<BatchFault> fault = std::nullopt;  // where the scan has stopped before the end
     bool has_batch_behind_fault = false;
+    std::optional<BatchHeader> last_taken = std::nullopt;
 
     // Damage in synced records is passed over when an intact batch follows it.
     Status run() {
@@ -79,6 +82,7 @@ struct SegmentScan {
                 break;
             }
             (void)segment.note_damage(*fault);
+            state.producers.note_unread(next_offset);
             position = *found;
             follows_damage = true;
             TRY(walk_on());
@@ -89,7 +93,7 @@ struct SegmentScan {
             has_batch_behind_fault = true;
         }
         const bool may_lack_markers =
-            segment.damage() || (fault && next_offset < bounds.synced_end);
+            state.producers.last_unread() >= 0 || (fault && next_offset < bounds.synced_end);
         if (!may_lack_markers || !aborted_before || aborted_before->empty()) {
             return {};
         }
@@ -117,9 +121,42 @@ struct SegmentScan {
             if (!with_checksums && header->next_offset() >= bounds.checked_from) {
                 return {};
             }
+            if (has_risen_offset(cursor, *header)) {
+                fault = {cursor.batch_position(), next_offset, std::string(kWrongOffset)};
+                return {};
+            }
             TRY(take(cursor, *header));
         }
         fault = cursor.fault();
+        return {};
+    }
+
+    // No later batch shows that the offset of the last one has become too high. The recovery point
+    // does, if it is where the batch would have ended without the gap before it.
+    bool has_risen_offset(const BatchCursor& cursor, const BatchHeader& header) const {
+        return cursor.at_end() && &segment == &state.active() && !follows_damage &&
+               header.magic >= 2 && header.base_offset > next_offset &&
+               !state.config.cleanup_compact &&
+               next_offset + header.last_offset_delta + 1 == bounds.synced_end;
+    }
+
+    // The file of the epochs is complete for synced batches, and may be older than the others. A
+    // damaged epoch must not get into it, where it would erase the true ones.
+    Status take_epoch(BatchCursor& cursor, const BatchHeader& header) {
+        if (header.leader_epoch == state.epochs.epoch_at(header.base_offset)) {
+            return {};
+        }
+        const BatchNeighbors neighbors{last_taken, TRY(cursor.peek(cursor.position()))};
+        const bool is_outlier = is_epoch_outlier(header, neighbors);
+        const bool is_known =
+            bounds.synced_end != kNoLimit && header.base_offset < bounds.synced_end;
+        if ((is_known || is_outlier) &&
+            has_damaged_epoch(stored_epochs, header, neighbors, false)) {
+            (void)segment.note_damage(
+                {cursor.batch_position(), header.base_offset, std::string(kWrongEpoch)});
+        } else if (!is_outlier || stored_epochs.start_after(header.base_offset)) {
+            state.epochs.assign(header.leader_epoch, header.base_offset);
+        }
         return {};
     }
 
@@ -128,10 +165,8 @@ struct SegmentScan {
                                 std::exchange(follows_damage, false)
                                     ? kIndexAtOnce
                                     : state.config.index_interval_bytes));
-        // The file of the epochs may be older than the batches.
-        if (header.leader_epoch != state.epochs.epoch_at(header.base_offset)) {
-            state.epochs.assign(header.leader_epoch, header.base_offset);
-        }
+        TRY(take_epoch(cursor, header));
+        last_taken = header;
         if (const auto aborted = TRY(replay_batch(state.producers, cursor, header))) {
             TRY(segment.txn_index().append(*aborted));
         }
@@ -144,7 +179,7 @@ struct SegmentScan {
 class Recovery {
  public:
     Recovery(LogState& state, const RecoveryBounds& bounds, const FolderContent& content)
-        : x_state(state), x_bounds(bounds), x_content(content) {}
+        : x_state(state), x_bounds(bounds), x_content(content), x_stored_epochs(state.epochs) {}
 
     Status run() {
         // Before the scan trims the indexes. A copy of the .log files alone has none.
@@ -167,10 +202,12 @@ class Recovery {
     }
 
  private:
-    // Compaction removes markers, so a snapshot knows better than the scan what is open at its offset.
+    // Compaction removes markers and damage hides them, so a snapshot knows better than the scan
+    // what is open at its offset.
     bool may_have_missed_marker(std::int64_t offset) const {
-        return x_state.producers.has_open_transaction() && offset <= x_bounds.synced_end &&
-               x_state.snapshots.contains(offset);
+        const ProducerState& producers = x_state.producers;
+        return (producers.has_open_transaction() || producers.last_unread() >= 0) &&
+               offset <= x_bounds.synced_end && x_state.snapshots.contains(offset);
     }
 
     // Takes the later segments out of the log when this one is its end.
@@ -180,7 +217,7 @@ class Recovery {
         const bool is_last = next == x_state.segments.end();
         const bool is_synced = !is_last && next->first <= x_bounds.synced_end;
         const std::int64_t limit = offset_limit_of(at->first);
-        SegmentScan scan{x_state, segment, x_bounds,
+        SegmentScan scan{x_state, segment, x_bounds, x_stored_epochs,
                          is_synced ? std::min(limit, next->first) : limit};
         TRY(scan.run());
         x_state.log_end = scan.next_offset;
@@ -188,6 +225,7 @@ class Recovery {
             TRY(cut(at, scan, next));  // no offset is missing
         } else if (scan.fault && !is_last && scan.next_offset < x_bounds.synced_end) {
             (void)segment.note_damage(*scan.fault);
+            x_state.producers.note_unread(scan.next_offset);
         } else if (scan.fault) {
             return cut(at, scan, x_state.segments.end());
         } else if (!is_last && has_lost_its_end(at, scan.next_offset)) {
@@ -256,6 +294,7 @@ class Recovery {
     LogState& x_state;
     const RecoveryBounds& x_bounds;
     const FolderContent& x_content;
+    const LeaderEpochs x_stored_epochs;
     bool x_may_have_holes = false;
 };
 

@@ -6,6 +6,8 @@
 // - Otherwise the log ends there, and the rest is set aside (stray.h). A power failure can leave
 //   such a hole, and a replica must not pass over it. The records behind it may also have been
 //   synced after the checkpoint was written.
+//
+// A batch whose leader epoch is damaged stays in the log wherever it lies, and is reported.
 #pragma once
 
 #include "broker/log/folder.h"

@@ -1,5 +1,6 @@
 #include "broker/log/replay.h"
 
+#include "broker/log/epoch_check.h"
 #include "broker/log/file_names.h"
 #include "broker/log/look_up.h"
 #include "broker/log/segment_walk.h"
@@ -10,23 +11,19 @@ namespace millrace::broker::log {
 namespace {
 
 constexpr std::int64_t kRecalledOffsets = 2'000;
+constexpr std::uint32_t kMarkerBytes = 78;
 
 // Loads the newest snapshot at or below an offset, and returns its offset. Damaged ones are
 // removed.
 Result<std::int64_t> load_newest_snapshot(LogState& state, std::int64_t offset) {
     state.producers.clear();
-    constexpr std::uint64_t kSnapshotBytesMax = 1U << 30;
     for (auto at = state.snapshots.upper_bound(offset); at != state.snapshots.begin();) {
         at = std::prev(at);
         const std::string path = state.path_of(segment_file_name(at->first, kSnapshotSuffix));
-        const auto bytes = state.context.files.read_file(path, kSnapshotBytesMax);
-        if (!bytes && (bytes.error().code == Errc::io_error || bytes.error().code == Errc::busy)) {
-            return fail(bytes.error());  // that says nothing about the file
-        }
-        auto decoded =
-            bytes ? decode_producer_snapshot(*bytes) : Result<ProducerState>(fail(bytes.error()));
-        if (decoded && decoded->last_offset() >= at->first) {
-            decoded = fail(Errc::malformed, "it knows of batches behind its own offset");
+        auto decoded = read_producer_snapshot(state.context.files, state.directory, at->first);
+        if (!decoded &&
+            (decoded.error().code == Errc::io_error || decoded.error().code == Errc::busy)) {
+            return fail(decoded.error());
         }
         if (decoded) {
             state.producers = std::move(*decoded);
@@ -43,8 +40,11 @@ Result<std::int64_t> load_newest_snapshot(LogState& state, std::int64_t offset) 
 }
 
 // Calls visit with the cursor and the header of each batch that has offsets in [from, end_offset).
+// Returns the last offset at which damage hides a part of that range, or -1.
 template <class Visit>
-Status visit_batches(LogState& state, std::int64_t from, std::int64_t end_offset, Visit visit) {
+Result<std::int64_t> visit_batches(LogState& state, std::int64_t from, std::int64_t end_offset,
+                                   Visit visit) {
+    std::int64_t last_unread = -1;
     for (auto at = state.floor_segment(from);
          from < end_offset && at != state.segments.end() && at->first < end_offset; ++at) {
         Segment& segment = *at->second;
@@ -59,19 +59,50 @@ Status visit_batches(LogState& state, std::int64_t from, std::int64_t end_offset
             }
         }
         SegmentWalk walk(segment, position);
+        walk.on_damage([&](std::int64_t first, std::int64_t end) {
+            if (first < end_offset && end > from) {
+                last_unread = std::max(first, from);
+            }
+        });
         while (const auto header = TRY(walk.next())) {
             if (header->base_offset >= end_offset) {
-                return {};
+                return last_unread;
             }
             if (header->next_offset() > from) {
                 TRY(visit(walk.cursor(), *header));
             }
         }
     }
-    return {};
+    return last_unread;
+}
+
+// Most walks read headers only. The batches that begin or end a transaction are verified, because
+// one wrong bit in them changes the fate of other records.
+bool decides_transaction(const ProducerState& producers, const BatchHeader& header) {
+    if (header.control() || header.size == kMarkerBytes) {
+        return true;
+    }
+    if (!header.transactional()) {
+        return false;
+    }
+    const auto known = producers.producers().find(header.producer_id);
+    return known == producers.producers().end() || !known->second.transaction_first_offset;
 }
 
 }  // namespace
+
+Result<ProducerState> read_producer_snapshot(runtime::FileSystem& files,
+                                             const std::string& directory, std::int64_t offset) {
+    constexpr std::uint64_t kSnapshotBytesMax = 1U << 30;
+    const Bytes bytes = TRY(
+        files.read_file(runtime::join_path(directory, segment_file_name(offset, kSnapshotSuffix)),
+                        kSnapshotBytesMax));
+    ProducerState decoded = TRY(decode_producer_snapshot(bytes));
+    if (decoded.last_offset() >= offset) {
+        return fail(Errc::malformed, "it knows of batches behind its own offset");
+    }
+    return decoded;
+}
 
 Result<std::optional<TransactionMarker>> marker_of(BatchCursor& cursor, const BatchHeader& header) {
     if (!header.control()) {
@@ -82,7 +113,16 @@ Result<std::optional<TransactionMarker>> marker_of(BatchCursor& cursor, const Ba
 
 Result<std::optional<AbortedEntry>> replay_batch(ProducerState& producers, BatchCursor& cursor,
                                                  const BatchHeader& header) {
-    const auto ended = producers.apply(header, TRY(marker_of(cursor, header)));
+    if (decides_transaction(producers, header) && !TRY(cursor.confirm_checksum())) {
+        producers.note_unread(header.base_offset);
+        return std::nullopt;
+    }
+    return apply_batch(producers, header, TRY(marker_of(cursor, header)));
+}
+
+std::optional<AbortedEntry> apply_batch(ProducerState& producers, const BatchHeader& header,
+                                        const std::optional<TransactionMarker>& marker) {
+    const auto ended = producers.apply(header, marker);
     if (!ended || !ended->aborted) {
         return std::nullopt;
     }
@@ -91,11 +131,12 @@ Result<std::optional<AbortedEntry>> replay_batch(ProducerState& producers, Batch
 }
 
 Status replay_producers(LogState& state, std::int64_t from, std::int64_t end_offset) {
-    return visit_batches(state, from, end_offset,
-                         [&](BatchCursor& cursor, const BatchHeader& header) -> Status {
-                             TRY(replay_batch(state.producers, cursor, header));
-                             return {};
-                         });
+    const auto replay = [&](BatchCursor& cursor, const BatchHeader& header) -> Status {
+        TRY(replay_batch(state.producers, cursor, header));
+        return {};
+    };
+    state.producers.note_unread(TRY(visit_batches(state, from, end_offset, replay)));
+    return {};
 }
 
 Status rebuild_producers(LogState& state, std::int64_t end_offset) {
@@ -111,11 +152,12 @@ Status recall_batches(LogState& state, std::int64_t end_offset) {
     if (state.producers.producers().empty()) {
         return {};
     }
-    return visit_batches(state, end_offset - kRecalledOffsets, end_offset,
-                         [&](BatchCursor&, const BatchHeader& header) -> Status {
-                             state.producers.recall(header);
-                             return {};
-                         });
+    const auto recall = [&](BatchCursor&, const BatchHeader& header) -> Status {
+        state.producers.recall(header);
+        return {};
+    };
+    TRY(visit_batches(state, end_offset - kRecalledOffsets, end_offset, recall));
+    return {};
 }
 
 bool is_recalling(LogState& state, const BatchHeader& batch) {
@@ -135,12 +177,13 @@ bool is_recalling(LogState& state, const BatchHeader& batch) {
     const auto headers = std::make_shared<std::vector<BatchHeader>>();
     look_up(
         state, {.first_offset = end - kRecalledOffsets, .last_offset = end - 1, .is_urgent = true},
-        [headers, end](LogState& view) {
-            return visit_batches(view, end - kRecalledOffsets, end,
-                                 [&](BatchCursor&, const BatchHeader& header) -> Status {
-                                     headers->push_back(header);
-                                     return {};
-                                 });
+        [headers, end](LogState& view) -> Status {
+            const auto collect = [&](BatchCursor&, const BatchHeader& header) -> Status {
+                headers->push_back(header);
+                return {};
+            };
+            TRY(visit_batches(view, end - kRecalledOffsets, end, collect));
+            return {};
         },
         [headers, weak = state.self](const Status& status) {
             const auto log = weak.lock();
@@ -169,11 +212,17 @@ Result<bool> has_transactions_in_snapshot(LogState& state) {
 
 Status rebuild_epochs(LogState& state) {
     state.epochs.clear();
-    return visit_batches(state, 0, state.log_end,
-                         [&](BatchCursor&, const BatchHeader& header) -> Status {
-                             state.epochs.assign(header.leader_epoch, header.base_offset);
-                             return {};
-                         });
+    std::optional<BatchHeader> before;
+    const auto assign = [&](BatchCursor& cursor, const BatchHeader& header) -> Status {
+        if (header.leader_epoch == state.epochs.latest() ||
+            !is_epoch_outlier(header, {before, TRY(cursor.peek(cursor.position()))})) {
+            state.epochs.assign(header.leader_epoch, header.base_offset);
+        }
+        before = header;
+        return {};
+    };
+    TRY(visit_batches(state, 0, state.log_end, assign));
+    return {};
 }
 
 }  // namespace millrace::broker::log

@@ -3,18 +3,15 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <limits>
 
-#include "broker/log/file_names.h"
 #include "broker/log/journal_link.h"
+#include "lib/base/log.h"
 
 namespace millrace::broker::log {
 
 namespace {
 
-constexpr std::size_t kPieceBytes = 1 << 20;
-// Other logs that sync on this disk wait for at most this much of the new segment.
-constexpr std::uint64_t kRepairSyncBytes = 8 << 20;
+constexpr Duration kCheckpointPoll = 20ms;
 
 // The active segment is closed first, because the repair replaces a whole file.
 Result<SegmentMap::iterator> segment_to_repair(LogState& log, std::int64_t base_offset) {
@@ -51,237 +48,248 @@ void SegmentRepair::start(LogState& log, RepairJob job) {
         return;
     }
     log.is_compacting = true;  // retention, compaction and moves wait
-    const auto repair = std::make_shared<SegmentRepair>(log, *damaged, std::move(job));
-    repair->x_old_file = (*damaged)->second->log_file();
-    repair->run(&SegmentRepair::prepare);
+    const auto repair = std::make_shared<SegmentRepair>(log, std::move(job));
+    if (!repair->x_rules.may_have_gaps) {
+        (void)repair->rewrite_next(log);
+        return;
+    }
+    RepairSurvey& survey = repair->x_survey.emplace(repair->x_sources, repair->x_damaged,
+                                                    repair->x_rules, repair->x_peer);
+    repair->run([&survey] { return survey.advance(); }, &SegmentRepair::surveyed);
 }
 
-SegmentRepair::SegmentRepair(LogState& log, SegmentMap::iterator damaged, RepairJob job)
+SegmentRepair::SegmentRepair(LogState& log, RepairJob job)
     : x_log(log.self),
       x_disk(log.context.disk),
-      x_files(log.context.files),
       x_job(std::move(job)),
-      x_directory(log.directory),
-      x_config(log.config),
-      x_epochs(log.epochs),
       x_generation(log.flushing.generation),
       x_pending_cut(log.pending_cut),
-      x_log_start(log.log_start),
-      x_may_have_gaps(log.config.cleanup_compact || log.cleaned_to.has_value()),
-      x_old(log.facts_of(damaged)),
-      x_damage_position(damaged->second->damage()->position),
-      x_end(std::min(x_old.end_offset, x_pending_cut.value_or(x_old.end_offset))),
-      x_next_offset(x_old.base_offset),
-      x_output_queue(std::make_shared<FileQueue>(log.context.writer.open_files(), log.directory)) {}
-
-void SegmentRepair::run(Work work) {
-    x_disk.submit(
-        x_job.lane,
-        [self = shared_from_this(), work] {
-            const Status status = ((*self).*work)();
-            const Status written = self->x_output_queue->drain();
-            self->x_status = status ? written : status;
-        },
-        [self = shared_from_this()] { self->go_on(); });
+      x_rules{.epochs = log.epochs,
+              .log_start = log.log_start,
+              .may_have_gaps = log.config.cleanup_compact || log.cleaned_to} {
+    const std::int64_t end_offset = x_pending_cut.value_or(log.log_end);
+    for (auto at = log.segments.begin(); at != log.segments.end(); ++at) {
+        if (at->first == x_job.segment_base_offset) {
+            x_damaged = x_sources.size();
+        } else if (at->first > x_job.segment_base_offset && at->first >= end_offset) {
+            break;
+        }
+        const SegmentFacts facts = log.facts_of(at);
+        const std::optional<BatchFault>& damage = at->second->damage();
+        x_sources.push_back(
+            {.file = at->second->log_file(),
+             .facts = facts,
+             .end_offset = std::min(facts.end_offset, end_offset),
+             .damage_position = damage ? std::optional(damage->position) : std::nullopt});
+    }
 }
 
-void SegmentRepair::go_on() {
+void SegmentRepair::run(Work work, Next next) {
+    const auto outcome = std::make_shared<Result<bool>>();
+    x_disk.submit(
+        x_job.lane, [self = shared_from_this(), work, outcome] { *outcome = work(); },
+        [self = shared_from_this(), work, next, outcome] { self->go_on(*outcome, work, next); });
+}
+
+void SegmentRepair::go_on(const Result<bool>& is_complete, Work work, Next next) {
     const auto log = x_log.lock();
     if (!log || log->failure || log->is_closed || log->is_paused ||
         log->flushing.generation != x_generation || log->pending_cut != x_pending_cut) {
         end(fail(Errc::conflict, "the log was truncated or closed meanwhile"));
-    } else if (!x_status) {
-        end(x_status);
-    } else if (x_step == Step::install && x_end < x_old.end_offset && !x_cut) {
-        plan_pending_cut(*log);
-    } else if (x_step == Step::install) {
-        const Status installed = install(*log);
-        end(installed ? installed : fail_log(*log, installed.error()));
-    } else if (x_step == Step::fetch) {
-        fetch();
-    } else {
-        run(&SegmentRepair::copy_own);
+    } else if (!is_complete && is_complete.error().code == Errc::would_block) {
+        fetch(std::move(work), next);
+    } else if (!is_complete) {
+        end(fail(is_complete.error()));
+    } else if (!*is_complete) {
+        run(std::move(work), next);
+    } else if (const Status status = (this->*next)(*log); !status) {
+        end(status);
     }
 }
 
-void SegmentRepair::fetch() {
-    x_job.fetch(std::max(x_next_offset, x_log_start),
-                [self = shared_from_this()](Result<Bytes> batches) {
-                    if (!batches) {
-                        self->end(fail(batches.error()));
-                        return;
-                    }
-                    self->x_fetched = std::move(*batches);
-                    self->run(&SegmentRepair::copy_fetched);
-                });
+void SegmentRepair::fetch(Work work, Next next) {
+    x_job.fetch(x_peer.wanted_offset(), [self = shared_from_this(), work = std::move(work),
+                                         next](Result<Bytes> batches) {
+        if (!batches) {
+            self->end(fail(batches.error()));
+            return;
+        }
+        // The checksums of the response are verified on the lane too.
+        const auto taken = std::make_shared<Status>();
+        self->x_disk.submit(
+            self->x_job.lane,
+            [self, taken, response = std::move(*batches)]() mutable {
+                *taken = self->x_peer.take(std::move(response));
+            },
+            [self, taken, work, next] {
+                self->go_on(*taken ? Result<bool>(false) : fail(taken->error()), work, next);
+            });
+    });
+}
+
+Status SegmentRepair::surveyed(LogState& log) {
+    for (const auto& [base_offset, fault] : x_survey->faults()) {
+        (void)log.segments.at(base_offset)->note_damage(fault);
+    }
+    x_edits = x_survey->take_edits();
+    for (std::size_t at = 0; at < x_damaged; ++at) {
+        const SegmentFacts& facts = x_sources[at].facts;
+        if (!x_edits.touch(facts.base_offset, facts.end_offset)) {
+            continue;
+        }
+        if (log.segments.at(facts.base_offset)->damage()) {
+            return fail(
+                Errc::conflict,
+                fmt::format("the segment at offset {} must be repaired first", facts.base_offset));
+        }
+        x_edited.push_back(at);
+    }
+    if (!x_edits.dead_records.empty() || !x_edits.dead_batches.empty()) {
+        log_warning(
+            "log",
+            "{}: the repair leaves out {} deleted or superseded records and {} batches of "
+            "ended transactions, because compaction has removed their tombstones or markers",
+            log.partition.to_string(), x_edits.dead_records.size(), x_edits.dead_batches.size());
+    }
+    return rewrite_next(log);
+}
+
+Status SegmentRepair::rewrite_next(LogState& log) {
+    const RepairSource& source = x_edited.empty() ? damaged() : x_sources[x_edited.front()];
+    x_rewrite = std::make_unique<SegmentRewrite>(log, source, x_rules, x_edits, x_peer);
+    run([this] { return x_rewrite->advance(); }, &SegmentRepair::rewritten);
+    return {};
+}
+
+Status SegmentRepair::rewritten(LogState& log) {
+    if (x_edited.empty()) {
+        if (x_survey && x_survey->taken() != x_rewrite->taken()) {
+            return peer_has_changed();
+        }
+        mark_dirty(log);
+        x_rebuild.emplace(log, x_rewrite->copy_for_view(), is_cut());
+        run([this] { return x_rebuild->advance(); }, &SegmentRepair::rebuilt);
+        return {};
+    }
+    if (const auto& fault = x_rewrite->walk().first_fault()) {
+        const std::int64_t base_offset = x_sources[x_edited.front()].facts.base_offset;
+        return fail(log.segments.at(base_offset)->note_damage(*fault));
+    }
+    if (const Status installed = x_rewrite->install(log); !installed) {
+        return fail_log(log, installed.error());
+    }
+    x_edited.pop_front();
+    return rewrite_next(log);
+}
+
+// The other replica may have kept values that were removed here. Unless they count as dirty, also
+// after a crash, compaction would remove their tombstones and leave them.
+void SegmentRepair::mark_dirty(LogState& log) {
+    const std::int64_t first_dirty = std::max(damaged().facts.base_offset, log.log_start);
+    if (!log.cleaned_to) {
+        return;
+    }
+    log.cleaned_to = std::min(*log.cleaned_to, first_dirty);
+    if (log.context.save_recovery_points) {
+        x_awaits_checkpoints = true;
+        log.context.save_recovery_points([weak = weak_from_this()] {
+            if (const auto self = weak.lock()) {
+                self->x_awaits_checkpoints = false;
+            }
+        });
+    }
+}
+
+Status SegmentRepair::rebuilt(LogState& log) {
+    if (x_awaits_checkpoints) {  // a log directory that fails meanwhile never answers
+        log.context.loop.run_after(kCheckpointPoll, [self = shared_from_this()] {
+            self->go_on(true, nullptr, &SegmentRepair::rebuilt);
+        });
+        return {};
+    }
+    if (!x_rebuild->catch_up(log)) {
+        run([this] { return x_rebuild->advance(); }, &SegmentRepair::rebuilt);
+        return {};
+    }
+    if (is_cut()) {
+        plan_pending_cut(log);
+        return {};
+    }
+    return install(log);
 }
 
 // The new segment ends at the pending truncation, so both must take effect in one turn.
 void SegmentRepair::plan_pending_cut(LogState& log) {
     const auto plan = [self = shared_from_this()](LogState& view) {
-        std::shared_ptr<Segment> repaired = self->x_output->copy_for_view();
+        std::shared_ptr<Segment> repaired = self->x_rewrite->copy_for_view();
         repaired->txn_index() = view.active().txn_index();
         std::shared_ptr<Segment>& place = view.segments.rbegin()->second;
         place.swap(repaired);
-        view.log_end = self->x_next_offset;
-        const Status planned = plan_cut(view, self->x_next_offset, self->x_cut.emplace());
+        view.log_end = self->x_rewrite->end_offset();
+        // Later snapshots may have been built across the damage, and the rebuild removes them.
+        view.snapshots.erase(view.snapshots.upper_bound(place->base_offset()),
+                             view.snapshots.end());
+        const Status planned = plan_cut(view, view.log_end, self->x_cut.emplace());
         place.swap(repaired);  // the log must not take over what was found in the new files
         return planned;
     };
-    look_up(log, {.last_offset = x_old.base_offset}, plan,
+    look_up(log, {.last_offset = damaged().facts.base_offset}, plan,
             [self = shared_from_this()](const Status& status) {
-                self->x_status = status;
-                self->go_on();
+                self->go_on(status ? Result<bool>(true) : fail(status.error()), nullptr,
+                            &SegmentRepair::install);
             });
 }
 
-// The rename need not be durable: after a crash the damage is found and repaired again. The index
-// of aborted transactions holds offsets only, so the old one stays.
 Status SegmentRepair::install(LogState& log) {
-    std::shared_ptr<Segment>& segment = log.segments.at(x_old.base_offset);
-    SegmentFiles files = x_output->sealed_files();
-    files.modified_millis = x_old.modified_millis;
-    const TxnIndex aborted = segment->txn_index();
-    x_output.reset();
-    segment = Segment::adopt(*log.queue, x_old.base_offset, files, std::string(kCleanedSuffix));
-    segment->txn_index() = aborted;
-    TRY(segment->change_suffix(""));
-    log.positions.clear();
-    log.flushing.folder_dirty = true;
-    if (log.cleaned_to) {  // the other replica may have kept records that were removed here
-        log.cleaned_to = std::min(*log.cleaned_to, std::max(x_old.base_offset, log.log_start));
+    if (const Status installed = install_files(log); !installed) {
+        return fail_log(log, installed.error());
     }
-    return x_cut ? apply_cut(log, std::move(*x_cut)) : Status();
+    end({});
+    return {};
 }
 
-// Large files take a while to go, so the lane closes the old one or removes the unfinished one.
+Status SegmentRepair::install_files(LogState& log) {
+    const std::int64_t base_offset = damaged().facts.base_offset;
+    TRY(x_rebuild->install(log));
+    TRY(x_rewrite->install(log));
+    for (const EpochStart& start : x_rewrite->walk().found_epochs()) {
+        if (log.epochs.amend(start)) {
+            save_epochs(log);
+        }
+    }
+    if (!x_cut) {
+        return {};
+    }
+    if (x_cut->active && x_cut->active->base_offset() == base_offset) {
+        x_cut->active->txn_index() = log.segments.at(base_offset)->txn_index();
+        x_cut->producers = log.producers;
+    }
+    return apply_cut(log, std::move(*x_cut));
+}
+
+// Large files take a while to go, so the lane closes the old ones or removes the unfinished ones.
 void SegmentRepair::end(const Status& status) {
     x_disk.submit(
         x_job.lane,
-        [self = shared_from_this()] {
-            self->x_old_file.reset();
-            if (self->x_output) {
-                (void)self->x_output->remove_files();  // the next start removes what is left
+        [self = shared_from_this(), status] {
+            if (status) {  // a repair is reported when its files have their names
+                (void)self->damaged().file->queue().drain();
             }
+            if (self->x_rewrite) {
+                self->x_rewrite->discard();
+            }
+            self->x_rebuild.reset();
+            self->x_rewrite.reset();
+            self->x_survey.reset();
+            self->x_sources.clear();
         },
         [self = shared_from_this(), status] {
             if (const auto log = self->x_log.lock()) {
                 log->is_compacting = false;
+                want_turn(*log);  // the last stable offset may have moved
             }
             self->x_job.then(status);
         });
-}
-
-Status SegmentRepair::prepare() {
-    // A repair that has just ended may still have to rename files of the same names.
-    TRY(x_old_file->queue().drain());
-    if (const Status exists = x_old_file->check_exists(); !exists) {
-        TRY(ignore_missing(exists));
-        x_old_file.reset();
-    }
-    const std::uint64_t free = TRY(x_files.free_bytes(x_directory));
-    if (free < x_old.size + x_old.size / 4) {  // appends go on meanwhile
-        return fail(Errc::disk_full,
-                    fmt::format("a new segment needs {} bytes, and {} are free", x_old.size, free));
-    }
-    x_output = TRY(Segment::create(*x_output_queue, x_old.base_offset, x_old.modified_millis,
-                                   std::string(kCleanedSuffix)));
-    return {};
-}
-
-// From the damage on, the other replica is asked about every gap in the offsets.
-Status SegmentRepair::copy_own() {
-    if (!x_old_file && x_next_offset < x_end) {  // the file is missing
-        x_step = Step::fetch;
-        return {};
-    }
-    const std::uint64_t piece_end = x_position + kPieceBytes;
-    BatchCursor walk(x_old_file, x_position, x_old.size, kPieceBytes);
-    walk.expect_offsets(x_next_offset, x_old.end_offset);
-    walk.verify_checksums();
-    while (x_position < piece_end && x_next_offset < x_end) {
-        const auto header = TRY(walk.next_intact());
-        const bool is_before_damage = !x_has_fetched && x_position < x_damage_position;
-        if (!header || (header->base_offset != x_next_offset && !is_before_damage)) {
-            x_step = Step::fetch;
-            return {};
-        }
-        if (header->next_offset() > x_end) {
-            return complete();
-        }
-        const BytesView batch = TRY(walk.batch());
-        TRY(write(*header, batch));
-    }
-    return x_next_offset < x_end ? Status() : complete();
-}
-
-Status SegmentRepair::copy_fetched() {
-    const std::int64_t before = x_next_offset;
-    x_has_fetched = true;
-    for (BytesView rest = x_fetched; x_next_offset < x_end;) {
-        const auto header = parse_batch_header(rest);
-        if (!header || header->size > rest.size() || !batch_checksum_ok(rest.first(header->size))) {
-            break;
-        }
-        if (header->base_offset >= x_end && x_may_have_gaps) {
-            return complete();
-        }
-        TRY(check_fetched(*header));
-        TRY(write(*header, rest.first(header->size)));
-        rest = rest.subspan(header->size);
-    }
-    if (x_next_offset == before) {
-        return fail(Errc::conflict,
-                    fmt::format("the other replica has no intact batch at offset {}", before));
-    }
-    x_step = Step::copy_own;
-    return {};
-}
-
-// A batch with the same offset and leader epoch is the same batch on every replica.
-Status SegmentRepair::check_fetched(const BatchHeader& header) const {
-    const std::int64_t wanted = std::max(x_next_offset, x_log_start);
-    // A compressed message of the old formats bears the offset of the last message inside it.
-    const bool may_follow_gap = x_may_have_gaps || (header.magic < 2 && header.compressed());
-    if (header.base_offset < x_next_offset || header.next_offset() > x_end ||
-        (header.base_offset > wanted && !may_follow_gap)) {
-        return fail(Errc::conflict,
-                    fmt::format("the other replica has the offsets {} to {} where {} is needed",
-                                header.base_offset, header.last_offset(), wanted));
-    }
-    const std::int32_t epoch = x_epochs.epoch_at(header.last_offset());
-    if (epoch >= 0 && header.leader_epoch >= 0 && epoch != header.leader_epoch) {
-        return fail(Errc::conflict,
-                    fmt::format("offset {} has leader epoch {} here and {} in the other replica",
-                                header.last_offset(), epoch, header.leader_epoch));
-    }
-    return {};
-}
-
-Status SegmentRepair::write(const BatchHeader& header, BytesView batch) {
-    if (x_output->size() + batch.size() > std::numeric_limits<std::int32_t>::max()) {
-        return fail(Errc::too_large, "the new segment would be larger than 2 GiB");
-    }
-    const BatchPieces pieces{header, batch, {}};
-    TRY(x_output->append(std::span(&pieces, 1), x_config.index_interval_bytes,
-                         x_old.modified_millis));
-    x_position += batch.size();
-    x_next_offset = header.next_offset();
-    x_unsynced_bytes += batch.size();
-    if (x_unsynced_bytes < kRepairSyncBytes) {
-        return {};
-    }
-    x_unsynced_bytes = 0;
-    return x_output->log_file()->sync_data();
-}
-
-Status SegmentRepair::complete() {
-    TRY(x_output->seal());
-    for (const auto& file : x_output->files_to_sync(true)) {
-        TRY(file->sync_data());
-    }
-    x_step = Step::install;
-    return {};
 }
 
 }  // namespace millrace::broker::log

@@ -1,15 +1,24 @@
-// The repair of one damaged segment. It writes a new file from the intact batches of the old one
-// and from batches of another replica where the old one is damaged. Only a file that is complete,
-// verified and synced replaces the old one, by one rename, so neither a crash nor the loss of the
-// other replica costs a record. The log serves and takes appends meanwhile.
+// The repair of one damaged segment. It keeps every intact batch, and takes only the offsets of the
+// damaged stretches from another replica. The log serves and takes appends meanwhile.
+//
+// 1. For a compacted log, a survey finds what would come back to life (repair_survey.h). Earlier
+//    segments that hold such records are rewritten without them, oldest first.
+// 2. The new segment and a copy of the old one are written and synced (segment_rewrite.h).
+// 3. What is derived from the batches is built again from the new segment on (state_rebuild.h).
+// 4. In one turn of the loop, the derived files and then the rename of the segment are queued.
+//
+// The damage stays until that rename, so a repair that a crash or the other replica interrupts is
+// simply begun again.
 #pragma once
 
+#include <deque>
 #include <memory>
 #include <optional>
 
 #include "broker/log/cut.h"
 #include "broker/log/damage.h"
-#include "broker/log/log_state.h"
+#include "broker/log/segment_rewrite.h"
+#include "broker/log/state_rebuild.h"
 
 namespace millrace::broker::log {
 
@@ -18,56 +27,47 @@ class SegmentRepair : public std::enable_shared_from_this<SegmentRepair> {
     // The repair keeps itself alive until job.then is called.
     static void start(LogState& log, RepairJob job);
 
-    SegmentRepair(LogState& log, SegmentMap::iterator damaged, RepairJob job);
+    SegmentRepair(LogState& log, RepairJob job);
 
  private:
-    enum class Step { copy_own, fetch, install };
-    using Work = Status (SegmentRepair::*)();
+    using Work = std::function<Result<bool>()>;  // returns whether it is complete
+    using Next = Status (SegmentRepair::*)(LogState&);
 
-    // These run on the loop.
-    void run(Work work);
-    void go_on();
-    void fetch();
+    // Repeats the work on the lane, and fetches for it, until it is complete.
+    void run(Work work, Next next);
+    void go_on(const Result<bool>& is_complete, Work work, Next next);
+    void fetch(Work work, Next next);
+
+    Status surveyed(LogState& log);
+    Status rewrite_next(LogState& log);
+    Status rewritten(LogState& log);
+    void mark_dirty(LogState& log);
+    Status rebuilt(LogState& log);
     void plan_pending_cut(LogState& log);
     Status install(LogState& log);
+    Status install_files(LogState& log);
     void end(const Status& status);
 
-    // These run on the lane.
-    Status prepare();
-    Status copy_own();
-    Status copy_fetched();
-    Status check_fetched(const BatchHeader& header) const;
-    Status write(const BatchHeader& header, BytesView batch);
-    Status complete();
+    const RepairSource& damaged() const { return x_sources[x_damaged]; }
+    bool is_cut() const { return damaged().end_offset < damaged().facts.end_offset; }
 
     const std::weak_ptr<LogState> x_log;
     runtime::DiskPool& x_disk;
-    runtime::FileSystem& x_files;
     const RepairJob x_job;
-    const std::string x_directory;
-    const LogConfig x_config;
-    const LeaderEpochs x_epochs;
     const std::uint64_t x_generation;  // of the log; a truncation changes it
     const std::optional<std::int64_t> x_pending_cut;
-    const std::int64_t x_log_start;
-    const bool x_may_have_gaps;  // the log is or was compacted
-    const SegmentFacts x_old;
-    const std::uint64_t x_damage_position;
-    const std::int64_t x_end;  // the new segment holds the offsets below it
+    const RepairRules x_rules;
+    std::vector<RepairSource> x_sources;
+    std::size_t x_damaged = 0;
 
-    std::shared_ptr<LogFile> x_old_file;  // null if it is missing
-    // In the old file. It advances over fetched batches too: replicas store the same bytes, so
-    // this is where the intact part resumes, unless they were compacted differently.
-    std::uint64_t x_position = 0;
-    std::int64_t x_next_offset;
-    Bytes x_fetched;
-    bool x_has_fetched = false;
-    std::shared_ptr<FileQueue> x_output_queue;  // never started; for one thread at a time
-    std::shared_ptr<Segment> x_output;
-    std::uint64_t x_unsynced_bytes = 0;
+    PeerBatches x_peer;
+    std::optional<RepairSurvey> x_survey;
+    RepairEdits x_edits;
+    std::deque<std::size_t> x_edited;  // the sources before the damaged one that are still to do
+    std::unique_ptr<SegmentRewrite> x_rewrite;
+    std::optional<StateRebuild> x_rebuild;
+    bool x_awaits_checkpoints = false;
     std::optional<CutPlan> x_cut;
-    Step x_step = Step::copy_own;
-    Status x_status;  // of the last work on the lane
 };
 
 }  // namespace millrace::broker::log

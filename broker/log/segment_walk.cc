@@ -78,6 +78,11 @@ Result<std::optional<BatchHeader>> SegmentWalk::next() {
                                   offset_limit_of(x_segment.base_offset())));
         TRY(start_at(found.value_or(x_segment.size()), fault.offset));
         x_follows_damage = true;
+        if (x_on_damage) {
+            const auto resumed = TRY(x_cursor->peek(x_cursor->position()));
+            x_on_damage(fault.offset,
+                        resumed ? resumed->base_offset : offset_limit_of(x_segment.base_offset()));
+        }
     }
 }
 

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <limits>
 #include <optional>
 
@@ -26,6 +27,10 @@ class SegmentWalk {
     explicit SegmentWalk(Segment& segment, std::uint64_t position = 0)
         : x_segment(segment), x_start(position) {}
 
+    // Told of each damaged stretch that the walk passes, with the offsets that it may have held.
+    using OnDamage = std::function<void(std::int64_t first_offset, std::int64_t end_offset)>;
+    void on_damage(OnDamage tell) { x_on_damage = std::move(tell); }
+
     // The next header; nothing at the end of the file. Damage on the way is noted in the segment,
     // which logs it. Errors: io_error, busy.
     Result<std::optional<BatchHeader>> next();
@@ -41,6 +46,7 @@ class SegmentWalk {
     std::uint64_t x_start;
     std::optional<BatchCursor> x_cursor;
     bool x_follows_damage = false;
+    OnDamage x_on_damage;
 };
 
 }  // namespace millrace::broker::log

@@ -10,8 +10,12 @@ namespace {
 constexpr std::size_t kWindowBytesMax = 256 << 10;
 }
 
-StretchCheck::StretchCheck(LogState& log, ReadResult stretch)
-    : x_log(log.self), x_generation(log.flushing.generation), x_stretch(std::move(stretch)) {
+StretchCheck::StretchCheck(LogState& log, ReadResult stretch, bool is_for_follower)
+    : x_log(log.self),
+      x_generation(log.flushing.generation),
+      x_epochs(log.epochs),
+      x_is_for_follower(is_for_follower),
+      x_stretch(std::move(stretch)) {
     const auto at = log.segments.find(x_stretch.segment_base_offset);
     x_segment = at->second;
     x_segment_bytes = at->second->size();
@@ -29,6 +33,7 @@ Status StretchCheck::walk(std::vector<BatchPlace>& places, std::size_t places_ma
     BatchCursor cursor(x_stretch.file, x_stretch.position, x_segment_bytes,
                        std::min(x_stretch.size + kBatchHeaderBytes, kWindowBytesMax));
     cursor.expect_offsets(x_stretch.base_offset, x_segment_end);
+    cursor.expect_epochs(x_epochs, x_is_for_follower);
     cursor.verify_checksums();
     while (cursor.position() < x_stretch.position + x_stretch.size) {
         const auto header = TRY(cursor.next_intact());

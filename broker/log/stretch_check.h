@@ -1,5 +1,6 @@
-// Verifies the batches of one read before they are passed on: framing, offsets and checksums. A
-// read finds only the two ends of its stretch, so damage between them would go unnoticed.
+// Verifies the batches of one read before they are passed on: framing, offsets, checksums and
+// leader epochs. A read finds only the two ends of its stretch, so damage between them would go
+// unnoticed.
 #pragma once
 
 #include <memory>
@@ -14,7 +15,7 @@ namespace millrace::broker::log {
 
 class StretchCheck {
  public:
-    StretchCheck(LogState& log, ReadResult stretch);
+    StretchCheck(LogState& log, ReadResult stretch, bool is_for_follower);
 
     // Reads the stretch. It blocks, and may run on any thread. The first batches that are intact
     // are returned, up to the given number.
@@ -33,6 +34,8 @@ class StretchCheck {
     std::uint64_t x_generation;
     std::uint64_t x_segment_bytes;
     std::int64_t x_segment_end;
+    LeaderEpochs x_epochs;
+    bool x_is_for_follower;
     ReadResult x_stretch;
     Status x_status;
     std::optional<BatchFault> x_fault;

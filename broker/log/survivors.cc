@@ -45,6 +45,44 @@ std::int64_t add_clamped(std::int64_t time, std::int64_t more) {
                : time + more;
 }
 
+Bytes build_empty(const BatchHeader& header, kafka::BatchOptions options) {
+    options.codec = kafka::Codec::none;
+    Bytes empty = kafka::RecordBatchBuilder(options).build();
+    kafka::set_max_timestamp(empty, timestamp_type_of(header), header.max_timestamp);
+    return empty;
+}
+
+// `stays` has an element for each record, and first_offset is the offset of the first record.
+Result<Bytes> build_from(const BatchHeader& header, BytesView batch, kafka::BatchOptions options,
+                         const std::vector<bool>& stays, std::int64_t first_offset) {
+    if (header.magic < 2) {
+        // The header of such a set says its last offset.
+        constexpr std::int64_t kDeltaMax = std::numeric_limits<std::int32_t>::max();
+        const std::int64_t least = std::max<std::int64_t>(header.base_offset - kDeltaMax, 0);
+        options.base_offset = kafka::Offset(std::clamp(first_offset, least, header.base_offset));
+    }
+    kafka::RecordBatchBuilder builder(options);
+    std::int64_t next_offset = options.base_offset.value();
+    auto is_kept = stays.begin();
+    const bool is_in_order = TRY(visit_records(header, batch, [&](const kafka::Record& record) {
+        if (!*is_kept++) {
+            return true;
+        }
+        if (record.offset < next_offset || record.offset > header.last_offset()) {
+            return false;
+        }
+        next_offset = record.offset + 1;
+        builder.add_at(record);
+        return true;
+    }));
+    if (!is_in_order) {
+        return fail(
+            Errc::malformed,
+            fmt::format("the offsets of the batch at offset {} do not rise", header.base_offset));
+    }
+    return builder.build();
+}
+
 }  // namespace
 
 bool Survivors::must_stay(const BatchHeader& header) const {
@@ -99,41 +137,13 @@ Result<BytesView> Survivors::write_again(const BatchHeader& header, BytesView ba
         options.partition_leader_epoch = kafka::LeaderEpoch(x_epoch);
     }
     if (selection.count == 0) {
-        options.codec = kafka::Codec::none;
-        x_written = kafka::RecordBatchBuilder(options).build();
-        kafka::set_max_timestamp(x_written, timestamp_type_of(header), header.max_timestamp);
+        x_written = build_empty(header, options);
         return BytesView(x_written);
-    }
-    if (header.magic < 2) {
-        // The header of such a set says its last offset.
-        constexpr std::int64_t kDeltaMax = std::numeric_limits<std::int32_t>::max();
-        const std::int64_t least = std::max<std::int64_t>(header.base_offset - kDeltaMax, 0);
-        options.base_offset =
-            kafka::Offset(std::clamp(selection.first_offset, least, header.base_offset));
     }
     options.delete_horizon = begins_horizon
                                  ? add_clamped(x_rules.now_millis, x_rules.delete_retention_ms)
                                  : horizon_of(header);
-    kafka::RecordBatchBuilder builder(options);
-    std::int64_t next_offset = options.base_offset.value();
-    auto stays = selection.stays.begin();
-    const bool is_in_order = TRY(visit_records(header, batch, [&](const kafka::Record& record) {
-        if (!*stays++) {
-            return true;
-        }
-        if (record.offset < next_offset || record.offset > header.last_offset()) {
-            return false;
-        }
-        next_offset = record.offset + 1;
-        builder.add_at(record);
-        return true;
-    }));
-    if (!is_in_order) {
-        return fail(
-            Errc::malformed,
-            fmt::format("the offsets of the batch at offset {} do not rise", header.base_offset));
-    }
-    x_written = builder.build();
+    x_written = TRY(build_from(header, batch, options, selection.stays, selection.first_offset));
     return BytesView(x_written);
 }
 
@@ -172,8 +182,31 @@ Result<Survivors::Kept> Survivors::keep(const BatchHeader& header, BytesView bat
     return kept;
 }
 
-Bytes empty_aborted_batches(BytesView batches, std::vector<AbortedTransaction> aborted,
-                            const std::function<bool(const BatchHeader&)>& is_last_of_producer) {
+Result<Bytes> thin_out(const BatchHeader& header, BytesView batch,
+                       const std::function<bool(std::int64_t offset)>& stays, bool keeps_producer) {
+    std::vector<bool> selection;
+    std::int64_t first_offset = header.base_offset;
+    TRY(visit_records(header, batch, [&](const kafka::Record& record) {
+        first_offset = std::min(first_offset, record.offset);
+        selection.push_back(stays(record.offset));
+        return true;
+    }));
+    kafka::BatchOptions options = options_of(header);
+    if (!keeps_producer) {
+        options = {.codec = options.codec,
+                   .base_offset = options.base_offset,
+                   .last_offset = options.last_offset,
+                   .partition_leader_epoch = options.partition_leader_epoch,
+                   .log_append_time = options.log_append_time};
+    }
+    if (std::ranges::none_of(selection, std::identity{})) {
+        return build_empty(header, options);
+    }
+    options.delete_horizon = horizon_of(header);
+    return build_from(header, batch, options, selection, first_offset);
+}
+
+Bytes empty_aborted_batches(BytesView batches, std::vector<AbortedTransaction> aborted) {
     std::ranges::sort(aborted, {}, &AbortedTransaction::first_offset);
     auto next = aborted.begin();
     std::set<std::int64_t> aborting;  // producer ids
@@ -190,15 +223,7 @@ Bytes empty_aborted_batches(BytesView batches, std::vector<AbortedTransaction> a
         if (header->control()) {
             aborting.erase(header->producer_id);
         } else if (header->transactional() && aborting.contains(header->producer_id)) {
-            kafka::BatchOptions options = options_of(*header);
-            options.codec = kafka::Codec::none;
-            if (!is_last_of_producer(*header)) {
-                options = {.base_offset = options.base_offset,
-                           .last_offset = options.last_offset,
-                           .partition_leader_epoch = options.partition_leader_epoch};
-            }
-            empty = kafka::RecordBatchBuilder(options).build();
-            kafka::set_max_timestamp(empty, timestamp_type_of(*header), header->max_timestamp);
+            empty = build_empty(*header, options_of(*header));
             batch = empty;
         }
         result.insert(result.end(), batch.begin(), batch.end());

@@ -76,10 +76,13 @@ class Survivors {
     Bytes x_written;
 };
 
+// Builds a batch again with the records for which `stays` is true. Without keeps_producer it is no
+// longer a part of a transaction. Errors: those of Survivors::keep.
+Result<Bytes> thin_out(const BatchHeader& header, BytesView batch,
+                       const std::function<bool(std::int64_t offset)>& stays, bool keeps_producer);
+
 // Takes the batches and the aborted transactions of a fetch with read_committed, and empties each
-// batch of those transactions. Only a producer's last batch keeps its producer, because the marker
-// of another one may have been compacted away. The result ends before a batch that is not intact.
-Bytes empty_aborted_batches(BytesView batches, std::vector<AbortedTransaction> aborted,
-                            const std::function<bool(const BatchHeader&)>& is_last_of_producer);
+// batch of those transactions. The result ends before a batch that is not intact.
+Bytes empty_aborted_batches(BytesView batches, std::vector<AbortedTransaction> aborted);
 
 }  // namespace millrace::broker::log

@@ -10,15 +10,29 @@ TransactionTrail::TransactionTrail(std::vector<AbortedEntry> aborted, std::int64
     std::ranges::sort(x_aborted, {}, &AbortedEntry::first_offset);
 }
 
-void TransactionTrail::begin_aborted(std::int64_t until) {
-    for (; x_next < x_aborted.size() && x_aborted[x_next].first_offset <= until; ++x_next) {
+// An entry ends at its last offset even if no marker is there, or it would claim the producer's
+// later transactions.
+void TransactionTrail::advance_to(const BatchHeader& batch) {
+    const auto is_over = [&](const AbortedEntry& entry) {
+        return entry.last_offset < batch.base_offset;
+    };
+    for (; x_next < x_aborted.size() && x_aborted[x_next].first_offset <= batch.last_offset();
+         ++x_next) {
         const AbortedEntry& entry = x_aborted[x_next];
-        x_open_aborted.try_emplace(entry.producer_id, Aborted{.entry = entry});
+        Aborted& open =
+            x_open_aborted.try_emplace(entry.producer_id, Aborted{.entry = entry}).first->second;
+        if (is_over(open.entry)) {
+            open = {.entry = entry};
+        }
+    }
+    const auto open = x_open_aborted.find(batch.producer_id);
+    if (open != x_open_aborted.end() && is_over(open->second.entry)) {
+        x_open_aborted.erase(open);
     }
 }
 
 bool TransactionTrail::passes_aborted(const BatchHeader& batch) {
-    begin_aborted(batch.last_offset());
+    advance_to(batch);
     if (!batch.transactional()) {
         return false;
     }
@@ -33,7 +47,7 @@ bool TransactionTrail::passes_aborted(const BatchHeader& batch) {
 
 TransactionTrail::Marker TransactionTrail::passes_marker(
     const BatchHeader& batch, const std::optional<TransactionMarker>& marker) {
-    begin_aborted(batch.last_offset());
+    advance_to(batch);
     if (!marker) {
         return {.is_spent = batch.record_count == 0, .aborted = {}};
     }

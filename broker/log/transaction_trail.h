@@ -33,7 +33,7 @@ class TransactionTrail {
         AbortedEntry entry;
         bool has_records = false;
     };
-    void begin_aborted(std::int64_t until);
+    void advance_to(const BatchHeader& batch);
 
     std::vector<AbortedEntry> x_aborted;  // by first offset
     std::size_t x_next = 0;

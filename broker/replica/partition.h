@@ -114,7 +114,15 @@ class Partition {
     // A new leader does not know at once how far its predecessor had come: its high watermark may be behind (KIP-207).
     bool knows_end() const { return x_leader.knows_end(); }
     std::int64_t high_watermark() const { return x_log.high_watermark(); }
-    std::int64_t last_stable_offset() const { return x_log.last_stable_offset(); }
+    // False while damage hides how transactions ended and another replica in sync can repair it.
+    // Nothing counts as stable then.
+    bool knows_transactions() const {
+        return !x_log.is_in_doubt() || std::ranges::count(x_leadership.isr, x_around.broker_id) ==
+                                           std::ssize(x_leadership.isr);
+    }
+    std::int64_t last_stable_offset() const {
+        return knows_transactions() ? x_log.last_stable_offset() : x_log.log_start_offset();
+    }
 
     TopicMeter& meter() { return x_meter; }
     // Of a follower: records that its leader had committed at the last fetch and that are not here.

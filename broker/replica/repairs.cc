@@ -7,6 +7,7 @@
 #include "broker/log/batch_header.h"
 #include "broker/log/survivors.h"
 #include "lib/base/log.h"
+#include "lib/kafka/topic_name.h"
 
 namespace millrace::broker::replica {
 
@@ -20,7 +21,7 @@ constexpr std::int8_t kReadCommitted = 1;
 // Followers serve these versions of Fetch too, and they name topics.
 constexpr kafka::VersionRange kFetchVersions{11, 12};
 
-Result<Bytes> records_of(const Result<kafka::FetchResponse>& response, const Partition* own) {
+Result<Bytes> records_of(const Result<kafka::FetchResponse>& response) {
     if (!response) {
         return fail(response.error());
     }
@@ -40,19 +41,13 @@ Result<Bytes> records_of(const Result<kafka::FetchResponse>& response, const Par
     for (const auto& transaction : *answer.aborted_transactions) {
         aborted.push_back({transaction.producer_id, transaction.first_offset});
     }
-    return log::empty_aborted_batches(
-        answer.records.bytes, std::move(aborted), [own](const log::BatchHeader& batch) {
-            const auto known =
-                own != nullptr ? own->log().active_producer(batch.producer_id) : std::nullopt;
-            return known && known->producer_epoch == batch.producer_epoch &&
-                   known->last_sequence == batch.last_sequence();
-        });
+    return log::empty_aborted_batches(answer.records.bytes, std::move(aborted));
 }
 
-// Compaction removes an aborted transaction from the index together with its records. If a replica
-// that has compacted less brought them back, they would count as committed.
-bool may_have_forgotten_aborts(const log::PartitionLog& log, std::int64_t offset) {
-    return (log.config().cleanup_compact || log.cleaned_to()) && offset < log.last_stable_offset();
+// Aborted records are not brought back into a compacted log, which may have removed them already.
+bool skips_aborted_records(const log::PartitionLog& log, std::int64_t offset) {
+    return (log.config().cleanup_compact || log.cleaned_to()) && !log.is_in_doubt() &&
+           offset < log.last_stable_offset();
 }
 
 bool begins_with_intact_batch(BytesView batches) {
@@ -136,7 +131,7 @@ void Repairs::fetch(std::int64_t offset, log::RepairJob::Fetched then) {
     request.max_wait_ms = 0;
     request.max_bytes = kFetchBytes;
     if (const Partition* own = repaired_partition();
-        own != nullptr && may_have_forgotten_aborts(own->log(), offset)) {
+        own != nullptr && skips_aborted_records(own->log(), offset)) {
         request.isolation_level = kReadCommitted;
     }
     auto& topic = request.topics.emplace_back();
@@ -153,7 +148,7 @@ void Repairs::fetch(std::int64_t offset, log::RepairJob::Fetched then) {
                 fetch(offset, then);
                 return;
             }
-            then(records_of(response, repaired_partition()));
+            then(records_of(response));
         });
 }
 
@@ -206,6 +201,12 @@ void Repairs::end(const Status& status) {
         log_info("replica", "{} is repaired with records of broker {}", attempt.damage.file,
                  attempt.source);
         x_replicas.count_repair();
+        // A coordinator that was elected meanwhile may have loaded records that the repair left out.
+        if (Partition* partition = x_replicas.find(id.first.topic, id.first.partition);
+            partition != nullptr && kafka::is_internal_topic(id.first.topic) &&
+            !x_damaged[id].has_handed_over) {
+            x_hand_over.begin(*partition);
+        }
         x_damaged.erase(id);
         look();
         return;

@@ -6,6 +6,7 @@
 #include <set>
 
 #include "broker/log/checkpoints.h"
+#include "broker/log/epoch_check.h"
 #include "broker/log/file_names.h"
 #include "broker/log/leader_epochs.h"
 #include "broker/log/producer_state.h"
@@ -48,6 +49,7 @@ struct SegmentWalk {
     bool is_last = false;
     std::uint64_t position = 0;
     std::optional<std::uint64_t> last_batch = std::nullopt;  // position of the last intact one
+    std::optional<log::BatchHeader> last_header = std::nullopt;
     int damaged_stretches = 0;
 };
 
@@ -82,7 +84,7 @@ class PartitionCheck {
     Status check_segment(SegmentWalk& walk);
     Status take_batch(FileWindow& file, SegmentWalk& walk, const log::BatchHeader& header,
                       IndexCheck& indexes);
-    void check_epoch(const SegmentWalk& walk, std::int32_t epoch);
+    Status check_epoch(FileWindow& file, SegmentWalk& walk, const log::BatchHeader& header);
     Status skip_fault(FileWindow& file, SegmentWalk& walk, const ProbedBatch& batch);
     Status report_indexes(const SegmentWalk& walk, IndexCheck& indexes);
     Status check_gap(FileWindow& file, const SegmentWalk& walk);
@@ -97,6 +99,7 @@ class PartitionCheck {
     // The highest base offset of the files that an interrupted compaction or deletion has left.
     std::int64_t x_last_leftover = -1;
     std::int64_t x_next_offset = 0;
+    log::LeaderEpochs x_epochs;
     std::int32_t x_leader_epoch = -1;  // of the last batch that had one
     bool x_has_epoch_note = false;
     bool x_is_end_known = true;  // false from a reported fault to the next intact batch
@@ -144,6 +147,11 @@ void PartitionCheck::take_entry(const runtime::DirectoryEntry& entry) {
     const auto name = log::parse_segment_file_name(entry.name);
     if (is_segment(name)) {
         x_segments[name->base_offset] = entry.size;
+    } else if (log::is_replaced_file(entry.name)) {
+        x_report.add(
+            Severity::note,
+            runtime::join_path(x_facts.path, entry.name) + ": a repair has replaced this segment",
+            "The broker does not read or delete it. Delete it when you are sure that you do not need it.");
     } else if (name && !name->state.empty()) {
         x_last_leftover = std::max(x_last_leftover, name->base_offset);
     } else if (name && name->suffix != log::kSnapshotSuffix) {
@@ -164,7 +172,7 @@ Status PartitionCheck::check_small_file(const std::string& name) {
         if (snapshot) {
             TRY(log::decode_producer_snapshot(bytes));
         } else if (name == log::kLeaderEpochFile) {
-            TRY(log::decode_leader_epochs(as_text(bytes)));
+            x_epochs = TRY(log::decode_leader_epochs(as_text(bytes)));
         } else {
             TRY(log::decode_partition_metadata(as_text(bytes)));
         }
@@ -217,7 +225,12 @@ Status PartitionCheck::take_batch(FileWindow& file, SegmentWalk& walk,
     const bool is_outside = header.base_offset < walk.base_offset ||
                             header.last_offset() >= walk.offset_limit ||
                             header.last_offset() - walk.base_offset > INT32_MAX;
-    if (is_outside || header.base_offset < x_next_offset) {
+    // The last batch has none behind it, but without the gap it would end at the recovery point.
+    const bool has_risen = walk.is_last && walk.position + header.size == file.size() &&
+                           header.magic >= 2 && header.base_offset > x_next_offset &&
+                           !x_facts.was_compacted && x_is_end_known &&
+                           x_next_offset + header.last_offset_delta + 1 == x_facts.recovery_point;
+    if (is_outside || has_risen || header.base_offset < x_next_offset) {
         const std::string why = is_outside
                                     ? "does not belong into this segment"
                                     : fmt::format("follows offset {} of the batch at position {}",
@@ -228,7 +241,7 @@ Status PartitionCheck::take_batch(FileWindow& file, SegmentWalk& walk,
                     kReplaceReplica);
         ++walk.damaged_stretches;
     }
-    check_epoch(walk, header.leader_epoch);
+    TRY(check_epoch(file, walk, header));
     bool aborts_records = false;
     if (header.control() && header.size <= kInspectedBatchBytesMax) {
         const auto marker = log::parse_marker(TRY(file.read(walk.position, header.size)));
@@ -247,11 +260,30 @@ Status PartitionCheck::take_batch(FileWindow& file, SegmentWalk& walk,
     return {};
 }
 
-// No checksum covers the leader epoch either. A restore of the coordinators can lower it for a
-// good reason, so this is only a note, and one for each partition.
-void PartitionCheck::check_epoch(const SegmentWalk& walk, std::int32_t epoch) {
+// No checksum covers the leader epoch either. It is judged as the broker does. A restore of the
+// coordinators may have lowered it, so a fall alone is only a note, and one for each partition.
+Status PartitionCheck::check_epoch(FileWindow& file, SegmentWalk& walk,
+                                   const log::BatchHeader& header) {
+    const std::int32_t epoch = header.leader_epoch;
+    log::BatchNeighbors neighbors{.before = std::exchange(walk.last_header, header)};
+    if (log::contradicts_epochs(x_epochs, header)) {
+        neighbors.after = log::parse_batch_header(
+            TRY(file.read(walk.position + header.size, log::kBatchHeaderBytes)));
+    }
+    // After a crash the file of the epochs may be older than the batches.
+    if ((!is_recovered_at_start(header.base_offset) || log::is_epoch_outlier(header, neighbors)) &&
+        log::has_damaged_epoch(x_epochs, header, neighbors, false)) {
+        report_loss(
+            header.next_offset(),
+            fmt::format("{} at position {}: the batch of offset {} has the leader epoch {}, "
+                        "but {} says {}",
+                        walk.path, walk.position, header.base_offset, epoch, log::kLeaderEpochFile,
+                        x_epochs.epoch_at(header.base_offset)),
+            kReplaceReplica);
+        return {};
+    }
     if (epoch == -1) {
-        return;
+        return {};
     }
     const std::int32_t before = std::exchange(x_leader_epoch, epoch);
     if (epoch < before && !std::exchange(x_has_epoch_note, true)) {
@@ -261,6 +293,7 @@ void PartitionCheck::check_epoch(const SegmentWalk& walk, std::int32_t epoch) {
                      "The records are intact. Unless the coordinators were restored from a backup, "
                      "the disk has changed this batch or the one before it: check the disk.");
     }
+    return {};
 }
 
 // Reports the bytes up to the next intact batch, and moves the walk there.

@@ -40,6 +40,7 @@ millrace_short_world(missing_files_transactions 4 --storage missing-files --tran
 # In this seed a planned crash hits the deletion of files while the broker is down.
 add_test(NAME sim/missing_files_crash COMMAND sim_test --storage missing-files --repeated 0 --seed 243248369738)
 millrace_short_world(zeroed_pages 6 --storage zeroed-pages)
+millrace_short_world(damaged_batches 3 --storage damaged-batches --transactions)
 millrace_short_world(slow_reads 3 --storage slow-reads)
 add_test(NAME sim/slow_reads_long COMMAND sim_test --storage slow-reads --repeated 0 --first 1 --seeds 250)
 set_tests_properties(sim/slow_reads_long PROPERTIES LABELS long TIMEOUT 300)

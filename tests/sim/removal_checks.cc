@@ -18,7 +18,9 @@ void RemovalChecks::watch(const std::string& broker) {
 
 void RemovalChecks::committed(const broker::log::TopicPartition& partition,
                               const kafka::BatchView& batch) {
-    if (!x_brokers.empty() && partition.topic == kTopic) {
+    // Compaction removes aborted transactions, and only their history knows which ones these are.
+    const bool may_be_compacted = x_workload.is_compacted && batch.is_transactional();
+    if (!x_brokers.empty() && partition.topic == kTopic && !may_be_compacted) {
         x_committed[partition.partition].try_emplace(
             batch.base_offset().value(), Batch{batch.next_offset().value(), batch.checksum()});
     }

@@ -6,6 +6,7 @@
 
 #include "broker/log/checkpoints.h"
 #include "lib/base/check.h"
+#include "tests/sim/damaged_batch.h"
 #include "tests/sim/rollback_scenario.h"
 #include "tests/sim/sim_inode.h"
 
@@ -325,10 +326,10 @@ class ZeroedPagesScenario : public WatchedScenario {
     }
     bool allows_reassignment() const override { return false; }
     void plan(Duration fault_time) override {
-        repeat(fault_time, [this] { zero_a_page(); });
+        repeat(fault_time, [this] { harm(); });
     }
 
- private:
+ protected:
     int usual_replicas() override { return 3; }
 
     // All brokers have stored the offsets below the result, and the victim has a checkpoint of
@@ -347,12 +348,14 @@ class ZeroedPagesScenario : public WatchedScenario {
         return end;
     }
 
-    void zero_a_page() {
+    virtual void harm() {
         Random& random = x_world.random();
         const auto partition = static_cast<std::int32_t>(random.below(kPartitions));
         const std::int64_t end = settled_end(partition);
         auto segments = segments_of_log(x_victim, partition);
-        std::erase_if(segments, [&](const auto& segment) { return segment.base_offset >= end; });
+        std::erase_if(segments, [&](const auto& segment) {
+            return segment.base_offset >= end || !segment.name.ends_with(".log");
+        });
         if (segments.size() < 2) {
             return;
         }
@@ -378,6 +381,53 @@ class ZeroedPagesScenario : public WatchedScenario {
     }
 
     std::string x_victim;
+};
+
+// Single batches of one broker are damaged, above all markers, in a log with transactions that is
+// usually compacted. The broker often crashes then, and builds its state across the damage.
+class DamagedBatchesScenario : public ZeroedPagesScenario {
+ public:
+    using ZeroedPagesScenario::ZeroedPagesScenario;
+
+    void choose_workload(int replicas) override {
+        CHECK(x_kafka.is_transactional, "damaged-batches needs --transactions");
+        ZeroedPagesScenario::choose_workload(replicas);
+        x_kafka.is_compacted = x_world.random().chance(0.7);
+    }
+    void configure(ConfigSource& settings, MachineOptions& broker) override {
+        ZeroedPagesScenario::configure(settings, broker);
+        set(settings, "log.cleaner.backoff.ms", one_of(500, 5'000));
+    }
+    // The other brokers restart in turn, so that the victim comes to lead and is read.
+    void when_quiet() override {
+        for (const std::string broker : kStorageBrokers) {
+            if (broker != x_victim) {
+                x_world.crash(broker, CrashKind::process);
+                x_world.start(broker);
+                x_world.run_for(kRejoinTime);
+            }
+        }
+    }
+
+ private:
+    static constexpr Duration kRejoinTime = 15s;
+
+    void harm() override {
+        Random& random = x_world.random();
+        const auto partition = static_cast<std::int32_t>(random.below(kPartitions));
+        const auto place =
+            damage_a_batch(segments_of_log(x_victim, partition), settled_end(partition), random);
+        if (!place) {
+            return;
+        }
+        x_world.note(x_victim, "damaged", *place);
+        if (random.chance(0.7)) {
+            x_world.crash(x_victim, CrashKind::process);
+            later(200ms, [this] { x_world.start(x_victim); });
+        }
+        x_world.crash("consumer", CrashKind::process);
+        x_world.start("consumer");
+    }
 };
 
 // Some reads miss the page cache. They hold up the thread that makes them.
@@ -484,6 +534,7 @@ const std::map<std::string, Make> kScenarios = {
     {"two-disks", make<TwoDisksScenario>},
     {"missing-files", make<MissingFilesScenario>},
     {"zeroed-pages", make<ZeroedPagesScenario>},
+    {"damaged-batches", make<DamagedBatchesScenario>},
     {"slow-reads", make<SlowReadsScenario>},
     {"page-cache", make<PageCacheScenario>},
     {"restore", make<RestoreScenario>},

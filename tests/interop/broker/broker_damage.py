@@ -132,6 +132,20 @@ def damaged_leader(cluster, checks):
     checks.equal("producers go on", topic.produce(0, BATCHES[0]), 0)
 
 
+def damaged_epoch(cluster, checks):
+    """No checksum covers the leader epoch, and a follower cannot append a batch of a later epoch than its leader's."""
+    topic = Topic(cluster, checks, "epoch", [1, 0])
+    with open(topic.file(1), "r+b") as file:
+        file.seek(5 * SIZE + 13)
+        file.write(b"\1")
+    damaged = topic.file(1).read_bytes()
+    move = [{"name": topic.name, "partitions": [{"partition_index": 0, "replicas": [1, 0, 2]}]}]
+    topic.call(0, "AlterPartitionReassignments", 0, timeout_ms=30000, topics=move)
+    topic.becomes("a new replica gets in sync", lambda: topic.state()[1], {0, 1, 2})
+    topic.is_repaired(1)
+    checks.check("the replaced file is kept", [path.read_bytes() for path in topic.file(1).parent.glob("*.replaced-*")] == [damaged])
+
+
 def both_damaged(cluster, checks):
     topic = Topic(cluster, checks, "both", [1, 2])
     topic.zero_page(1, 5)
@@ -154,7 +168,7 @@ def repair_under_quota(cluster, checks):
 
 
 def aborted_records_stay_out(cluster, checks):
-    """A compacted replica may have dropped an aborted transaction from its index, and would take copied records for committed."""
+    """A compacted replica may have removed the records of an aborted transaction, and a repair does not bring them back."""
     topic = Topic(cluster, checks, "aborted", [0, 1], "compact")
     checks.equal("a transaction begins", topic.produce(0, batch(FIRST_TIME, b"a", producer=7)), 0)
     abort = {"producer_id": 7, "topics": [{"name": topic.name, "partition_indexes": [0]}]}
@@ -202,8 +216,8 @@ def main(binaries, *java):
     with tempfile.TemporaryDirectory(prefix="damage-") as folder, Cluster(binaries, folder, SETTINGS, [*map(int, java)], jars) as cluster:
         try:
             cluster.start(controller=0)
-            for scenario in (sole_replica, damaged_leader, both_damaged, repair_under_quota, aborted_records_stay_out, damage_deleted,
-                             other_replica_dead):
+            for scenario in (sole_replica, damaged_leader, damaged_epoch, both_damaged, repair_under_quota, aborted_records_stay_out,
+                             damage_deleted, other_replica_dead):
                 scenario(cluster, checks)
         except RuntimeError as error:
             checks.check("the test comes to its end", False, f"{error}\n{cluster.report()}")

@@ -46,9 +46,11 @@ struct World : LoneBroker {
                     ->write_at((offset + 1) * batch.size() - 1, Bytes{value}));
     }
     // Returns the error and the bytes of records.
-    std::pair<ErrorCode, std::size_t> fetch(std::int64_t offset, std::int16_t version) {
+    std::pair<ErrorCode, std::size_t> fetch(std::int64_t offset, std::int16_t version,
+                                            std::int8_t isolation_level = 0) {
         kafka::FetchRequest request;
         request.replica_id = -1;
+        request.isolation_level = isolation_level;
         request.max_bytes = 1 << 20;
         auto& topic = request.topics.emplace_back();
         topic.topic = "t";
@@ -87,6 +89,29 @@ TEST_CASE("A fetch gets the batches before damage and then CORRUPT_MESSAGE", "[d
     REQUIRE(world.fetch(4, version) == std::pair(ErrorCode::corrupt_message, std::size_t{0}));
     REQUIRE(world.fetch(5, version) == std::pair(ErrorCode::none, all / 2));
     REQUIRE(world.append() == ErrorCode::none);
+}
+
+TEST_CASE("A replica in doubt leaves read_committed to another one in sync", "[damage]") {
+    const bool is_alone = GENERATE(false, true);
+    World world(is_alone ? std::vector{kLoneBrokerId} : std::vector{kLoneBrokerId, 2});
+    const Bytes marker = kafka::end_transaction_batch(
+        {kafka::ProducerId(9), kafka::ProducerEpoch(0), kafka::CoordinatorEpoch(0), true, 1000});
+    log::PartitionLog& log = world.partition().log();
+    for (int i = 0; i < 3; ++i) {
+        REQUIRE(log.append_as_leader({marker, log.latest_epoch(), log::AppendOrigin::coordinator})
+                    .ok());
+    }
+    REQUIRE(log.drain());
+    REQUIRE((*world.files.open("/logs/t-0/00000000000000000000.log", runtime::OpenMode::read_write))
+                ->write_at(10 * world.batch.size() + marker.size() - 1, as_bytes("!")));
+    log.truncate_to(12, [](const Status& status) { REQUIRE(status); });
+    world.disk.run_until_idle();
+    log.set_high_watermark(12);
+
+    REQUIRE(log.is_in_doubt());
+    REQUIRE(world.fetch(0, 12).first == ErrorCode::none);
+    REQUIRE(world.fetch(0, 12, 1).first ==
+            (is_alone ? ErrorCode::none : ErrorCode::not_leader_or_follower));
 }
 
 TEST_CASE("The loading of a coordinator's log waits at damage", "[damage]") {

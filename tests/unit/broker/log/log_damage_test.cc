@@ -427,8 +427,20 @@ TEST_CASE("A compacted log is repaired from a replica that has compacted more", 
     REQUIRE(replica.consume(0) == 30);
     REQUIRE(replica.repair(
         [&](std::int64_t offset) { return other.serve(std::max<std::int64_t>(offset, 39)); }));
-    REQUIRE(replica.file_of(20).size() == 11 * replica.size);
-    REQUIRE(read_verified(*replica.log, {30, kEnd, 1 << 20})->base_offset == 39);
+    REQUIRE(replica.file_of(20).size() == 19 * replica.size);
+    REQUIRE(read_verified(*replica.log, {30, kEnd, 1 << 20})->base_offset == 31);
+}
+
+TEST_CASE("A batch whose offset has risen into damaged offsets is replaced too", "[damage]") {
+    Replica replica;
+    Replica other;
+    replica.harm(36, Harm::higher_offset);
+    for (const std::int64_t offset : {37, 38, 39}) {
+        replica.harm(offset, Harm::zeros);
+    }
+    REQUIRE_FALSE(replica.serve(39));
+    REQUIRE(replica.repair_from(other));
+    REQUIRE(replica.file_of(20) == other.file_of(20));
 }
 
 }  // namespace log_damage_test

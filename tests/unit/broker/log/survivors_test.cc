@@ -326,7 +326,7 @@ TEST_CASE("Aborted records go at once, markers when nothing is left before them"
     REQUIRE(third.keep(spent).empty());
 }
 
-TEST_CASE("Aborted batches of another replica keep only their offsets") {
+TEST_CASE("Aborted batches of another replica keep only their headers") {
     const Producer writer{.id = 7, .epoch = 0, .sequence = 0, .transactional = true};
     const Bytes before = batch_of(0, {{"a", "committed"}}, writer);
     const Bytes aborted = batch_of(2, {{"a", "aborted"}, {"b", "aborted"}}, writer);
@@ -337,9 +337,7 @@ TEST_CASE("Aborted batches of another replica keep only their offsets") {
         fetched.insert(fetched.end(), batch.begin(), batch.end());
     }
     fetched.pop_back();  // a response may end within a batch
-    const bool is_last = GENERATE(false, true);
-    const Bytes kept =
-        empty_aborted_batches(fetched, {{7, 2}}, [&](const auto&) { return is_last; });
+    const Bytes kept = empty_aborted_batches(fetched, {{7, 2}});
     const std::size_t place = before.size() + marker_at(1, 7, true).size();
     const BytesView rest = BytesView(kept).subspan(place);
     const BatchHeader empty = parse_batch_header(rest).value();
@@ -347,9 +345,23 @@ TEST_CASE("Aborted batches of another replica keep only their offsets") {
     REQUIRE(std::tuple(empty.base_offset, empty.last_offset(), empty.record_count) ==
             std::tuple(2, 3, 0));
     REQUIRE(empty.max_timestamp == parse_batch_header(aborted)->max_timestamp);
-    REQUIRE((empty.has_producer() == is_last && empty.transactional() == is_last));
+    REQUIRE((empty.has_producer() && empty.transactional()));
     REQUIRE(to_hex(kept).starts_with(to_hex(before)));
     REQUIRE(to_hex(rest.subspan(empty.size)) == to_hex(marker_at(4, 7, false)) + to_hex(after));
+}
+
+TEST_CASE("An aborted transaction without its marker does not claim later batches") {
+    TransactionTrail trail({{7, 0, 2, 3}, {7, 6, 8, 9}}, 0);
+    const auto is_aborted = [&](std::int64_t offset) {
+        const Producer writer{.id = 7, .epoch = 0, .sequence = 0, .transactional = true};
+        return trail.passes_aborted(*parse_batch_header(batch_of(offset, {{"a", "1"}}, writer)));
+    };
+    REQUIRE(is_aborted(0));
+    if (GENERATE(false, true)) {
+        REQUIRE_FALSE(is_aborted(3));
+    }
+    REQUIRE(is_aborted(6));
+    REQUIRE_FALSE(is_aborted(9));
 }
 
 TEST_CASE("Damage is not given a new checksum") {

@@ -361,6 +361,33 @@ TEST_CASE("a leader epoch that falls is noted") {
     REQUIRE(disk.shown.contains("the leader epoch falls from 5 to 4"));
 }
 
+TEST_CASE("a leader epoch that contradicts the file of the epochs is damage") {
+    BrokerDisk disk;
+    kafka::BatchOptions options;
+    options.partition_leader_epoch = kafka::LeaderEpoch(4);
+    disk.put_segment(30, {batch_at(30, options), batch_at(31, options), batch_at(32, options)});
+    disk.write("/d/t-0/leader-epoch-checkpoint", "0\n1\n4 30\n");
+    REQUIRE(disk.damages() == 0);
+    const std::size_t position = GENERATE(0U, 1U, 2U) * kBatchBytes;
+    disk.flip(disk.path(30), position + GENERATE(13U, 15U));
+    REQUIRE(disk.damages() == 1);
+    REQUIRE(disk.names(disk.path(30), position));
+}
+
+TEST_CASE("an offset of the last batch that has become too high is damage") {
+    BrokerDisk disk;
+    disk.flip(disk.path(20), 9 * kBatchBytes + 6);
+    REQUIRE(disk.damages() == 1);
+    REQUIRE(disk.names(disk.path(20), 9 * kBatchBytes));
+}
+
+TEST_CASE("a segment that a repair has replaced is noted and not checked") {
+    BrokerDisk disk;
+    disk.write("/d/t-0/" + log::replaced_file_name(10, 1000), "damaged");
+    REQUIRE(disk.damages() == 0);
+    REQUIRE(disk.shown.contains("a repair has replaced this segment"));
+}
+
 TEST_CASE("files that retention has renamed do not hide a missing segment") {
     BrokerDisk disk;
     disk.put_segment(30, {batch_at(30)});

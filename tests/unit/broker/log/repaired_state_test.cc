@@ -1,0 +1,564 @@
+// Repairs of logs with transactions, and of replicas that are compacted differently.
+#include "broker/log/batch_records.h"
+#include "broker/log/file_names.h"
+#include "broker/log/stretch_check.h"
+#include "lib/base/random.h"
+#include "tests/unit/broker/log/fixture.h"
+
+namespace repaired_state_test {
+
+using namespace millrace;
+using namespace millrace::broker::log;
+using namespace millrace::broker::log::testing;
+
+namespace {
+
+using Table = std::map<std::string, std::string>;
+using Offsets = std::vector<std::int64_t>;
+using Change = std::pair<std::string, std::optional<std::string>>;  // no value: a tombstone
+
+const std::string kFolder = "/logs/t-0/";
+
+struct Replica : World {
+    explicit Replica(bool is_compacted) {
+        config.cleanup_delete = false;
+        config.cleanup_compact = is_compacted;
+        config.delete_retention_ms = 1;
+        config.segment_bytes = 700;
+        log = open(config);
+    }
+
+    void sync() {
+        log->set_high_watermark(log->log_end_offset());
+        log->sync_soon();
+        settle();
+    }
+    // Removes what is superseded, and with more passes the tombstones and the spent markers too.
+    void compact(int passes = 3) {
+        for (int pass = 0; pass < passes; ++pass) {
+            sync();
+            loop.advance(1s);
+            CompactionPlan plan = log->compaction_plan();
+            plan.first_dirty = 0;
+            log->compact(plan, {.lane = runtime::DiskLane{7},
+                                .key_memory_bytes = 1 << 20,
+                                .load_factor = 0.9,
+                                .piece_bytes = 700,
+                                .pause = [](std::uint64_t) { return Duration{}; },
+                                .then = [](const auto&) {}});
+            settle();
+        }
+    }
+    void restart(bool is_clean) {
+        const LoadHints hints{.clean = is_clean,
+                              .recovery_point = log->recovery_point(),
+                              .high_watermark = log->high_watermark(),
+                              .cleaned_to = log->cleaned_to()};
+        REQUIRE((!is_clean || log->close()));
+        log.reset();
+        crash();
+        files.set_fault(nullptr);
+        settle();
+        log = open(config, hints);
+    }
+
+    Result<Bytes> serve(std::int64_t offset, std::uint32_t max_bytes = 200) {
+        const ReadResult read =
+            TRY(read_verified(*log, {offset, log->log_end_offset(), max_bytes, true}));
+        Bytes bytes(read.size);
+        if (read.size > 0) {
+            TRY(read.file->read_at(read.position, bytes));
+        }
+        return bytes;
+    }
+    // Stops at damage.
+    void visit(const std::function<void(const BatchHeader&, BytesView)>& on_batch) {
+        for (std::int64_t offset = log->log_start_offset();;) {
+            const auto batch = serve(offset, 1);
+            if (!batch || batch->empty()) {
+                return;
+            }
+            const BatchHeader header = parse_batch_header(*batch).value();
+            on_batch(header, *batch);
+            offset = header.next_offset();
+        }
+    }
+    Offsets record_offsets() {
+        Offsets offsets;
+        visit([&](const BatchHeader& header, BytesView) {
+            if (header.record_count > 0) {
+                offsets.push_back(header.base_offset);
+            }
+        });
+        return offsets;
+    }
+    Offsets aborted() {
+        Offsets first_offsets;
+        for (const auto& found : log->aborted_transactions(0, log->log_end_offset()).value()) {
+            first_offsets.push_back(found.first_offset);
+        }
+        return first_offsets;
+    }
+    // What a consumer with read_committed makes of the log, if it gets all of it in one response.
+    Table table() {
+        Table values;
+        auto pending = log->aborted_transactions(0, log->log_end_offset()).value();
+        std::set<std::int64_t> aborting;
+        visit([&](const BatchHeader& header, BytesView batch) {
+            std::erase_if(pending, [&](const AbortedTransaction& one) {
+                return one.first_offset <= header.last_offset() &&
+                       (aborting.insert(one.producer_id), true);
+            });
+            if (const auto marker = parse_marker(batch); marker && !marker->commit) {
+                aborting.erase(header.producer_id);
+            }
+            if (header.control() || header.base_offset >= log->last_stable_offset() ||
+                (header.transactional() && aborting.contains(header.producer_id))) {
+                return;
+            }
+            REQUIRE(visit_records(header, batch, [&](const kafka::Record& record) {
+                if (record.value) {
+                    values[to_text(*record.key)] = to_text(*record.value);
+                } else {
+                    values.erase(to_text(*record.key));
+                }
+                return true;
+            }));
+        });
+        values.erase("padding");
+        return values;
+    }
+
+    std::vector<std::string> files_with(std::string_view part) {
+        std::vector<std::string> paths;
+        for (const auto& entry : files.list("/logs/t-0").value()) {
+            if (entry.name.contains(part)) {
+                paths.push_back(kFolder + entry.name);
+            }
+        }
+        return paths;
+    }
+    // Changes the batches that begin at these offsets. By default they become zeros.
+    void spoil(
+        const Offsets& offsets, const std::function<void(std::span<std::byte>)>& change =
+                                    [](auto batch) { std::ranges::fill(batch, std::byte{}); }) {
+        sync();
+        for (const std::string& path : files_with(kLogSuffix)) {
+            if (!path.ends_with(kLogSuffix)) {
+                continue;
+            }
+            Bytes bytes = files.contents(path);
+            for (std::span rest(bytes); const auto header = parse_batch_header(rest);
+                 rest = rest.subspan(header->size)) {
+                if (std::ranges::count(offsets, header->base_offset) > 0) {
+                    change(rest.first(header->size));
+                }
+            }
+            const auto file = *files.open(path, runtime::OpenMode::read_write);
+            REQUIRE(file->write_at(0, bytes));
+            REQUIRE(file->sync_data());
+        }
+        loop.advance(120s);  // the records are no longer trusted for being fresh
+    }
+
+    std::optional<Status> outcome;
+    void begin_repair(Replica& other, std::size_t which = 0) {
+        outcome.reset();
+        log->repair({.segment_base_offset = log->damage().at(which).segment_base_offset,
+                     .fetch = [&other](std::int64_t offset,
+                                       const auto& then) { then(other.serve(offset)); },
+                     .then = [this](const Status& status) { outcome = status; }});
+    }
+    Status repair_one(Replica& other, std::size_t which = 0) {
+        begin_repair(other, which);
+        settle();
+        if (!outcome.value() && outcome->error().code == Errc::busy) {  // it was the active segment
+            begin_repair(other, which);
+            settle();
+        }
+        return outcome.value();
+    }
+    // Reads the log, and repairs each damaged segment that this finds.
+    void repair_from(Replica& other) {
+        for (record_offsets(); !log->damage().empty(); record_offsets()) {
+            const Status repaired = repair_one(other);
+            INFO((repaired ? "" : repaired.error().message));
+            REQUIRE(repaired);
+            log->invariants();
+        }
+    }
+
+    LogConfig config;
+    std::unique_ptr<PartitionLog> log;
+};
+
+// Two replicas that get the same appends. `own` is the one that is damaged.
+struct Pair {
+    explicit Pair(bool is_compacted = true) : own(is_compacted), other(is_compacted) {}
+
+    void append_to_both(const Bytes& batch, AppendOrigin origin) {
+        for (Replica* replica : {&own, &other}) {
+            REQUIRE(append(*replica->log, batch, epoch, origin).ok());
+        }
+    }
+    // With a producer, the batch is a part of its transaction.
+    void write(const std::vector<Change>& changes, std::int64_t producer = -1) {
+        kafka::BatchOptions options;
+        if (producer >= 0) {
+            options.producer_id = kafka::ProducerId(producer);
+            options.producer_epoch = kafka::ProducerEpoch(0);
+            options.base_sequence = sequences[producer];
+            options.transactional = true;
+            sequences[producer] += static_cast<std::int32_t>(changes.size());
+        }
+        kafka::RecordBatchBuilder builder(options);
+        for (const auto& [key, value] : changes) {
+            builder.add({.timestamp = 1000,
+                         .key = as_bytes(key),
+                         .value = value ? std::optional(as_bytes(*value)) : std::nullopt});
+        }
+        append_to_both(builder.build(), AppendOrigin::client);
+    }
+    void put(const std::string& key, const std::optional<std::string>& value,
+             std::int64_t producer = -1) {
+        write({{key, value}}, producer);
+    }
+    void end(std::int64_t producer, bool commit) {
+        append_to_both(make_marker(producer, 0, commit), AppendOrigin::coordinator);
+    }
+    // Closes the segment. Compaction keeps the last batch of a segment, so that is padding.
+    void roll() {
+        put("padding", "");
+        for (Replica* replica : {&own, &other}) {
+            REQUIRE(replica->log->roll());
+            replica->sync();
+        }
+    }
+
+    Replica own;
+    Replica other;
+    std::int32_t epoch = 0;
+    std::map<std::int64_t, std::int32_t> sequences;
+};
+
+// Offset 0 is committed by the marker at offset 1, and a crash leaves `own` in doubt about that.
+void lose_commit_marker(Pair& pair) {
+    pair.put("a", "committed", 9);
+    pair.end(9, true);
+    pair.put("b", "plain");
+    pair.own.spoil({1});
+    pair.own.restart(false);
+    REQUIRE(pair.own.log->is_in_doubt());
+}
+
+void flip_epoch(std::span<std::byte> batch) {
+    batch[13] ^= std::byte{1};
+}
+
+}  // namespace
+
+TEST_CASE("A repair keeps the intact marker and tombstone that the other replica has removed") {
+    Pair pair;
+    pair.put("a", "aborted", 9);
+    pair.put("secret", "value");
+    pair.put("p", "plain");
+    pair.end(9, false);
+    pair.put("secret", std::nullopt);
+    pair.put("k", "precious", 9);
+    pair.end(9, true);
+    pair.roll();
+    pair.other.compact();
+    pair.own.spoil({2});
+    const Bytes damaged = pair.own.files.contents(kFolder + segment_file_name(0, kLogSuffix));
+
+    pair.own.repair_from(pair.other);
+
+    REQUIRE(pair.own.record_offsets() == Offsets{0, 1, 2, 3, 4, 5, 6, 7});
+    REQUIRE(pair.own.files.contents(pair.own.files_with(".replaced-").at(0)) == damaged);
+    pair.own.compact();
+    pair.own.restart(false);
+    REQUIRE(pair.own.table() == Table{{"k", "precious"}, {"p", "plain"}});
+    REQUIRE(pair.own.files_with(".replaced-").size() == 1);
+}
+
+TEST_CASE("A value stays deleted when its tombstone is lost in both replicas") {
+    Pair pair;
+    pair.write({{"secret", "value"}, {"live", "value"}});
+    pair.put("old", "superseded");
+    pair.roll();
+    pair.put("secret", std::nullopt);
+    pair.put("old", "new");
+    pair.roll();
+    pair.other.compact();
+    pair.own.spoil({4});
+
+    pair.own.repair_from(pair.other);
+
+    REQUIRE(pair.own.table() == Table{{"live", "value"}, {"old", "new"}});
+    REQUIRE(pair.own.record_offsets() == Offsets{0, 2, 3, 5, 6});
+    REQUIRE(pair.own.files_with(".replaced-").size() == 2);
+}
+
+TEST_CASE("A transaction ends when its marker is lost in both replicas") {
+    Pair pair;
+    const bool commits = GENERATE(false, true);
+    pair.put("a", "first", 9);
+    if (GENERATE(false, true)) {
+        pair.roll();
+    }
+    const std::int64_t marker = pair.own.log->log_end_offset();
+    pair.end(9, commits);
+    pair.put("a", "second");
+    pair.put("k", "precious", 9);
+    pair.end(9, true);
+    pair.roll();
+    pair.other.compact();
+    pair.own.spoil({marker});
+
+    pair.own.repair_from(pair.other);
+
+    REQUIRE(pair.own.aborted().empty());
+    REQUIRE(pair.own.record_offsets().front() > 0);
+    pair.own.compact();
+    REQUIRE(pair.own.table() == Table{{"a", "second"}, {"k", "precious"}});
+}
+
+TEST_CASE("A replica that has compacted more does not take back what it has removed") {
+    Pair pair;
+    pair.put("secret", "value");
+    pair.put("a", "aborted", 9);
+    pair.put("live", "value");
+    pair.put("secret", std::nullopt);
+    pair.put("b", "value");
+    pair.end(9, false);
+    pair.put("k", "precious", 9);
+    pair.end(9, true);
+    pair.roll();
+    pair.own.compact();
+    pair.own.spoil({2});
+
+    pair.own.repair_from(pair.other);
+
+    REQUIRE(pair.own.table() == Table{{"b", "value"}, {"k", "precious"}, {"live", "value"}});
+}
+
+TEST_CASE("The repair of a marker ends its transaction") {
+    Pair pair(GENERATE(false, true));
+    lose_commit_marker(pair);
+
+    pair.own.repair_from(pair.other);
+
+    REQUIRE_FALSE(pair.own.log->is_in_doubt());
+    if (GENERATE(false, true)) {
+        pair.own.restart(false);
+    }
+    REQUIRE(pair.own.log->last_stable_offset() == 3);
+    pair.put("a", "aborted", 9);
+    pair.end(9, false);
+    REQUIRE(pair.own.aborted() == Offsets{3});
+}
+
+TEST_CASE("A repair corrects what was appended while the marker was missing") {
+    Pair pair(false);
+    lose_commit_marker(pair);
+    pair.roll();
+    pair.put("a", "aborted", 9);
+    pair.end(9, false);
+    pair.roll();
+    pair.own.restart(true);
+    REQUIRE(pair.own.log->is_in_doubt());
+
+    // One more transaction is aborted between any two steps of the repair.
+    pair.own.begin_repair(pair.other);
+    while (!pair.own.outcome) {
+        pair.put("a", "aborted", 9);
+        pair.end(9, false);
+        REQUIRE(pair.own.disk.run_one());
+        pair.own.loop.run_until_idle();
+    }
+
+    REQUIRE(*pair.own.outcome);
+    pair.own.sync();
+    REQUIRE(pair.own.aborted() == pair.other.aborted());
+    pair.own.restart(false);
+    REQUIRE(pair.own.aborted() == pair.other.aborted());
+    REQUIRE(pair.own.table().at("a") == "committed");
+}
+
+TEST_CASE("A truncation across a damaged marker leaves the log in doubt until the repair") {
+    Pair pair(false);
+    pair.put("a", "committed", 9);
+    pair.end(9, true);
+    pair.roll();
+    pair.put("b", "plain");
+    pair.put("c", "plain");
+    pair.own.spoil({1}, [](auto marker) { marker[69] ^= std::byte{1}; });  // it reads "abort" now
+    REQUIRE(pair.own.files.remove(kFolder + segment_file_name(3, kSnapshotSuffix)));
+    REQUIRE(pair.own.truncate(*pair.own.log, 4));
+    REQUIRE(pair.own.log->is_in_doubt());
+    pair.own.sync();
+
+    pair.own.repair_from(pair.other);
+
+    REQUIRE(pair.own.log->last_stable_offset() == 4);
+    REQUIRE(pair.own.table() == Table{{"a", "committed"}, {"b", "plain"}});
+}
+
+TEST_CASE("A repair that a power failure interrupts at any step is completed later") {
+    for (int allowed = 0;; ++allowed) {
+        CAPTURE(allowed);
+        Pair pair(false);
+        lose_commit_marker(pair);
+        pair.roll();
+        pair.put("a", "aborted", 9);
+        pair.end(9, false);
+        pair.roll();
+        int left = allowed;
+        pair.own.files.set_fault([&](std::string_view, const std::string&) {
+            return --left < 0 ? std::optional(Error{Errc::io_error, "no power"}) : std::nullopt;
+        });
+        (void)pair.own.repair_one(pair.other);
+        pair.own.restart(false);
+
+        pair.own.repair_from(pair.other);
+
+        REQUIRE(pair.own.aborted() == Offsets{4});
+        REQUIRE(pair.own.log->last_stable_offset() == 7);
+        REQUIRE_FALSE(pair.own.files_with(".replaced-").empty());
+        if (left >= 0) {
+            break;
+        }
+    }
+}
+
+TEST_CASE("A damaged leader epoch is found and repaired") {
+    Pair pair(false);
+    for (pair.epoch = 2; pair.epoch < 5; ++pair.epoch) {
+        for (int i = 0; i < 3; ++i) {
+            pair.put("a", "value");
+        }
+    }
+    const std::int64_t offset = GENERATE(range(0, 9));
+    CAPTURE(offset);
+    pair.own.spoil({offset}, flip_epoch);
+    if (GENERATE(false, true)) {
+        pair.own.restart(false);
+    }
+    REQUIRE(std::ssize(pair.own.record_offsets()) == offset);
+
+    pair.own.repair_from(pair.other);
+
+    REQUIRE(read_all(pair.own, *pair.own.log, 0) == read_all(pair.other, *pair.other.log, 0));
+    for (std::int32_t epoch = 2; epoch < 5; ++epoch) {
+        REQUIRE(pair.own.log->end_of_epoch(epoch) == pair.other.log->end_of_epoch(epoch));
+    }
+}
+
+TEST_CASE("The batches from before a fall of the leader epoch are not damaged") {
+    Pair pair(false);
+    for (const std::int32_t epoch : GENERATE(std::vector{0, 5, 3}, std::vector{0, 2, 5, 5, 2},
+                                             std::vector{0, 1, 0}, std::vector{0, 2, 5, 2})) {
+        pair.epoch = epoch;
+        pair.put("a", "value");
+    }
+    pair.own.spoil({});
+    if (GENERATE(false, true)) {
+        pair.own.restart(false);
+    }
+    REQUIRE(std::ssize(pair.own.record_offsets()) == pair.own.log->log_end_offset());
+    REQUIRE(pair.own.log->damage().empty());
+}
+
+TEST_CASE("A repair restores the start of an epoch that lay in the damage") {
+    Pair pair(false);
+    for (const std::int32_t epoch : {0, 0, 1, 3, 3}) {
+        pair.epoch = epoch;
+        pair.put("a", "value");
+    }
+    pair.own.spoil({2, 3});
+    REQUIRE(pair.own.files.remove(kFolder + "leader-epoch-checkpoint"));
+    pair.own.restart(true);
+
+    pair.own.repair_from(pair.other);
+
+    pair.own.restart(false);
+    REQUIRE(pair.own.log->end_of_epoch(0) == EpochEnd{0, 2});
+    REQUIRE(pair.own.log->end_of_epoch(1) == EpochEnd{1, 3});
+}
+
+TEST_CASE("Recovery notices that the offset of the last batch has become too high") {
+    Pair pair(false);
+    pair.put("a", "value");
+    pair.put("b", "value");
+    pair.own.spoil({1}, [](auto batch) { batch[6] = std::byte{1}; });
+    pair.own.restart(false);
+    REQUIRE(pair.own.log->log_end_offset() == 1);
+    REQUIRE(pair.own.log->is_suspect());
+}
+
+namespace {
+
+void write_at_random(Pair& pair, Random& random, std::set<std::int64_t>& open) {
+    const auto producer = static_cast<std::int64_t>(random.below(4)) - 1;
+    if (open.contains(producer) && random.chance(0.5)) {
+        pair.end(producer, random.chance(0.6));
+        open.erase(producer);
+        return;
+    }
+    std::vector<Change> changes;
+    for (std::int64_t left = random.between(1, 3); left > 0; --left) {
+        const std::string value = std::to_string(random.below(1000));
+        changes.emplace_back(std::to_string(random.below(12)),
+                             random.chance(0.3) ? std::nullopt : std::optional(value));
+    }
+    pair.write(changes, producer);
+    if (producer >= 0) {
+        open.insert(producer);
+    }
+}
+
+}  // namespace
+
+TEST_CASE("Whatever two replicas have compacted, a repair leaves the same table in both") {
+    const std::uint64_t seed = GENERATE(range(0U, 150U));
+    CAPTURE(seed);
+    Random random(seed);
+    Pair pair;
+    std::set<std::int64_t> open;
+    for (int round = 0; round < 4; ++round) {
+        for (int i = 0; i < 10; ++i) {
+            write_at_random(pair, random, open);
+        }
+        pair.roll();
+        for (Replica* replica : {&pair.own, &pair.other}) {
+            replica->compact(random.chance(0.3) ? static_cast<int>(random.between(1, 3)) : 0);
+        }
+    }
+    for (const std::int64_t producer : open) {
+        pair.end(producer, random.chance(0.5));
+    }
+    pair.roll();
+    const Table expected = pair.other.table();
+    Offsets damaged = pair.own.record_offsets();
+    const double share = random.chance(0.5) ? 0.05 : 0.3;
+    std::erase_if(damaged, [&](std::int64_t) { return !random.chance(share); });
+    pair.own.spoil(damaged);
+    if (random.chance(0.5)) {
+        for (const std::string& path : pair.own.files_with(kSnapshotSuffix)) {
+            REQUIRE(pair.own.files.remove(path));
+        }
+        pair.own.restart(true);
+    }
+
+    pair.own.repair_from(pair.other);
+
+    REQUIRE_FALSE(pair.own.log->is_in_doubt());
+    REQUIRE(pair.own.log->last_stable_offset() == pair.own.log->log_end_offset());
+    REQUIRE(pair.own.table() == expected);
+    pair.own.restart(false);
+    pair.own.compact();
+    REQUIRE(pair.own.log->last_stable_offset() == pair.own.log->log_end_offset());
+    REQUIRE(pair.own.table() == expected);
+}
+
+}  // namespace repaired_state_test
