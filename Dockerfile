@@ -16,7 +16,7 @@ RUN [ "$KERBEROS" != 1 ] || scripts/image_kerberos.sh /image
 
 FROM scratch AS root
 COPY --from=build /image /
-ENV PATH=/opt/kafka/bin:/usr/bin
+ENV PATH=/opt/kafka/bin:/usr/bin KAFKA_HOME=/opt/kafka ZK_HOME=/opt/kafka
 WORKDIR /var/lib/millrace
 EXPOSE 2181 9092
 ENTRYPOINT ["docker-entrypoint.sh"]

@@ -17,6 +17,7 @@
 #include "broker/server/ignored_settings.h"
 #include "broker/server/node.h"
 #include "broker/settings/broker_config.h"
+#include "broker/settings/consistency.h"
 #include "broker/settings/listener_limits.h"
 #include "broker/settings/variables.h"
 #include "lib/base/java_encoding.h"
@@ -132,7 +133,8 @@ std::vector<std::string> skip_provided(std::span<ConfigSource> sources) {
 // certificate without its key.
 bool is_needed_by_others(std::string_view key) {
     return key.contains("ssl.") || key.contains("listener") || key.starts_with("zookeeper.") ||
-           key == "security.inter.broker.protocol" || key == "password.encoder.secret";
+           key == "security.inter.broker.protocol" || key == "password.encoder.secret" ||
+           settings::is_checked_with_others(key);
 }
 
 // Whether check_logins() may refuse correct settings if this one is missing. A mechanism whose JAAS
@@ -198,6 +200,7 @@ Status check_settings(const runtime::Runtime& runtime, const Config& config,
     if (settings.log_directories.empty()) {
         return refuse(config, "log.dirs", "at least one directory is needed");
     }
+    TRY(settings::check_consistency(config));
     for (const std::string& directory : settings.log_directories) {
         if (const Status same = runtime::check_directory_spelling(runtime.files, directory);
             !same) {

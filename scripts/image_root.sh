@@ -51,19 +51,46 @@ scripts/record_packages.sh "$root/opt/kafka" "${added[@]}"
 
 # Start scripts of other images, for services that name them as their command.
 ln -s /opt/kafka/bin/docker-entrypoint.sh "$root/docker-entrypoint.sh"
-start_script() {
+rm "$root/usr/bin/kafka-storage"
+for folder in etc opt usr; do cp -r "packaging/image/$folder" "$root/"; done
+# write_script PATH LINE
+write_script() {
   mkdir -p "$(dirname "$root/$1")"
-  printf '#!/bin/sh\nexec /docker-entrypoint.sh %s\n' "$2" >"$root/$1"
+  printf '#!/bin/sh\n%s\n' "$2" >"$root/$1"
   chmod +x "$root/$1"
 }
-for script in etc/confluent/docker/run etc/kafka/docker/run usr/bin/start-kafka.sh opt/bitnami/scripts/kafka/{entrypoint,run}.sh \
-  opt/bitnami/scripts/zookeeper/entrypoint.sh entrypoint.sh run.sh; do
-  start_script "$script" '"$@"'
+# start_script PATH IMAGE [COMMAND]: the path tells which image is replaced.
+start_script() {
+  write_script "$1" "MILLRACE_REPLACES=\${MILLRACE_REPLACES:-$2} exec /docker-entrypoint.sh ${3:-\"\$@\"}"
+}
+start_script etc/confluent/docker/launch confluentinc
+start_script etc/kafka/docker/launch apache
+start_script usr/bin/start-kafka.sh wurstmeister
+start_script usr/bin/start-zk.sh wurstmeister 'zkServer.sh start-foreground'
+start_script opt/bitnami/scripts/zookeeper/run.sh bitnami 'zkServer.sh start-foreground'
+for script in opt/bitnami/scripts/kafka/{entrypoint,run}.sh opt/bitnami/scripts/zookeeper/entrypoint.sh entrypoint.sh run.sh; do
+  start_script "$script" bitnami
 done
-for script in opt/bitnami/scripts/zookeeper/run.sh usr/bin/start-zk.sh; do start_script "$script" 'zkServer.sh start-foreground'; done
+cp "$root/etc/confluent/docker/run" "$root/etc/kafka/docker/"
+for script in etc/{confluent,kafka}/docker/{configure,ensure} etc/kafka/docker/configureDefaults opt/bitnami/scripts/{kafka,zookeeper}/setup.sh; do
+  write_script "$script" '# The entry point does this step when it starts the server.'
+done
+for folder in confluent kafka; do write_script "etc/$folder/docker/bash-config" 'set -o nounset -o errexit'; done
+write_script usr/bin/broker-list.sh 'echo "broker-list.sh is not offered, because it needs docker; use kafka-cluster.sh list-endpoints" >&2; exit 2'
+write_script usr/bin/create-topics.sh 'echo "create-topics.sh is not offered; the broker'"'"'s container reads KAFKA_CREATE_TOPICS" >&2; exit 2'
+
+# Where those images have their tools and sample settings. Health checks call bin/zkCli.sh in the working directory, too.
+mkdir -p "$root"/{usr/sbin,etc/kafka/secrets}
+for home in kafka opt/zookeeper-3.4.13 var/lib/millrace; do
+  mkdir -p "$root/$home"
+  ln -s /opt/kafka/bin "$root/$home/bin"
+done
+sed 's|^log.dirs=.*|log.dirs=/var/lib/kafka|' packaging/tree/config/server.properties >"$root/etc/kafka/server.properties"
+sed 's|^dataDir=.*|dataDir=/var/lib/zookeeper|' packaging/tree/config/zookeeper.properties >"$root/etc/kafka/zookeeper.properties"
 
 # Where those images keep their data: a new volume takes the owner of its folder.
-for folder in data datalog kafka bitnami/{kafka,zookeeper} var/lib/{millrace,kafka/data,zookeeper/data,zookeeper/log}; do
+for folder in data datalog kafka kafka/data opt/zookeeper-3.4.13/data bitnami/{kafka,zookeeper}{,/data} \
+  var/lib/{millrace,kafka/data,zookeeper/data,zookeeper/log}; do
   mkdir -p "$root/$folder"
   chmod 775 "$root/$folder"
   [ "$(id -u)" -ne 0 ] || chown 10001:0 "$root/$folder"

@@ -8,6 +8,7 @@
 #include "broker/api/config_entries.h"
 #include "broker/api/handlers.h"
 #include "broker/metadata/zk_paths.h"
+#include "broker/settings/consistency.h"
 #include "broker/settings/group_values.h"
 #include "broker/settings/password_encoder.h"
 #include "lib/base/text.h"
@@ -299,16 +300,19 @@ void check_topic(const Services& services, bool replace, Planned& plan) {
     }
 }
 
-// Tries the changes of this broker's own settings on a copy: new stores and logins must load, and fit the present ones.
+// Checks the configuration that this broker would have after a change of the settings of brokers.
+// If its own settings change, new stores and logins must also load, and fit the present ones.
 void try_out(const Services& services, bool replace, Planned& plan) {
-    if (plan.entity != controller::paths::broker_entity(services.broker_id)) {
-        return;
+    const bool is_own = plan.entity == controller::paths::broker_entity(services.broker_id);
+    settings::ConfigMap for_all = services.config.for_all();
+    settings::ConfigMap own = services.config.own();
+    settings::ConfigMap& changed = is_own ? own : for_all;
+    changed = after_changes(replace ? settings::ConfigMap() : changed, plan.changes);
+    Status usable = settings::check_change(services.config, for_all, own);
+    if (usable && is_own) {
+        usable = services.check_settings(services.config.layered(for_all, own));
     }
-    settings::ConfigMap own =
-        after_changes(replace ? settings::ConfigMap() : services.config.own(), plan.changes);
-    settings::BrokerConfig next = services.config;
-    next.set_dynamic(next.for_all(), std::move(own));
-    if (const Status usable = services.check_settings(next.in_force()); !usable) {
+    if (!usable) {
         plan = refused_plan(ErrorCode::invalid_request, usable.error().message);
     }
 }
@@ -441,7 +445,8 @@ void handle_incremental_alter_configs(Services& services,
     const auto depends_on_present = [](const auto& config) {
         const auto operation = static_cast<Operation>(config.config_operation);
         return operation == Operation::append || operation == Operation::subtract ||
-               config.name.ends_with(".compaction.lag.ms");
+               config.name.ends_with(".compaction.lag.ms") ||
+               settings::is_checked_with_others(config.name);
     };
     if (std::ranges::none_of(request.resources, [&](const auto& resource) {
             return std::ranges::any_of(resource.configs, depends_on_present);

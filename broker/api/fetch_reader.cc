@@ -13,6 +13,7 @@ using kafka::ErrorCode;
 constexpr std::int8_t kReadCommitted = 1;
 constexpr std::int16_t kLimitsAreHardBelow = 3;
 constexpr std::int16_t kStorageErrorFrom = 6;
+constexpr std::int16_t kZstdFetchedFrom = 10;
 constexpr std::int16_t kFollowersServeFrom = 11;  // versions whose consumers know what that means
 constexpr std::int16_t kTopicIdsFrom = 13;
 // Limits what a client that does not read can keep in memory beyond the time in the cache.
@@ -220,6 +221,9 @@ replica::Partition* FetchReader::admit(const AskedTopic& topic, const AskedParti
     if (x_call.version() >= kTopicIdsFrom &&
         log.topic_id().value_or(topic.topic_id) != topic.topic_id) {
         return refuse(ErrorCode::inconsistent_topic_id);
+    }
+    if (x_call.version() < kZstdFetchedFrom && log.config().compression == kafka::Codec::zstd) {
+        return refuse(ErrorCode::unsupported_compression_type);
     }
     if (x_call.version() < kMessageSetsBelow && !log.config().down_conversion) {
         return refuse(ErrorCode::unsupported_version);

@@ -7,11 +7,13 @@
 #include <array>
 #include <utility>
 
+#include "broker/settings/consistency.h"
 #include "broker/settings/group_values.h"
 #include "broker/settings/keep_records.h"
 #include "broker/settings/listener_limits.h"
 #include "broker/settings/password_encoder.h"
 #include "lib/base/check.h"
+#include "lib/base/java_values.h"
 #include "lib/base/log.h"
 #include "lib/base/text.h"
 
@@ -64,12 +66,52 @@ bool was_unchecked(std::string_view name) {
     return std::ranges::any_of(kPrefixes, [&](auto prefix) { return name.starts_with(prefix); });
 }
 
+// Whether the entry is an empty value of a setting that is not offered, or a negative flush interval.
+bool means_unset(const Property& entry) {
+    const ConfigKey* const key = find_key(entry.key);
+    if (key != nullptr && key->effect == KeyEffect::refused && !key->default_value) {
+        return java::trim(entry.value).empty();
+    }
+    return entry.key == "log.flush.interval.ms" && java::parse_int64(entry.value).value_or(0) < 0;
+}
+
+// Removes what makes max.connections.per.ip refuse every address.
+ConfigMap without_address_lock(ConfigMap settings) {
+    std::erase_if(settings, [](const auto& setting) {
+        const auto& [key, value] = setting;
+        return (key == "max.connections.per.ip" && java::parse_int32(value) == 0) ||
+               (key == "max.connections.per.ip.overrides" && !value.contains(':'));
+    });
+    return settings;
+}
+
+// With 0 for one of these limits, not even the tool that would take it back could connect.
+Status check_connection_limit(const std::string& key, const std::string& value) {
+    if ((key == "max.connections" || key == "max.connection.creation.rate") &&
+        java::parse_int32(value) == 0) {
+        return fail(Errc::invalid_argument,
+                    fmt::format("Invalid {} 0: at run time it must be 1 or more", key));
+    }
+    return {};
+}
+
 }  // namespace
 
 Result<Config> read_config(std::vector<ConfigSource> sources) {
     std::vector<std::string> warnings;
     for (ConfigSource& source : sources) {
+        for (Property& entry : source.entries) {
+            // As in Kafka, every negative retention time means that there is no limit.
+            if (entry.key == "log.retention.ms" && java::parse_int64(entry.value).value_or(0) < 0) {
+                entry.value = "-1";
+            }
+        }
         std::erase_if(source.entries, [&](const Property& entry) {
+            if (means_unset(entry)) {
+                warnings.push_back(fmt::format("{}={} is treated as not set", entry.key,
+                                               entry.is_provided ? "" : entry.value));
+                return true;
+            }
             const Result<Config> alone =
                 was_unchecked(entry.key)
                     ? Config().with(schema(), {source.name, {entry}, source.origin})
@@ -159,6 +201,7 @@ Status check_dynamic(const ConfigMap& settings, bool all_brokers) {
         }
         TRY(check_retention(*passed));
         TRY(read_listener_limits(*passed));
+        TRY(check_connection_limit(key, value));
     }
     return {};
 }
@@ -172,10 +215,15 @@ BrokerConfig::BrokerConfig(Config file)
 std::vector<std::string> BrokerConfig::set_dynamic(ConfigMap for_all, ConfigMap own) {
     x_for_all = std::move(for_all);
     x_own = std::move(own);
-    x_in_force = x_file;
     std::vector<std::string> remarks;
-    overlay(x_for_all, ConfigLayer::all_brokers, remarks);
-    overlay(x_own, ConfigLayer::broker, remarks);
+    x_in_force = layered(x_for_all, x_own, remarks);
+    if (refuses_every_address(x_in_force)) {
+        x_in_force = layered(without_address_lock(x_for_all), without_address_lock(x_own));
+        remarks.emplace_back(
+            "settings at run time: max.connections.per.ip=0 without "
+            "max.connections.per.ip.overrides is left out, because nobody could connect; correct "
+            "it with kafka-configs.sh");
+    }
     x_values = fill(x_in_force);
     x_groups = fill_group_defaults(x_in_force);
     for (const auto& [group_id, overrides] : x_group_overrides) {
@@ -201,8 +249,21 @@ void BrokerConfig::set_group(const std::string& group_id, const ConfigMap& own) 
     x_groups.by_group[group_id] = fill_group(own, x_in_force);
 }
 
-void BrokerConfig::overlay(const ConfigMap& settings, ConfigLayer layer,
-                           std::vector<std::string>& remarks) {
+Config BrokerConfig::layered(const ConfigMap& for_all, const ConfigMap& own) const {
+    std::vector<std::string> unused;
+    return layered(for_all, own, unused);
+}
+
+Config BrokerConfig::layered(const ConfigMap& for_all, const ConfigMap& own,
+                             std::vector<std::string>& remarks) const {
+    Config config = x_file;
+    overlay(config, for_all, ConfigLayer::all_brokers, remarks);
+    overlay(config, own, ConfigLayer::broker, remarks);
+    return config;
+}
+
+void BrokerConfig::overlay(Config& config, const ConfigMap& settings, ConfigLayer layer,
+                           std::vector<std::string>& remarks) const {
     for (const auto& [key, stored] : settings) {
         std::string value = stored;
         Status passes = check_dynamic({{key, stored}}, layer == ConfigLayer::all_brokers);
@@ -226,10 +287,10 @@ void BrokerConfig::overlay(const ConfigMap& settings, ConfigLayer layer,
                                           passes.error().message));
             continue;
         }
-        Result<Config> with = with_setting(x_in_force, key, value, origin_of(layer));
+        Result<Config> with = with_setting(config, key, value, origin_of(layer));
         CHECK(with.has_value(), "it has passed the same check before");
         std::ranges::copy(with->warnings(), std::back_inserter(remarks));
-        x_in_force = std::move(*with);
+        config = std::move(*with);
     }
 }
 

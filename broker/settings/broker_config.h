@@ -24,7 +24,8 @@ enum class ConfigLayer : std::int8_t {
 };
 
 // Checks the layers of a broker's own configuration. An invalid value of a setting that earlier
-// releases accepted and ignored is left out with a warning, so that their files still start.
+// releases accepted and ignored is left out with a warning, so that their files still start. So is
+// a value that Kafka's parser takes to mean "not set".
 // Errors: invalid_argument, as Config::build().
 Result<Config> read_config(std::vector<ConfigSource> sources);
 
@@ -65,6 +66,9 @@ class BrokerConfig {
     // effect.
     std::vector<std::string> set_dynamic(ConfigMap for_all, ConfigMap own);
 
+    // The file with these settings on top, even if together they would refuse every connection.
+    Config layered(const ConfigMap& for_all, const ConfigMap& own) const;
+
     // The settings in force for consumer groups and share groups; the same object for life.
     const group::GroupConfigs& groups() const { return x_groups; }
     // What the coordinators hold, by group id, for the groups that have settings of their own.
@@ -76,7 +80,10 @@ class BrokerConfig {
     std::vector<LayeredValue> layers_of(std::string_view key) const;
 
  private:
-    void overlay(const ConfigMap& settings, ConfigLayer layer, std::vector<std::string>& remarks);
+    Config layered(const ConfigMap& for_all, const ConfigMap& own,
+                   std::vector<std::string>& remarks) const;
+    void overlay(Config& config, const ConfigMap& settings, ConfigLayer layer,
+                 std::vector<std::string>& remarks) const;
 
     Config x_file;
     Config x_in_force;

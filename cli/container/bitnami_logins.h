@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "cli/container/container_plan.h"
+#include "cli/container/container_facts.h"
 
 namespace millrace::cli {
 

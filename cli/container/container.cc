@@ -9,14 +9,15 @@
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>
-#include <sstream>
 
 #include "cli/container/container_plan.h"
+#include "cli/container/volume_search.h"
 #include "cli/frame/command.h"
 #include "cli/frame/event_runner.h"
 #include "cli/frame/input_file.h"
 #include "cli/frame/server_process.h"
 #include "cli/zk/connection/zoo_settings.h"
+#include "lib/base/java_values.h"
 #include "lib/runtime/posix/posix_error.h"
 #include "lib/runtime/posix/posix_file_system.h"
 
@@ -28,36 +29,20 @@ namespace fs = std::filesystem;
 // The user of the image, for folders that belong to root.
 constexpr ::uid_t kOwnUser = 10'001;
 
-// Mounted folders and files, and the files of Kafka's settings in those folders.
-std::set<std::string> find_mounts() {
-    std::set<std::string> mounts;
-    std::ifstream table("/proc/self/mountinfo");
-    for (std::string line; std::getline(table, line);) {
-        // Id, parent, device, root of the mount, mount point.
-        std::istringstream columns(line);
-        std::array<std::string, 5> column;
-        for (std::string& text : column) {
-            columns >> text;
-        }
-        const std::string& point = column.back();
-        mounts.insert(point);
-        for (const char* const name : {"server.properties", "config/server.properties"}) {
-            if (point != "/" && fs::exists(fs::path(point) / name)) {
-                mounts.insert((fs::path(point) / name).string());
-            }
-        }
-    }
-    return mounts;
-}
-
-// The zoo.cfg that `zkServer.sh start-foreground [zoo.cfg]` names. One that is mounted for bitnami/zookeeper takes its place, as there.
-std::string find_zoo_config(const Invocation& invocation) {
+// The zoo.cfg that `zkServer.sh start-foreground [zoo.cfg]` names. One that is mounted for bitnami/zookeeper or
+// wurstmeister/zookeeper takes its place, as there.
+std::string find_zoo_config(const Invocation& invocation, const std::set<std::string>& mounts) {
     const std::vector<std::string>& words = invocation.words;
     const bool is_named = words.size() > 2 && words[1] == "start-foreground";
     const std::string path =
         fs::weakly_canonical(zoo_config_path(invocation.bin_directory, is_named ? words[2] : ""))
             .string();
-    const fs::path mounted = "/bitnami/zookeeper/conf/zoo.cfg";
+    constexpr std::string_view kVersioned = "/opt/zookeeper-";
+    const auto versioned = mounts.lower_bound(std::string(kVersioned));
+    const fs::path mounted =
+        versioned != mounts.end() && versioned->starts_with(kVersioned)
+            ? versioned->substr(0, versioned->find('/', kVersioned.size())) + "/conf/zoo.cfg"
+            : "/bitnami/zookeeper/conf/zoo.cfg";
     std::error_code error;
     if (fs::exists(mounted)) {  // what a reconfiguration has written since is newer, and stays
         fs::copy_file(mounted, path, fs::copy_options::update_existing, error);
@@ -67,12 +52,15 @@ std::string find_zoo_config(const Invocation& invocation) {
 
 // Of an existing zoo.cfg; what is wrong with it the coordinator says itself.
 std::vector<std::string> folders_in(const std::string& zoo_config) {
-    const auto settings = read_zoo_settings(*runtime::make_posix_file_system(), zoo_config);
+    Variables settings;
+    for (const Property& entry : read_property_file(*runtime::make_posix_file_system(), zoo_config)
+                                     .value_or(std::vector<Property>())) {
+        settings[entry.key] = java::trim(entry.value);
+    }
     std::vector<std::string> folders;
-    if (settings) {
-        folders.push_back(settings->data_directory);
-        if (!settings->log_directory.empty()) {
-            folders.push_back(settings->log_directory);
+    for (const char* const key : {"dataDir", "dataLogDir"}) {
+        if (has_value(settings, "dataDir") && has_value(settings, key)) {
+            folders.push_back(settings[key]);
         }
     }
     return folders;
@@ -154,93 +142,134 @@ void set_environment(const std::map<std::string, std::string>& variables) {
     }
 }
 
-// In a process of its own, as this one becomes the server that the commands wait for.
-void run_beside(const std::vector<std::vector<std::string>>& commands,
-                const std::string& bin_directory) {
-    if (commands.empty() || ::fork() != 0) {
+// Testcontainers and start scripts wait for these lines of a KRaft node.
+void announce_start(EventRunner& runner, const runtime::Endpoint& listener) {
+    const Instant deadline = runner.loop().now() + 600s;
+    while (runner.loop().now() < deadline) {
+        if (runner.can_connect(listener, 1s)) {
+            print_flushed("Transitioning from RECOVERY to RUNNING.\nKafka Server started\n");
+            return;
+        }
+        runner.run_until([] { return false; }, 20ms);
+    }
+}
+
+// In a process of its own, as this one becomes the server that the commands wait for. A command that
+// fails is repeated for half a minute, because a topic may need brokers that are still starting.
+void run_beside(const ContainerPlan& plan, const std::string& bin_directory) {
+    if ((plan.afterwards.empty() && !plan.announced) || ::fork() != 0) {
         return;
     }
-    int worst = exit_ok;
     EventRunner runner;
-    for (std::vector<std::string> command : commands) {
-        command.front() = fmt::format("{}/{}", bin_directory, command.front());
-        const auto code = run_to_end(runner, command, "", "");
-        worst = std::max(worst, code.value_or(exit_failed));
+    std::vector<std::vector<std::string>> left = plan.afterwards;
+    const auto run_left = [&] {
+        std::erase_if(left, [&](std::vector<std::string> command) {
+            command.front() = fmt::format("{}/{}", bin_directory, command.front());
+            return run_to_end(runner, command, "", "").value_or(exit_failed) == exit_ok;
+        });
+    };
+    run_left();
+    if (plan.announced) {
+        announce_start(runner, *plan.announced);
     }
-    ::_exit(worst);
+    for (Duration pause = 2s; !left.empty() && pause <= 16s; pause *= 2) {
+        runner.run_until([] { return false; }, pause);
+        run_left();
+    }
+    ::_exit(left.empty() ? exit_ok : exit_failed);
 }
 
-// What a line of shell prints, without the last line feed.
-Result<std::string> output_of(const std::string& variable, const std::string& line) {
-    const auto output = run_shell_line(line);
-    if (!output) {
-        return runtime::fail_errno(errno, "run", variable);
-    }
-    if (!output->succeeded || output->text.empty()) {
-        return fail(Errc::invalid_argument,
-                    fmt::format("{}: '{}' has failed or printed nothing", variable, line));
-    }
-    return output->text.substr(0, output->text.find_last_not_of("\r\n") + 1);
+Status execute(std::vector<std::string> words) {
+    ::execvp(words.front().c_str(), pointers_to(words).data());
+    return runtime::fail_errno(errno, "run", words.front());
 }
 
-// wurstmeister/kafka: lines of shell whose output stands for _{NAME} in the settings, or is a setting.
-Status run_shell_lines(std::map<std::string, std::string>& variables) {
-    constexpr std::array<std::pair<const char*, const char*>, 4> kLines{{
-        {"HOSTNAME_COMMAND", ""},
-        {"PORT_COMMAND", ""},
-        {"BROKER_ID_COMMAND", "KAFKA_BROKER_ID"},
-        {"RACK_COMMAND", "KAFKA_BROKER_RACK"},
-    }};
-    for (const auto& [name, setting] : kLines) {
-        const auto line = variables.find(name);
-        if (line == variables.end() || line->second.empty()) {
-            continue;
-        }
-        const std::string output = TRY(output_of(name, line->second));
-        if (*setting != '\0') {
-            variables.try_emplace(setting, output);
-            continue;
-        }
-        const std::string mark = fmt::format("_{{{}}}", name);
-        for (auto& [variable, value] : variables) {
-            for (std::size_t at = 0;
-                 variable.starts_with("KAFKA_") && (at = value.find(mark, at)) != std::string::npos;
-                 at += output.size()) {
-                value.replace(at, mark.size(), output);
-            }
-        }
+// Runs CUSTOM_INIT_SCRIPT of wurstmeister/kafka, and once for each volume the scripts that are mounted
+// for bitnami/kafka. The entry point then starts again, with the variables that they have exported.
+constexpr const char* kInitScripts = R"sh(set -e
+settings() { md5sum /opt/kafka/config/server.properties 2>/dev/null || true; }
+entry_point=("$@") before=$(settings) marker=/bitnami/kafka/.user_scripts_initialized
+eval "${CUSTOM_INIT_SCRIPT:-}"
+for script in /docker-entrypoint-initdb.d/*.sh; do
+  if [ ! -f "$script" ] || [ -e "$marker" ]; then continue; fi
+  if [ -x "$script" ]; then "$script"; else . "$script"; fi
+done
+if [ "$(settings)" != "$before" ]; then
+  echo "an init script has changed server.properties, which is not read; export KAFKA_ variables instead" >&2
+  exit 1
+fi
+if [ -d /docker-entrypoint-initdb.d ]; then touch "$marker" || true; fi
+MILLRACE_INIT_SCRIPTS_DONE=true exec "${entry_point[@]}")sh";
+
+Status run_init_scripts(const Invocation& invocation) {
+    const bool has_scripts = !from_environment("CUSTOM_INIT_SCRIPT").empty() ||
+                             fs::exists("/docker-entrypoint-initdb.d");
+    if (!has_scripts || !starts_server(invocation.words) ||
+        !from_environment("MILLRACE_INIT_SCRIPTS_DONE").empty()) {
+        return {};
     }
-    return {};
+    std::vector<std::string> words{"bash",
+                                   "-c",
+                                   kInitScripts,
+                                   "init",
+                                   invocation.bin_directory + "/millrace",
+                                   "docker-entrypoint"};
+    words.insert(words.end(), invocation.words.begin(), invocation.words.end());
+    return execute(std::move(words));
+}
+
+// The images run these lines with bash.
+std::optional<std::string> output_of_line(const std::string& line) {
+    ::setenv("MILLRACE_SHELL_LINE", line.c_str(), 1);
+    const auto output = run_shell_line(R"(exec bash -c "$MILLRACE_SHELL_LINE")");
+    return output && output->succeeded ? std::optional(output->text) : std::nullopt;
+}
+
+Container describe_container(const Invocation& invocation) {
+    std::array<char, 256> host{};
+    ::gethostname(host.data(), host.size() - 1);
+    const std::set<std::string> mounts = find_mounts();
+    const std::string zoo_config = find_zoo_config(invocation, mounts);
+    const auto search = [mounts, program = invocation.program] {
+        VolumeSearch result = search_for_data(mounts);
+        for (const std::string& volume : result.too_large) {
+            fmt::print(stderr, "{}: {} has too many files to be searched for data completely\n",
+                       program, volume);
+        }
+        return std::move(result.found);
+    };
+    return {.environment = own_environment(),
+            .words = invocation.words,
+            .host_name = host.data(),
+            .mounts = mounts,
+            .zoo_config = zoo_config,
+            .zoo_folders = folders_in(zoo_config),
+            .read_file = read_text_file,
+            .run_line = output_of_line,
+            .look_at = look_at_directory,
+            .search_volumes = search};
 }
 
 }  // namespace
 
 Result<int> container_start(const Invocation& invocation) {
-    TRY(read_environment_files(invocation.bin_directory));
-    std::array<char, 256> host{};
-    ::gethostname(host.data(), host.size() - 1);
-    std::map<std::string, std::string> variables = own_environment();
-    if (invocation.words.empty()) {
-        TRY(run_shell_lines(variables));
+    TRY(run_init_scripts(invocation));
+    if (const std::string folder = from_environment("ZOO_CONF_DIR"); !folder.empty()) {
+        ::setenv("ZOOCFGDIR", folder.c_str(), 0);
     }
-    const std::string zoo_config = find_zoo_config(invocation);
-    const auto plan = TRY(plan_container({.environment = std::move(variables),
-                                          .words = invocation.words,
-                                          .host_name = host.data(),
-                                          .mounts = find_mounts(),
-                                          .zoo_config = zoo_config,
-                                          .zoo_folders = folders_in(zoo_config),
-                                          .read_file = read_text_file}));
+    TRY(read_environment_files(invocation.bin_directory));
+    const auto plan = TRY(plan_container(describe_container(invocation)));
+    for (const std::string& notice : plan.notices) {
+        fmt::print(stderr, "{}: {}\n", invocation.program, notice);
+    }
     if (!plan.data.empty()) {
         const Owner owner = owner_of(plan.data.front());
         TRY(prepare_folders(plan));
         TRY(leave_root(plan, owner));
     }
     set_environment(plan.environment);
-    run_beside(plan.afterwards, invocation.bin_directory);
-    std::vector<std::string> words = plan.command;
-    ::execvp(words.front().c_str(), pointers_to(words).data());
-    return runtime::fail_errno(errno, "run", words.front());
+    run_beside(plan, invocation.bin_directory);
+    return fail(execute(plan.command).error());
 }
 
 }  // namespace millrace::cli

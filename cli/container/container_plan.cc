@@ -4,10 +4,14 @@
 
 #include <algorithm>
 #include <array>
-#include <span>
 
 #include "cli/container/bitnami_logins.h"
+#include "cli/container/container_data.h"
 #include "cli/container/container_tls.h"
+#include "cli/container/coordinator_variables.h"
+#include "cli/container/debezium.h"
+#include "cli/container/image_variables.h"
+#include "cli/container/mounted_settings.h"
 #include "cli/frame/event_runner.h"
 #include "lib/base/ip_address.h"
 #include "lib/base/java_values.h"
@@ -17,40 +21,8 @@
 namespace millrace::cli {
 namespace {
 
-constexpr std::string_view kHome = "/var/lib/millrace";
 constexpr std::string_view kBrokerPort = "9092";
 constexpr std::uint16_t kCoordinatorPort = 2181;
-
-// A folder that an image keeps its data in, and the one that must be mounted for it to be meant.
-struct DataFolder {
-    std::string_view mounted;
-    std::string_view data;
-    std::string_view
-        log;  // of a coordinator, when that is mounted too; otherwise it lies with the data
-};
-constexpr std::array kBrokerFolders{
-    DataFolder{"/var/lib/kafka/data", "/var/lib/kafka/data", ""},
-    DataFolder{"/var/lib/kafka", "/var/lib/kafka/data", ""},
-    DataFolder{"/bitnami/kafka", "/bitnami/kafka/data", ""},
-    DataFolder{"/bitnami", "/bitnami/kafka/data", ""},
-    DataFolder{"/kafka", "/kafka/kafka-logs", ""},
-    DataFolder{"/tmp/kraft-combined-logs", "/tmp/kraft-combined-logs", ""},
-    DataFolder{"/tmp/kafka-logs", "/tmp/kafka-logs", ""},
-};
-constexpr std::array kCoordinatorFolders{
-    DataFolder{"/data", "/data", "/datalog"},
-    DataFolder{"/datalog", "/data", "/datalog"},
-    DataFolder{"/var/lib/zookeeper/data", "/var/lib/zookeeper/data", "/var/lib/zookeeper/log"},
-    DataFolder{"/var/lib/zookeeper/log", "/var/lib/zookeeper/data", "/var/lib/zookeeper/log"},
-    DataFolder{"/var/lib/zookeeper", "/var/lib/zookeeper/data", "/var/lib/zookeeper/log"},
-    DataFolder{"/bitnami/zookeeper", "/bitnami/zookeeper/data", ""},
-    DataFolder{"/bitnami", "/bitnami/zookeeper/data", ""},
-};
-
-// Files of settings that somebody mounts over those of an image.
-constexpr std::array<std::string_view, 4> kBrokerFiles{
-    "/mnt/shared/config/server.properties", "/opt/kafka/config/server.properties",
-    "/bitnami/kafka/config/server.properties", "/opt/bitnami/kafka/config/server.properties"};
 
 // "NAME://host:port"
 struct ListenerText {
@@ -73,76 +45,81 @@ bool holds(std::string_view list, std::string_view word) {
     return std::ranges::find(words, word) != words.end();
 }
 
-// What Kubernetes and Docker's links tell of services that happen to be named kafka or zookeeper: KAFKA_PORT=tcp://10.0.0.1:9092,
-// KAFKA_SERVICE_HOST, ZOOKEEPER_PORT_2181_TCP_ADDR. They are no settings.
-bool tells_of_service(std::string_view name, std::string_view value) {
-    const bool is_port =
-        name.contains("_PORT_") && (name.contains("_TCP") || name.contains("_UDP"));
-    return is_port || name.ends_with("_SERVICE_HOST") || name.contains("_SERVICE_PORT") ||
-           value.starts_with("tcp://") || value.starts_with("udp://");
+bool starts_coordinator(const std::vector<std::string>& words) {
+    return words.size() >= 2 && words[0].ends_with("zkServer.sh") && words[1] == "start-foreground";
 }
 
 class Planner {
  public:
-    explicit Planner(const Container& container) : x_container(container) {
-        for (const auto& [name, value] : container.environment) {
-            if (tells_of_service(name, value)) {
-                continue;
-            }
-            // bitnami's spelling of KAFKA_…
-            constexpr std::string_view kBitnami = "KAFKA_CFG_";
-            const bool is_bitnami = name.starts_with(kBitnami);
-            x_variables[is_bitnami ? "KAFKA_" + name.substr(kBitnami.size()) : name] = value;
-        }
-        // debezium/kafka's spelling.
-        if (std::string coordinators = take("ZOOKEEPER_CONNECT"); !coordinators.empty()) {
-            x_variables.try_emplace("KAFKA_ZOOKEEPER_CONNECT", std::move(coordinators));
-        }
-    }
+    explicit Planner(const Container& container)
+        : x_container(container), x_variables(container.environment) {}
 
     Result<ContainerPlan> run() {
-        const std::vector<std::string>& words = x_container.words;
-        const bool starts_coordinator = words.size() >= 2 && words[0].ends_with("zkServer.sh") &&
-                                        words[1] == "start-foreground";
-        if (!words.empty() && !starts_coordinator) {
-            return ContainerPlan{.command = words, .environment = x_container.environment};
-        }
-        TRY(translate_tls_variables(x_variables, x_container.read_file));
-        if (!starts_coordinator && has("KAFKA_PROCESS_ROLES")) {
-            TRY(plan_roles());
-        } else if (!starts_coordinator && has("KAFKA_ZOOKEEPER_CONNECT")) {
-            TRY(plan_broker());
-        } else if (starts_coordinator || asks_for_coordinator()) {
-            plan_coordinator();
+        drop_service_variables(x_variables);
+        TRY(read_variable_files(x_container, x_variables));
+        x_stated = TRY(stated_image(x_variables));
+        if (starts_coordinator(x_container.words)) {
+            TRY(plan_coordinator(""));
         } else {
-            TRY(plan_dev({.host = "0.0.0.0", .port = kCoordinatorPort}));
+            TRY(read_broker_variables());
+            TRY(plan_by_variables());
         }
+        note_unused_variables(x_variables, x_plan.notices);
         x_plan.environment = std::move(x_variables);
         return std::move(x_plan);
     }
 
  private:
+    Status read_broker_variables() {
+        x_image =
+            x_stated == Image::unknown ? guess_broker_image(x_container, x_variables) : x_stated;
+        respell_bitnami_variables(x_variables, x_image);
+        TRY(run_command_variables(x_container, x_variables));
+        // A coordinator may be linked to other members, and need not be a broker for that.
+        if (x_image == Image::debezium &&
+            (has("ZOOKEEPER_CONNECT") || !has_zookeeper_variables())) {
+            x_data.of_image = translate_debezium_variables(x_container, x_variables);
+        }
+        set_default(x_variables, "KAFKA_ZOOKEEPER_CONNECT", take("ZOOKEEPER_CONNECT"));
+        const std::string named(get("KAFKA_LOG_DIRS"));
+        x_mounted = TRY(read_mounted_settings(x_container, x_image, x_variables, x_plan.notices));
+        const std::string& of_file = x_mounted.log_directories;
+        x_data.earlier = x_mounted.arguments.empty() || of_file.empty() ? named : of_file;
+        if (x_image == Image::bitnami) {
+            set_default(x_variables, "KAFKA_LOG_DIRS", take("KAFKA_LOGS_DIRS"));
+        }
+        // wurstmeister/kafka overwrites log.dirs of the file with a directory on its volume.
+        if (!x_container.mounts.contains("/kafka")) {
+            set_default(x_variables, "KAFKA_LOG_DIRS", of_file);
+        }
+        x_data.named = take("KAFKA_LOG_DIRS");
+        return translate_tls_variables(x_variables, x_container.read_file);
+    }
+
+    Status plan_by_variables() {
+        if (has("KAFKA_PROCESS_ROLES")) {
+            return plan_roles();
+        }
+        if (has("KAFKA_ZOOKEEPER_CONNECT")) {
+            return plan_broker();
+        }
+        // Compose files give such names to the host of a ZooKeeper.
+        const std::string& host = x_container.host_name;
+        if (has_zookeeper_variables() || host.contains("zoo") || host.starts_with("zk")) {
+            return plan_coordinator("");
+        }
+        return plan_dev({.host = "0.0.0.0", .port = kCoordinatorPort});
+    }
+
     std::string_view get(const std::string& name) const { return value_of(x_variables, name); }
     bool has(const std::string& name) const { return !get(name).empty(); }
     std::string take(const std::string& name) { return take_variable(x_variables, name); }
 
-    // By a variable, or by the name that compose files give such a host.
-    bool asks_for_coordinator() const {
-        const std::string& host = x_container.host_name;
-        if (host.find("zoo") != std::string::npos || host.starts_with("zk")) {
-            return true;
-        }
+    bool has_zookeeper_variables() const {
         return std::ranges::any_of(x_variables, [](const auto& variable) {
             return variable.first.starts_with("ZOO_") || variable.first.starts_with("ZOOKEEPER_") ||
                    variable.first == "ALLOW_ANONYMOUS_LOGIN";
         });
-    }
-
-    DataFolder mounted(std::span<const DataFolder> folders) const {
-        const auto found = std::ranges::find_if(folders, [this](const DataFolder& folder) {
-            return x_container.mounts.contains(std::string(folder.mounted));
-        });
-        return found == folders.end() ? DataFolder{"", "", ""} : *found;
     }
 
     Result<std::vector<ListenerText>> listeners_of(const std::string& variable) const {
@@ -247,12 +224,24 @@ class Planner {
         return command;
     }
 
-    std::string broker_data() const {
-        if (has("KAFKA_LOG_DIRS")) {
-            return std::string(get("KAFKA_LOG_DIRS"));
+    // Returns log.dirs, or the directory of both servers.
+    std::string choose_data(bool with_coordinator) {
+        const std::string_view id = get("KAFKA_BROKER_ID");
+        x_data.broker_id = id == "-1" ? "" : id;
+        x_data.with_coordinator = with_coordinator;
+        return choose_broker_data(x_container, x_data, x_plan.notices);
+    }
+
+    // Earlier Millrace images did not know Debezium's NODE_ID and its default, and generated an id.
+    void keep_stored_id(const std::string& directory) {
+        const std::string stored = x_container.look_at(directory).broker_id;
+        if (x_image == Image::debezium && directory != x_data.of_image && !stored.empty() &&
+            stored != get("KAFKA_BROKER_ID")) {
+            x_plan.notices.push_back(
+                fmt::format("the broker keeps the id {} of its data in {}", stored, directory));
+            x_variables["KAFKA_BROKER_ID"] = stored;
+            x_variables["KAFKA_BROKER_ID_GENERATION_ENABLE"] = "false";
         }
-        const DataFolder folder = mounted(kBrokerFolders);
-        return folder.data.empty() ? fmt::format("{}/kafka", kHome) : std::string(folder.data);
     }
 
     Status plan_logins(const std::string& coordinators) {
@@ -266,98 +255,78 @@ class Planner {
     }
 
     Status plan_broker() {
+        if (x_container.mounts.contains("/var/run/docker.sock") && !has("KAFKA_LISTENERS") &&
+            !has("KAFKA_ADVERTISED_LISTENERS") && !has("KAFKA_ADVERTISED_PORT")) {
+            x_plan.notices.emplace_back(
+                "/var/run/docker.sock is not asked for the published port; if that differs from "
+                "the broker's own, set KAFKA_ADVERTISED_PORT");
+        }
         TRY(complete_listeners(x_container.host_name));
         TRY(plan_logins(x_variables["KAFKA_ZOOKEEPER_CONNECT"]));
         TRY(plan_topics());
-        const std::string data = broker_data();
+        const std::string data = choose_data(false);
         x_variables["KAFKA_LOG_DIRS"] = data;
         for (const std::string_view folder : java::parse_list(data)) {
             x_plan.data.emplace_back(folder);
         }
+        keep_stored_id(data);
         x_plan.command = {"millrace-broker"};
-        for (const std::string_view file : kBrokerFiles) {
-            if (x_container.mounts.contains(std::string(file))) {
-                x_plan.command.emplace_back(file);
-                break;
-            }
+        x_plan.command.insert(x_plan.command.end(), x_mounted.arguments.begin(),
+                              x_mounted.arguments.end());
+        if (x_mounted.arguments.empty()) {
+            apply_broker_defaults(x_variables, x_image, x_plan.notices);
+        } else if (!x_mounted.log_directories.empty() && x_mounted.log_directories != data) {
+            x_plan.command.insert(x_plan.command.end(), {"--override", "log.dirs=" + data});
         }
-        return {};
-    }
-
-    // The servers of an ensemble as the official image names them: cp-zookeeper has "a:2888:3888;b:2888:3888", bitnami has
-    // "a:2888:3888::1,b:2888:3888::2".
-    void name_servers() {
-        const std::string confluent = take("ZOOKEEPER_SERVERS");
-        const std::string given = confluent.empty() ? take("ZOO_SERVERS") : confluent;
-        if (given.empty() || given.find('=') != std::string::npos) {
-            x_variables["ZOO_SERVERS"] = given;
-            return;
-        }
-        std::string named;
-        int number = 0;
-        for (std::string_view rest = given; !rest.empty();) {
-            const std::string_view entry = rest.substr(0, rest.find_first_of(",; "));
-            rest.remove_prefix(std::min(rest.size(), entry.size() + 1));
-            if (!entry.empty()) {
-                const std::size_t mark =
-                    entry.find("::", entry.starts_with('[') ? entry.find(']') : 0);
-                const std::string id = mark == std::string_view::npos
-                                           ? std::to_string(++number)
-                                           : std::string(entry.substr(mark + 2));
-                named += fmt::format("{}server.{}={}", named.empty() ? "" : " ", id,
-                                     entry.substr(0, mark));
-            }
-        }
-        x_variables["ZOO_SERVERS"] = named;
+        return check_no_data_is_left(x_container,
+                                     {.of_broker = x_plan.data, .broker_id = x_data.broker_id});
     }
 
     // The coordinator reads all variables by itself, and keeps them in a zoo.cfg where there is none.
-    void plan_coordinator() {
-        name_servers();
+    // `of_controller` is its directory if it takes the place of a KRaft controller.
+    Status plan_coordinator(const std::string& of_controller) {
+        x_plan.server_id = complete_coordinator_variables(
+            x_container, of_controller.empty() ? x_stated : Image::official, x_variables);
         x_plan.command = {"millrace-coordinator", "--write-config", x_container.zoo_config};
-        for (const char* const name : {"ZOO_MY_ID", "ZOO_SERVER_ID", "ZOOKEEPER_SERVER_ID"}) {
-            x_plan.server_id = has(name) ? x_variables[name] : x_plan.server_id;
-        }
         x_plan.data = x_container.zoo_folders;
         if (x_plan.data.empty()) {
-            plan_coordinator_data();
+            const CoordinatorData chosen = choose_coordinator_data(
+                x_container, {take("ZOO_DATA_DIR"), take("ZOO_DATA_LOG_DIR")}, of_controller);
+            // Both are always told: for variables of cp-zookeeper the coordinator takes the
+            // directories of that image, which may be on no volume.
+            x_variables["ZOO_DATA_DIR"] = chosen.data;
+            x_variables["ZOO_DATA_LOG_DIR"] = chosen.log;
+            x_plan.data = {chosen.data};
+            if (chosen.log != chosen.data) {
+                x_plan.data.push_back(chosen.log);
+            }
         }
-    }
-
-    void plan_coordinator_data() {
-        const DataFolder folder = mounted(kCoordinatorFolders);
-        const auto place = [&](const char* variable, std::string_view otherwise) {
-            if (!has(variable) && !otherwise.empty()) {
-                x_variables[variable] = otherwise;
-            }
-            if (has(variable) &&
-                std::ranges::find(x_plan.data, x_variables[variable]) == x_plan.data.end()) {
-                x_plan.data.push_back(x_variables[variable]);
-            }
-        };
-        place("ZOO_DATA_DIR",
-              folder.data.empty() ? fmt::format("{}/zookeeper", kHome) : std::string(folder.data));
-        const bool keeps_log = x_container.mounts.contains(std::string(folder.log)) ||
-                               folder.log.starts_with(fmt::format("{}/", folder.mounted));
-        // Always told: for variables of cp-zookeeper the coordinator takes the folder of that image, which may be in no volume.
-        const std::string data = x_variables["ZOO_DATA_DIR"];
-        place("ZOO_DATA_LOG_DIR", keeps_log ? folder.log : std::string_view(data));
+        return check_no_data_is_left(x_container, {.of_coordinator = x_plan.data,
+                                                   .replaces_controller = !of_controller.empty()});
     }
 
     // Both servers in one container. The data of both lies where the broker's is expected, so that one volume keeps them
     // together.
     Status plan_dev(const runtime::Endpoint& coordinator) {
         const std::string coordinator_port = std::to_string(coordinator.port);
-        TRY(complete_listeners("localhost"));
+        TRY(complete_listeners(x_image == Image::debezium ? x_container.host_name : "localhost"));
         TRY(plan_logins("localhost:" + coordinator_port));
         TRY(plan_topics());
-        std::string data = std::string(java::parse_list(broker_data()).front());
-        data = data.starts_with(kHome) ? std::string(kHome) : data;
+        const std::string data = choose_data(true);
         x_plan.data = {data};
         x_plan.command = {
             "millrace",       "dev",   "--listen", coordinator.host, "--zookeeper-port",
             coordinator_port, "--dir", data};
-        take("KAFKA_LOG_DIRS");
+        keep_stored_id(data + "/kafka-data");
+        if (!take("KAFKA_NODE_ID").empty()) {
+            x_plan.notices.emplace_back("KAFKA_NODE_ID: no effect without KAFKA_PROCESS_ROLES");
+        }
+        if (!x_mounted.arguments.empty()) {
+            x_plan.notices.push_back(
+                fmt::format("{}: no effect, because it has neither "
+                            "zookeeper.connect nor process.roles",
+                            x_mounted.arguments.front()));
+        }
         // Keys that `millrace dev` sets itself.
         constexpr std::array<std::pair<const char*, const char*>, 7> kOwnKeys{{
             {"KAFKA_LISTENERS", "listeners"},
@@ -375,7 +344,8 @@ class Planner {
                                       {"--override", fmt::format("{}={}", key, take(variable))});
             }
         }
-        return {};
+        return check_no_data_is_left(x_container, {.of_broker = {data + "/kafka-data"},
+                                                   .of_coordinator = {data + "/zookeeper-data"}});
     }
 
     // "NAME:PROTOCOL" of a controller's listener with TLS or SASL; empty if there is none.
@@ -407,29 +377,39 @@ class Planner {
         return "";
     }
 
+    void translate_kraft_settings() {
+        // Kafka without ZooKeeper passes over a section Client that is left in the JAAS file.
+        x_variables["KAFKA_OPTS"].insert(0, "-Dzookeeper.sasl.client=false ");
+        if (const std::string node = take("KAFKA_NODE_ID"); !node.empty()) {
+            x_variables["KAFKA_BROKER_ID"] = node;
+        }
+        // KRaft generates no ids, so it reserves none.
+        if (java::parse_int32(get("KAFKA_BROKER_ID")) > 0) {
+            x_variables["KAFKA_BROKER_ID_GENERATION_ENABLE"] = "false";
+        }
+        if (java::trim(get("KAFKA_AUTHORIZER_CLASS_NAME")) ==
+            "org.apache.kafka.metadata.authorizer.StandardAuthorizer") {
+            x_variables["KAFKA_AUTHORIZER_CLASS_NAME"] = "kafka.security.authorizer.AclAuthorizer";
+        }
+    }
+
     // Kafka without ZooKeeper: our coordinator takes the place, and the address, of its one controller.
     Status plan_roles() {
         const std::string roles = take("KAFKA_PROCESS_ROLES");
-        const std::string node = take("KAFKA_NODE_ID");
         const std::string voters = take("KAFKA_CONTROLLER_QUORUM_VOTERS");
         const std::string servers = take("KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS");
         const std::string& quorum = voters.empty() ? servers : voters;
         const std::vector<std::string_view> controllers = java::parse_list(quorum);
         if (controllers.size() > 1) {
             return fail(Errc::unsupported,
-                        fmt::format("KAFKA_CONTROLLER_QUORUM_VOTERS: '{}': ensembles are not "
-                                    "offered by this version; allowed: one controller",
+                        fmt::format("{}: '{}': the image supports one KRaft controller. For three, "
+                                    "run the -zookeeper image with ZOO_SERVERS, and give the "
+                                    "brokers KAFKA_ZOOKEEPER_CONNECT",
+                                    voters.empty() ? "KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS"
+                                                   : "KAFKA_CONTROLLER_QUORUM_VOTERS",
                                     quorum));
         }
-        // Kafka without ZooKeeper passes over a section Client that is left in the JAAS file.
-        x_variables["KAFKA_OPTS"].insert(0, "-Dzookeeper.sasl.client=false ");
-        if (!node.empty()) {
-            x_variables["KAFKA_BROKER_ID"] = node;
-        }
-        if (java::trim(get("KAFKA_AUTHORIZER_CLASS_NAME")) ==
-            "org.apache.kafka.metadata.authorizer.StandardAuthorizer") {
-            x_variables["KAFKA_AUTHORIZER_CLASS_NAME"] = "kafka.security.authorizer.AclAuthorizer";
-        }
+        translate_kraft_settings();
         std::uint16_t port = kCoordinatorPort;
         std::string address;
         if (!controllers.empty()) {
@@ -444,7 +424,9 @@ class Planner {
         const std::string local_host = TRY(local_controller_host());
         if (is_controller && is_broker) {
             const bool is_open = secured.empty() && local_host.empty();
-            return plan_dev({.host = is_open ? "0.0.0.0" : "localhost", .port = port});
+            TRY(plan_dev({.host = is_open ? "0.0.0.0" : "localhost", .port = port}));
+            x_plan.announced = seen_from_here(x_first_listener);
+            return {};
         }
         if (!secured.empty()) {
             return fail(
@@ -460,8 +442,7 @@ class Planner {
             if (!local_host.empty()) {
                 x_variables["ZOO_CFG_EXTRA"] += " clientPortAddress=" + local_host;
             }
-            plan_coordinator();
-            return {};
+            return plan_coordinator(choose_data(true) + "/zookeeper-data");
         }
         if (!is_broker || address.empty()) {
             return fail(Errc::invalid_argument,
@@ -472,19 +453,37 @@ class Planner {
         x_variables["KAFKA_ZOOKEEPER_CONNECT"] = address;
         // A new cluster has the features, as it has with both roles in one container.
         x_variables.try_emplace("KAFKA_MILLRACE_NEW_CLUSTER_FEATURES", "true");
-        return plan_broker();
+        TRY(plan_broker());
+        x_plan.announced = seen_from_here(x_first_listener);
+        return {};
     }
 
     const Container& x_container;
-    std::map<std::string, std::string> x_variables;
+    Variables x_variables;
+    Image x_stated = Image::unknown;
+    Image x_image = Image::unknown;  // of a broker: the stated one, or else a guess
+    MountedSettings x_mounted;
+    BrokerDataHints x_data;
     runtime::Endpoint x_first_listener;
     ContainerPlan x_plan;
 };
 
 }  // namespace
 
+bool starts_server(const std::vector<std::string>& words) {
+    return words.empty() || words == std::vector<std::string>{"start"} || starts_coordinator(words);
+}
+
 Result<ContainerPlan> plan_container(const Container& container) {
-    return Planner(container).run();
+    if (starts_server(container.words)) {
+        return Planner(container).run();
+    }
+    ContainerPlan plan{.command = TRY(translate_debezium_command(container)),
+                       .environment = container.environment};
+    if (const Status read = read_variable_files(container, plan.environment); !read) {
+        plan.notices.push_back(read.error().message);
+    }
+    return plan;
 }
 
 }  // namespace millrace::cli

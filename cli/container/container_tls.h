@@ -1,7 +1,7 @@
 // The variables and folders by which the images of Kafka are given their key stores.
 #pragma once
 
-#include "cli/container/container_plan.h"
+#include "cli/container/container_facts.h"
 
 namespace millrace::cli {
 

@@ -348,11 +348,33 @@ class LocalCluster {
             return failure(x_invocation, fmt::format("{}\nThe output of the operator is in {}",
                                                      reason, log_path()));
         }
-        // Killed, it had no time for last words.
-        return failure(
-            x_invocation,
-            fmt::format("the operator ended with {}\n{}Its output is in {}", x_end->to_string(),
-                        x_end->signal == 0 ? last_lines(log_path(), kLinesShown) : "", log_path()));
+        return failure(x_invocation,
+                       fmt::format("the operator ended with {}\n{}Its output is in {}",
+                                   x_end->to_string(), reason_for_end(), log_path()));
+    }
+
+    // The error that the operator has reported. It goes on logging while it stops its servers, so
+    // that report need not be at the end of its output.
+    std::string reason_for_end() const {
+        constexpr int kLinesSearched = 10'000;
+        constexpr std::string_view kReport = "millrace-operator: ";
+        if (x_end->signal != 0) {
+            return "";
+        }
+        const std::string output = last_lines(log_path(), kLinesSearched);
+        std::string report;
+        bool is_in_report = false;
+        for (const std::string_view line : split_text(output, '\n')) {
+            if (line.starts_with(kReport)) {
+                report = fmt::format("{}\n", line.substr(kReport.size()));
+                is_in_report = true;
+            } else if (line.empty() || line.starts_with('{')) {
+                is_in_report = false;
+            } else if (is_in_report) {
+                report += fmt::format("{}\n", line);
+            }
+        }
+        return report.empty() ? last_lines(log_path(), kLinesShown) : report;
     }
 
     void stop() {

@@ -71,6 +71,12 @@ def ask_broker_settings(ask):
             ("a value out of range", own, [("log.segment.bytes", 0, "1")], BAD_REQUEST),
             ("a key that is fixed", own, [("broker.id", 0, "1")], BAD_REQUEST), ("another broker", other, [("log.retention.ms", 0, "1")], BAD_REQUEST),
             ("no number", "x", [("log.retention.ms", 0, "1")], BAD_REQUEST), ("listeners of all", "", [("listeners", 0, "PLAINTEXT://:1")], BAD_REQUEST),
+            ("no connection from any address", "", [("max.connections.per.ip", 0, "0")], BAD_REQUEST),
+            ("no connection at all", own, [("max.connections", 0, "0")], BAD_REQUEST),
+            ("no new connection", "", [("max.connection.creation.rate", 0, "0")], BAD_REQUEST),
+            ("too many threads at once", own, [("num.io.threads", 0, "100")], BAD_REQUEST),
+            ("too little memory for the cleaner", "", [("log.cleaner.dedupe.buffer.size", 0, "1000")], BAD_REQUEST),
+            ("a local retention above the whole", "", [("log.local.retention.ms", 0, "-1")], BAD_REQUEST),
             ("set for all", "", [("log.retention.ms", 0, "7000")], NONE), ("delete for all", "", [("log.retention.ms", 1, None)], NONE),
             ("delete", own, [("log.retention.ms", 1, None), ("log.cleanup.policy", 1, None)], NONE)):
         expect(f"IncrementalAlterConfigs of brokers: {what}", ask.alter(name, *changes, kind=b"\4"), wanted)
@@ -109,6 +115,10 @@ def ask_records(ask):
     ask.expect("SaslHandshake where there is no SASL", ask.peer.ask(17, 1, text("PLAIN")), struct.pack(">hi", BAD_SASL_STATE, 0))
     ask.expect("Fetch", [ask.fetch(plain, offset) for offset in (0, 10**9, -5)], [NONE, OUT_OF_RANGE, OUT_OF_RANGE])
     ask.expect("Fetch of old versions", [ask.fetch(plain, 0, version) for version in (0, 1, 2, 3)], [NONE] * 4)
+    zstd = ask.named("zstd")
+    ask.expect("a topic with zstd is made", ask.create((zstd, 1, 1, (), (("compression.type", "zstd"),))), NONE)
+    ask.expect("Produce 3 to a topic with zstd", ask.produce(zstd, whole), NONE)
+    ask.expect("Fetch of it before version 10", [ask.fetch(zstd, 0, version) for version in (1, 4)], [BAD_CODEC] * 2)
     ask.expect("DeleteRecords", [ask.trim(plain, offset) for offset in (2, 1, 10**6, -5, -1)], [NONE, NONE, OUT_OF_RANGE, OUT_OF_RANGE, NONE])
     ask.expect("DeleteRecords of what has none to delete", [ask.trim(name, -1) for name in ("__consumer_offsets", compacted, ask.named("none"))],
                [INVALID_TOPIC, POLICY, UNKNOWN_TOPIC])

@@ -204,7 +204,7 @@ def check_settings(cluster, leaders):
 
     check.equal("all brokers take a record of 5,000 bytes", takers(), set(range(BROKERS)))
     notice = {"version": 2, "entity_path": "brokers/<default>"}
-    write({"max.connections.per.ip": "0"}, notice)
+    write({"max.connections.per.ip": "0", "max.connections.per.ip.overrides": "127.0.0.9:1"}, notice)
     check.check("a limit on connections counts from now on", eventually(
         lambda: {first_answer(broker.address) for broker in cluster.brokers} == {"cut off"}))
     write({"message.max.bytes": "2000"}, notice)

@@ -212,6 +212,16 @@ class Local(unittest.TestCase):
         self.assertEqual(shown.returncode, 2, shown)
         self.assertIn("list.yaml: the file contains no resource", shown.stderr)
 
+    def test_it_names_the_field_that_the_operator_refuses(self):
+        file = pathlib.Path(self.folder, "cluster.yaml")
+        specs = {"CoordinatorEnsemble": "members: 1", "KafkaTopic": 'clusterRef: {name: one}, partitions: "2"'}
+        file.write_text("".join(f"---\napiVersion: millrace.dev/v1alpha1\nkind: {kind}\nmetadata: {{name: one}}\nspec: {{{spec}}}\n"
+                                for kind, spec in specs.items()))
+        shown = run("millrace", "up", "--dir", self.folder, file, timeout=LONG)
+        self.assertEqual(shown.returncode, 1, shown)
+        self.assertIn("spec.partitions", shown.stderr)
+        self.assertNotIn("\n{", shown.stderr)
+
     def test_wrong_usage(self):
         self.assertEqual(run("millrace", "up", "/does/not/exist.yaml", "--dir", self.folder).returncode, 2)
         self.assertEqual(run("millrace", "up", "--port", "70000").returncode, 2)

@@ -27,6 +27,16 @@ LIMIT_KIB = 34 * 1024
 SECONDS = 20
 HOSTS = "127.0.0.1 localhost zookeeper zoo1 kafka broker controller\n"
 ZOOKEEPER_COMMAND = ["zkServer.sh", "start-foreground"]
+# What the images that do not start from Kafka's sample file need for consumer groups on one broker. It also spares the test 3 s of waiting.
+ONE_REPLICA = {"KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR": "1", "KAFKA_GROUP_INITIAL_REBALANCE_DELAY_MS": "0"}
+# The start script of Testcontainers for Python and Go, for a KRaft node of cp-kafka.
+TESTCONTAINERS = """
+    cp -r /etc/confluent/docker /tmp && sed -i '/KAFKA_ZOOKEEPER_CONNECT/d' /tmp/docker/configure
+    echo 'kafka-storage format --ignore-formatted -t "$(kafka-storage random-uuid)" -c /etc/kafka/kafka.properties' >> /tmp/docker/configure
+    export KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://localhost:9092
+    . /etc/confluent/docker/bash-config
+    /tmp/docker/configure && rm -r /tmp/docker
+    exec /etc/confluent/docker/launch"""
 
 # Services of compose files as people have them, each with the image that they name. health: the health check of the service.
 CASES = {
@@ -62,7 +72,7 @@ CASES = {
             "KAFKA_ADVERTISED_LISTENERS": "PLAINTEXT://broker:19092,PLAINTEXT_HOST://localhost:9092",
             "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP": "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,PLAINTEXT_HOST:PLAINTEXT",
             "KAFKA_CONTROLLER_LISTENER_NAMES": "CONTROLLER", "KAFKA_CONTROLLER_QUORUM_VOTERS": "1@controller:9093",
-            "KAFKA_INTER_BROKER_LISTENER_NAME": "PLAINTEXT"}}],
+            "KAFKA_INTER_BROKER_LISTENER_NAME": "PLAINTEXT", **ONE_REPLICA}}],
     "confluentinc/cp-zookeeper and cp-kafka": [
         {"environment": {"ZOOKEEPER_CLIENT_PORT": "2181", "ZOOKEEPER_TICK_TIME": "2000"}, "volume": "/var/lib/zookeeper/data",
          "health": "echo srvr | nc localhost 2181 || exit 1"},
@@ -71,30 +81,45 @@ CASES = {
              "KAFKA_BROKER_ID": "1", "KAFKA_ZOOKEEPER_CONNECT": "zookeeper:2181",
              "KAFKA_ADVERTISED_LISTENERS": "PLAINTEXT://broker:29092,PLAINTEXT_HOST://localhost:9092",
              "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP": "PLAINTEXT:PLAINTEXT,PLAINTEXT_HOST:PLAINTEXT",
-             "KAFKA_INTER_BROKER_LISTENER_NAME": "PLAINTEXT", "KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR": "1",
+             "KAFKA_INTER_BROKER_LISTENER_NAME": "PLAINTEXT", **ONE_REPLICA,
              "KAFKA_JMX_PORT": "9101", "KAFKA_JMX_HOSTNAME": "localhost", "KAFKA_HEAP_OPTS": "-Xmx512M"},
-         "health": "kafka-topics --bootstrap-server broker:29092 --list"}],
+         "health": "cub zk-ready zookeeper:2181/new 20 && cub kafka-ready -b broker:29092 1 20 && cub kafka-ready 1 20 -z zookeeper:2181 && "
+                   "! cub kafka-ready -b broker:29092 2 0 && dub wait broker 9092 5 && dub ensure KAFKA_BROKER_ID && ! dub ensure ABSENT && "
+                   "kafka-topics --bootstrap-server broker:29092 --list"}],
+    "Testcontainers with cp-kafka": [
+        {"command": ["sh", "-c", TESTCONTAINERS], "prints": "Transitioning from RECOVERY to RUNNING.\nKafka Server started",
+         "environment": {"KAFKA_NODE_ID": "2000", "KAFKA_PROCESS_ROLES": "broker,controller", "KAFKA_CONTROLLER_LISTENER_NAMES": "CONTROLLER",
+                         "KAFKA_LISTENERS": "PLAINTEXT://0.0.0.0:9092,CONTROLLER://0.0.0.0:9094",
+                         "KAFKA_CONTROLLER_QUORUM_VOTERS": "2000@localhost:9094"}}],
+    "debezium/kafka": [
+        {"image": "zookeeper"},
+        {"command": ["start"], "environment": {"ZOOKEEPER_CONNECT": "zookeeper:2181", "ADVERTISED_HOST_NAME": "kafka", "NODE_ID": "4"},
+         "volume": "/kafka/data",
+         "health": "/docker-entrypoint.sh create-topic -p 2 made; /docker-entrypoint.sh list-topics | grep -qx made && test -d /kafka/data/4/made-1 "
+                   "&& /kafka/bin/kafka-topics.sh --version"}],
     "cp-zookeeper and cp-kafka with three listeners": [
         {"environment": {"ZOOKEEPER_CLIENT_PORT": "2181", "ZOOKEEPER_SERVER_ID": "1", "ZOOKEEPER_SERVERS": "zoo1:2888:3888"}},
         {"environment": {
             "KAFKA_ADVERTISED_LISTENERS": "INTERNAL://kafka:19092,EXTERNAL://127.0.0.1:9092,DOCKER://localhost:29092",
             "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP": "INTERNAL:PLAINTEXT,EXTERNAL:PLAINTEXT,DOCKER:PLAINTEXT",
             "KAFKA_INTER_BROKER_LISTENER_NAME": "INTERNAL", "KAFKA_ZOOKEEPER_CONNECT": "zoo1:2181", "KAFKA_BROKER_ID": "1",
-            "KAFKA_LOG4J_LOGGERS": "kafka.controller=INFO,state.change.logger=INFO", "KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR": "1",
+            "KAFKA_LOG4J_LOGGERS": "kafka.controller=INFO,state.change.logger=INFO", **ONE_REPLICA,
             "KAFKA_JMX_PORT": "9999"}}],
     "bitnami/zookeeper and bitnami/kafka": [
         {"environment": {"ALLOW_ANONYMOUS_LOGIN": "yes"}, "volume": "/bitnami/zookeeper",
-         "command": ["/opt/bitnami/scripts/zookeeper/entrypoint.sh", "/opt/bitnami/scripts/zookeeper/run.sh"]},
+         "command": ["/opt/bitnami/scripts/zookeeper/entrypoint.sh", "/opt/bitnami/scripts/zookeeper/run.sh"],
+         "health": "/opt/bitnami/scripts/zookeeper/healthcheck.sh && echo mntr | nc localhost 2181 | grep zk_server_state"},
         {"environment": {"KAFKA_CFG_ZOOKEEPER_CONNECT": "zookeeper:2181", "ALLOW_PLAINTEXT_LISTENER": "yes",
                          "KAFKA_CFG_LISTENERS": "INTERNAL://:29092,EXTERNAL://:9092",
                          "KAFKA_CFG_ADVERTISED_LISTENERS": "INTERNAL://kafka:29092,EXTERNAL://localhost:9092",
                          "KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP": "INTERNAL:PLAINTEXT,EXTERNAL:PLAINTEXT",
-                         "KAFKA_CFG_INTER_BROKER_LISTENER_NAME": "INTERNAL"},
+                         "KAFKA_CFG_INTER_BROKER_LISTENER_NAME": "INTERNAL", "KAFKA_CFG_GROUP_INITIAL_REBALANCE_DELAY_MS": "0"},
          "volume": "/bitnami/kafka", "health": "/opt/bitnami/kafka/bin/kafka-topics.sh --list --bootstrap-server localhost:9092"}],
     "wurstmeister/zookeeper and wurstmeister/kafka": [
-        {"image": "zookeeper"},
+        {"image": "zookeeper", "volume": "/opt/zookeeper-3.4.13/data",
+         "health": "echo ruok | nc localhost 2181 | grep imok && test -d /opt/zookeeper-3.4.13/data/version-2"},
         {"environment": {"KAFKA_ADVERTISED_HOST_NAME": "localhost", "KAFKA_ZOOKEEPER_CONNECT": "zookeeper:2181",
-                         "KAFKA_CREATE_TOPICS": "made:2:1"},
+                         "CUSTOM_INIT_SCRIPT": "export KAFKA_CREATE_TOPICS=made:2:1"},
          "command": ["start-kafka.sh"], "volume": "/kafka",
          "health": "bash -c '</dev/tcp/localhost/9092' && until kafka-topics.sh --bootstrap-server kafka:9092 --list | grep -qx made; "
                    "do sleep 0.05; done"}],
@@ -109,12 +134,12 @@ CASES = {
         {"environment": {"ZOO_MY_ID": "1", "ZOO_SERVERS": "server.1=zoo1:2888:3888;2182",
                          "ZOO_CFG_EXTRA": "reconfigEnabled=true standaloneEnabled=false"}, "command": ZOOKEEPER_COMMAND,
          "volume": "/data", "health": "zkServer.sh status | grep -x 'Mode: leader'"},
-        {"environment": {"KAFKA_ZOOKEEPER_CONNECT": "zoo1:2182", "KAFKA_ADVERTISED_LISTENERS": "PLAINTEXT://localhost:9092"}}],
+        {"environment": {"KAFKA_ZOOKEEPER_CONNECT": "zoo1:2182", "KAFKA_ADVERTISED_LISTENERS": "PLAINTEXT://localhost:9092", **ONE_REPLICA}}],
 }
 SEND_AND_READ = """
     kafka-topics.sh --bootstrap-server localhost:9092 --create --if-not-exists --topic test
     echo hello | kafka-console-producer.sh --bootstrap-server localhost:9092 --topic test
-    kafka-console-consumer.sh --bootstrap-server localhost:9092 --topic test --from-beginning --max-messages 1"""
+    kafka-console-consumer.sh --bootstrap-server localhost:9092 --topic test --group readers --from-beginning --max-messages 1"""
 
 
 def check_archive(checks, folder):
@@ -152,6 +177,16 @@ def check_kerberos(checks, usual, folder):
     for root, says in ((usual, "make image KERBEROS=1"), (bare_machine.Root(with_kerberos), "Key table file '/none' not found")):
         shown = root.run("/opt/kafka/bin/millrace-broker", "/opt/kafka/config/server.properties", "--check-config", *words)
         checks.check(f"GSSAPI: {says}", shown.returncode != 0 and says in shown.stdout, shown.stdout)
+
+
+def check_unused_data(checks, root, folder):
+    """A broker that would start empty beside another directory's data stops, and has changed nothing."""
+    (folder / "old").mkdir(parents=True)
+    (folder / "old/meta.properties").write_text("version=0\nbroker.id=1\n")
+    shown = root.run("/docker-entrypoint.sh", mounts=[(folder, "/kafka")], seconds=SECONDS,
+                     environment={"PATH": "/usr/bin", "KAFKA_ZOOKEEPER_CONNECT": "localhost:2181"})
+    checks.check("unused data stops the start", shown.returncode == 1 and "/kafka/old holds data" in shown.stdout, shown.stdout)
+    checks.equal("the volume is as it was", [(path.name, path.stat().st_uid) for path in folder.iterdir()], [("old", 0)])
 
 
 class Case:
@@ -243,12 +278,14 @@ def main():
         checks.equal("only the operator runs without the allocator's caches", ["opt.tcache: false" in text for text in statistics],
                      [name == "millrace-operator" for name in programs])
         check_kerberos(checks, root, folder / "kerberos")
+        check_unused_data(checks, root, folder / "unused")
         for number, (what, services) in enumerate(CASES.items()):
             case = Case(root, configs, services, folder / f"case{number}")
             case.start()
             ill = [case.healthy(service) for service in services if "health" in service]
             read = root.run("bash", "-c", SEND_AND_READ, environment=case.environment(services[-1])).stdout
             codes = case.stop()
+            ill += [service["prints"] for service in services if service.get("prints", "") not in (case.own(service) / "log").read_text()]
             checks.check(what, not any(ill) and "hello\n" in read and not any(codes) and case.owners() == {10001},
                          f"{ill} {read} {codes} {case.owners()}\n{case.logs()}")
     return checks.exit_code()
