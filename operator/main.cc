@@ -440,6 +440,10 @@ void declare_import(CLI::App& app, importer::ImportArguments& import) {
                    "namespace of the imported resources; default: that of the input");
     app.add_flag("--import-take-over", import.takes_over,
                  "the imported resources start on the claims of the old cluster");
+    app.add_option("--import-accept-loss", import.accepted_losses,
+                   "kinds of loss that the take-over may cause, separated by commas")
+        ->type_name("KINDS")
+        ->allow_extra_args(false);
 }
 
 void declare(CLI::App& app, Arguments& arguments) {

@@ -286,6 +286,11 @@ constexpr std::array kImportOptions{
            .doc = "The namespace of the new cluster; default that of the input.",
            .letter = 'n'},
     Option{.name = "take-over", .doc = "Start on the claims of the old cluster, with its data."},
+    Option{
+        .name = "accept-loss",
+        .value = "kinds",
+        .doc = "Take over despite these kinds of loss, separated by commas. The errors name them.",
+        .repeatable = true},
 };
 constexpr Usage kImportUsage{
     .program = "millrace import",
@@ -333,6 +338,9 @@ int import_resources(const Invocation& invocation) {
     words.front() = invocation.bin_directory + "/millrace-operator";
     if (options->has("take-over")) {
         words.emplace_back("--import-take-over");
+    }
+    for (const std::string& kinds : options->all("accept-loss")) {
+        words.insert(words.end(), {"--import-accept-loss", kinds});
     }
     if (const auto name = options->text("namespace")) {
         if (name->empty()) {

@@ -4,8 +4,10 @@
 
 #include <nlohmann/json.hpp>
 #include <set>
+#include <utility>
 
 #include "operator/bitnami/kafka.h"
+#include "operator/bitnami/settings.h"
 #include "operator/bitnami/zookeeper.h"
 #include "operator/kube/json_text.h"
 
@@ -61,14 +63,14 @@ std::vector<json> import_release(const std::vector<json>& objects, bool takes_ov
     const std::vector<Workload> zookeepers = find_workloads(objects, "zookeeper", remarks);
     std::set<const Workload*> used;
     std::vector<json> clusters;
-    for (const Workload& kafka : find_workloads(objects, "kafka", remarks)) {
-        // The chart may render the StatefulSet of its KRaft controllers without any pod.
-        if (kafka.replicas() == 0 && kafka.name().ends_with("-controller")) {
-            continue;
-        }
-        Settings settings = kafka_settings(kafka);
-        const std::string connect =
-            settings.contains("zookeeper.connect") ? settings["zookeeper.connect"] : "";
+    std::vector<Workload> kafkas = find_workloads(objects, "kafka", remarks);
+    // The chart may render the StatefulSet of its KRaft controllers without any pod.
+    std::erase_if(kafkas, [](const Workload& kafka) {
+        return kafka.replicas() == 0 && kafka.name().ends_with("-controller");
+    });
+    for (const Workload& kafka : kafkas) {
+        const Settings settings = kafka_settings(kafka);
+        const std::string connect = value_of(settings, "zookeeper.connect");
         std::string ensemble;
         for (const Workload& zookeeper : zookeepers) {
             if (connects_to(connect, kafka, zookeeper)) {
@@ -76,7 +78,10 @@ std::vector<json> import_release(const std::vector<json>& objects, bool takes_ov
                 used.insert(&zookeeper);
             }
         }
-        std::ranges::move(import_kafka(kafka, settings, ensemble, takes_over),
+        std::ranges::move(import_kafka(kafka, settings,
+                                       {.ensemble = ensemble,
+                                        .takes_over = takes_over,
+                                        .has_neighbors = kafkas.size() > 1}),
                           std::back_inserter(clusters));
     }
     std::vector<json> made;
@@ -87,6 +92,11 @@ std::vector<json> import_release(const std::vector<json>& objects, bool takes_ov
     }
     std::ranges::move(clusters, std::back_inserter(made));
     note_other_objects(objects, remarks);
+    if (!takes_over) {
+        for (conversion::Loss& loss : std::exchange(remarks.losses, {})) {
+            remarks.notes.push_back(std::move(loss.text));
+        }
+    }
     if (made.empty()) {
         remarks.errors.emplace_back(
             "the input has no StatefulSet of Bitnami's kafka or zookeeper chart; import what "

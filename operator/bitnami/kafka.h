@@ -5,13 +5,15 @@
 
 namespace millrace::kube_operator::bitnami {
 
-// The settings of the brokers: a mounted server.properties since version 24 of the chart, and
-// variables before. Settings without a value are left out.
-Settings kafka_settings(const Workload& kafka);
+struct ClusterOptions {
+    // The CoordinatorEnsemble that replaces their ZooKeeper; empty if that is not in the input.
+    std::string ensemble{};
+    bool takes_over = false;
+    bool has_neighbors = false;  // the input has another Kafka, whose pool needs another name
+};
 
-// The KafkaCluster and its BrokerPool. ensemble: the name of the CoordinatorEnsemble that replaces
-// their ZooKeeper; empty if that is not in the input.
+// The KafkaCluster and its BrokerPool.
 std::vector<nlohmann::json> import_kafka(const Workload& kafka, const Settings& settings,
-                                         const std::string& ensemble, bool takes_over);
+                                         const ClusterOptions& options);
 
 }  // namespace millrace::kube_operator::bitnami

@@ -5,8 +5,8 @@
 #include <charconv>
 #include <nlohmann/json.hpp>
 
-#include "lib/base/properties.h"
 #include "operator/api/kinds.h"
+#include "operator/conversion/sizes.h"
 #include "operator/kube/json_text.h"
 
 namespace millrace::kube_operator::bitnami {
@@ -60,6 +60,20 @@ std::vector<std::string> words_of(std::string_view list, std::string_view separa
     return words;
 }
 
+std::string value_of(const Settings& settings, const std::string& key,
+                     const std::string& otherwise) {
+    const auto found = settings.find(key);
+    return found == settings.end() ? otherwise : found->second;
+}
+
+Workload::Workload(const json& set, const json& container, const std::vector<json>& objects,
+                   Remarks& remarks)
+    : x_set(&set),
+      x_container(&container),
+      x_objects(objects, text_at(set, {"metadata", "namespace"})),
+      x_environment(x_objects.environment_of(container)),
+      x_remarks(&remarks) {}
+
 std::string Workload::name() const {
     return text_at(*x_set, {"metadata", "name"});
 }
@@ -81,68 +95,84 @@ const json& Workload::pod() const {
     return value_at(*x_set, {"spec", "template", "spec"});
 }
 
-Settings Workload::variables() const {
-    Settings variables;
-    const auto add = [&variables](const json& container) {
-        for (const json& variable : value_at(container, {"env"})) {
-            if (const json& value = value_at(variable, {"value"}); !value.is_null()) {
-                variables[text_at(variable, {"name"})] =
-                    value.is_string() ? value.get<std::string>() : kube::to_text(value);
-            }
-        }
-    };
+const json& Workload::volume_named(std::string_view name) const {
+    return item_named(value_at(pod(), {"volumes"}), {"name"}, name);
+}
+
+Content Workload::variable(const std::string& name) const {
+    const auto found = x_environment.variables.find(name);
+    return found == x_environment.variables.end() ? Content() : found->second;
+}
+
+std::string Workload::init_variable(const std::string& name) const {
     for (const json& container : value_at(pod(), {"initContainers"})) {
-        add(container);
+        Environment environment = x_objects.environment_of(container);
+        if (const Content& value = environment.variables[name];
+            !value.text.empty() && value.unread.empty()) {
+            return value.text;
+        }
     }
-    add(*x_container);
-    return variables;
+    return "";
 }
 
 const json& Workload::find(std::string_view kind, const std::string& name) const {
-    for (const json& object : *x_objects) {
-        const std::string space = text_at(object, {"metadata", "namespace"});
-        if (text_at(object, {"kind"}) == kind && text_at(object, {"metadata", "name"}) == name &&
-            (space.empty() || name_space().empty() || space == name_space())) {
-            return object;
-        }
-    }
-    return no_json();
+    return x_objects.find(kind, name);
 }
 
-std::optional<std::string> Workload::file(const std::string& name) const {
-    for (const json& volume : value_at(pod(), {"volumes"})) {
-        const json& map = find("ConfigMap", text_at(volume, {"configMap", "name"}));
-        if (const json& text = value_at(map, {"data", name}); text.is_string()) {
-            return text.get<std::string>();
+std::optional<Content> Workload::file_at(const std::string& path) const {
+    const Place place = place_of(path).value_or(Place());
+    const json& volume = volume_named(place.volume);
+    const bool is_mounted =
+        !item_named(value_at(*x_container, {"volumeMounts"}), {"mountPath"}, path).is_null();
+    if (is_mounted && !is_projection(volume)) {
+        return Content{.unread = fmt::format("it is on the volume {}; put it into a ConfigMap in "
+                                             "the input",
+                                             place.volume)};
+    }
+    return x_objects.file_in(volume, place.directory);
+}
+
+bool Workload::is_written_file(const std::string& path) const {
+    const json& mount = item_named(value_at(*x_container, {"volumeMounts"}), {"mountPath"}, path);
+    const json& volume = volume_named(text_at(mount, {"name"}));
+    return !mount.is_null() && (volume.is_null() || volume.contains("emptyDir"));
+}
+
+std::vector<std::string> Workload::init_containers_with(const std::string& path) const {
+    const std::optional<Place> place = place_of(path);
+    std::vector<std::string> names;
+    for (const json& container : value_at(pod(), {"initContainers"})) {
+        for (const json& mount : value_at(container, {"volumeMounts"})) {
+            if (place && text_at(mount, {"name"}) == place->volume &&
+                place->directory.starts_with(text_at(mount, {"subPath"})) &&
+                !kube::flag_at(mount, {"readOnly"}) &&
+                !is_projection(volume_named(place->volume))) {
+                names.push_back(text_at(container, {"name"}));
+                break;
+            }
+        }
+    }
+    return names;
+}
+
+std::optional<Content> Workload::file_in(std::string_view volume, const std::string& name) const {
+    if (const json& named = volume_named(volume); !named.is_null()) {
+        return x_objects.file_in(named, name);
+    }
+    for (const json& other : value_at(pod(), {"volumes"})) {
+        if (auto file = x_objects.file_in(other, name); file && file->unread.empty()) {
+            return file;
         }
     }
     return std::nullopt;
 }
 
-std::optional<Settings> Workload::mounted_settings(const std::string& name) const {
-    if (item_named(value_at(*x_container, {"volumeMounts"}), {"subPath"}, name).is_null()) {
-        return std::nullopt;
-    }
-    Settings settings;
-    const std::optional<std::string> text = file(name);
-    if (!text) {
-        refuse(fmt::format("its ConfigMap with {} is missing; add it to the input", name));
-    } else if (const auto read = parse_properties(*text); !read) {
-        refuse(fmt::format("{}: {}", name, read.error().message));
-    } else {
-        for (const Property& setting : *read) {
-            settings[setting.key] = setting.value;
-        }
-    }
-    return settings;
-}
-
 std::optional<std::int64_t> Workload::first_id_in_script(std::string_view before) const {
-    const std::string script = file("setup.sh").value_or("");
-    const std::size_t at = script.find(before);
+    const std::string text = script("setup.sh").value_or(Content()).text;
+    const std::size_t at = text.find(before);
     std::int32_t id = 0;
     if (at == std::string::npos ||
-        std::from_chars(script.data() + at + before.size(), script.data() + script.size(), id).ec !=
+        std::from_chars(text.data() + at + before.size(), text.data() + text.size(), id).ec !=
             std::errc()) {
         return std::nullopt;
     }
@@ -173,9 +203,6 @@ void Workload::add_pod_settings(json& spec) const {
     note(
         "of the pods, only resources, nodeSelector, nodeAffinity, tolerations and "
         "priorityClassName are carried over; set anything else in podTemplate");
-    if (!value_at(*x_container, {"envFrom"}).empty()) {
-        note("envFrom: left out; add the settings of those variables to config");
-    }
 }
 
 std::optional<Workload::Place> Workload::place_of(const std::string& directory) const {
@@ -200,8 +227,7 @@ const json& Workload::claim_template(const std::string& volume) const {
 }
 
 std::string Workload::shared_claim(const std::string& volume) const {
-    return text_at(item_named(value_at(pod(), {"volumes"}), {"name"}, volume),
-                   {"persistentVolumeClaim", "claimName"});
+    return text_at(volume_named(volume), {"persistentVolumeClaim", "claimName"});
 }
 
 json Workload::claim_settings(const std::string& directory) const {
@@ -212,7 +238,9 @@ json Workload::claim_settings(const std::string& directory) const {
     if (volume.empty() || (shared.empty() && claim.is_null())) {
         return nullptr;
     }
-    const std::string size = text_at(claim, {"spec", "resources", "requests", "storage"});
+    const json& request = value_at(claim, {"spec", "resources", "requests", "storage"});
+    const std::string size =
+        conversion::whole_size(request.is_number() ? request.dump() : text_at(request, {}));
     if (size.empty()) {
         note(fmt::format("the size of the claim for {} is unknown, so new claims get 1Gi",
                          directory));
@@ -224,14 +252,25 @@ json Workload::claim_settings(const std::string& directory) const {
     return settings;
 }
 
-void Workload::add_take_over(const std::vector<std::string>& directories, std::int64_t first_id,
-                             std::int64_t nodes, json& spec) const {
+void Workload::check_scaling() const {
     if (text_at(*x_set, {"spec", "persistentVolumeClaimRetentionPolicy", "whenScaled"}) ==
         "Delete") {
         refuse(
             "stopping it would delete its claims; set "
             "persistentVolumeClaimRetentionPolicy.whenScaled to Retain first");
     }
+    for (const json* scaler : x_objects.of_kind("HorizontalPodAutoscaler")) {
+        if (text_at(*scaler, {"spec", "scaleTargetRef", "name"}) == name()) {
+            refuse(
+                "an autoscaler decides the number of its pods, so the data of some could be left "
+                "behind; turn autoscaling off with the present number as replicaCount first");
+        }
+    }
+}
+
+void Workload::add_take_over(const std::vector<std::string>& directories, std::int64_t first_id,
+                             std::int64_t nodes, json& spec) const {
+    check_scaling();
     std::vector<std::string> volumes;
     for (const std::string& directory : directories) {
         const Place place = place_of(directory).value_or(Place());
@@ -265,6 +304,29 @@ void Workload::add_take_over(const std::vector<std::string>& directories, std::i
         volumes.push_back(place.volume);
     }
     keep_file_owner(pod(), *x_container, spec);
+}
+
+void Workload::check_service(const std::string& name) const {
+    const json& spec = value_at(find("Service", name), {"spec"});
+    if (const std::string type = text_at(spec, {"type"}); !type.empty() && type != "ClusterIP") {
+        lose(conversion::LossKind::addresses,
+             fmt::format("the Service {} becomes one of type ClusterIP, so it loses the addresses "
+                         "of its type {}",
+                         name, type));
+    }
+    if (const std::string headless = text_at(*x_set, {"spec", "serviceName"}); !headless.empty()) {
+        note(
+            fmt::format("the Service {} keeps its name, but {} and the names of single pods "
+                        "below it end",
+                        name, headless));
+    }
+}
+
+void Workload::lose(conversion::LossKind kind, std::string_view what) const {
+    std::string text = fmt::format("StatefulSet {}: {}", name(), what);
+    if (std::ranges::count(x_remarks->losses, text, &conversion::Loss::text) == 0) {
+        x_remarks->losses.push_back({kind, std::move(text)});
+    }
 }
 
 void Workload::note(std::string_view what) const {

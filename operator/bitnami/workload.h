@@ -4,6 +4,7 @@
 #include <map>
 #include <optional>
 
+#include "operator/bitnami/container.h"
 #include "operator/bitnami/import.h"
 
 namespace millrace::kube_operator::bitnami {
@@ -14,21 +15,31 @@ class Workload {
  public:
     // All arguments outlive the workload. container: the server's, in the pod template of the set.
     Workload(const nlohmann::json& set, const nlohmann::json& container,
-             const std::vector<nlohmann::json>& objects, Remarks& remarks)
-        : x_set(&set), x_container(&container), x_objects(&objects), x_remarks(&remarks) {}
+             const std::vector<nlohmann::json>& objects, Remarks& remarks);
 
     std::string name() const;
     std::string name_space() const;
     std::string image() const;
     std::int64_t replicas() const;
 
-    // The variables of the server and of the init containers that have a literal value.
-    Settings variables() const;
-    // A file in one of the ConfigMaps that the pods mount.
-    std::optional<std::string> file(const std::string& name) const;
-    // The settings in a properties file that the server mounts. It is an error if the server mounts
-    // it and the input does not have it.
-    std::optional<Settings> mounted_settings(const std::string& name) const;
+    const nlohmann::json& container() const { return *x_container; }
+
+    const Environment& environment() const { return x_environment; }
+    // A variable of the server. Its text is empty if it is not set.
+    Content variable(const std::string& name) const;
+    // A variable of one of the init containers. Empty if it is not set or unknown.
+    std::string init_variable(const std::string& name) const;
+    // A file that the server has at this path, from a ConfigMap or a Secret.
+    std::optional<Content> file_at(const std::string& path) const;
+    // Whether the server mounts a single file at this path that an init container has to write.
+    bool is_written_file(const std::string& path) const;
+    // The names of the init containers that can write to the volume that holds this path.
+    std::vector<std::string> init_containers_with(const std::string& path) const;
+    // A file of the volume with this name. If the pods have no such volume, a file of any volume.
+    std::optional<Content> file_in(std::string_view volume, const std::string& name) const;
+    std::optional<Content> script(const std::string& name) const {
+        return file_in("scripts", name);
+    }
     // The number that the chart's setup.sh adds to the ordinal of a pod after this text.
     std::optional<std::int64_t> first_id_in_script(std::string_view before) const;
     // Another object of the same namespace. Null JSON if the input does not have it.
@@ -45,7 +56,11 @@ class Workload {
     void add_take_over(const std::vector<std::string>& directories, std::int64_t first_id,
                        std::int64_t nodes, nlohmann::json& spec) const;
 
+    // Reports the addresses of the chart's Service that an alias does not have.
+    void check_service(const std::string& name) const;
+
     void note(std::string_view what) const;
+    void lose(conversion::LossKind kind, std::string_view what) const;
     void refuse(std::string_view why) const;
 
  private:
@@ -56,15 +71,22 @@ class Workload {
     // The volume that is mounted at the directory or above it.
     std::optional<Place> place_of(const std::string& directory) const;
     const nlohmann::json& pod() const;
+    const nlohmann::json& volume_named(std::string_view name) const;
+    // Refuses a set whose claims or number of pods make a take-over unsafe.
+    void check_scaling() const;
     const nlohmann::json& claim_template(const std::string& volume) const;
     // The claim that all pods name, as with the value existingClaim. Empty if there is none.
     std::string shared_claim(const std::string& volume) const;
 
     const nlohmann::json* x_set;
     const nlohmann::json* x_container;
-    const std::vector<nlohmann::json>* x_objects;
+    Objects x_objects;
+    Environment x_environment;
     Remarks* x_remarks;
 };
+
+std::string value_of(const Settings& settings, const std::string& key,
+                     const std::string& otherwise = "");
 
 // The words of a list, without empty ones.
 std::vector<std::string> words_of(std::string_view list, std::string_view separators);

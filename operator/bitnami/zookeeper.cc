@@ -3,52 +3,23 @@
 #include <fmt/format.h>
 
 #include <nlohmann/json.hpp>
+#include <ranges>
 
 #include "lib/base/java_values.h"
+#include "lib/base/text.h"
+#include "operator/bitnami/settings.h"
+#include "operator/kube/json_text.h"
 
 namespace millrace::kube_operator::bitnami {
 namespace {
 
+using conversion::LossKind;
 using nlohmann::json;
 
-constexpr std::pair<const char*, const char*> kZooVariables[] = {
-    {"ZOO_TICK_TIME", "tickTime"},
-    {"ZOO_INIT_LIMIT", "initLimit"},
-    {"ZOO_SYNC_LIMIT", "syncLimit"},
-    {"ZOO_SNAPCOUNT", "snapCount"},
-    {"ZOO_MAX_CLIENT_CNXNS", "maxClientCnxns"},
-    {"ZOO_MAX_SESSION_TIMEOUT", "maxSessionTimeout"},
-    {"ZOO_4LW_COMMANDS_WHITELIST", "4lw.commands.whitelist"},
-    {"ZOO_AUTOPURGE_INTERVAL", "autopurge.purgeInterval"},
-    {"ZOO_AUTOPURGE_RETAIN_COUNT", "autopurge.snapRetainCount"},
-    {"ZOO_DATA_DIR", "dataDir"},
-    {"ZOO_DATA_LOG_DIR", "dataLogDir"},
-    {"ZOO_PORT_NUMBER", "clientPort"}};
-
-// The image ignores its variables if a zoo.cfg is mounted. Options of the JVM count in both cases.
-Settings zookeeper_settings(const Workload& zookeeper, const Settings& variables) {
-    const std::optional<Settings> mounted = zookeeper.mounted_settings("zoo.cfg");
-    Settings settings = mounted.value_or(Settings());
-    for (const auto& [name, value] : variables) {
-        const auto* known = std::ranges::find_if(
-            kZooVariables, [&name](const auto& entry) { return name == entry.first; });
-        if (!mounted && known != std::end(kZooVariables)) {
-            settings[known->second] = value;
-        } else if (!mounted && name.starts_with("ZOO_CFG_")) {
-            settings[fmt::format("{}", fmt::join(words_of(name.substr(8), "_"), "."))] = value;
-        }
-        for (const std::string& flag : words_of(name.ends_with("JVMFLAGS") ? value : "", " \n")) {
-            const std::size_t equals = flag.find('=');
-            const std::size_t start = flag.starts_with("-Dzookeeper.") ? 12
-                                      : flag.starts_with("-Djute.")    ? 2
-                                                                       : 0;
-            if (start > 0 && equals != std::string::npos) {
-                settings[flag.substr(start, equals - start)] = flag.substr(equals + 1);
-            }
-        }
-    }
-    std::erase_if(settings, [](const auto& setting) { return setting.second.empty(); });
-    return settings;
+// Whether the image takes the variable as switched on.
+bool is_on(const Workload& zookeeper, const std::string& name) {
+    const std::string value = lower_case(zookeeper.variable(name).text);
+    return value == "yes" || value == "true" || value == "1";
 }
 
 bool is_managed_zookeeper_key(std::string_view key) {
@@ -73,23 +44,49 @@ void add_zookeeper_config(const Workload& zookeeper, const Settings& settings, j
         zookeeper.note(fmt::format("left out, because the operator manages them: {}",
                                    fmt::join(dropped, ", ")));
     }
-    if (const auto port = settings.find("clientPort");
-        port != settings.end() && port->second != "2181") {
-        zookeeper.note(fmt::format("clients connect to port 2181, not {}", port->second));
+}
+
+void check_client_ports(const Workload& zookeeper, const Settings& settings) {
+    std::string port = value_of(settings, "clientPort", "2181");
+    for (const json& entry :
+         kube::value_at(zookeeper.find("Service", zookeeper.name()), {"spec", "ports"})) {
+        if (kube::text_at(entry, {"name"}) == "tcp-client") {
+            port = std::to_string(kube::number_at(entry, {"port"}));
+        }
+    }
+    if (port != "2181") {
+        zookeeper.lose(LossKind::addresses,
+                       fmt::format("clients must connect to port 2181, not {}", port));
     }
 }
 
-void add_zookeeper_security(const Workload& zookeeper, Settings variables, bool serves_kafka,
+// Returns whether clients authenticate with SASL. Other providers are a loss.
+bool read_providers(const Workload& zookeeper, const Settings& settings) {
+    bool has_sasl = is_on(zookeeper, "ZOO_ENABLE_AUTH");
+    for (const auto& [key, value] : settings) {
+        if (key.starts_with("authProvider") && value.ends_with(".SASLAuthenticationProvider")) {
+            has_sasl = true;
+        } else if (key.starts_with("authProvider") && !value.starts_with("org.apache.zookeeper.")) {
+            zookeeper.lose(
+                LossKind::authentication,
+                fmt::format("{} is left out, because Java plug-ins cannot be loaded", key));
+        }
+    }
+    return has_sasl;
+}
+
+void add_zookeeper_security(const Workload& zookeeper, const Settings& settings, bool serves_kafka,
                             json& spec) {
-    const bool has_sasl = variables["ZOO_ENABLE_AUTH"] == "yes";
+    const bool has_sasl = read_providers(zookeeper, settings);
     if (has_sasl && serves_kafka) {
         // The image restricts the root znode to its SASL users, and our brokers have certificates.
         spec["config"]["skipACL"] = "yes";
         spec["tls"] = "Required";
         spec["networkPolicyPeers"] = json::array();
-        zookeeper.note(
+        zookeeper.lose(
+            LossKind::authentication,
             "mutual TLS replaces SASL. The ACLs of znodes are kept but not checked, and only the "
-            "brokers and the operator can connect");
+            "brokers and the operator can connect; move other applications to another ZooKeeper");
         return;
     }
     if (has_sasl) {
@@ -104,13 +101,15 @@ void add_zookeeper_security(const Workload& zookeeper, Settings variables, bool 
             "/opt/bitnami/zookeeper/conf/zoo_jaas.conf of a running pod; the members wait for it",
             secret));
     }
-    if (variables["ZOO_TLS_CLIENT_ENABLE"] == "true") {
+    if (is_on(zookeeper, "ZOO_TLS_CLIENT_ENABLE") || settings.contains("secureClientPort")) {
         spec["tls"] = "Required";
-        zookeeper.note(fmt::format(
-            "clients use TLS on port 2181, with the certificate in the Secret {}-client-tls",
-            zookeeper.name()));
-    } else if (variables["ZOO_TLS_QUORUM_ENABLE"] == "true" ||
-               variables["ZOO_ENABLE_QUORUM_AUTH"] == "yes") {
+        zookeeper.lose(
+            LossKind::certificates,
+            fmt::format(
+                "a new CA replaces yours. Clients must use TLS on port 2181, with the certificate in the Secret {}-client-tls",
+                zookeeper.name()));
+    } else if (is_on(zookeeper, "ZOO_TLS_QUORUM_ENABLE") ||
+               is_on(zookeeper, "ZOO_ENABLE_QUORUM_AUTH")) {
         spec["tls"] = "Optional";
         zookeeper.note("the members authenticate each other with certificates of their own CA");
     } else if (serves_kafka) {
@@ -118,7 +117,21 @@ void add_zookeeper_security(const Workload& zookeeper, Settings variables, bool 
     }
 }
 
-// ZOO_SERVERS has entries such as host:2888:3888::1, also while the StatefulSet is scaled to 0.
+// Entries such as host:2888:3888::1, which stay while the StatefulSet is scaled to 0.
+std::vector<std::string> servers_of(const Workload& zookeeper, const Settings& settings) {
+    std::map<std::int64_t, std::string> lines;
+    for (const auto& [key, value] : settings) {
+        if (const auto id = java::parse_int64(key.starts_with("server.") ? key.substr(7) : "")) {
+            lines[*id] = fmt::format("{}::{}", value, *id);
+        }
+    }
+    if (lines.empty()) {
+        return words_of(zookeeper.variable("ZOO_SERVERS").text, " ,;\n");
+    }
+    const auto servers = std::views::values(lines);
+    return {servers.begin(), servers.end()};
+}
+
 void take_over_zookeeper(const Workload& zookeeper, const std::vector<std::string>& servers,
                          const std::vector<std::string>& directories, std::int64_t members,
                          json& spec) {
@@ -126,7 +139,7 @@ void take_over_zookeeper(const Workload& zookeeper, const std::vector<std::strin
         servers, [](const std::string& server) { return server.contains(":observer"); });
     if (has_observers || (!servers.empty() && std::ssize(servers) != members)) {
         zookeeper.refuse(
-            "ZOO_SERVERS names observers or servers outside the StatefulSet; remove them first, "
+            "ZOO_SERVERS or zoo.cfg names observers or servers outside the StatefulSet; remove them first, "
             "or write spec.takeOver by hand");
     }
     std::optional<std::int64_t> first_id = zookeeper.first_id_in_script("ORD + ");
@@ -139,9 +152,8 @@ void take_over_zookeeper(const Workload& zookeeper, const std::vector<std::strin
 }  // namespace
 
 json import_zookeeper(const Workload& zookeeper, EnsembleOptions options) {
-    Settings variables = zookeeper.variables();
-    Settings settings = zookeeper_settings(zookeeper, variables);
-    const std::vector<std::string> servers = words_of(variables["ZOO_SERVERS"], " ,;\n");
+    Settings settings = zookeeper_settings(zookeeper);
+    const std::vector<std::string> servers = servers_of(zookeeper, settings);
     const std::int64_t members =
         zookeeper.replicas() > 0 ? zookeeper.replicas() : std::ssize(servers);
     json ensemble = zookeeper.resource("CoordinatorEnsemble", zookeeper.name());
@@ -154,11 +166,11 @@ json import_zookeeper(const Workload& zookeeper, EnsembleOptions options) {
                                    members, members | 1));
     }
     spec["services"]["aliases"].push_back(zookeeper.name());
-    zookeeper.note(fmt::format("the Service {} keeps its name, but the names of single pods change",
-                               zookeeper.name()));
+    zookeeper.check_service(zookeeper.name());
+    check_client_ports(zookeeper, settings);
     add_zookeeper_config(zookeeper, settings, spec);
     zookeeper.add_pod_settings(spec);
-    add_zookeeper_security(zookeeper, variables, options.serves_kafka, spec);
+    add_zookeeper_security(zookeeper, settings, options.serves_kafka, spec);
     std::vector<std::string> directories{
         settings.emplace("dataDir", "/bitnami/zookeeper/data").first->second};
     if (settings.contains("dataLogDir") && settings["dataLogDir"] != directories.front()) {

@@ -8,7 +8,9 @@
 #include <fstream>
 #include <nlohmann/json.hpp>
 
+#include "lib/base/unicode.h"
 #include "operator/bitnami/import.h"
+#include "operator/conversion/losses.h"
 #include "operator/kube/json_text.h"
 #include "operator/kube/yaml.h"
 #include "operator/strimzi/import.h"
@@ -50,17 +52,31 @@ Result<std::vector<nlohmann::json>> read_objects(const std::vector<std::string>&
     return objects;
 }
 
-// Prints the resources only if the API server would accept all of them.
-Status print_outcome(strimzi::Outcome outcome) {
-    strimzi::check_resources(outcome);
-    for (const std::string& note : outcome.notes) {
-        fmt::print(stderr, "{}\n", note);
+void print_lines(std::string_view prefix, const std::vector<std::string>& lines) {
+    for (const std::string& line : lines) {
+        fmt::print(stderr, "{}{}\n", prefix, unicode::visible(line));
     }
+}
+
+// Prints the resources only if the API server would accept all of them, and each loss is accepted.
+Status print_outcome(strimzi::Outcome outcome, const std::set<conversion::LossKind>& accepted) {
+    strimzi::check_resources(outcome);
+    const conversion::Verdict verdict = conversion::judge_losses(outcome.losses, accepted);
+    print_lines("", outcome.notes);
+    print_lines("", verdict.notes);
+    print_lines("error: ", outcome.errors);
+    print_lines("error: ", verdict.errors);
     if (!outcome.errors.empty()) {
-        fmt::print(stderr, "error: {}\n", fmt::join(outcome.errors, "\nerror: "));
         return fail(Errc::invalid_argument,
                     "nothing was printed; correct these errors in the input, and "
                     "import it again");
+    }
+    if (!verdict.errors.empty()) {
+        return fail(Errc::invalid_argument,
+                    fmt::format("nothing was printed, because the take-over could lose records or "
+                                "lock out clients; correct these errors in the input, or accept "
+                                "them with {}",
+                                verdict.option));
     }
     if (outcome.resources.empty()) {
         return fail(Errc::invalid_argument,
@@ -84,6 +100,7 @@ strimzi::Outcome convert_bitnami(const std::vector<nlohmann::json>& objects,
     outcome.resources = bitnami::import_release(objects, arguments.takes_over, remarks);
     outcome.notes = std::move(remarks.notes);
     outcome.errors = std::move(remarks.errors);
+    outcome.losses = std::move(remarks.losses);
     for (nlohmann::json& resource : outcome.resources) {
         const kube::ObjectName name = kube::name_of(resource);
         if (arguments.namespace_name.empty() || arguments.namespace_name == name.name_space) {
@@ -102,18 +119,23 @@ strimzi::Outcome convert_bitnami(const std::vector<nlohmann::json>& objects,
 }  // namespace
 
 Status run_import(const ImportArguments& arguments) {
+    const std::set<conversion::LossKind> accepted =
+        TRY(conversion::parse_loss_kinds(arguments.accepted_losses));
+    if (!accepted.empty() && !arguments.takes_over) {
+        return fail(Errc::invalid_argument,
+                    "--accept-loss needs --take-over; without it the old cluster stays as it is");
+    }
     if (!arguments.bitnami_files.empty()) {
         const std::vector<nlohmann::json> objects = TRY(read_objects(arguments.bitnami_files));
-        return print_outcome(convert_bitnami(objects, arguments));
+        return print_outcome(convert_bitnami(objects, arguments), accepted);
     }
     const std::vector<nlohmann::json> objects = TRY(read_objects(arguments.strimzi_files));
     strimzi::Outcome outcome = strimzi::import_resources(
-        objects,
-        {.namespace_name = arguments.namespace_name, .keeps_node_ids = arguments.takes_over});
+        objects, {.namespace_name = arguments.namespace_name, .takes_over = arguments.takes_over});
     if (arguments.takes_over) {
         strimzi::add_take_over(objects, outcome);
     }
-    return print_outcome(std::move(outcome));
+    return print_outcome(std::move(outcome), accepted);
 }
 
 }  // namespace millrace::kube_operator::importer

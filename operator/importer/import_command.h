@@ -14,6 +14,7 @@ struct ImportArguments {
     std::vector<std::string> bitnami_files;
     std::string namespace_name;  // of the result; empty: that of the input
     bool takes_over = false;
+    std::vector<std::string> accepted_losses;  // the values of --accept-loss
 };
 
 // Errors: invalid_argument (the input), io_error (the result cannot be written).

@@ -5,7 +5,9 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "operator/conversion/broker_config.h"
 #include "operator/kube/json_text.h"
+#include "operator/strimzi/kept_addresses.h"
 #include "operator/strimzi/listeners.h"
 #include "operator/strimzi/metadata.h"
 #include "operator/strimzi/pods.h"
@@ -88,6 +90,7 @@ json import_ensemble(const Cluster& cluster) {
         import_coordinator_storage(zookeeper["storage"], spec);
         import_pods({zookeeper, zookeeper}, {cluster.name, Role::coordinator}, spec);
         import_coordinator_settings(zookeeper["config"], spec);
+        import_coordinator_properties(zookeeper["jvmOptions"]["javaSystemProperties"], spec);
         import_service_templates(zookeeper["template"]["clientService"],
                                  zookeeper["template"]["nodesService"], "client", spec);
     } else {
@@ -111,7 +114,8 @@ void import_authorization(const Source& authorization, json& spec) {
     spec["authorization"]["type"] = "simple";
     authorization.move_fields({"superUsers"}, spec, {"authorization"});
     if (const std::string type = authorization["type"].take_text(); type != "simple") {
-        authorization["type"].note(type + " became simple, which denies all that no ACL allows");
+        authorization["type"].lose(conversion::LossKind::authorization,
+                                   type + " became simple, which denies all that no ACL allows");
         // Such a cluster has no ACLs, so this setting would allow everything to everybody.
         if (const std::string key = "allow.everyone.if.no.acl.found";
             spec.contains("config") && spec["config"].erase(key) > 0) {
@@ -240,6 +244,8 @@ json import_kafka(const Cluster& cluster, const Brokers& brokers) {
             version.drop("brokers have the protocol and the features of Kafka 3.9");
         }
     }
+    kafka["tieredStorage"].drop_with_loss(conversion::LossKind::tiered_storage,
+                                          conversion::kTieredStorageLoss);
     kafka["quotas"].drop("set quotas in each KafkaUser, or default quotas with kafka-configs.sh");
     templates["podDisruptionBudget"].drop("the operator maintains the disruption budget");
     allow_watched_namespaces(cluster, spec);
@@ -324,7 +330,7 @@ NodePool read_node_pool(const Source& resource) {
     return pool;
 }
 
-void import_cluster(Cluster& cluster, const std::string& pool_name, bool keeps_node_ids,
+void import_cluster(Cluster& cluster, const std::string& pool_name, bool takes_over,
                     std::vector<json>& made) {
     const Source kafka = cluster.kafka["spec"]["kafka"];
     const bool has_pools = find_brokers(cluster);
@@ -336,12 +342,15 @@ void import_cluster(Cluster& cluster, const std::string& pool_name, bool keeps_n
                         pool_name));
     }
     find_node_ids(cluster.pools, kafka["listeners"]);
-    const BrokerIds ids = set_id_ranges(cluster.pools, kafka["listeners"], keeps_node_ids);
+    const BrokerIds ids = set_id_ranges(cluster.pools, kafka["listeners"], takes_over);
     if (cluster.kafka.exists()) {
         made.push_back(import_ensemble(cluster));
         made.push_back(import_kafka(cluster, {cluster.name, ids, has_pools}));
+        if (takes_over) {
+            keep_addresses(cluster.kafka, ids, made.back()["spec"]);
+        }
     }
-    if (cluster.kafka.exists() && !keeps_node_ids) {
+    if (cluster.kafka.exists() && !takes_over) {
         kafka["listeners"].note(fmt::format(
             "the new, empty cluster also gets the Service {}-kafka-bootstrap; in Strimzi's "
             "namespace, clients reach it as soon as Strimzi's Service is deleted",

@@ -20,7 +20,7 @@ bool is_team_namespace(const std::string& watched, const Cluster& cluster);
 
 // Adds the converted resources to `made`. If the Kafka has no KafkaNodePools, a pool with the name
 // `pool_name` is added to the cluster for its brokers.
-void import_cluster(Cluster& cluster, const std::string& pool_name, bool keeps_node_ids,
+void import_cluster(Cluster& cluster, const std::string& pool_name, bool takes_over,
                     std::vector<nlohmann::json>& made);
 
 }  // namespace millrace::kube_operator::strimzi

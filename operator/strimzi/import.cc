@@ -31,6 +31,7 @@ Source manager_of(const Source& member, const Cluster& cluster) {
 class Import {
  public:
     Import(const std::vector<json>& objects, Options options) : x_options(std::move(options)) {
+        x_ledger.takes_over = x_options.takes_over;
         // As with kubectl apply, a resource replaces an earlier one of the same name.
         std::map<std::string, const json*> last;
         for (const json& object : objects) {
@@ -59,6 +60,7 @@ class Import {
         note_the_rest();
         outcome.notes = std::move(x_ledger.notes);
         outcome.errors = std::move(x_ledger.errors);
+        outcome.losses = std::move(x_ledger.losses);
         return outcome;
     }
 
@@ -140,7 +142,7 @@ class Import {
         }
         for (Cluster& cluster : x_clusters) {
             import_cluster(cluster, kafkas.size() == 1 ? "brokers" : cluster.name,
-                           x_options.keeps_node_ids, outcome.resources);
+                           x_options.takes_over, outcome.resources);
             for (const NodePool& pool : cluster.pools) {
                 if (pool.has_brokers) {
                     outcome.node_ids[cluster.namespace_name + "/" + pool.name] = {
@@ -175,6 +177,10 @@ class Import {
         json made = resource_like(source, kind, place);
         made["spec"]["clusterRef"] = std::move(reference);
         (kind == "KafkaTopic" ? import_topic : import_user)(source, made["spec"]);
+        if (x_options.takes_over && cluster != nullptr) {
+            check_member_in_effect(source, cluster->kafka, manager_of(source, *cluster),
+                                   made["spec"]);
+        }
         return made;
     }
 

@@ -7,11 +7,14 @@
 #include <string>
 #include <vector>
 
+#include "operator/conversion/losses.h"
+
 namespace millrace::kube_operator::strimzi {
 
 struct Options {
     std::string namespace_name{};  // for each cluster and the resources beside it; empty: unchanged
-    bool keeps_node_ids = false;   // brokers are not renumbered, even if their IDs have gaps
+    // Brokers are not renumbered, even if their IDs have gaps, and losses are not mere notes.
+    bool takes_over = false;
 };
 
 struct NodeIds {
@@ -22,8 +25,9 @@ struct NodeIds {
 // Notes and errors have the form "Kind name: path: text".
 struct Outcome {
     std::vector<nlohmann::json> resources;
-    std::vector<std::string> notes;   // one for each field that was changed or left out
-    std::vector<std::string> errors;  // if there are any, the resources must not be applied
+    std::vector<std::string> notes;        // one for each field that was changed or left out
+    std::vector<std::string> errors;       // if there are any, the resources must not be applied
+    std::vector<conversion::Loss> losses;  // of a take-over
     std::map<std::string, NodeIds>
         node_ids;  // Strimzi's IDs, by "namespace/name" of the BrokerPool
 };

@@ -16,6 +16,8 @@ namespace {
 
 using nlohmann::json;
 
+constexpr std::string_view kNoExternalIps = "the Services get no external IPs";
+
 // Evaluates an advertisedPortTemplate: numbers, {nodeId}, +, -, * and parentheses.
 class PortFormula {
  public:
@@ -117,13 +119,15 @@ void import_port_template(const Source& formula, const Brokers& brokers, json& l
 std::string take_host(const Source& advertised, const Source& routed, const Brokers& brokers) {
     const Source chosen = advertised.text().empty() ? routed : advertised;
     if (routed.exists() && routed.take_text() != chosen.text()) {
-        routed.drop("the route gets the advertised host");
+        routed.drop_with_loss(conversion::LossKind::addresses,
+                              "the route gets the advertised host");
     }
     advertised.take_text();
     const std::string host = take_name_template(chosen, brokers);
     if (host.contains(brokers.cluster + "-kafka") &&
         (host.contains(".svc") || !host.contains('.'))) {
-        chosen.note("it names a Service of Strimzi; remove it, or name one of the new cluster");
+        chosen.lose(conversion::LossKind::addresses,
+                    "it names a Service of Strimzi; remove it, or name one of the new cluster");
     }
     return host;
 }
@@ -159,6 +163,7 @@ void import_broker(const Source& source, const Source& configuration, const Brok
     if (listener["type"] == "loadbalancer") {
         source.move_fields({"loadBalancerIP"}, entry);
     }
+    source["externalIPs"].drop_with_loss(conversion::LossKind::addresses, kNoExternalIps);
     if (listener["type"] != "internal") {
         import_metadata(source, entry, {});
     }
@@ -188,6 +193,7 @@ void import_addresses(const Source& configuration, const Brokers& brokers, json&
     if (has_routes(listener)) {
         bootstrap["host"].move_to(listener, {"routes", "bootstrapHost"});
     }
+    bootstrap["externalIPs"].drop_with_loss(conversion::LossKind::addresses, kNoExternalIps);
     bootstrap.move_fields({"alternativeNames"}, listener);
     if (!listener.contains("alternativeNames") && !bootstrap["address"].text().empty()) {
         listener["alternativeNames"].push_back(bootstrap["address"].take_text());  // before 0.20

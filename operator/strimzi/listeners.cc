@@ -110,7 +110,9 @@ void import_listener(const Source& source, const Source& templates, const Broker
                 ? import_oauth(authentication, templates)
                 : fail(Errc::unsupported, "set authentication.type to tls, scram-sha-512 or oauth");
         if (!oauth) {
-            source.drop("its authentication cannot be carried over: " + oauth.error().message);
+            source.drop_with_loss(
+                conversion::LossKind::listeners,
+                "its authentication cannot be carried over: " + oauth.error().message);
             return;
         }
         listener["authentication"] = std::move(*oauth);

@@ -5,7 +5,11 @@
 #include <algorithm>
 #include <cmath>
 #include <nlohmann/json.hpp>
+#include <optional>
 
+#include "lib/base/text.h"
+#include "operator/conversion/broker_config.h"
+#include "operator/kube/json_text.h"
 #include "operator/strimzi/metadata.h"
 #include "operator/strimzi/settings.h"
 
@@ -64,7 +68,57 @@ void import_quotas(const Source& quotas, json& spec) {
     }
 }
 
+// Whether the status says that Strimzi has applied the present spec. Nothing without a status.
+std::optional<bool> is_applied(const json& member) {
+    const json& conditions = kube::value_at(member, {"status", "conditions"});
+    if (conditions.empty()) {
+        return std::nullopt;
+    }
+    return !has_newer_spec(member) && std::ranges::any_of(conditions, [](const json& condition) {
+        return kube::text_at(condition, {"type"}) == "Ready" &&
+               kube::text_at(condition, {"status"}) == "True";
+    });
+}
+
+// With this variable, the Topic Operator leaves some settings of topics alone.
+bool restricts_topic_settings(const json& kafka) {
+    const json& variables = kube::value_at(
+        kafka, {"spec", "entityOperator", "template", "topicOperatorContainer", "env"});
+    return std::ranges::any_of(variables, [](const json& variable) {
+        return kube::text_at(variable, {"name"}) == "STRIMZI_ALTERABLE_TOPIC_CONFIG" &&
+               kube::text_at(variable, {"value"}) != "ALL";
+    });
+}
+
 }  // namespace
+
+void check_member_in_effect(const Source& member, const Source& kafka, const Source& manager,
+                            json& spec) {
+    const std::optional<bool> applied = is_applied(member.value());
+    if (member["kind"].text() == "KafkaUser") {
+        // Without any status the input may be files, which a standalone User Operator has applied.
+        const bool is_live = !kube::value_at(kafka.value(), {"status", "conditions"}).empty();
+        if (!applied.value_or(manager.exists() || !is_live) ||
+            annotation_of(member, "strimzi.io/pause-reconciliation").text() == "true") {
+            member.lose(conversion::LossKind::authorization,
+                        "Strimzi has not applied it, and it would replace the credentials and the "
+                        "ACLs that the user has now; remove it from the input");
+        }
+        return;
+    }
+    if (const Source tiered = member["spec"]["config"]["remote.storage.enable"];
+        lower_case(tiered.text()) == "true") {
+        tiered.lose(conversion::LossKind::tiered_storage, conversion::kTieredStorageLoss);
+        spec["managementPolicy"] = "Unmanaged";
+    }
+    if ((!applied.value_or(manager.exists()) || restricts_topic_settings(kafka.value())) &&
+        !spec.contains("managementPolicy")) {
+        spec["managementPolicy"] = "Unmanaged";
+        member.note(
+            "it is Unmanaged, because Strimzi may not have applied all of it; compare its config "
+            "with the topic's before you remove managementPolicy");
+    }
+}
 
 void import_topic(const Source& source, json& spec) {
     source["spec"].move_fields({"topicName", "partitions", "replicas"}, spec);

@@ -6,6 +6,8 @@
 #include <array>
 #include <nlohmann/json.hpp>
 
+#include "operator/kube/json_text.h"
+
 #include "operator/api/kinds.h"
 
 namespace millrace::kube_operator::strimzi {
@@ -55,6 +57,11 @@ std::string cluster_of(const Source& resource) {
 
 Source annotation_of(const Source& resource, const std::string& key) {
     return resource["metadata"]["annotations"][key];
+}
+
+bool has_newer_spec(const json& resource) {
+    const std::int64_t generation = kube::number_at(resource, {"metadata", "generation"});
+    return kube::number_at(resource, {"status", "observedGeneration"}, generation) < generation;
 }
 
 json resource_like(const Source& source, std::string_view kind, const std::string& namespace_name) {

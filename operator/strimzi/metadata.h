@@ -10,6 +10,8 @@ std::string namespace_of(const Source& resource);
 // The value of the label strimzi.io/cluster.
 std::string cluster_of(const Source& resource);
 Source annotation_of(const Source& resource, const std::string& key);
+// Whether the spec of a live resource has changed since Strimzi last applied it.
+bool has_newer_spec(const nlohmann::json& resource);
 
 // A resource of ours with an empty spec, and the name, labels and annotations of the source.
 // namespace_name may be empty.

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <nlohmann/json.hpp>
+#include <ranges>
 
 #include "lib/base/text.h"
 #include "lib/sasl/jaas.h"
@@ -12,6 +13,9 @@ namespace millrace::kube_operator::strimzi {
 namespace {
 
 using nlohmann::json;
+
+constexpr conversion::LossKind kLockOut = conversion::LossKind::authentication;
+constexpr std::string_view kOneClaim = "tokens without the claim of the user name are refused";
 
 // The settings that decide which tokens are accepted, wherever the listener has them.
 struct TokenRules {
@@ -53,8 +57,8 @@ Result<json> import_rules(const TokenRules& rules, const Source& authentication)
             made["audiences"].push_back(trim_text(audience));
         }
     } else {
-        authentication.note(
-            "tokens that name an audience are refused until you add it to audiences");
+        authentication.lose(
+            kLockOut, "tokens that name an audience are refused until you add it to audiences");
     }
     return made;
 }
@@ -96,8 +100,21 @@ Result<json> import_oauth_type(const Source& oauth) {
     if (const std::vector<Source> trusted = oauth["tlsTrustedCertificates"].items();
         !trusted.empty()) {
         trusted.front().move_fields({"secretName", "certificate"}, made, {"trustedCertificate"});
-        trusted.front()["pattern"].drop("name the key in trustedCertificate.certificate");
+        trusted.front()["pattern"].drop_with_loss(kLockOut,
+                                                  "name the key in trustedCertificate.certificate");
+        for (const Source& further : trusted | std::views::drop(1)) {
+            further.drop_with_loss(kLockOut,
+                                   "put all certificates into the key of the first entry");
+        }
     }
+    if (oauth["enablePlain"].text() == "true") {
+        oauth["enablePlain"].drop_with_loss(kLockOut, "switch the clients to OAUTHBEARER");
+    }
+    if (oauth["disableTlsHostnameVerification"].text() == "true") {
+        oauth["disableTlsHostnameVerification"].drop_with_loss(
+            kLockOut, "the certificate of jwksEndpointUri must have its host name");
+    }
+    oauth["fallbackUserNameClaim"].drop_with_loss(kLockOut, kOneClaim);
     return made;
 }
 
@@ -128,6 +145,7 @@ Result<json> import_strimzi_validator(const Source& jaas, const Source& authenti
         type.take_text();
         import_mounted_file(options["oauth.ssl.truststore.location"], templates, made);
     }
+    options["oauth.fallback.username.claim"].drop_with_loss(kLockOut, kOneClaim);
     options.note_the_rest();
     return made;
 }
@@ -162,7 +180,7 @@ Result<json> import_custom_type(const Source& custom, const Source& templates) {
                                         .restrictions = {}},
                                        custom));
     if (mechanisms.take_text().contains(',')) {
-        mechanisms.note("only OAUTHBEARER remains");
+        mechanisms.lose(kLockOut, "only OAUTHBEARER remains");
     }
     return made;
 }
@@ -179,7 +197,8 @@ Result<json> import_oauth(const Source& authentication, const Source& templates)
     }
     if (!made.contains("trustedCertificate") &&
         kube::text_at(made, {"jwksEndpointUri"}).starts_with("https://")) {
-        authentication.note(
+        authentication.lose(
+            kLockOut,
             "the image trusts no CA; name the CA of jwksEndpointUri in trustedCertificate");
     }
     return made;

@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "operator/api/config_field.h"
+#include "operator/conversion/broker_config.h"
 
 namespace millrace::kube_operator::strimzi {
 namespace {
@@ -82,12 +83,9 @@ void import_broker_settings(const Source& config, json& spec) {
     // These protect access or data, so only the user may decide to do without them.
     for (const std::string& key : config.keys()) {
         const std::string value = config[key].text();
-        const bool needs_java =
-            key == "remote.log.storage.system.enable"
-                ? value == "true"
-                : (key.ends_with(".policy.class.name") || key == "principal.builder.class" ||
-                   (key.starts_with("config.providers.") && key.ends_with(".class"))) &&
-                      !value.empty() && !value.starts_with("org.apache.kafka.");
+        const bool needs_java = key == "remote.log.storage.system.enable"
+                                    ? value == "true"
+                                    : conversion::names_plug_in(key, value);
         if (needs_java && broker_filter(key, value).empty()) {
             config[key].note(
                 "brokers cannot load Java plug-ins, and the cluster reports ConfigRefused until "
@@ -98,6 +96,17 @@ void import_broker_settings(const Source& config, json& spec) {
 
 void import_coordinator_settings(const Source& config, json& spec) {
     import_settings(config, spec, coordinator_filter);
+}
+
+void import_coordinator_properties(const Source& properties, json& spec) {
+    for (const Source& property : properties.items()) {
+        const std::string name = property["name"].text();
+        const std::string key = name.starts_with("zookeeper.") ? name.substr(10) : name;
+        if ((key != name || name.starts_with("jute.")) && coordinator_filter(key, "").empty()) {
+            spec["config"][key] = property["value"].text();
+            property.note(fmt::format("became {} in config", key));
+        }
+    }
 }
 
 void import_topic_settings(const Source& config, json& spec) {

@@ -105,6 +105,14 @@ void Source::refuse(std::string_view text) const {
     x_ledger->accounted.insert(x_value);
 }
 
+void Source::lose(conversion::LossKind kind, std::string_view text) const {
+    std::vector<std::string> lines;
+    report(text, x_ledger->takes_over ? lines : x_ledger->notes);
+    for (std::string& line : lines) {
+        x_ledger->losses.push_back({kind, std::move(line)});
+    }
+}
+
 void Source::change(std::string_view text) const {
     if (exists()) {
         note(text);
@@ -115,6 +123,13 @@ void Source::change(std::string_view text) const {
 void Source::drop(std::string_view why) const {
     if (exists()) {
         change(fmt::format("left out: {}", why));
+    }
+}
+
+void Source::drop_with_loss(conversion::LossKind kind, std::string_view why) const {
+    if (exists()) {
+        lose(kind, fmt::format("left out: {}", why));
+        x_ledger->accounted.insert(x_value);
     }
 }
 

@@ -10,12 +10,16 @@
 #include <string_view>
 #include <vector>
 
+#include "operator/conversion/losses.h"
+
 namespace millrace::kube_operator::strimzi {
 
 // What all views of one import have recorded. Each line is "Kind name: path: text".
 struct Ledger {
     std::vector<std::string> notes;
     std::vector<std::string> errors;
+    bool takes_over = false;  // otherwise nothing is lost, and losses are written as notes
+    std::vector<conversion::Loss> losses;
     std::set<std::string> lines;                // notes and errors, so that none is repeated
     std::set<const nlohmann::json*> opened;     // objects and lists whose parts were asked for
     std::set<const nlohmann::json*> accounted;  // values that were carried over or are in a note
@@ -52,9 +56,12 @@ class Source {
     void note(std::string_view text) const;
     // Reports an error, which keeps the result from being printed.
     void refuse(std::string_view text) const;
+    // Reports what a take-over would lose. Like note, it does not account for the field.
+    void lose(conversion::LossKind kind, std::string_view text) const;
     // These account for a field that exists, with a note.
     void change(std::string_view text) const;
     void drop(std::string_view why) const;
+    void drop_with_loss(conversion::LossKind kind, std::string_view why) const;
     void drop_if_unused(std::string_view why) const;
     // Writes a note for each field below this one that is not accounted for.
     void note_the_rest() const;

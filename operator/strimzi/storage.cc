@@ -3,34 +3,15 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cmath>
-#include <cstdlib>
 #include <nlohmann/json.hpp>
 
 #include "operator/api/shared_fields.h"
+#include "operator/conversion/sizes.h"
 
 namespace millrace::kube_operator::strimzi {
 namespace {
 
 using nlohmann::json;
-
-// Our sizes are whole numbers, so "1.5Ti" becomes "1536Gi" and "1e9" becomes "1000000000".
-std::string whole_size(const std::string& size) {
-    constexpr std::string_view kPrefixes = "kMGTP";
-    char* end = nullptr;
-    double amount = std::strtod(size.c_str(), &end);
-    std::string unit = end;
-    const std::string_view number(size.data(), size.size() - unit.size());
-    if (number.find_first_of(".eE+") == std::string_view::npos || !(amount > 0 && amount < 1e18)) {
-        return size;
-    }
-    if (const std::size_t at = unit.empty() ? 0 : kPrefixes.find(unit.front());
-        std::trunc(amount) != amount && at > 0 && at < kPrefixes.size()) {
-        amount *= unit.ends_with('i') ? 1024 : 1000;
-        unit.front() = unit == "Mi" ? 'K' : kPrefixes[at - 1];
-    }
-    return fmt::format("{:.0f}{}", std::ceil(amount), unit);
-}
 
 std::vector<Source> volumes_of(const Source& storage) {
     if (storage["type"].take_text() == "jbod") {
@@ -45,7 +26,7 @@ json import_volume(const Source& source) {
     source["kraftMetadata"].take_text();
     const bool is_ephemeral = source["type"].text() == "ephemeral";
     if (const Source size = source[is_ephemeral ? "sizeLimit" : "size"]; !size.text().empty()) {
-        volume["size"] = whole_size(size.take_text());
+        volume["size"] = conversion::whole_size(size.take_text());
         if (volume["size"] != size.text()) {
             size.note(fmt::format("{} became {}", size.text(), volume["size"].get<std::string>()));
         }

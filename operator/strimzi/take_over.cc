@@ -3,9 +3,12 @@
 #include <fmt/format.h>
 
 #include <nlohmann/json.hpp>
+#include <set>
 
 #include "operator/api/take_over.h"
+#include "operator/conversion/broker_config.h"
 #include "operator/kube/json_text.h"
+#include "operator/strimzi/metadata.h"
 
 namespace millrace::kube_operator::strimzi {
 namespace {
@@ -74,9 +77,42 @@ class KafkaTakeOver {
              "topics.deletionPolicy is Retain, so that a hand-back deletes no topic; set it to "
              "Delete once the take-over is final");
         keep_protocol_version(spec);
+        conversion::screen_broker_config(spec, fmt::format("Kafka {}: spec.kafka.config.", x_name),
+                                         x_outcome.losses);
+        if (has_newer_spec(x_kafka)) {
+            x_outcome.losses.push_back(
+                {conversion::LossKind::settings,
+                 fmt::format(
+                     "Kafka {}: status.observedGeneration: the brokers do not run with this "
+                     "spec yet; let Strimzi apply it, and then read the resources again",
+                     x_name)});
+        }
         for (const json& condition : kube::value_at(x_kafka, {"status", "conditions"})) {
             if (kube::text_at(condition, {"reason"}) == "ScaleDownPreventionCheck") {
                 refuse_scale_down("status.conditions");
+            }
+        }
+    }
+
+    // The brokers of a pool that is not in the input would be left behind with their records.
+    void check_pools(const std::string& name_space) {
+        std::set<std::string> pools;
+        for (const json& made : x_outcome.resources) {
+            if (kube::text_at(made, {"kind"}) == "BrokerPool" &&
+                kube::name_of(made).name_space == name_space &&
+                kube::text_at(made, {"spec", "clusterRef", "name"}) == x_name) {
+                pools.insert(kube::name_of(made).name);
+            }
+        }
+        if (pools.empty()) {
+            refuse("spec.kafka", "it has no brokers; add its KafkaNodePools to the input");
+        }
+        for (const json& pool : kube::value_at(x_kafka, {"status", "kafkaNodePools"})) {
+            if (const std::string name = kube::text_at(pool, {"name"}); !pools.contains(name)) {
+                refuse("status.kafkaNodePools",
+                       fmt::format("the brokers of the pool {} would be left behind; add it to the "
+                                   "input",
+                                   name));
             }
         }
     }
@@ -232,6 +268,7 @@ void add_take_over(const std::vector<json>& objects, Outcome& outcome) {
             take_over.adapt_ensemble(made["spec"]);
         } else if (kind == "KafkaCluster") {
             take_over.adapt_cluster(made["spec"]);
+            take_over.check_pools(name.name_space);
         } else {
             const json* pool = find_original(objects, "KafkaNodePool", name);
             const bool is_own =

@@ -5,7 +5,7 @@
 
 namespace millrace::kube_operator::strimzi {
 
-// outcome: what import_resources made of the objects, with keeps_node_ids. A cluster that cannot be
+// outcome: what import_resources made of the objects, with takes_over. A cluster that cannot be
 // taken over is an error.
 void add_take_over(const std::vector<nlohmann::json>& objects, Outcome& outcome);
 

@@ -4,6 +4,7 @@
 
 #include "lib/base/check.h"
 #include "operator/api/broker_pool.h"
+#include "operator/bitnami/import.h"
 #include "operator/kube/json_text.h"
 #include "operator/kube/watch_decoder.h"
 #include "operator/kube/yaml.h"
@@ -16,6 +17,7 @@
 #include "operator/state/resource_reader.h"
 #include "operator/strimzi/import.h"
 #include "operator/strimzi/result_check.h"
+#include "operator/strimzi/take_over.h"
 #include "tests/fuzz/fuzz_input.h"
 #include "tests/fuzz/memory_meter.h"
 
@@ -62,6 +64,10 @@ void check_yaml(std::string_view text) {
     for (const Json& made : outcome.resources) {
         CHECK(kube::text_at(made, {"apiVersion"}).starts_with("millrace.dev/"));
     }
+    outcome = strimzi::import_resources(*documents, {.takes_over = true});
+    strimzi::add_take_over(*documents, outcome);
+    bitnami::Remarks remarks;
+    (void)bitnami::import_release(*documents, true, remarks);
 }
 
 void check_protobuf(std::string_view text) {

@@ -105,6 +105,21 @@ def bad_input():
         assert done.returncode == 2 and says in done.stderr and not done.stdout, done
 
 
+def losses():
+    """A take-over that loses something prints nothing until every kind of loss is accepted."""
+    claim = {"replicas": 1, "storage": {"type": "persistent-claim", "size": "1Gi"}}
+    brokers = {**claim, "tieredStorage": {"type": "custom"}, "authorization": {"type": "opa"}, "listeners": [{"name": "plain", "port": 9092}]}
+    kafka = yaml.safe_dump({"apiVersion": "kafka.strimzi.io/v1beta2", "kind": "Kafka", "metadata": {"name": "shop"},
+                            "spec": {"kafka": brokers, "zookeeper": claim}})
+    for words, says in (("--take-over", "accept them with --accept-loss authorization,tiered-storage"),
+                        ("--take-over --accept-loss authorization", "error: Kafka shop: spec.kafka.tieredStorage: "),
+                        ("--take-over --accept-loss all", "choose from tiered-storage, "), ("--accept-loss settings", "needs --take-over")):
+        done = imported(kafka, *words.split(), "-")
+        assert done.returncode == 2 and says in done.stderr and not done.stdout, done
+    done = imported(kafka, "--take-over", "--accept-loss", "authorization,settings", "--accept-loss=tiered-storage", "-")
+    assert done.returncode == 0 and "takeOver" in done.stdout and "accepted loss (tiered-storage): Kafka shop" in done.stderr, done
+
+
 def page(cluster):
     eventually(lambda: cluster.kubectl("get", "kafkausers", check=False).returncode == 0, READY_SECONDS, 0.1, what="the kinds are served")
     assert "Kafka shop: spec.kafka.jvmOptions: left out" in type_page(sys.argv[2], BIN, cluster)
@@ -135,6 +150,7 @@ def own_chain(cluster, folder):
 
 if __name__ == "__main__":
     run_steps(BIN / "millrace-operator", [],
-              lambda operator, cluster: [("bad input", bad_input), ("page", lambda: page(cluster)), ("decisions", lambda: decisions(cluster)),
+              lambda operator, cluster: [("bad input", bad_input), ("losses", losses), ("page", lambda: page(cluster)),
+                                         ("decisions", lambda: decisions(cluster)),
                                          ("version v1", lambda: version_one(cluster)),
                                          ("own chain", lambda: own_chain(cluster, operator.directory.parent))])

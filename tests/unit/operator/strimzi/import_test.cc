@@ -178,7 +178,7 @@ TEST_CASE("brokers whose IDs have gaps are renumbered together with their addres
     REQUIRE(result.at("KafkaCluster demo", "/spec/listeners/0/brokers") ==
             yaml("[{id: 1, host: two}, {id: 2, host: one}]"));
     REQUIRE_THAT(result.notes, Catch::Contains("broker 2 became broker 1"));
-    REQUIRE(Imported(text, {.keeps_node_ids = true})
+    REQUIRE(Imported(text, {.takes_over = true})
                 .at("KafkaCluster demo", "/spec/listeners/0/brokers/0/id") == 2);
 }
 

@@ -20,8 +20,7 @@ json paused_kafka() {
 }
 
 Outcome taken_over(const std::vector<json>& objects, const std::string& name_space = "") {
-    Outcome outcome =
-        import_resources(objects, {.namespace_name = name_space, .keeps_node_ids = true});
+    Outcome outcome = import_resources(objects, {.namespace_name = name_space, .takes_over = true});
     add_take_over(objects, outcome);
     check_resources(outcome);
     return outcome;
@@ -99,6 +98,110 @@ TEST_CASE("A replaced authorizer does not end in allowing everything", "[take_ov
     kafka["spec"]["kafka"]["config"]["allow.everyone.if.no.acl.found"] = true;
     REQUIRE(taken_over({kafka}).resources.at(1)["spec"]["config"].contains(
                 "allow.everyone.if.no.acl.found") == (type == "simple"));
+}
+
+// The error lines of the losses, if none is accepted.
+std::string losses_of(const Outcome& outcome) {
+    return json(conversion::judge_losses(outcome.losses, {}).errors).dump();
+}
+
+json patched(json object, const std::string& patch) {
+    object.merge_patch(json::parse(patch));
+    return object;
+}
+
+TEST_CASE("What would lose records or lock out clients is a loss", "[take_over]") {
+    const auto [patch, words, kind] = GENERATE(table<std::string, std::string, std::string>({
+        {R"("tieredStorage": {"type": "custom"})", "tieredStorage", "tiered-storage"},
+        {R"("config": {"remote.log.storage.system.enable": true})", "remote storage",
+         "tiered-storage"},
+        {R"("config": {"log.retention.ms": "${env:KEEP}"})", "log.retention.ms", "settings"},
+        {R"("config": {"principal.builder.class": "a.B"})", "plug-ins", "authentication"},
+        {R"("authorization": {"type": "opa"})", "opa became simple", "authorization"},
+        {R"("listeners": [{"name": "a", "port": 9093, "authentication": {"type": "oauth"}}])",
+         "cannot be carried over", "listeners"},
+        {R"("listeners": [{"name": "a", "port": 9093, "authentication": {"type": "oauth",
+            "validIssuerUri": "http://a", "jwksEndpointUri": "http://a", "enablePlain": true}}])",
+         "enablePlain", "authentication"},
+        {R"("listeners": [{"name": "a", "port": 9094, "type": "nodeport"}])",
+         "node port is unknown", "addresses"},
+        {R"("listeners": [{"name": "a", "port": 9094, "type": "nodeport", "configuration": {
+            "bootstrap": {"nodePort": 32100}, "brokers": [{"broker": 0, "advertisedPort": 1}]}}])",
+         "behind the advertised ports", "addresses"},
+        {R"("listeners": [{"name": "a", "port": 9094, "type": "route", "tls": true}])",
+         "host is unknown", "addresses"},
+        {R"("listeners": [{"name": "a", "port": 9094, "type": "loadbalancer"}])",
+         "a new load balancer", "addresses"},
+        {R"("listeners": [{"name": "a", "port": 9093, "tls": true, "configuration": {
+            "brokerCertChainAndKey": {"secretName": "s", "certificate": "c", "key": "k"}}}])",
+         "brokerCertChainAndKey", "certificates"},
+    }));
+    const json kafka = patched(paused_kafka(), R"({"spec": {"kafka": {)" + patch + "}}}");
+    const Outcome outcome = taken_over({kafka});
+    CAPTURE(patch, outcome.errors, losses_of(outcome));
+    REQUIRE(outcome.errors.empty());
+    REQUIRE(losses_of(outcome).contains(words));
+    REQUIRE(conversion::judge_losses(outcome.losses, {}).option == "--accept-loss " + kind);
+    REQUIRE(conversion::judge_losses(outcome.losses, *conversion::parse_loss_kinds({kind}))
+                .errors.empty());
+    REQUIRE(!json(outcome.resources).dump().contains("remote.log.storage"));
+    REQUIRE(import_resources({kafka}, {}).losses.empty());
+}
+
+TEST_CASE("The bootstrap addresses in the status are kept", "[take_over]") {
+    Outcome outcome = taken_over({patched(paused_kafka(), R"({"spec": {"kafka": {"listeners": [
+        {"name": "web", "port": 9094, "type": "route", "tls": true},
+        {"name": "np", "port": 9095, "type": "nodeport"},
+        {"name": "cip", "port": 9096, "type": "cluster-ip"}]}},
+      "status": {"listeners": [
+        {"name": "np", "addresses": [{"host": "node1", "port": 31234}]},
+        {"name": "web", "addresses": [{"host": "shop-kafka-web-bootstrap-ns.apps", "port": 443}]}]}})")});
+    CAPTURE(outcome.errors, losses_of(outcome));
+    REQUIRE((outcome.errors.empty() && outcome.losses.empty()));
+    json& spec = outcome.resources.at(1)["spec"];
+    REQUIRE(spec["listeners"][0]["routes"]["bootstrapHost"] == "shop-kafka-web-bootstrap-ns.apps");
+    REQUIRE(spec["listeners"][1]["services"]["bootstrapNodePort"] == 31234);
+    REQUIRE(spec["services"]["aliases"][1] == "shop-kafka-cip-bootstrap");
+    REQUIRE(json(outcome.notes).dump().contains("the node ports of the brokers change"));
+    REQUIRE(json(outcome.notes).dump().contains("delete Strimzi's Routes"));
+}
+
+TEST_CASE("What Strimzi has not applied does not take effect unnoticed", "[take_over]") {
+    const json kafka = patched(paused_kafka(), R"({"spec": {"entityOperator": {
+      "topicOperator": {}, "userOperator": {}}}})");
+    const json topic = json::parse(R"({"apiVersion": "kafka.strimzi.io/v1beta2",
+      "kind": "KafkaTopic", "spec": {"config": {"retention.ms": 1000}},
+      "metadata": {"name": "t", "namespace": "ns", "labels": {"strimzi.io/cluster": "shop"}}})");
+    const auto is_managed = [](const json& cluster, const json& member) {
+        return !taken_over({cluster, member}).resources.back()["spec"].contains("managementPolicy");
+    };
+    const std::string failed =
+        R"({"status": {"conditions": [{"type": "Ready", "status": "False"}]}})";
+    REQUIRE(is_managed(kafka, topic));
+    REQUIRE(!is_managed(paused_kafka(), topic));
+    REQUIRE(!is_managed(kafka, patched(topic, failed)));
+    const json user = patched(topic, R"({"kind": "KafkaUser", "spec": {"config": null}})");
+    REQUIRE(taken_over({kafka, user}).losses.empty());
+    REQUIRE(losses_of(taken_over({kafka, patched(user, failed)})).contains("has not applied it"));
+    const json changed = patched(kafka, R"({"metadata": {"generation": 3},
+                                            "status": {"observedGeneration": 2}})");
+    REQUIRE(losses_of(taken_over({changed})).contains("do not run with this spec"));
+    const json tiered = patched(topic, R"({"spec": {"config": {"remote.storage.enable": true}}})");
+    REQUIRE(losses_of(taken_over({kafka, tiered})).contains("tiered-storage"));
+}
+
+TEST_CASE("A node pool that is not in the input is not left behind", "[take_over]") {
+    const json kafka = patched(paused_kafka(), R"({"status": {"kafkaNodePools": [{"name": "big"}]},
+      "metadata": {"annotations": {"strimzi.io/node-pools": "enabled"}}})");
+    REQUIRE(json(taken_over({kafka}).errors).dump().contains("the pool big would be left behind"));
+}
+
+TEST_CASE("ZooKeeper keeps the settings in its system properties", "[take_over]") {
+    const json kafka = patched(paused_kafka(), R"({"spec": {"zookeeper": {"jvmOptions": {
+      "javaSystemProperties": [{"name": "jute.maxbuffer", "value": "8000000"},
+                               {"name": "javax.net.debug", "value": "all"}]}}}})");
+    REQUIRE(taken_over({kafka}).resources.at(0)["spec"]["config"] ==
+            json{{"jute.maxbuffer", "8000000"}});
 }
 
 TEST_CASE("A Kafka whose data cannot be taken over is an error", "[take_over]") {
