@@ -16,6 +16,10 @@ TABLE = "application/json;as=Table;v=v1;g=meta.k8s.io"
 TOLD = {"pods": ("Ready", "Status", "Node"), "events": ("Type", "Reason", "Object", "Message"), "cens": ("Ready", "Status", "Leader", "Rollout"),
         "kcl": ("Ready", "Status", "Controller", "URP", "Rollout"), "bpl": ("Ready", "Node IDs", "Draining"), "cnode": ("Phase",),
         "rbl": ("Phase", "Status")}
+# The kubelet can take a pod's first readiness back. Its SyncPod reads the last result of the probe, triggers the probe, and stores the
+# status later. If the probe succeeds in between, the stale status overwrites that until the next SyncPod. A server cannot do the same so
+# soon: it takes three failed probes, one second apart.
+STALE_STATUS_SECONDS = 2
 
 
 @dataclasses.dataclass
@@ -111,12 +115,15 @@ class Journal:
     def turns(self, pods):
         """Waits until each of these pods has a successor that serves, and tells who was away together."""
         def replayed():
-            away, replaced, turns = set(), set(), []
+            away, replaced, turns = set(), {}, []  # replaced: when each successor first served
             for change in self.of("pods"):
                 name, meta = name_of(change.thing), change.thing["metadata"]
                 if name not in pods:
                     continue
-                if change.is_deletion or "deletionTimestamp" in meta or not is_ready(change.thing):
+                is_leaving = change.is_deletion or "deletionTimestamp" in meta
+                if name in replaced and change.at < replaced[name] + STALE_STATUS_SECONDS and not is_leaving and is_running(change.thing):
+                    continue
+                if is_leaving or not is_ready(change.thing):
                     if not away:
                         turns.append(Turn(set(), change.at))
                     away.add(name)
@@ -125,8 +132,8 @@ class Journal:
                     away.remove(name)
                     turns[-1].ended = change.at
                     if meta["uid"] != pods[name]["metadata"]["uid"]:
-                        replaced.add(name)
-            return turns if replaced == set(pods) and not away else None
+                        replaced.setdefault(name, change.at)
+            return turns if replaced.keys() == pods.keys() and not away else None
 
         return eventually(replayed, PATIENCE, 0.1, what=f"{', '.join(pods)} are replaced")
 
@@ -135,6 +142,10 @@ class Journal:
         return eventually(lambda: next((change.at for change in self.of("kcl") if change.at > last_turn.began
                                         and change.thing["status"]["rollout"]["phase"] == "Idle"), None),
                           PATIENCE, 0.1, what="the roll is over")
+
+
+def is_running(pod):
+    return all("running" in container["state"] and not container["restartCount"] for container in pod["status"]["containerStatuses"])
 
 
 def is_ours(change):
