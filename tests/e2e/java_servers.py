@@ -98,6 +98,21 @@ class JavaKafka(Broker):
         return f"{self.port} (id: {self.id} " in told.stdout
 
 
+class JavaNodes:
+    """Stops and starts brokers for the aged cluster."""
+
+    def __init__(self, brokers):
+        self.brokers = {broker.id: broker for broker in brokers}
+
+    def stop(self, broker_id):
+        self.brokers[broker_id].stop()
+
+    def start(self, broker_id):
+        broker = self.brokers[broker_id]
+        broker.spawn()
+        started(broker, broker.ready)
+
+
 def started(server, is_ready):
     eventually(lambda: server.process.poll() is not None or is_ready(), PATIENCE, 0.3, what=f"Java serves at {server.address}")
     assert server.process.poll() is None, server.log_text()

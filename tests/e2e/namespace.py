@@ -1,11 +1,14 @@
 """A namespace of the test cluster: its objects, and a pod in which our command line runs."""
 import json
+import re
+import shlex
+import textwrap
 
 from cluster.admin_api import NotFound
 
 from harness.cluster_life import is_ready
 from harness.waiting import eventually
-from testbed import IMAGE, PATIENCE
+from testbed import IMAGE, PATIENCE, run
 
 USER = 10001
 TOOLBOX = "toolbox"
@@ -57,6 +60,27 @@ class Namespace:
 
     def kubectl(self, *words, **options):
         return self.testbed.kubectl("--namespace", self.name, *words, **options)
+
+    def shell(self, script, **variables):
+        """Runs commands whose kubectl works in this namespace, and returns what they print."""
+        lines = [f"{name}={shlex.quote(value)}" for name, value in variables.items()]
+        lines.append(f'kubectl() {{ {shlex.quote(str(self.testbed.kubectl_path))} --namespace {self.name} "$@"; }}')
+        return run("bash", "-euo", "pipefail", "-c", "\n".join([*lines, script])).stdout
+
+    def type_block(self, page, words, **variables):
+        """Runs the one block of the page that contains the words."""
+        blocks = re.findall(r"```(?:ba)?sh\n(.*?) *```", page.read_text(encoding="utf-8"), re.DOTALL)
+        (block,) = (block for block in blocks if words in block)
+        return self.shell(textwrap.dedent(block), **variables)
+
+    def confirm_retention(self, page, cluster, **variables):
+        """Follows the two blocks of the page that show the hold and end it."""
+        for words in ("condition=RetentionHeld", "millrace.dev/confirm-retention"):
+            self.type_block(page, words, CLUSTER=cluster, **variables)
+        self.wait_for_retention(cluster)
+
+    def wait_for_retention(self, cluster):
+        eventually(lambda: "retentionHold" not in self.get("kcl", cluster)["status"], PATIENCE, 0.1, what="retention is no longer held")
 
     def path(self, kind):
         group, plural = KINDS[kind]

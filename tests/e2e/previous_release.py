@@ -1,12 +1,12 @@
 """The upgrade from the release before. No release is published, and a checkout has only its own programs. So the earlier one is what
-tests/e2e/previous keeps of it: its packaged chart, and the objects that its operator made of the quickstart. They are put back with no
+tests/e2e/previous keeps of it: its packaged chart, and the objects that its operator made of production.yaml. They are put back with no
 operator running, and the pods run today's servers. Then today's chart and operator take over, and may restart nobody.
 
 `PYTHONPATH=tests python3 tests/e2e/previous_release.py`, after `run.py setup`, records the checkout as that release.
 """
 import json
 
-from harness.cluster_life import EXAMPLES, is_ready
+from harness.cluster_life import EXAMPLES, Names, is_ready
 from harness.waiting import eventually
 from namespace import Namespace, name_of
 from quickstart import Shop
@@ -16,6 +16,7 @@ from testbed import IMAGE, NEXT_TAG, PATIENCE, ROOT, Testbed, run
 PREVIOUS = ROOT / "tests" / "e2e" / "previous"
 OBJECTS = PREVIOUS / "objects.jsonl"
 SPACE = "earlier"
+NAMES = Names("events-zoo", "events", "zone", "orders")  # The names of all pools begin with "zone".
 APPLIED = ("cens", "kcl", "bpl", "ktp")
 MADE = ("cnode", "configmaps", "services", "poddisruptionbudgets", "networkpolicies", "pvc", "pods")
 OPERATOR = "millrace-operator"  # as a field manager
@@ -54,7 +55,7 @@ def record():
     release.upgrade("replicas=1")
     space = Namespace(testbed, SPACE)
     space.create()
-    space.kubectl("apply", "-f", EXAMPLES / "quickstart.yaml")
+    space.kubectl("apply", "-f", EXAMPLES / "production.yaml")
     space.open_toolbox()
     space.wait_settled()
     things = [thing for kinds in ((",".join(APPLIED),), (",".join(MADE), "--selector", "millrace.dev/cluster"))
@@ -71,7 +72,7 @@ class PreviousRelease:
     def __init__(self, testbed, release):
         self.release = release
         self.space = Namespace(testbed, SPACE)
-        self.shop = Shop(self.space)
+        self.shop = Shop(self.space, NAMES)
 
     def steps(self):
         return [("install", self.install), ("helm-upgrade", self.upgrade), ("delete", self.delete)]
@@ -95,7 +96,7 @@ class PreviousRelease:
         self.put([thing for thing in things if "status" in thing], "--subresource=status")
         self.space.open_toolbox()
         eventually(lambda: all(map(is_ready, self.space.pods().values())), PATIENCE, 0.1, what="every pod serves")
-        self.shop.tool("kafka-topics.sh", "--bootstrap-server", self.shop.bootstrap(), "--create", "--topic", "demo", "--partitions", 6,
+        self.shop.tool("kafka-topics.sh", "--bootstrap-server", self.shop.bootstrap(), "--create", "--topic", NAMES.topic, "--partitions", 12,
                        "--replication-factor", 3)
         self.shop.use()
 
@@ -107,7 +108,8 @@ class PreviousRelease:
         self.space.wait_settled()
         self.shop.use()
         assert self.space.processes() == before and not self.shop.count_events("RollPlanned"), "somebody was restarted"
-        assert {self.space.get(*thing)["status"]["image"] for thing in (("cens", "zoo"), ("kcl", "demo"))} == {IMAGE}
+        assert {self.space.get(*thing)["status"]["image"] for thing in (("cens", NAMES.ensemble), ("kcl", NAMES.cluster))} == {IMAGE}
+        assert "retentionHold" not in self.space.get("kcl", NAMES.cluster)["status"], "the upgrade was taken for a restore"
 
     def delete(self):
         self.space.empty()

@@ -17,6 +17,7 @@ from namespace import USER, Namespace, resource
 from testbed import PATIENCE
 
 SHOP = "shop"
+QUICKSTART = Names("zoo", "demo", "brokers", "demo")
 # On a loaded machine a kubelet takes many times as long to start a pod as the embedded server does.
 cluster_life.READY_SECONDS, cluster_life.ROLL_SECONDS = PATIENCE, 2 * PATIENCE
 
@@ -41,8 +42,8 @@ def process_of(pod):
 class Shop(ClusterLife):
     """The life in a namespace, which is read without kubectl."""
 
-    def __init__(self, space):
-        super().__init__(Names("zoo", "demo", "brokers", "demo"), space.kubectl, space.tool,
+    def __init__(self, space, names=QUICKSTART):
+        super().__init__(names, space.kubectl, space.tool,
                          lambda pod: os.kill(process_of(pod), signal.SIGKILL))
         self.get, self.items = space.get, space.items
 

@@ -1,11 +1,15 @@
-"""Runs the commands of docs/kubernetes/backup.md while clients use the cluster, and then restores the same backup as Velero does."""
+"""Runs the commands of docs/kubernetes/backup.md while clients use an aged cluster, and then restores the same backup as Velero does."""
+import contextlib
+import copy
 import json
 import os
 import shutil
 import subprocess
 
+from aged_pods import BrokerPods
 from clients import Clients
-from harness import velero
+from harness import aged_checker, velero
+from harness.aged_cluster import AgedCluster
 from harness.page_shell import PageShell
 from harness.waiting import eventually
 from namespace import Namespace, is_settled, name_of, resource
@@ -14,6 +18,7 @@ from testbed import IMAGE, KEPT, NEXT_IMAGE, PATIENCE, ROOT
 PAGE = ROOT / "docs" / "kubernetes" / "backup.md"
 FOLDER = KEPT / "backup"
 CLUSTER, TOPIC, GROUP = "demo", "orders", "auditors"
+NEIGHBOR = "scratch"
 OWNERS = (("cens", "zoo"), ("kcl", CLUSTER))
 READ = 20  # records that GROUP has committed
 
@@ -36,11 +41,12 @@ class Restore:
         self.testbed = testbed
         self.original, self.copy, self.mapped = (Namespace(testbed, name) for name in ("original", "copy", "mapped"))
         self.clients = Clients(self.original, CLUSTER, TOPIC)
-        self.image = self.identity = None
+        self.image = self.identity = self.aged = self.ledger = None
         self.saved, self.acknowledged = [], set()
 
     def steps(self):
-        return [("apply", self.apply), ("page", self.type_page), ("as-velero", self.restore_as_velero), ("delete", self.delete)]
+        return [("apply", self.apply), ("neighbors", self.add_neighbors), ("page", self.type_page),
+                ("as-velero", self.restore_as_velero), ("delete", self.delete)]
 
     def apply(self):
         """The nodes end up on an image that is not the operator's and that only the status names, as after an upgrade of the operator."""
@@ -51,12 +57,15 @@ class Restore:
         space.create()
         space.apply(resource("CoordinatorEnsemble", "zoo", image=self.image),
                     resource("KafkaCluster", CLUSTER, ensembleRef={"name": "zoo"}, image=self.image, listeners=listeners,
-                             config={"group.initial.rebalance.delay.ms": 0, "offsets.topic.num.partitions": 3}),
+                             config={"group.initial.rebalance.delay.ms": 0, "offsets.topic.num.partitions": 3,
+                                     "transaction.state.log.num.partitions": 3}),
                     resource("BrokerPool", "main", clusterRef={"name": CLUSTER}, replicas=3),
                     resource("KafkaTopic", TOPIC, clusterRef={"name": CLUSTER}, partitions=3, replicas=3),
                     resource("KafkaUser", "till", clusterRef={"name": CLUSTER}, authentication={"type": "scram-sha-512"}))
         space.open_toolbox()
         space.wait_settled()
+        pods = BrokerPods(space, CLUSTER)
+        self.aged = AgedCluster(pods.bootstrap(), pods, features=True, dial=pods.dial).age()
         for kind, name in OWNERS:
             space.patch(kind, name, {"spec": {"image": None}})
         where = " ".join(self.clients.where(TOPIC))
@@ -67,6 +76,39 @@ class Restore:
         space.wait_settled()
         self.identity = self.identity_of(space)
         self.saved = json.loads(space.kubectl("get", ",".join(velero.KINDS), "-o", "json").stdout)["items"]
+
+    def add_neighbors(self):
+        """The backup must leave the console and a cluster without claims alone. It must also refuse that cluster before it stops it."""
+        space, storage = self.original, {"type": "Ephemeral"}
+        space.patch("kcl", CLUSTER, {"spec": {"console": {"enabled": True, "listener": "plain"}}})
+        space.apply(resource("CoordinatorEnsemble", NEIGHBOR, members=1, storage=storage, image=self.image),
+                    resource("KafkaCluster", NEIGHBOR, ensembleRef={"name": NEIGHBOR}, image=self.image),
+                    resource("BrokerPool", NEIGHBOR, clusterRef={"name": NEIGHBOR}, replicas=1, storage=storage))
+        wait("the console has a pod", lambda: space.get("pod", f"{CLUSTER}-console"))
+        space.wait_settled()
+        before = space.processes()
+        with self.page_shell(CLUSTER=NEIGHBOR) as shell, contextlib.suppress(RuntimeError):
+            list(shell)
+        assert "jq: error" in shell.shown() and "has Ephemeral storage" in shell.shown().rpartition("jq: error")[2], shell.shown()[-2000:]
+        assert space.processes() == before
+
+    def page_shell(self, **variables):
+        shutil.rmtree(FOLDER, ignore_errors=True)
+        FOLDER.mkdir(parents=True)
+        path = f"{self.testbed.kubectl_path.parent}:{os.environ['PATH']}"
+        return PageShell(PAGE, FOLDER, 2 * PATIENCE, FROM=self.original.name, TO=self.copy.name, PATH=path, **variables)
+
+    def neighbors(self):
+        return {name_of(pod): pod["metadata"]["uid"] for pod in self.original.items("pods")
+                if name_of(pod).startswith((NEIGHBOR, f"{CLUSTER}-console"))}
+
+    def check_aged(self, space):
+        """The copy has all that was acknowledged before the backup, and serves new clients of each kind."""
+        pods = BrokerPods(space, CLUSTER)
+        aged = AgedCluster(pods.bootstrap(), pods, dial=pods.dial, ledger=copy.deepcopy(self.ledger))
+        aged_checker.check(aged, f"in {space.name}", clients=False)
+        aged.start_clients()
+        aged_checker.check(aged, f"with new clients in {space.name}")
 
     def identity_of(self, space):
         """What a restore has to keep, beside the records."""
@@ -88,20 +130,26 @@ class Restore:
         assert acknowledged and not missing, f"{len(missing)} acknowledged records are not in {space.name}: {sorted(missing)[:5]}"
 
     def type_page(self):
-        shutil.rmtree(FOLDER, ignore_errors=True)
-        FOLDER.mkdir(parents=True)
         self.copy.create()
         self.copy.open_toolbox()
-        path = f"{self.testbed.kubectl_path.parent}:{os.environ['PATH']}"
-        with PageShell(PAGE, FOLDER, 2 * PATIENCE, FROM=self.original.name, TO=self.copy.name, PATH=path) as shell:
+        neighbors = self.neighbors()
+        with self.page_shell() as shell:
             for block in shell:
                 if "start_helpers()" in block:  # The next block stops the cluster.
-                    self.acknowledged = set(self.clients.producer.update().records)
+                    self.acknowledged, self.ledger = set(self.clients.producer.update().records), copy.deepcopy(self.aged.ledger)
+                elif "pause true" in block:
+                    self.original.wait_settled()
+                    self.aged.traffic()
+        assert self.neighbors() == neighbors and len(neighbors) == 3, (neighbors, self.neighbors())
+        assert [name_of(cluster) for cluster in self.copy.items("kcl")] == [CLUSTER]
+        self.copy.wait_for_retention(CLUSTER)
         self.check(self.copy, self.acknowledged)
+        self.check_aged(self.copy)
         self.copy.empty()
         last = max(self.clients.producer.update().times)
         wait("the producer goes on", lambda: self.clients.producer.update().times.keys() >= set(range(last + 10)))
         self.check(self.original, set(self.clients.producer.records))
+        aged_checker.check(self.aged, "after the backup")
         self.original.kubectl("delete", "pod", "producer")
         return f"{len(self.acknowledged)} records"
 
@@ -126,6 +174,8 @@ class Restore:
             space.kubectl("exec", name, "-c", "restore-wait", "--", "touch", "/claims/data/.velero", check=False)  # It ends the helper.
         wait("the pods are replaced", lambda: not {pod["metadata"]["uid"] for pod in space.pods().values()} & set(pods.values()))
         self.check(space, self.acknowledged)
+        space.confirm_retention(PAGE, CLUSTER, TO=space.name)
+        self.check_aged(space)
         assert self.original.processes() == before and not self.original.unsettled(), "the copy has disturbed the original"
 
     def delete(self):

@@ -7,17 +7,23 @@ import pathlib
 import re
 import tempfile
 
+from aged_pods import BrokerPods
 from clients import ClientLog
+from harness import aged_checker
+from harness.aged_cluster import AgedCluster
+from harness.aged_router import connect
 from harness.kafka_tls import Authority
 from harness.waiting import eventually
-from java_servers import FORMER_POD, Volumes, java_brokers, java_zookeepers, zookeeper_shell
+from java_servers import FORMER_POD, JavaNodes, Volumes, java_brokers, java_zookeepers, zookeeper_shell
 from logins import properties
-from namespace import Namespace, is_settled
+from namespace import Namespace, is_settled, name_of
 from testbed import PATIENCE, PROGRAMS, ROOT, run
 
 LIVE, ORDERS, GROUP = "live", "orders", "billing"
 LINES = [f"order {number}" for number in range(30)]
 OURS = "millrace.dev/cluster"
+PAGE = ROOT / "docs" / "migration" / "take-over.md"
+INSTALL_PAGE = ROOT / "docs" / "kubernetes" / "install.md"
 
 
 def readiness(space, kind, name):
@@ -37,8 +43,16 @@ def scram(user, password):
     return {"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "SCRAM-SHA-512", "sasl.jaas.config": jaas}
 
 
-def remove_our_labels(space):
-    space.kubectl("label", "pvc", "-l", OURS, f"{OURS}-")
+def remove_our_marks(space, cluster, ensemble):
+    """The commands that clean up after an uninstall select nothing that was taken over, not even while it has our labels."""
+    former = {f"{kind}/{name_of(thing)}" for kind in ("persistentvolumeclaim", "secret") for thing in space.items(f"{kind}s")
+              if kind != "secret" or "strimzi.io/cluster" in thing["metadata"].get("labels", {})}
+    commands = re.findall(r"`(kubectl delete (?:pvc|secret) -l [^`]*)`", INSTALL_PAGE.read_text(encoding="utf-8"))
+    selected = space.shell("\n".join(f"{command} --dry-run=server -o name" for command in commands)).split()
+    assert len(commands) == 2 and former and not former & set(selected), (commands, selected)
+    space.type_block(PAGE, "def removal", CLUSTER=cluster, ENSEMBLE=ensemble)
+    marks = space.kubectl("get", *former, "-o", "jsonpath={..metadata.labels}{..metadata.annotations}").stdout
+    assert "millrace" not in marks, marks
 
 
 class TakeOver:
@@ -47,6 +61,7 @@ class TakeOver:
     broker_settings = ()
     zookeeper_settings = ()
     chroot = ""
+    import_options = ()
 
     def __init__(self, testbed, namespace):
         self.space = Namespace(testbed, namespace)
@@ -144,7 +159,7 @@ class TakeOver:
 
     def apply_too_early(self):
         """While the former pod is there, the operator starts nothing and does not touch the claims."""
-        self.imported = run(PROGRAMS / "millrace", "import", self.product, "--take-over", "-",
+        self.imported = run(PROGRAMS / "millrace", "import", self.product, "--take-over", *self.import_options, "-",
                             text_in=json.dumps({"apiVersion": "v1", "kind": "List", "items": self.originals()})).stdout
         self.space.kubectl("apply", "-f", "-", text_in=self.imported)
         for kind, name in (("cens", self.ensemble), ("kcl", self.cluster)):
@@ -162,6 +177,7 @@ class TakeOver:
         self.check_identity(self.on_millrace)
         quotas = self.on_millrace("kafka-configs.sh", "--describe", "--entity-type", "users", "--entity-name", "legacy")
         assert "producer_byte_rate=5000000" in quotas and "SCRAM-SHA-512" in quotas, quotas
+        self.space.confirm_retention(PAGE, self.cluster)
         self.use_millrace()
 
     def restart(self):
@@ -187,7 +203,7 @@ class TakeOver:
         eventually(lambda: not self.space.pods("broker"), PATIENCE, 0.1, what="the brokers have stopped")
         self.space.kubectl("delete", "--ignore-not-found", "-f", "-", text_in=self.imported)
         eventually(lambda: not self.space.pods() and not self.space.items("services"), PATIENCE, 0.1, what="pods and Services are gone")
-        remove_our_labels(self.space)
+        remove_our_marks(self.space, self.cluster, self.ensemble)
         self.volumes.check_intact()
         self.start_java()
         self.check_clients()
@@ -309,29 +325,44 @@ class StrimziTakeOver(TakeOver):
 
 
 class BitnamiTakeOver(TakeOver):
-    """A standalone ZooKeeper with SASL and a claim for its logs, and two brokers with a chroot."""
+    """A standalone ZooKeeper with SASL and a claim for its logs, and three aged brokers with a chroot. Only secretConfig keeps
+    their old records."""
 
     product, cluster, ensemble, bootstrap = "bitnami", "my-kafka", "my-kafka-zookeeper", "my-kafka"
     chroot = "/kafka"
     zookeeper_settings = ("authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider",)
+    broker_settings = ("transaction.state.log.num.partitions=2",)
+    import_options = ("--accept-loss", "authentication")
     ROOT_ACL = "sasl:admin:cdrwa"
 
     def __init__(self, testbed):
         super().__init__(testbed, "from-bitnami")
+        self.aged = None
 
     def data_dirs(self):
         return {1: (self.volumes.path("data-my-kafka-zookeeper-0") / "data", self.volumes.path("data-log-my-kafka-zookeeper-0"))}
 
     def log_dirs(self):
-        return {100 + number: [self.volumes.path(f"data-my-kafka-broker-{number}") / "data"] for number in range(2)}
+        return {100 + number: [self.volumes.path(f"data-my-kafka-broker-{number}") / "data"] for number in range(3)}
 
     def create_former_objects(self):
-        claims = ["data-my-kafka-zookeeper-0", "data-log-my-kafka-zookeeper-0", "data-my-kafka-broker-0", "data-my-kafka-broker-1"]
+        claims = ["data-my-kafka-zookeeper-0", "data-log-my-kafka-zookeeper-0", *(f"data-my-kafka-broker-{n}" for n in range(3))]
         self.volumes = Volumes(self.space, claims, 1001, labels={"app.kubernetes.io/instance": "my-kafka"})
         self.volumes.create()
 
     def prepare_java(self):
         zookeeper_shell(self.zookeepers[0], "setAcl", "/", self.ROOT_ACL)
+        self.aged = AgedCluster(self.java_addresses(), JavaNodes(self.brokers)).age()
+        self.first_identity = self.identity(self.on_java)
+
+    def java_addresses(self):
+        return ",".join(broker.address for broker in self.brokers)
+
+    def check_aged(self, when, bootstrap, dial):
+        """The clients of the aged cluster never restart. Only their addresses change."""
+        self.aged.router.close()
+        self.aged.router.bootstrap, self.aged.router.dial = bootstrap, dial
+        aged_checker.check(self.aged, when)
 
     def originals(self):
         def stateful_set(name, replicas, container, variables, mounts, **pod):
@@ -347,18 +378,22 @@ class BitnamiTakeOver(TakeOver):
         settings = {"listeners": "CLIENT://:9092,INTERNAL://:9094,USERS://:9096", "inter.broker.listener.name": "INTERNAL",
                     "listener.security.protocol.map": "CLIENT:PLAINTEXT,INTERNAL:PLAINTEXT,USERS:SASL_PLAINTEXT",
                     "sasl.enabled.mechanisms": "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512", "zookeeper.connect": "my-kafka-zookeeper:2181/kafka",
-                    "log.dir": "/bitnami/kafka/data", "group.initial.rebalance.delay.ms": "0", "offsets.topic.num.partitions": "2"}
+                    "log.dir": "/bitnami/kafka/data", "group.initial.rebalance.delay.ms": "0", "offsets.topic.num.partitions": "2",
+                    "log.retention.hours": "1", "log.retention.check.interval.ms": "1000", "log.initial.task.delay.ms": "0"}
         return [stateful_set("my-kafka-zookeeper", 1, "zookeeper",
                              {"ZOO_SERVERS": "my-kafka-zookeeper-0.my-kafka-zookeeper-headless:2888:3888::1", "ZOO_ENABLE_AUTH": "yes",
                               "ZOO_DATA_LOG_DIR": "/bitnami/zookeeper/dataLog"},
                              [{"name": "data", "mountPath": "/bitnami/zookeeper"},
                               {"name": "data-log", "mountPath": "/bitnami/zookeeper/dataLog"}]),
-                stateful_set("my-kafka-broker", 2, "kafka", {},
+                stateful_set("my-kafka-broker", 3, "kafka", {},
                              [{"name": "data", "mountPath": "/bitnami/kafka"},
                               {"name": "kafka-config", "mountPath": "/opt/bitnami/kafka/config/server.properties",
                                "subPath": "server.properties"}],
                              initContainers=[{"name": "kafka-init", "env": [{"name": "KAFKA_MIN_ID", "value": "100"}]}],
-                             volumes=[{"name": "kafka-configmaps", "configMap": {"name": "my-kafka-broker-configuration"}}]),
+                             volumes=[{"name": "kafka-configmaps", "configMap": {"name": "my-kafka-broker-configuration"}},
+                                      {"name": "kafka-secret-config", "secret": {"secretName": "my-kafka-broker-secret-configuration"}}]),
+                {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "my-kafka-broker-secret-configuration"},
+                 "stringData": {"server-secret.properties": "log.retention.hours=-1"}},
                 {"apiVersion": "v1", "kind": "ConfigMap",
                  "metadata": {"name": "my-kafka-broker-configuration", "namespace": self.space.name},
                  "data": {"server.properties": properties(settings)}}]
@@ -368,8 +403,11 @@ class BitnamiTakeOver(TakeOver):
         self.on_millrace("kafka-console-producer.sh", "--topic", ORDERS, "--producer.config", legacy, port=9096,
                          text_in="\n".join(LINES[20:]) + "\n")
         self.read_orders(self.on_millrace, 10)
+        pods = BrokerPods(self.space, self.cluster)
+        self.check_aged("after the take-over", pods.bootstrap(), pods.dial)
 
     def check_handed_back(self):
+        self.check_aged("after the hand-back", self.java_addresses(), connect)
         assert "'sasl,'admin" in zookeeper_shell(self.zookeepers[0], "getAcl", "/")
 
 
@@ -416,7 +454,7 @@ class ZooKeeperTakeOver:
     def hand_back(self):
         self.space.kubectl("delete", "-f", ROOT / "examples" / "take-over.yaml")
         eventually(lambda: not self.space.pods(), PATIENCE, 0.1, what="the members have stopped")
-        remove_our_labels(self.space)
+        remove_our_marks(self.space, self.NAME, self.NAME)
         (self.volumes.path(self.volumes.names[0]) / "other").rmdir()
         self.volumes.check_intact()
         with self.java() as servers:
