@@ -22,6 +22,17 @@ def state_path(topic):
     return f"/brokers/topics/{topic}/partitions/0/state"
 
 
+def stamp_epoch(directory, epoch):
+    """Gives all batches of a log with one segment this leader epoch, which no checksum covers."""
+    segment = next(directory.glob("*.log"))
+    data, at = bytearray(segment.read_bytes()), 0
+    while at < len(data):
+        data[at + 12:at + 16] = epoch.to_bytes(4, "big")
+        at += 12 + int.from_bytes(data[at + 8:at + 12], "big")
+    segment.write_bytes(data)
+    (directory / "leader-epoch-checkpoint").write_text(f"0\n1\n{epoch} 0\n")
+
+
 class Scene:
     def __init__(self, cluster, checks):
         self.cluster, self.checks, self.tree = cluster, checks, None
@@ -53,6 +64,10 @@ class Scene:
     def logs(self):
         return "".join(broker.log_text(1 << 30) for broker in self.cluster.brokers)
 
+    @staticmethod
+    def connections(broker):
+        return broker.log_text(1 << 30).count("connected to the coordinators")
+
     def missed_crash(self):
         """A controller of Apache Kafka tells a restarted leader the stored state. Ours does so if the state is newer than the restart."""
         self.create("crashed", [1, 2])
@@ -81,10 +96,11 @@ class Scene:
         self.write("restored", "before")
         data, snapshot = self.cluster.folder / "coordinator/data", self.cluster.folder / "snapshot"
         coordinator.stop()
+        connections = self.connections(brokers[0])
         shutil.copytree(data, snapshot)
         coordinator.start()
         eventually(lambda: self.tree.connected, PROGRESS_SECONDS, what="the test's session")
-        self.create("later", [0])  # a change that every broker remembers, whether it is connected when it stops or not
+        eventually(lambda: self.connections(brokers[0]) > connections, PROGRESS_SECONDS, what="the session of broker 0")
         brokers[0].stop()
         self.settle("restored", {1, 2})
         self.write("restored", "after")
@@ -117,7 +133,7 @@ class Scene:
         shutil.rmtree(broker.data / "adopted-0")
         shutil.copytree(broker.data / "crashed-0", broker.data / "adopted-0")
         (broker.data / "adopted-0/partition.metadata").write_text(identity)
-        (broker.data / "adopted-0/leader-epoch-checkpoint").write_text("0\n2\n0 0\n500 2\n")
+        stamp_epoch(broker.data / "adopted-0", 500)
         broker.start()
         self.checks.check("a partition is raised above the epochs of its log",
                           eventually(lambda: self.state("adopted")["leader_epoch"] > 500, PROGRESS_SECONDS), self.state("adopted"))
