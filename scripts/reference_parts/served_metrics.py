@@ -17,9 +17,12 @@ from reference_parts.inputs import output_of, sources
 from reference_parts.markdown_text import code, prose, table
 
 # The labels of the metrics that have no series on a healthy single server. All other labels are read from the series.
-RARE_LABELS = {"kafka_server_fetcherlagmetrics_consumerlag": {"clientId", "topic", "partition"},
-               "millrace_broker_log_damage_position_bytes": {"topic", "partition", "file"},
-               "quota_exceeded_error_per_namespace": {"key"}}
+RARE_LABELS: dict[str, set[str]] = {
+    "kafka_server_fetcherlagmetrics_consumerlag": {"clientId", "topic", "partition"},
+    "millrace_broker_log_damage_position_bytes": {"topic", "partition", "file"},
+    "millrace_broker_retention_hold_compaction_bytes": set(),
+    "millrace_broker_retention_hold_retention_bytes": set(),
+    "quota_exceeded_error_per_namespace": {"key"}}
 # The topic is never ready, and the ensemble has a node with a certificate.
 RESOURCES = """
 {apiVersion: millrace.dev/v1alpha1, kind: KafkaTopic, metadata: {name: t}, spec: {clusterRef: {name: absent}}}
