@@ -1214,6 +1214,10 @@ spec:
                     description: "The listener to which the console connects. Defaults to the first internal listener."
                     maxLength: 63
                     type: string
+                  resources:
+                    description: "The CPU and memory requests and limits of the console. Defaults to requests of 10m and 64Mi, a memory limit of 512Mi, and a CPU limit of 500m if the brokers have a CPU limit."
+                    type: object
+                    x-kubernetes-preserve-unknown-fields: true
                   service:
                     description: "Serves the console on port 8080 of the Service <cluster>-console, with a login."
                     properties:
@@ -2043,6 +2047,31 @@ spec:
                 description: "The node label from which brokers take their rack. It follows spec.rack.topologyKey once the operator has checked that key."
                 maxLength: 253
                 type: string
+              retentionHold:
+                description: "Present while retention and compaction wait for a confirmation, after a take-over or a restore."
+                properties:
+                  cause:
+                    description: "Why the hold began: TakeOver, Restore, or Brokers if it was set on the brokers, as they do themselves after a restore of the coordinators."
+                    maxLength: 32
+                    type: string
+                  compactionBytes:
+                    description: "The number of bytes that are due for compaction, over all replicas. It is absent while no broker knows it."
+                    format: int64
+                    minimum: 0
+                    type: integer
+                  id:
+                    description: "The ID of this hold. To end the hold, set the annotation millrace.dev/confirm-retention of the KafkaCluster to this value."
+                    maxLength: 32
+                    type: string
+                  partial:
+                    description: "Whether retentionBytes or compactionBytes lacks the figure of a broker."
+                    type: boolean
+                  retentionBytes:
+                    description: "The number of bytes that retention would delete now, over all replicas. It is absent while no broker knows it."
+                    format: int64
+                    minimum: 0
+                    type: integer
+                type: object
               rollout:
                 description: "The progress of the current or the most recent rollout."
                 properties:
@@ -3103,6 +3132,10 @@ spec:
                 description: "The names of the settings that differ, as one string for the output of kubectl get."
                 maxLength: 1024
                 type: string
+              nameProof:
+                description: "The operator's signature that it has managed the name for this resource. Only resources outside the namespace of their cluster have it."
+                maxLength: 64
+                type: string
               observedGeneration:
                 description: "The metadata.generation that the operator last reconciled."
                 format: int64
@@ -3739,6 +3772,10 @@ spec:
                 description: "The time at which the user's certificate expires."
                 format: date-time
                 maxLength: 253
+                type: string
+              nameProof:
+                description: "The operator's signature that it has managed the name for this resource. Only resources outside the namespace of their cluster have it."
+                maxLength: 64
                 type: string
               observedGeneration:
                 description: "The metadata.generation that the operator last reconciled."

@@ -51,16 +51,11 @@ class Shared:
         self.shop.create("KafkaUser", "shop.till", clusterRef=DEMO, authentication=PASSWORD)
         wait_reason(self.home, "kafkausers", "legacy", "Ready")
         wait_reason(self.shop, "kafkausers", "shop.till", "Ready")
-        before = self.stored("/config/users/legacy")
-        assert "SCRAM" in before, before
+        before = self.home.settings("demo", "users")
+        assert "'legacy' are SCRAM" in before, before
         write_status(self.shop, "kafkausers", "shop.till", username="legacy")
         wait(lambda: self.shop.status("kafkausers", "shop.till")["username"] == "shop.till", "the status is corrected")
-        assert self.stored("/config/users/legacy") == before
-
-    def stored(self, path):
-        server = self.home.status("coordinatorensembles", "demo")["clientEndpoint"]
-        return subprocess.run([BIN / "zkCli.sh", "-server", server, "get", "/default-demo" + path], text=True, capture_output=True,
-                              timeout=30, check=True).stdout.strip().splitlines()[-1]
+        assert self.home.settings("demo", "users") == before, "another user was changed"
 
     def foreign_name(self):
         for kind, status, reason in (("KafkaTopic", {"partitions": 1}, "InSync"), ("KafkaUser", {"username": "bank.app"}, "Ready")):

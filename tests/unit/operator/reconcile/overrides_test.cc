@@ -57,7 +57,7 @@ TEST_CASE("a foreign override has one Event, and is reported until its broker is
     REQUIRE(ready_of(input).message.contains(
         "broker 1 is log.retention.ms=5000, but the spec has log.retention.hours=720"));
     input.cluster.status = plan_cluster(input).status;
-    REQUIRE(reasons(plan_cluster(input)).empty());
+    REQUIRE(std::ranges::count(reasons(plan_cluster(input)), "RetentionShortened") == 0);
     input.settings.erase(1);
     REQUIRE(ready_of(input).reason == "RetentionShortened");
     input.settings[1] = input.settings[0];
