@@ -1,12 +1,11 @@
 """A namespace of the test cluster: its objects, and a pod in which our command line runs."""
 import json
-import re
 import shlex
-import textwrap
 
 from cluster.admin_api import NotFound
 
 from harness.cluster_life import is_ready
+from harness.hand_back import block_with
 from harness.waiting import eventually
 from testbed import IMAGE, PATIENCE, run
 
@@ -67,16 +66,10 @@ class Namespace:
         lines.append(f'kubectl() {{ {shlex.quote(str(self.testbed.kubectl_path))} --namespace {self.name} "$@"; }}')
         return run("bash", "-euo", "pipefail", "-c", "\n".join([*lines, script])).stdout
 
-    def type_block(self, page, words, **variables):
-        """Runs the one block of the page that contains the words."""
-        blocks = re.findall(r"```(?:ba)?sh\n(.*?) *```", page.read_text(encoding="utf-8"), re.DOTALL)
-        (block,) = (block for block in blocks if words in block)
-        return self.shell(textwrap.dedent(block), **variables)
-
     def confirm_retention(self, page, cluster, **variables):
         """Follows the two blocks of the page that show the hold and end it."""
         for words in ("condition=RetentionHeld", "millrace.dev/confirm-retention"):
-            self.type_block(page, words, CLUSTER=cluster, **variables)
+            self.shell(block_with(page, words), CLUSTER=cluster, **variables)
         self.wait_for_retention(cluster)
 
     def wait_for_retention(self, cluster):

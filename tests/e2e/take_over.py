@@ -12,18 +12,17 @@ from clients import ClientLog
 from harness import aged_checker
 from harness.aged_cluster import AgedCluster
 from harness.aged_router import connect
+from harness.hand_back import TAKE_OVER_PAGE, remove_marks
 from harness.kafka_tls import Authority
 from harness.waiting import eventually
 from java_servers import FORMER_POD, JavaNodes, Volumes, java_brokers, java_zookeepers, zookeeper_shell
 from logins import properties
-from namespace import Namespace, is_settled, name_of
+from namespace import Namespace, is_settled
 from testbed import PATIENCE, PROGRAMS, ROOT, run
 
 LIVE, ORDERS, GROUP = "live", "orders", "billing"
 LINES = [f"order {number}" for number in range(30)]
 OURS = "millrace.dev/cluster"
-PAGE = ROOT / "docs" / "migration" / "take-over.md"
-INSTALL_PAGE = ROOT / "docs" / "kubernetes" / "install.md"
 
 
 def readiness(space, kind, name):
@@ -44,15 +43,8 @@ def scram(user, password):
 
 
 def remove_our_marks(space, cluster, ensemble):
-    """The commands that clean up after an uninstall select nothing that was taken over, not even while it has our labels."""
-    former = {f"{kind}/{name_of(thing)}" for kind in ("persistentvolumeclaim", "secret") for thing in space.items(f"{kind}s")
-              if kind != "secret" or "strimzi.io/cluster" in thing["metadata"].get("labels", {})}
-    commands = re.findall(r"`(kubectl delete (?:pvc|secret) -l [^`]*)`", INSTALL_PAGE.read_text(encoding="utf-8"))
-    selected = space.shell("\n".join(f"{command} --dry-run=server -o name" for command in commands)).split()
-    assert len(commands) == 2 and former and not former & set(selected), (commands, selected)
-    space.type_block(PAGE, "def removal", CLUSTER=cluster, ENSEMBLE=ensemble)
-    marks = space.kubectl("get", *former, "-o", "jsonpath={..metadata.labels}{..metadata.annotations}").stdout
-    assert "millrace" not in marks, marks
+    secrets = space.kubectl("get", "secrets", "-l", "strimzi.io/cluster", "-o", "name").stdout.split()
+    remove_marks(space.shell, {*secrets, *space.kubectl("get", "pvc", "-o", "name").stdout.split()}, cluster, ensemble)
 
 
 class TakeOver:
@@ -177,7 +169,7 @@ class TakeOver:
         self.check_identity(self.on_millrace)
         quotas = self.on_millrace("kafka-configs.sh", "--describe", "--entity-type", "users", "--entity-name", "legacy")
         assert "producer_byte_rate=5000000" in quotas and "SCRAM-SHA-512" in quotas, quotas
-        self.space.confirm_retention(PAGE, self.cluster)
+        self.space.confirm_retention(TAKE_OVER_PAGE, self.cluster)
         self.use_millrace()
 
     def restart(self):
@@ -405,6 +397,8 @@ class BitnamiTakeOver(TakeOver):
         self.read_orders(self.on_millrace, 10)
         pods = BrokerPods(self.space, self.cluster)
         self.check_aged("after the take-over", pods.bootstrap(), pods.dial)
+        for payer in self.aged.payers:  # Lowering the feature levels can wait for open transactions.
+            payer.end(commit=True)
 
     def check_handed_back(self):
         self.check_aged("after the hand-back", self.java_addresses(), connect)

@@ -4,6 +4,7 @@
 Usage: operator_strimzi.py BIN PAGE. The shell blocks of PAGE are one of the steps.
 """
 import base64
+import os
 import pathlib
 import subprocess
 import sys
@@ -12,6 +13,7 @@ import yaml
 
 from harness.access_scenario import resource, secret
 from harness.cluster_life import READY_SECONDS
+from harness.hand_back import remove_marks, selected_by_uninstall
 from harness.operator_cluster import run_steps, type_page
 from harness.sasl_cluster import openssl
 from harness.strimzi_files import import_files
@@ -105,12 +107,15 @@ def bad_input():
         assert done.returncode == 2 and says in done.stderr and not done.stdout, done
 
 
+def small_kafka(name, **brokers):
+    claim = {"replicas": 1, "storage": {"type": "persistent-claim", "size": "1Gi"}}
+    return yaml.safe_dump({"apiVersion": "kafka.strimzi.io/v1beta2", "kind": "Kafka", "metadata": {"name": name},
+                           "spec": {"kafka": {**claim, "listeners": [{"name": "plain", "port": 9092}], **brokers}, "zookeeper": claim}})
+
+
 def losses():
     """A take-over that loses something prints nothing until every kind of loss is accepted."""
-    claim = {"replicas": 1, "storage": {"type": "persistent-claim", "size": "1Gi"}}
-    brokers = {**claim, "tieredStorage": {"type": "custom"}, "authorization": {"type": "opa"}, "listeners": [{"name": "plain", "port": 9092}]}
-    kafka = yaml.safe_dump({"apiVersion": "kafka.strimzi.io/v1beta2", "kind": "Kafka", "metadata": {"name": "shop"},
-                            "spec": {"kafka": brokers, "zookeeper": claim}})
+    kafka = small_kafka("shop", tieredStorage={"type": "custom"}, authorization={"type": "opa"})
     for words, says in (("--take-over", "accept them with --accept-loss authorization,tiered-storage"),
                         ("--take-over --accept-loss authorization", "error: Kafka shop: spec.kafka.tieredStorage: "),
                         ("--take-over --accept-loss all", "choose from tiered-storage, "), ("--accept-loss settings", "needs --take-over")):
@@ -124,6 +129,31 @@ def page(cluster):
     eventually(lambda: cluster.kubectl("get", "kafkausers", check=False).returncode == 0, READY_SECONDS, 0.1, what="the kinds are served")
     assert "Kafka shop: spec.kafka.jvmOptions: left out" in type_page(sys.argv[2], BIN, cluster)
     assert '"carts" with 3 partitions' in cluster.kcat("-L", bootstrap=cluster.bootstrap("shop"))
+
+
+def hand_back(cluster):
+    """The guides remove our marks from what was taken over, and clean up only what the operator has created."""
+    def shell(script, **variables):
+        return subprocess.run(["bash", "-euo", "pipefail", "-c", script], env={**os.environ, "KUBECONFIG": cluster.kubeconfig, **variables},
+                              text=True, stdout=subprocess.PIPE, timeout=60, check=True).stdout
+
+    labels = {"strimzi.io/cluster": "old", "strimzi.io/kind": "KafkaUser"}
+    claims = ["data-old-zookeeper-0", "data-old-kafka-0"]
+    cluster.apply({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "old-user", "labels": labels}},
+                  *({"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": name, "labels": labels}, "spec": {
+                      "accessModes": ["ReadWriteOnce"], "volumeName": name, "resources": {"requests": {"storage": "1Gi"}}}}
+                    for name in claims))
+    result = imported(small_kafka("old"), "--take-over", "-").stdout.replace("name: brokers", "name: old")
+    cluster.kubectl("apply", "-f", "-", text_in=result)
+    former = {"secret/old-user", *(f"persistentvolumeclaim/{name}" for name in claims)}
+    eventually(lambda: former <= set(shell("kubectl get pvc,secrets -l millrace.dev/cluster=old -o name").split()), READY_SECONDS, 0.1,
+               what="the claims and the Secret are taken over")
+    cluster.kubectl("delete", "kafkacluster", "old")
+    cluster.kubectl("delete", "--ignore-not-found", "-f", "-", text_in=result)
+    own = selected_by_uninstall(shell)
+    assert {"secret/own-main-0-tls", "persistentvolumeclaim/own-main-0-data"} <= own, own
+    remove_marks(shell, former, "old", "old")
+    assert cluster.get("secret", "old-user")["metadata"]["labels"] == labels
 
 
 def own_chain(cluster, folder):
@@ -153,4 +183,5 @@ if __name__ == "__main__":
               lambda operator, cluster: [("bad input", bad_input), ("losses", losses), ("page", lambda: page(cluster)),
                                          ("decisions", lambda: decisions(cluster)),
                                          ("version v1", lambda: version_one(cluster)),
-                                         ("own chain", lambda: own_chain(cluster, operator.directory.parent))])
+                                         ("own chain", lambda: own_chain(cluster, operator.directory.parent)),
+                                         ("hand-back", lambda: hand_back(cluster))])
