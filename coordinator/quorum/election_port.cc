@@ -19,7 +19,7 @@ constexpr Duration kHandshakeTime = 10s;
 // A server has so long to read the rest of a connection that is being closed.
 constexpr Duration kClosingMax = 20s;
 // Notifications that a server has not read. It gets the newest vote when it connects again.
-constexpr std::size_t kElectionOutputBytesMax = 1 << 20;
+constexpr std::size_t kElectionOutputBytesMax = 256 << 10;
 constexpr std::size_t kCallersMax = 1'000;
 
 template <class T>

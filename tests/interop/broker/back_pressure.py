@@ -56,6 +56,8 @@ class Port:
         link = socket.socket()
         for option in (socket.SO_RCVBUF, socket.SO_SNDBUF):
             link.setsockopt(socket.SOL_SOCKET, option, 16 << 10)
+        # Small segments keep the server's socket buffer small too, so that it is full after a few answers.
+        link.setsockopt(socket.IPPROTO_TCP, socket.TCP_MAXSEG, 1000)
         link.settimeout(ANSWER_SECONDS)
         link.connect(("127.0.0.1", self.number))
         return self.tls.wrap_socket(link, server_hostname="localhost") if self.tls else link
@@ -67,13 +69,22 @@ class Port:
             return bool(first) and first.startswith(self.answer)
         return False
 
+    def is_at_rest(self):
+        """Whether the server uses no processor time for a moment."""
+        def ticks():
+            return pathlib.Path(f"/proc/{self.process.pid}/stat").read_text().rpartition(")")[2].split()[11:13]
+        before = ticks()
+        time.sleep(STILL_SECONDS)
+        return ticks() == before
+
     def peak_mebibytes(self):
         return int(re.search(r"VmHWM:\s+(\d+)", pathlib.Path(f"/proc/{self.process.pid}/status").read_text())[1]) // 1024
 
 
 def flood(port, links, has_grown):
     """Sends requests until the server takes no more of them, or has grown too much."""
-    chunk = port.request * (4096 // len(port.request) + 1)
+    # One HTTP request at a time: a server may close a client that is far ahead, which would hide how much it holds for a slower one.
+    chunk = port.request * (1 if port.request.startswith(b"GET") else 4096 // len(port.request) + 1)
     unsent = {link: port.greeting(number) + chunk for number, link in enumerate(links)}
     began = moved = time.monotonic()
     while unsent and (now := time.monotonic()) - moved < STILL_SECONDS and now - began < FLOOD_SECONDS and not has_grown():
@@ -93,6 +104,9 @@ def try_port(port):
     pathlib.Path(f"/proc/{port.process.pid}/clear_refs").write_text("5")  # resets the peak
     before = port.peak_mebibytes()
 
+    def has_grown():
+        return port.peak_mebibytes() - before > GROWTH_MAX_MIB
+
     def check(clients):
         growth = port.peak_mebibytes() - before
         if checks.check(f"{port.name}: {clients} take {growth} MiB", growth <= GROWTH_MAX_MIB):
@@ -106,7 +120,9 @@ def try_port(port):
         links = [stack.enter_context(port.connect()) for _ in range(DEAF)]
         for link in links:
             link.setblocking(False)
-        flood(port, links, lambda: port.peak_mebibytes() - before > GROWTH_MAX_MIB)
+        flood(port, links, has_grown)
+        # The memory counts when the server has done all that it will do for the requests that it has received.
+        eventually(lambda: has_grown() or port.is_at_rest(), 60)
         check(f"{DEAF} clients that never read")
 
 
