@@ -118,6 +118,8 @@ def lost_levels(site):
     site.served("ConsumerGroupHeartbeat", 1, group_id="readers", member_id="a", member_epoch=0, rebalance_timeout_ms=10_000,
                 subscribed_topic_names=["jobs"], topic_partitions=[])
     site.served("ConsumerGroupHeartbeat", 1, group_id="readers", member_id="a", member_epoch=-1)
+    site.broker.stop()
+    (site.broker.data / "millrace-history").unlink()  # a broker that remembers the levels raises them again
     site.copy_coordinator("backup", "data")
     for feature in ("group", "share"):
         site.check_log(f"the broker says how to raise {feature}.version", f"kafka-features.sh upgrade --feature {feature}.version=1")
