@@ -193,7 +193,13 @@ void HistoryWatch::write(const std::shared_ptr<Round>& round) {
         end_round();
         return;
     }
-    const bool is_ordinary = plan->ops.size() == 1 && plan->restore == HistoryPlan::Restore::none;
+    // The reads of a start would queue behind this write, so the next round makes it.
+    if (x_on_ready && round->waiting.empty() && plan->ops.size() == 1 &&
+        plan->restore == HistoryPlan::Restore::none) {
+        x_is_outdated = true;
+        end_round();
+        return;
+    }
     const std::vector<zk::MultiOp> ops = std::move(plan->ops);
     x_session.client().multi(
         ops, [this, round, plan = *std::move(plan)](const zk::Answer<zk::MultiResults>& answer) {
@@ -201,16 +207,6 @@ void HistoryWatch::write(const std::shared_ptr<Round>& round) {
                 answer.ok() ? written(*round, plan) : failed(answer.error);
             }
         });
-    if (is_ordinary) {
-        become_ready();  // a start need not wait for this write
-    }
-}
-
-void HistoryWatch::become_ready() {
-    x_has_served = true;
-    if (const auto then = std::exchange(x_on_ready, nullptr)) {
-        then();
-    }
 }
 
 void HistoryWatch::written(const Round& round, const HistoryPlan& plan) {
@@ -262,7 +258,10 @@ void HistoryWatch::end_round() {
         // A slow disk must not keep a broker that stops in the cluster.
         x_is_finishing ? then(true) : x_files.when_stored([then] { then(true); });
     }
-    become_ready();
+    x_has_served = true;
+    if (const auto then = std::exchange(x_on_ready, nullptr)) {
+        then();
+    }
 }
 
 bool HistoryWatch::admits(const replica::Partition& partition, replica::EpochGate::Offer offer) {

@@ -60,7 +60,6 @@ class HistoryWatch {
     void read(const std::shared_ptr<Round>& round, std::string_view path,
               std::optional<zk::NodeData> controller::HistoryView::* node);
     void write(const std::shared_ptr<Round>& round);
-    void become_ready();
     void written(const Round& round, const controller::HistoryPlan& plan);
     void failed(zk::ErrorCode error);
     void end_round();

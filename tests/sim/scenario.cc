@@ -358,7 +358,10 @@ class Scenario {
         }
         ZkFinal zk;
         KafkaFinal kafka;
-        add_client("zk-reader", zk_reader(x_zk, zk));
+        zk.done = !x_storage->keeps_znodes();
+        if (!zk.done) {
+            add_client("zk-reader", zk_reader(x_zk, zk));
+        }
         if (x_brokers > 0) {
             add_client("reader", kafka_reader(x_world, x_kafka, kafka));
         }
@@ -373,7 +376,9 @@ class Scenario {
                 kafka.ends.size(), kPartitions, kafka.is_committed_read, kafka.are_topics_read));
             return false;
         }
-        x_zk.history.check_final(zk.nodes, zk_paths_together());
+        if (x_storage->keeps_znodes()) {
+            x_zk.history.check_final(zk.nodes, zk_paths_together());
+        }
         for (const std::string& name : zk.ephemerals) {
             x_world.violation("an ephemeral node outlived its session: /w/eph/" + name);
         }
