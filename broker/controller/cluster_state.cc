@@ -136,26 +136,38 @@ bool ClusterState::has_restarted_leader(const PartitionInfo& partition) const {
            has_restarted(partition.state->leader, partition);
 }
 
+// A controller that ignores the floors may have served the partition since, in a low epoch.
 bool ClusterState::is_restored(const PartitionInfo& partition) const {
-    return partition.state && partition.state->leader_epoch < floors.restored &&
-           partition.assignment.replicas.size() > 1;
+    if (!partition.state || floors.waiting_epoch == 0 || partition.assignment.replicas.size() < 2) {
+        return false;
+    }
+    const PartitionState& state = *partition.state;
+    const bool is_waiting = state.leader == kNoLeader && state.leader_epoch >= floors.waiting_epoch;
+    return state.leader_epoch < floors.waiting_epoch + kWaitingEpochs &&
+           (is_waiting || state.controller_epoch < floors.controller_epoch);
 }
 
-bool ClusterState::is_below_floor(const PartitionState& state) const {
-    return state.leader_epoch < (state.leader == kNoLeader ? floors.any : floors.with_leader());
+bool ClusterState::is_below_floor(const PartitionInfo& partition) const {
+    if (!partition.state) {
+        return false;
+    }
+    const bool waits = is_restored(partition) && partition.state->leader == kNoLeader;
+    return partition.state->leader_epoch < (waits ? floors.waiting_epoch : floors.leader_epoch);
 }
 
 bool ClusterState::is_withheld(const PartitionInfo& partition) const {
-    return has_restarted_leader(partition) || (partition.state && is_below_floor(*partition.state));
+    return has_restarted_leader(partition) || is_below_floor(partition);
 }
 
 // The logs of a restored partition are compared in an epoch above all that its replicas know.
 PartitionState ClusterState::lifted(const PartitionInfo& partition, PartitionState next) const {
-    if (is_restored(partition) && is_below_floor(*partition.state)) {
+    const bool waits =
+        is_restored(partition) && (next.leader == kNoLeader || is_below_floor(partition));
+    if (waits) {
         next.leader = kNoLeader;
     }
     next.leader_epoch =
-        std::max(next.leader_epoch, next.leader == kNoLeader ? floors.any : floors.with_leader());
+        std::max(next.leader_epoch, waits ? floors.waiting_epoch : floors.leader_epoch);
     return next;
 }
 

@@ -109,7 +109,7 @@ class ClusterState {
     bool has_restarted_leader(const PartitionInfo& partition) const;
     // The partition has had no leader since the coordinators were restored, and has several logs.
     bool is_restored(const PartitionInfo& partition) const;
-    bool is_below_floor(const PartitionState& state) const;
+    bool is_below_floor(const PartitionInfo& partition) const;
     // Whether brokers must not act on the state, because the controller is about to replace it.
     bool is_withheld(const PartitionInfo& partition) const;
     // What has to be written for the next state, so that it keeps to the floors.

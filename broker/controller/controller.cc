@@ -499,8 +499,8 @@ std::optional<std::string> Controller::invariants() const {
             if (partition.writing && partition.state &&
                 partition.writing->partition_epoch == partition.state->partition_epoch &&
                 partition.writing->leader_epoch != partition.state->leader_epoch + 1 &&
-                partition.writing->leader_epoch != x_context.state.floors.any &&
-                partition.writing->leader_epoch != x_context.state.floors.restored &&
+                partition.writing->leader_epoch != x_context.state.floors.leader_epoch &&
+                partition.writing->leader_epoch != x_context.state.floors.waiting_epoch &&
                 (partition.writing->leader_epoch != partition.state->leader_epoch ||
                  partition.writing->leader != partition.state->leader)) {
                 return at + ": a write skips a leader epoch, or changes its leader";

@@ -53,7 +53,7 @@ std::optional<PartitionState> compare_logs(ControlContext& context, const kafka:
         return next;
     }
     // Replicas answer only in an epoch that they have been told, and none below the floor is told.
-    if (context.state.is_below_floor(*partition.state) &&
+    if (context.state.is_below_floor(partition) &&
         (is_restored || partition.state->leader == kNoLeader)) {
         next.leader = kNoLeader;
         next.isr = partition.state->isr;

@@ -98,6 +98,14 @@ std::optional<PartitionOutcome> ReassignmentRequests::reassign(const kafka::Topi
     if (next == present) {
         return PartitionOutcome{.partition = at};
     }
+    const auto stays = [&](std::int32_t id) { return contains(next.replicas, id); };
+    if (x_context.state.is_restored(*partition) && !std::ranges::all_of(present.replicas, stays)) {
+        return PartitionOutcome{
+            at, ErrorCode::invalid_replica_assignment,
+            "The partition has had no leader since the coordinators were restored, so any replica "
+            "may be the only one with its latest records. Start all replicas, or run an unclean "
+            "election, before you remove one."};
+    }
     if (topic.is_node_too_large) {
         return PartitionOutcome{
             at, ErrorCode::invalid_request,

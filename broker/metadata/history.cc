@@ -11,8 +11,6 @@ namespace millrace::broker::controller {
 namespace {
 
 constexpr std::size_t kRememberedBrokersMax = 2'000;
-// A restored partition may use so many leader epochs while it waits for a leader.
-constexpr std::int32_t kEpochsWithoutLeader = 1'000;
 
 // What the coordinators hold. A number that is absent or damaged is 0.
 struct StoredNumbers {
@@ -58,7 +56,7 @@ HistoryPlan::Restore judge_restore(const StoredNumbers& stored, const BrokerMemo
     if (record.restores > memory.restores) {
         // The broker that answered it may have known less than this one.
         const bool is_enough = stored.controller_epoch >= memory.highest.controller_epoch &&
-                               record.floors.any > memory.highest.leader_epoch &&
+                               record.floors.waiting_epoch > memory.highest.leader_epoch &&
                                stored.next_producer_id >= memory.highest.next_producer_id &&
                                !are_levels_behind(stored, memory);
         return is_enough ? answered : found;
@@ -155,7 +153,7 @@ Result<HistoryPlan> plan_history(const HistoryView& view, const HistoryInput& in
     highest.controller_epoch =
         std::max({highest.controller_epoch, input.seen.controller_epoch, stored.controller_epoch});
     highest.leader_epoch = std::max({highest.leader_epoch, input.seen.leader_epoch,
-                                     input.raise_above.value_or(0), record.floors.with_leader()});
+                                     input.raise_above.value_or(0), record.floors.leader_epoch});
     highest.next_producer_id = std::max({highest.next_producer_id, input.seen.next_producer_id,
                                          stored.next_producer_id.value_or(0)});
     if (is_restore && are_levels_behind(stored, memory)) {
@@ -169,17 +167,19 @@ Result<HistoryPlan> plan_history(const HistoryView& view, const HistoryInput& in
         raise_producer_ids(view, plan);
     }
     if (is_restore || input.raise_above) {
-        record.floors.any = std::max(record.floors.any, stepped(highest.leader_epoch));
         highest.controller_epoch =
             std::max(highest.controller_epoch, stepped(highest.controller_epoch));
         depose_controller(view, stored, plan);
     }
     if (is_restore) {
         record.restores = std::max(record.restores, memory.restores) + 1;
-        record.floors.restored = record.floors.any + kEpochsWithoutLeader;
+        const std::int32_t waiting = stepped(highest.leader_epoch);
+        record.floors = {waiting + kWaitingEpochs, waiting, highest.controller_epoch};
         hold_retention(view, plan);
+    } else if (input.raise_above >= record.floors.leader_epoch) {
+        record.floors.leader_epoch = stepped(highest.leader_epoch);
     }
-    highest.leader_epoch = std::max(highest.leader_epoch, record.floors.with_leader());
+    highest.leader_epoch = std::max(highest.leader_epoch, record.floors.leader_epoch);
     memory.restores = record.restores;
     memory.write = number_write(record, memory);
     plan.floors = record.floors;

@@ -47,8 +47,9 @@ Bytes encode(const HistoryRecord& record) {
     nlohmann::json json;
     json["version"] = kHistoryVersion;
     json["restores"] = record.restores;
-    json["leader_epoch_floor"] = record.floors.any;
-    json["restored_below"] = record.floors.restored;
+    json["leader_epoch_floor"] = record.floors.leader_epoch;
+    json["waiting_epoch"] = record.floors.waiting_epoch;
+    json["controller_epoch"] = record.floors.controller_epoch;
     json["forgotten"] = record.forgotten;
     json["writes"] = nlohmann::json::array();
     for (const auto& [broker_id, write] : record.writes) {
@@ -61,8 +62,9 @@ Result<HistoryRecord> decode_history(BytesView bytes) {
     const nlohmann::json json = TRY(read_versioned(bytes));
     HistoryRecord record;
     record.restores = TRY(number_at(json, "restores"));
-    record.floors.any = TRY(epoch_at(json, "leader_epoch_floor"));
-    record.floors.restored = TRY(epoch_at(json, "restored_below"));
+    record.floors.leader_epoch = TRY(epoch_at(json, "leader_epoch_floor"));
+    record.floors.waiting_epoch = TRY(epoch_at(json, "waiting_epoch"));
+    record.floors.controller_epoch = TRY(epoch_at(json, "controller_epoch"));
     record.forgotten = TRY(number_at(json, "forgotten"));
     const auto writes = json.find("writes");
     if (writes == json.end() || !writes->is_array()) {

@@ -2,7 +2,6 @@
 // the coordinators, and what each broker remembers of it on its own disks.
 #pragma once
 
-#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <string>
@@ -11,14 +10,18 @@
 
 namespace millrace::broker::controller {
 
-// The least leader epochs that the controller gives to any partition.
-struct EpochFloors {
-    std::int32_t any = 0;
-    // The state of a partition below this epoch comes from a backup, so its leader and ISR may be
-    // out of date. The partition reaches the epoch with the first leader after the restore.
-    std::int32_t restored = 0;
+// A partition may use so many leader epochs while it waits for its first leader after a restore.
+inline constexpr std::int32_t kWaitingEpochs = 1'000;
 
-    std::int32_t with_leader() const { return std::max(any, restored); }
+// The least leader epochs that the controller gives to partitions.
+struct EpochFloors {
+    std::int32_t leader_epoch = 0;
+    // The last restore has set these two, which are 0 without one. States of earlier controllers
+    // come from the backup. Such a partition first loses its leader in the waiting epoch, in which
+    // the logs of its replicas are compared.
+    std::int32_t waiting_epoch = 0;
+    std::int32_t controller_epoch = 0;
+
     bool operator==(const EpochFloors&) const = default;
 };
 

@@ -33,7 +33,7 @@ void log_plan(const HistoryPlan& plan) {
             "all its replicas are running. Retention and compaction wait: check the settings of "
             "the topics, then run kafka-configs.sh --alter --entity-type brokers --entity-default "
             "--delete-config millrace.retention.hold",
-            plan.floors.any, highest.controller_epoch, highest.next_producer_id);
+            plan.floors.leader_epoch, highest.controller_epoch, highest.next_producer_id);
         return;
     }
     if (plan.restore == HistoryPlan::Restore::answered) {
@@ -43,7 +43,7 @@ void log_plan(const HistoryPlan& plan) {
     }
     if (plan.deposes_controller) {
         log_warning("broker", "the leader epochs of all partitions continue from {}",
-                    plan.floors.any);
+                    plan.floors.leader_epoch);
     }
     if (plan.raises_producer_ids) {
         log_warning("broker",
@@ -217,7 +217,7 @@ void HistoryWatch::written(const Round& round, const HistoryPlan& plan) {
         x_raise_above.reset();
     }
     if (plan.deposes_controller) {
-        x_gate.floor_raised(plan.floors.any, plan.memory.highest.controller_epoch);
+        x_gate.floor_raised(plan.floors.leader_epoch, plan.memory.highest.controller_epoch);
         x_hooks.on_deposed(plan.memory.highest.controller_epoch);
     }
     if (plan.restore != HistoryPlan::Restore::none && !x_on_ready && !x_is_finishing) {

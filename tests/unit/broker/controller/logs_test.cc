@@ -8,6 +8,8 @@ namespace {
 
 using Ids = std::vector<std::int32_t>;
 
+const EpochFloors kRestored{.leader_epoch = 1'100, .waiting_epoch = 100, .controller_epoch = 50};
+
 // Broker 9 controls; 1, 2 and 3 hold the partition, which is in leader epoch 5 under broker 1.
 struct Outage : Cluster {
     explicit Outage(const Ids& isr) {
@@ -40,6 +42,7 @@ struct Outage : Cluster {
         for (const std::int32_t id : {1, 2, 3, 9}) {
             kill(id);
         }
+        zk.put("/controller_epoch", encode_controller_epoch(60));
         zk.put(std::string(paths::kHistory), encode(HistoryRecord{.floors = floors}));
         start(9);
     }
@@ -77,7 +80,7 @@ TEST_CASE("after a restore the latest log of all replicas leads, whatever the IS
     const auto after_restore = [](std::map<std::int32_t, Ids> logs) {
         Outage cluster({1});
         cluster.logs = std::move(logs);
-        cluster.raise_floors({100, 200});
+        cluster.raise_floors(kRestored);
         for (const std::int32_t id : {1, 2}) {
             cluster.start(id);
             cluster.run();
@@ -86,7 +89,7 @@ TEST_CASE("after a restore the latest log of all replicas leads, whatever the IS
         }
         cluster.start(3);
         const Ids isr = cluster.elected();
-        REQUIRE(cluster.zk.state("t", 0)->leader_epoch == 200);
+        REQUIRE(cluster.zk.state("t", 0)->leader_epoch == 1'100);
         return isr;
     };
     REQUIRE(after_restore({{1, {5, 5, 5}}, {2, {5, 7}}, {3, {5, 7}}}) == Ids{2, 3});
@@ -100,7 +103,7 @@ TEST_CASE("after a restore the latest log of all replicas leads, whatever the IS
 TEST_CASE("after a restore an unclean election takes the latest of the logs that are there") {
     Outage cluster({1});
     cluster.logs = {{2, {5}}, {3, {5, 6}}};
-    cluster.raise_floors({100, 200});
+    cluster.raise_floors(kRestored);
     cluster.start(2);
     cluster.start(3);
     cluster.run();
@@ -108,12 +111,45 @@ TEST_CASE("after a restore an unclean election takes the latest of the logs that
     host.take(host.controller.elect_leaders(ControlToken(1), ElectionKind::unclean,
                                             {{"t", kafka::PartitionId(0)}}));
     REQUIRE(cluster.elected() == Ids{3});
-    REQUIRE(cluster.zk.state("t", 0)->leader_epoch == 200);
+    REQUIRE(cluster.zk.state("t", 0)->leader_epoch == 1'100);
+}
+
+TEST_CASE("a restored partition keeps waiting through a later raise, and loses no replica") {
+    Outage cluster({1});
+    cluster.logs = {{1, {5}}, {2, {5, 6}}, {3, {5}}};
+    cluster.raise_floors(kRestored);
+    cluster.start(1);
+    cluster.run();
+    EpochFloors higher = kRestored;
+    higher.leader_epoch = 20'000;
+    cluster.raise_floors(higher);
+    cluster.start(1);
+    cluster.run();
+    REQUIRE(cluster.zk.state("t", 0)->leader == kNoLeader);
+
+    // Cancelling this move would remove broker 4.
+    Host& host = *cluster.active();
+    const kafka::TopicPartition at{"t", kafka::PartitionId(0)};
+    cluster.start(4);
+    cluster.run();
+    host.take(host.controller.alter_reassignments(ControlToken(1), {{at, Ids{1, 2, 4}}}));
+    cluster.run();
+    host.take(host.controller.alter_reassignments(ControlToken(2), {{at, std::nullopt}}));
+    cluster.run();
+    REQUIRE(cluster.zk.topic("t")->record.partitions.at(0).replicas == Ids{1, 2, 4, 3});
+}
+
+TEST_CASE("a partition that another controller has served since the restore is only raised") {
+    Outage cluster({1, 2});
+    cluster.raise_floors({.leader_epoch = 1'100, .waiting_epoch = 100, .controller_epoch = 1});
+    cluster.start(1);
+    REQUIRE(cluster.elected() == Ids{1});
+    REQUIRE(cluster.zk.state("t", 0)->leader_epoch >= 1'100);
 }
 
 TEST_CASE("a floor without a restore raises old and new partitions, and waits for no replica") {
     Outage cluster({1, 2});
-    cluster.raise_floors({.any = 100});
+    cluster.raise_floors({.leader_epoch = 100});
     cluster.start(1);
     cluster.create("u", R"({"version":3,"partitions":{"0":[1]}})");
     REQUIRE(cluster.elected() == Ids{1});

@@ -110,8 +110,8 @@ TEST_CASE("after a restore one multi raises all numbers, holds retention and end
     REQUIRE(rounds.run(1) == Restore::found);
     REQUIRE(rounds.next_id() == 9'000 + kProducerIdStep);
     REQUIRE(rounds.controller_epoch() == 8 + kEpochStep);
-    REQUIRE(rounds.record().floors.any == 40 + kEpochStep);
-    REQUIRE(rounds.record().floors.restored > rounds.record().floors.any);
+    REQUIRE(rounds.record().floors ==
+            EpochFloors{40 + kEpochStep + kWaitingEpochs, 40 + kEpochStep, 8 + kEpochStep});
     REQUIRE(!rounds.node(paths::kController));
     REQUIRE(rounds.defaults() ==
             ConfigMap{{"log.retention.ms", "5"}, {"millrace.retention.hold", "true"}});
@@ -152,7 +152,7 @@ TEST_CASE("a second restore of the same backup goes above the first, whichever b
         REQUIRE(rounds.run(2) == Restore::found);  // it has missed the first restore
     }
     REQUIRE(rounds.run(1) == Restore::found);
-    REQUIRE(rounds.record().floors.any > first.restored);
+    REQUIRE(rounds.record().floors.waiting_epoch > first.leader_epoch);
     REQUIRE(rounds.next_id() >= first_id + kProducerIdStep);
     REQUIRE(rounds.run(2) == Restore::answered);
 }
@@ -185,7 +185,9 @@ TEST_CASE("numbers in the logs raise the floors without holding retention") {
     REQUIRE(rounds.next_id() == 5'000 + kProducerIdStep);
     REQUIRE(rounds.node(paths::kController));
     rounds.run(1, {.raise_above = 12});
-    REQUIRE(rounds.record().floors == EpochFloors{.any = 12 + kEpochStep});
+    REQUIRE(rounds.record().floors == EpochFloors{.leader_epoch = 12 + kEpochStep});
+    rounds.run(2, {.raise_above = 12});
+    REQUIRE(rounds.record().floors == EpochFloors{.leader_epoch = 12 + kEpochStep});
     REQUIRE(!rounds.node(paths::kController));
     REQUIRE(rounds.defaults().empty());
 }
@@ -227,9 +229,10 @@ TEST_CASE("a damaged record counts as a restore, and that of a later release is 
 
 TEST_CASE("version 1 of the record and of the memory can be read") {
     REQUIRE(*decode_history(to_bytes(
-                R"({"forgotten":2,"leader_epoch_floor":10007,"restored_below":11007,"restores":1,)"
+                R"({"forgotten":2,"leader_epoch_floor":11007,"waiting_epoch":10007,"restores":1,)"
+                R"("controller_epoch":10004,)"
                 R"("version":1,"writes":[{"broker":0,"write":9}]})")) ==
-            HistoryRecord{1, {10'007, 11'007}, {{0, 9}}, 2});
+            HistoryRecord{1, {11'007, 10'007, 10'004}, {{0, 9}}, 2});
     REQUIRE(*decode_memory(
                 to_bytes(R"({"broker":0,"cluster_id":"c","controller_epoch":4,"leader_epoch":7,)"
                          R"("next_producer_id":2000,"restores":1,"version":1,"write":9})")) ==
