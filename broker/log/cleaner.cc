@@ -11,7 +11,6 @@ namespace millrace::broker::log {
 namespace {
 
 constexpr Duration kFullDiskPause = 600s;
-constexpr Duration kHeldPause = 1s;  // after which a compaction asks again whether it is held
 constexpr std::uint64_t kPieceBytesMin = 4096;
 constexpr double kPauseSecondsMax = 3600;
 constexpr Duration kPauseMin = 10ms;  // what is shorter is added to the next one
@@ -168,7 +167,7 @@ void Cleaner::State::compact(const Candidate& next) {
                               const auto alive = weak.lock();
                               is_held = alive ? alive->hold.has_value() : is_held;
                               const Duration pause = alive ? alive->pause_after(bytes) : Duration{};
-                              return is_held ? kHeldPause : pause;
+                              return is_held ? std::nullopt : std::optional(pause);
                           },
                       .then =
                           [weak = self, next, lane](const Result<CompactionReport>& report) {

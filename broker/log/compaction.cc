@@ -119,12 +119,17 @@ Status Compaction::perform(Work work) {
 
 void Compaction::run_paced(Work work, Next next) {
     x_piece_inflated = 0;
-    const Duration pause = x_job.pause(std::exchange(x_moved, 0));
-    if (pause <= Duration{}) {
+    const std::optional<Duration> pause = x_job.pause(std::exchange(x_moved, 0));
+    if (!pause) {
+        x_status = fail(Errc::conflict, "compaction is on hold");
+        x_loop.post([self = shared_from_this(), next] { self->go_on(next); });
+        return;
+    }
+    if (*pause <= Duration{}) {
         run(work, next);
         return;
     }
-    x_loop.run_after(std::min(pause, kPauseMax),
+    x_loop.run_after(std::min(*pause, kPauseMax),
                      [self = shared_from_this(), work, next] { self->run_paced(work, next); });
 }
 

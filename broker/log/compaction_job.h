@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 
 #include "lib/base/result.h"
 #include "lib/base/time.h"
@@ -25,7 +26,8 @@ struct CompactionJob {
     // Records may inflate to so much, or to a thousand times what was read. Beyond it they are an attack on the machine's time.
     std::uint64_t inflated_bytes_max = std::uint64_t{64} << 30;
     // So many bytes were read and written since the last call: how long to wait. Asked again after some seconds at most.
-    std::function<Duration(std::uint64_t bytes)> pause = nullptr;
+    // Without an answer, the compaction ends with conflict.
+    std::function<std::optional<Duration>(std::uint64_t bytes)> pause = nullptr;
     // Told once, on the loop. Errors: conflict (the log was cut, closed or deleted meanwhile), disk_full, too_large, those of damaged
     // records, io_error, which has taken the log offline.
     std::function<void(const Result<CompactionReport>&)> then = nullptr;

@@ -195,6 +195,8 @@ Result<FolderContent> tidy_folder(LogState& state, std::int64_t unsynced_from) {
                 log_warning("log", "{} has no segment, and is removed", state.path_of(entry.name));
             }
             orphans.push_back(entry.name);
+        } else if (entry.name == kUnfinishedCopyFile) {
+            orphans.push_back(entry.name);
         } else if (file && file->suffix == kTxnIndexSuffix &&
                    entry.modified_millis > content.newest_snapshot.modified_millis) {
             content.late_txn_indexes.insert(file->base_offset);

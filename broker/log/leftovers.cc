@@ -27,17 +27,19 @@ void warn_unless_removed(const std::string& path, const Status& removed) {
 std::vector<std::string> removable_files(const std::vector<runtime::DirectoryEntry>& entries) {
     std::map<std::pair<std::int64_t, std::string>, std::vector<runtime::DirectoryEntry>> leftovers;
     std::set<std::int64_t> segments;
+    std::vector<std::string> names;
     bool has_swap = false;
     for (const runtime::DirectoryEntry& entry : entries) {
         const auto file = parse_segment_file_name(entry.name);
         if (file && (file->state == kDeletedSuffix || file->state == kCleanedSuffix)) {
             leftovers[{file->base_offset, file->state}].push_back(entry);
+        } else if (entry.name == kUnfinishedCopyFile) {
+            names.push_back(entry.name);
         } else if (file && file->suffix != kSnapshotSuffix) {
             segments.insert(file->base_offset);
             has_swap |= file->state == kSwapSuffix;
         }
     }
-    std::vector<std::string> names;
     for (auto& [kind, group] : leftovers) {
         if (kind.second == kCleanedSuffix ? has_swap : segments.contains(kind.first)) {
             group.erase(std::ranges::min_element(group, {}, &runtime::DirectoryEntry::size));

@@ -221,10 +221,12 @@ TEST_CASE("Leftovers of deletions and unfinished cleanings go, orphaned indexes 
     world.files.put(kFolder + "00000000000000000003.log.deleted", Bytes(5));
     world.files.put(kFolder + "00000000000000000010.log.cleaned", Bytes(5));
     world.files.put(kFolder + "00000000000000000044.index", Bytes(8));
+    world.files.put(kFolder + "millrace.repair.tmp", Bytes(5));
     auto log = world.open(small_segments(), {.clean = true, .recovery_point = 30});
     REQUIRE_FALSE(world.files.exists(kFolder + "00000000000000000003.log.deleted"));
     REQUIRE_FALSE(world.files.exists(kFolder + "00000000000000000010.log.cleaned"));
     REQUIRE_FALSE(world.files.exists(kFolder + "00000000000000000044.index"));
+    REQUIRE_FALSE(world.files.exists(kFolder + "millrace.repair.tmp"));
     REQUIRE(log->log_end_offset() == 30);
 }
 

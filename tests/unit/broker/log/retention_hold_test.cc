@@ -116,7 +116,7 @@ TEST_CASE("A hold stops compaction, also one that has begun") {
     }
     held.hold(true);
     held.pass(5);
-    REQUIRE(held.log().is_compacting() == has_begun);
+    REQUIRE_FALSE(held.log().is_compacting());  // which would keep a repair waiting
     REQUIRE(held.log().size_bytes() == Held::kSegments * held.batch_bytes);
     REQUIRE(held.cleaner->held_bytes()->retention == 0);
     REQUIRE(held.cleaner->held_bytes()->compaction == Held::kSegments * held.batch_bytes);
