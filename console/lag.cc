@@ -130,7 +130,7 @@ std::string explain_lag(const ClusterState& state, const std::string& id, const 
             return fmt::format("{} has no members, and records wait for it in {}.", group, where);
         case Hindrance::no_members:
             return fmt::format(
-                "{} has no members, and its lag in {} grows. Start its consumers, or delete the group if it is obsolete.",
+                "{} has no members, and its lag in {} has grown. Start its consumers, or delete the group if it is obsolete.",
                 group, where);
         case Hindrance::no_progress:
             return fmt::format(

@@ -52,6 +52,7 @@ export function inUnits(name, value) {
   if (value === null || !/^-?\d+$/.test(value)) return "";
   const number = Number(value);
   if (number >= 2 ** 62 || (number === -1 && /retention\.(ms|bytes|minutes|hours)$/.test(name))) return "no limit";
+  if (number > 0 && /\.(minutes|hours)$/.test(name)) return duration(number * (name.endsWith("hours") ? 3600 : 60));
   if (number < 1000) return "";
   if (/\.ms$/.test(name)) return duration(number / 1000);
   if (/\.seconds$/.test(name)) return duration(number);

@@ -14,7 +14,7 @@ import tempfile
 import time
 import urllib.parse
 
-from harness.console_browser import Browser
+from harness.console_browser import NARROW, Browser
 from harness.console_process import Console
 from harness.kafka_asker import batch
 from harness.kafka_cluster import Cluster
@@ -27,6 +27,7 @@ SETTINGS = ["offsets.topic.num.partitions=1", "offsets.topic.replication.factor=
 SECRET = "correct-horse"
 ODD_GROUPS = ["etl\x15touch pasted\n", "--all-groups", "a,b.*'\u202e"]
 TRANSACTIONAL = 0x10
+HIDDEN_WIDTH = "const table = document.querySelector('.scroll'); return table.scrollWidth - table.clientWidth"
 
 
 class Incident:
@@ -70,7 +71,8 @@ class Incident:
 
     def fill(self):
         for name, replicas in ("payments", "0:1"), ("single", "1"), ("ledger", "0"), ("trimmed", "0"):
-            self.tool("kafka-topics.sh", "--create", "--topic", name, "--replica-assignment", replicas)
+            self.tool("kafka-topics.sh", "--create", "--topic", name, "--replica-assignment", replicas,
+                      "--config", "retention.ms=604800000")
         for name, count in ("payments", 10), ("single", 1000), ("trimmed", 30):
             self.cluster.kcat("-P", "-t", name, lines="\x1b[31mred\x1b[0m \u202etext\n" * count)
         for kind in 0, 1:
@@ -138,6 +140,10 @@ class Incident:
         self.names("records that were deleted unread", "late", "15 records")
         self.equal("their lags", [self.group(name)["lag"] for name in ("ahead", "late")], [None, 10])
 
+    def hold(self):
+        self.tool("kafka-configs.sh", "--alter", "--broker-defaults", "--add-config", "millrace.retention.hold=true")
+        self.names("retention is on hold", "on hold on brokers 0, 1")
+
     def outage(self):
         self.cluster.brokers[1].stop()
         self.names("a topic refuses writes", "payments refuses writes")
@@ -161,6 +167,10 @@ class Incident:
                 page.go(fragment)
                 page.shows(*wanted)
                 page.review(self.checks, name, pictures)
+            page.resize(NARROW)
+            for fragment in "#/topics", "#/groups", "#/brokers/0/settings?all=1&q=log.":
+                page.go(fragment)
+                self.equal(f"no column of {fragment} is off a narrow screen", page.run(HIDDEN_WIDTH), 0)
             self.equal("the header has the name", page.text(".session strong"), "Staging")
 
 
@@ -172,7 +182,8 @@ def main(binaries, pictures=None):
         words = ["--bootstrap-server", cluster.addresses, "--allow-changes", "--login-file", logins, "--name", "Staging"]
         with log.open("w") as errors, Console(binaries, *words, login=f"ann:{SECRET}", errors=errors) as console:
             incident = Incident(cluster, console, log)
-            for step in incident.fill, incident.commands, incident.trace, incident.transactions, incident.offsets_outside, incident.outage:
+            for step in (incident.fill, incident.commands, incident.trace, incident.transactions, incident.offsets_outside, incident.hold,
+                         incident.outage):
                 step()
             incident.pages(pictures)
     return incident.checks.exit_code()

@@ -149,7 +149,7 @@ TEST_CASE("What is no secret is shown") {
     REQUIRE(screen_znode("/app", R"(["TOKEN://a:1","B://a:2","--token","x","-v"])") ==
             R"(["TOKEN://a:1","B://a:2","--token","[hidden]","-v"])");
     for (const char* const text : {R"(<tokenizer class="solr.StandardTokenizerFactory"/>)",
-                                   "role=secretary", "note: talk to Ken", "graph_macro=1"}) {
+                                   "role=secretary", "note: ship to Kenya", "graph_macro=1"}) {
         REQUIRE(screen_znode("/app", text) == text);
     }
     REQUIRE(screen_acl_id("digest", "ann:aGFzaA==") == "ann:[hidden]");
