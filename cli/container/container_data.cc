@@ -182,9 +182,13 @@ class BrokerDataChoice {
 
 CoordinatorData directories_of(const Container& container, const DataFolder& folder) {
     const std::string log(folder.log);
+    const std::string data(folder.data);
+    // Existing transaction logs stay where they are, whatever has been mounted since.
     const bool keeps_log =
-        !log.empty() && (is_on_volume(container, log) || container.look_at(log).has_transactions);
-    return {std::string(folder.data), keeps_log ? log : std::string(folder.data)};
+        !log.empty() &&
+        (container.look_at(log).has_transactions ||
+         (is_on_volume(container, log) && !container.look_at(data).has_transactions));
+    return {data, keeps_log ? log : data};
 }
 
 // The directories that the images of ZooKeeper may have used.

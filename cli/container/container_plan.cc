@@ -76,8 +76,7 @@ class Planner {
         respell_bitnami_variables(x_variables, x_image);
         TRY(run_command_variables(x_container, x_variables));
         // A coordinator may be linked to other members, and need not be a broker for that.
-        if (x_image == Image::debezium &&
-            (has("ZOOKEEPER_CONNECT") || !has_zookeeper_variables())) {
+        if (x_image == Image::debezium && (has("ZOOKEEPER_CONNECT") || !asks_for_coordinator())) {
             x_data.of_image = translate_debezium_variables(x_container, x_variables);
         }
         set_default(x_variables, "KAFKA_ZOOKEEPER_CONNECT", take("ZOOKEEPER_CONNECT"));
@@ -103,9 +102,7 @@ class Planner {
         if (has("KAFKA_ZOOKEEPER_CONNECT")) {
             return plan_broker();
         }
-        // Compose files give such names to the host of a ZooKeeper.
-        const std::string& host = x_container.host_name;
-        if (has_zookeeper_variables() || host.contains("zoo") || host.starts_with("zk")) {
+        if (asks_for_coordinator()) {
             return plan_coordinator("");
         }
         return plan_dev({.host = "0.0.0.0", .port = kCoordinatorPort});
@@ -115,7 +112,12 @@ class Planner {
     bool has(const std::string& name) const { return !get(name).empty(); }
     std::string take(const std::string& name) { return take_variable(x_variables, name); }
 
-    bool has_zookeeper_variables() const {
+    // By a variable, or by the name that Compose files give such a host.
+    bool asks_for_coordinator() const {
+        const std::string& host = x_container.host_name;
+        if (host.contains("zoo") || host.starts_with("zk")) {
+            return true;
+        }
         return std::ranges::any_of(x_variables, [](const auto& variable) {
             return variable.first.starts_with("ZOO_") || variable.first.starts_with("ZOOKEEPER_") ||
                    variable.first == "ALLOW_ANONYMOUS_LOGIN";

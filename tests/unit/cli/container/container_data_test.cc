@@ -76,6 +76,7 @@ TEST_CASE("the data of an earlier Millrace image stays in use") {
     CHECK(outcome(kCoordinator, {"/opt/zookeeper-3.4.13/data", "/var/lib/millrace"},
                   {znodes("/var/lib/millrace/zookeeper"), znodes("/opt/zookeeper-3.4.13/data")}) ==
           "/var/lib/millrace/zookeeper");
+    CHECK(outcome(kCoordinator, {"/data", "/datalog"}, {znodes("/data")}) == "/data");
     const auto debezium =
         plan_on({{"ZOOKEEPER_CONNECT", "zoo:2181"}}, {"/kafka/data", "/var/lib/millrace"},
                 {records("/var/lib/millrace/kafka", "1001")});
