@@ -39,6 +39,9 @@ std::map<std::string, std::string> broker_settings(const ClusterInput& input,
     entries["broker.id"] = std::to_string(id);
     // Ids come from the operator, also those above reserved.broker.max.id.
     entries["broker.id.generation.enable"] = "false";
+    // The broker refuses these beside the operator's broker.id and inter.broker.listener.name.
+    entries.erase("node.id");
+    entries.erase("security.inter.broker.protocol");
     entries["log.dirs"] = resources::log_directory(0);
     entries["zookeeper.connect"] = connect;
     return entries;

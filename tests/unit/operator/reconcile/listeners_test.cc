@@ -49,6 +49,14 @@ std::string open_ways(const ClusterInput& input) {
     return found == nullptr ? "" : found->reason + ": " + found->message;
 }
 
+TEST_CASE("settings that contradict those of the operator do not reach a broker's file") {
+    ClusterInput input = running(fresh(1));
+    const std::string before = brokers_of(input).front().files.at("server.properties");
+    input.cluster.spec.config["security.inter.broker.protocol"] = "PLAINTEXT";
+    input.cluster.spec.config["node.id"] = "7";
+    REQUIRE(brokers_of(input).front().files.at("server.properties") == before);
+}
+
 TEST_CASE("brokers that share a listener with clients keep their settings") {
     ClusterInput input = running(fresh(2));
     const resources::Node node = brokers_of(input).front();
