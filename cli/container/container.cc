@@ -198,7 +198,10 @@ if [ "$(settings)" != "$before" ]; then
   echo "an init script has changed server.properties, which is not read; export KAFKA_ variables instead" >&2
   exit 1
 fi
-if [ -d /docker-entrypoint-initdb.d ]; then touch "$marker" || true; fi
+if [ -d /docker-entrypoint-initdb.d ] && [ -d /bitnami ]; then
+  [ -d /bitnami/kafka ] || { mkdir /bitnami/kafka && chown "$(stat -c %u:%g /bitnami)" /bitnami/kafka; } || true
+  touch "$marker" || true
+fi
 MILLRACE_INIT_SCRIPTS_DONE=true exec "${entry_point[@]}")sh";
 
 Status run_init_scripts(const Invocation& invocation) {
