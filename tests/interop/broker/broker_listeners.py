@@ -105,7 +105,7 @@ class Walk:
         ours = self.ours
         for what, *settings in (
                 ("in use", self.listeners(ours, f"EXTRA://{self.cluster.zookeeper.address}")),
-                ("in use", self.listeners(ours, extra, extra.replace("EXTRA", "MORE"))),
+                ("used twice", self.listeners(ours, extra, extra.replace("EXTRA", "MORE"))),
                 ("already registered by broker 0", f"advertised.listeners=PLAINTEXT://{self.controller.address}"),
                 ("ssl.principal.mapping.rules", "listener.name.secure.ssl.principal.mapping.rules=RULE:("),
                 ("needs a private key", self.listeners(ours, extra), MAP.replace("EXTRA:PLAINTEXT", "EXTRA:SSL")),
