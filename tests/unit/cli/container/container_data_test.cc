@@ -48,85 +48,85 @@ std::string outcome(const Variables& variables, const std::set<std::string>& mou
 }
 
 TEST_CASE("a broker uses the directory that the replaced image would use") {
-    CHECK(outcome(kBroker, {"/kafka"}) == "/kafka/kafka-logs-box");
-    CHECK(outcome(kBroker, {"/bitnami/kafka/data"}) == "/bitnami/kafka/data");
-    CHECK(outcome(kBroker, {"/tmp"}) == "/var/lib/millrace/kafka");
-    CHECK(outcome(kBroker, {"/tmp"}, {records("/tmp/kafka-logs")}) == "/tmp/kafka-logs");
+    REQUIRE(outcome(kBroker, {"/kafka"}) == "/kafka/kafka-logs-box");
+    REQUIRE(outcome(kBroker, {"/bitnami/kafka/data"}) == "/bitnami/kafka/data");
+    REQUIRE(outcome(kBroker, {"/tmp"}) == "/var/lib/millrace/kafka");
+    REQUIRE(outcome(kBroker, {"/tmp"}, {records("/tmp/kafka-logs")}) == "/tmp/kafka-logs");
     const Variables debezium{{"ZOOKEEPER_CONNECT", "zoo:2181"}, {"NODE_ID", "2"}};
-    CHECK(outcome(debezium, {"/kafka/data"}) == "/kafka/data/2");
-    CHECK(outcome(with(debezium, "KAFKA_LOG_DIRS", "/x"), {"/kafka/data"}) == "/kafka/data/2");
+    REQUIRE(outcome(debezium, {"/kafka/data"}) == "/kafka/data/2");
+    REQUIRE(outcome(with(debezium, "KAFKA_LOG_DIRS", "/x"), {"/kafka/data"}) == "/kafka/data/2");
 }
 
 TEST_CASE("a coordinator uses the directory that the replaced image would use") {
     for (const char* const path : {"/opt/zookeeper-3.4.13/data", "/opt/zookeeper-3.4.6/data",
                                    "/bitnami/zookeeper/data", "/data"}) {
-        CHECK(outcome(kCoordinator, {path}) == path);
+        REQUIRE(outcome(kCoordinator, {path}) == path);
     }
-    CHECK(outcome(kCoordinator, {"/data", "/datalog"}) == "/data,/datalog");
+    REQUIRE(outcome(kCoordinator, {"/data", "/datalog"}) == "/data,/datalog");
     const Variables controller{{"KAFKA_PROCESS_ROLES", "controller"}};
-    CHECK(outcome(controller, {"/var/lib/kafka/data"}) == "/var/lib/kafka/data/zookeeper-data");
+    REQUIRE(outcome(controller, {"/var/lib/kafka/data"}) == "/var/lib/kafka/data/zookeeper-data");
 }
 
 TEST_CASE("the data of an earlier Millrace image stays in use") {
-    CHECK(outcome(kBroker, {"/kafka"},
-                  {records("/kafka/kafka-logs"), records("/kafka/kafka-logs-box")}) ==
-          "/kafka/kafka-logs");
-    CHECK(outcome({}, {"/kafka"}, {records("/kafka/kafka-logs/kafka-data")}) ==
-          "/kafka/kafka-logs");
-    CHECK(outcome(kCoordinator, {"/opt/zookeeper-3.4.13/data", "/var/lib/millrace"},
-                  {znodes("/var/lib/millrace/zookeeper"), znodes("/opt/zookeeper-3.4.13/data")}) ==
-          "/var/lib/millrace/zookeeper");
-    CHECK(outcome(kCoordinator, {"/data", "/datalog"}, {znodes("/data")}) == "/data");
+    REQUIRE(outcome(kBroker, {"/kafka"},
+                    {records("/kafka/kafka-logs"), records("/kafka/kafka-logs-box")}) ==
+            "/kafka/kafka-logs");
+    REQUIRE(outcome({}, {"/kafka"}, {records("/kafka/kafka-logs/kafka-data")}) ==
+            "/kafka/kafka-logs");
+    REQUIRE(outcome(kCoordinator, {"/opt/zookeeper-3.4.13/data", "/var/lib/millrace"},
+                    {znodes("/var/lib/millrace/zookeeper"),
+                     znodes("/opt/zookeeper-3.4.13/data")}) == "/var/lib/millrace/zookeeper");
+    REQUIRE(outcome(kCoordinator, {"/data", "/datalog"}, {znodes("/data")}) == "/data");
     const auto debezium =
         plan_on({{"ZOOKEEPER_CONNECT", "zoo:2181"}}, {"/kafka/data", "/var/lib/millrace"},
                 {records("/var/lib/millrace/kafka", "1001")});
-    CHECK(debezium->data.at(0) == "/var/lib/millrace/kafka");
-    CHECK(debezium->environment.at("KAFKA_BROKER_ID") == "1001");
+    REQUIRE(debezium->data.at(0) == "/var/lib/millrace/kafka");
+    REQUIRE(debezium->environment.at("KAFKA_BROKER_ID") == "1001");
 }
 
 TEST_CASE("the directory of another host name is used only if no other can be the broker's") {
     const StoredData first = records("/kafka/kafka-logs-a", "1");
     const StoredData second = records("/kafka/kafka-logs-b", "2");
-    CHECK(outcome(kBroker, {"/kafka"}, {first}) == first.path);
-    CHECK(outcome(kBroker, {"/kafka"}, {first, second}) == "stops: " + first.path);
-    CHECK(outcome(with(kBroker, "KAFKA_BROKER_ID", "2"), {"/kafka"}, {first, second}) ==
-          second.path);
-    CHECK(outcome(with(kBroker, "KAFKA_BROKER_ID", "3"), {"/kafka"}, {first}) ==
-          "stops: " + first.path);
+    REQUIRE(outcome(kBroker, {"/kafka"}, {first}) == first.path);
+    REQUIRE(outcome(kBroker, {"/kafka"}, {first, second}) == "stops: " + first.path);
+    REQUIRE(outcome(with(kBroker, "KAFKA_BROKER_ID", "2"), {"/kafka"}, {first, second}) ==
+            second.path);
+    REQUIRE(outcome(with(kBroker, "KAFKA_BROKER_ID", "3"), {"/kafka"}, {first}) ==
+            "stops: " + first.path);
 }
 
 TEST_CASE("no server starts empty beside data of its kind") {
-    CHECK(outcome(kBroker, {"/v"}, {records("/v/old")}) == "stops: /v/old");
-    CHECK(outcome(with(kBroker, "KAFKA_LOG_DIRS", "/v"), {"/v"}, {records("/v/old")}) ==
-          "stops: /v/old");
-    CHECK(outcome(kCoordinator, {"/v"}, {znodes("/v")}) == "stops: /v");
-    CHECK(outcome({}, {"/v"}, {znodes("/v")}) == "stops: /v");
-    CHECK(outcome(kCoordinator, {"/data", "/v"},
-                  {{.path = "/data", .has_snapshots = true},
-                   {.path = "/v", .has_transactions = true}}) == "stops: /v");
+    REQUIRE(outcome(kBroker, {"/v"}, {records("/v/old")}) == "stops: /v/old");
+    REQUIRE(outcome(with(kBroker, "KAFKA_LOG_DIRS", "/v"), {"/v"}, {records("/v/old")}) ==
+            "stops: /v/old");
+    REQUIRE(outcome(kCoordinator, {"/v"}, {znodes("/v")}) == "stops: /v");
+    REQUIRE(outcome({}, {"/v"}, {znodes("/v")}) == "stops: /v");
+    REQUIRE(outcome(kCoordinator, {"/data", "/v"},
+                    {{.path = "/data", .has_snapshots = true},
+                     {.path = "/v", .has_transactions = true}}) == "stops: /v");
     const StoredData kraft{
         .path = "/var/lib/kafka/data", .has_broker_data = true, .is_kraft = true};
     for (const char* const roles : {"broker,controller", "controller"}) {
-        CHECK(outcome({{"KAFKA_PROCESS_ROLES", roles}}, {kraft.path}, {kraft}) ==
-              "stops: " + kraft.path);
+        REQUIRE(outcome({{"KAFKA_PROCESS_ROLES", roles}}, {kraft.path}, {kraft}) ==
+                "stops: " + kraft.path);
     }
 }
 
 TEST_CASE("data that is somebody else's, or is named as unused, does not stop a server") {
-    CHECK(outcome(kBroker, {"/bitnami"}, {znodes("/bitnami/zookeeper/data")}) ==
-          "/bitnami/kafka/data");
-    CHECK(outcome(kCoordinator, {"/bitnami"}, {records("/bitnami/kafka/data")}) ==
-          "/bitnami/zookeeper/data");
+    REQUIRE(outcome(kBroker, {"/bitnami"}, {znodes("/bitnami/zookeeper/data")}) ==
+            "/bitnami/kafka/data");
+    REQUIRE(outcome(kCoordinator, {"/bitnami"}, {records("/bitnami/kafka/data")}) ==
+            "/bitnami/zookeeper/data");
     StoredData running = records("/kafka/kafka-logs-a", "1");
-    CHECK(outcome(with(kBroker, "MILLRACE_IGNORE_DATA", "/x,/kafka/"), {"/kafka"}, {running}) ==
-          "/kafka/kafka-logs-box");
-    CHECK(outcome(with(kBroker, "MILLRACE_IGNORE_DATA", "/v/o"), {"/v"}, {records("/v/old")}) ==
-          "stops: /v/old");
+    REQUIRE(outcome(with(kBroker, "MILLRACE_IGNORE_DATA", "/x,/kafka/"), {"/kafka"}, {running}) ==
+            "/kafka/kafka-logs-box");
+    REQUIRE(outcome(with(kBroker, "MILLRACE_IGNORE_DATA", "/v/o"), {"/v"}, {records("/v/old")}) ==
+            "stops: /v/old");
     running.is_in_use = true;
-    CHECK(outcome(with(kBroker, "KAFKA_BROKER_ID", "2"), {"/kafka"}, {running}) ==
-          "/kafka/kafka-logs-box");
-    CHECK(outcome(with(kBroker, "KAFKA_BROKER_ID", "1"), {"/kafka"}, {running}) ==
-          "stops: " + running.path);
+    REQUIRE(outcome(with(kBroker, "KAFKA_BROKER_ID", "2"), {"/kafka"}, {running}) ==
+            "/kafka/kafka-logs-box");
+    REQUIRE(outcome(with(kBroker, "KAFKA_BROKER_ID", "1"), {"/kafka"}, {running}) ==
+            "stops: " + running.path);
 }
 
 TEST_CASE("the search finds data on a volume, down to its limit") {
@@ -147,9 +147,9 @@ TEST_CASE("the search finds data on a volume, down to its limit") {
     const std::vector<StoredData> found = search_for_data({"/", "/proc", volume.string()}).found;
     fs::remove_all(volume);
     REQUIRE(found.size() == 3);
-    CHECK((found[0].is_kraft && !found[0].is_in_use));
-    CHECK((found[1].broker_id == "3" && found[1].is_in_use));
-    CHECK((found[2].has_transactions && !found[2].has_snapshots));
+    REQUIRE((found[0].is_kraft && !found[0].is_in_use));
+    REQUIRE((found[1].broker_id == "3" && found[1].is_in_use));
+    REQUIRE((found[2].has_transactions && !found[2].has_snapshots));
 }
 
 }  // namespace

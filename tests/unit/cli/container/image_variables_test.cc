@@ -32,38 +32,39 @@ std::string command_of(const Result<ContainerPlan>& plan) {
 }
 
 TEST_CASE("images that start from Kafka's sample file have its defaults, and cp-kafka has not") {
-    CHECK(settings_of({{"KAFKA_CFG_ZOOKEEPER_CONNECT", "z"}})[kReplicas] == "1");
-    CHECK(settings_of({{"ZOOKEEPER_CONNECT", "z"}})["KAFKA_TRANSACTION_STATE_LOG_MIN_ISR"] == "1");
+    REQUIRE(settings_of({{"KAFKA_CFG_ZOOKEEPER_CONNECT", "z"}})[kReplicas] == "1");
+    REQUIRE(settings_of({{"ZOOKEEPER_CONNECT", "z"}})["KAFKA_TRANSACTION_STATE_LOG_MIN_ISR"] ==
+            "1");
     Variables given{{"KAFKA_ZOOKEEPER_CONNECT", "z"}, {"KAFKA_ADVERTISED_LISTENERS", "A://a:1"}};
-    CHECK_FALSE(settings_of(given).contains(kReplicas));
+    REQUIRE_FALSE(settings_of(given).contains(kReplicas));
     given["KAFKA_LISTENERS"] = "A://:1";
-    CHECK(settings_of(given)[kReplicas] == "1");
+    REQUIRE(settings_of(given)[kReplicas] == "1");
     given["KAFKA_DEFAULT_REPLICATION_FACTOR"] = "3";
-    CHECK(settings_of(given)[kReplicas] == "3");
-    CHECK(settings_of(given)["KAFKA_TRANSACTION_STATE_LOG_MIN_ISR"] == "2");
+    REQUIRE(settings_of(given)[kReplicas] == "3");
+    REQUIRE(settings_of(given)["KAFKA_TRANSACTION_STATE_LOG_MIN_ISR"] == "2");
     given["MILLRACE_REPLACES"] = "confluentinc/cp-kafka";
-    CHECK_FALSE(settings_of(given).contains(kReplicas));
+    REQUIRE_FALSE(settings_of(given).contains(kReplicas));
     given["MILLRACE_REPLACES"] = "other";
-    CHECK(command_of(plan_with(given)).starts_with("MILLRACE_REPLACES: "));
+    REQUIRE(command_of(plan_with(given)).starts_with("MILLRACE_REPLACES: "));
 }
 
 TEST_CASE("lines of shell give the host name and the id") {
     Variables settings = settings_of({{"KAFKA_ZOOKEEPER_CONNECT", "z"},
                                       {"HOSTNAME_COMMAND", "outside"},
                                       {"KAFKA_BROKER_ID_COMMAND", "7"}});
-    CHECK(settings["KAFKA_ADVERTISED_LISTENERS"] == "PLAINTEXT://outside:9092");
-    CHECK(settings["KAFKA_BROKER_ID"] == "7");
-    CHECK(command_of(plan_container({.environment = {{"PORT_COMMAND", "docker port"}}}))
-              .starts_with("PORT_COMMAND: "));
+    REQUIRE(settings["KAFKA_ADVERTISED_LISTENERS"] == "PLAINTEXT://outside:9092");
+    REQUIRE(settings["KAFKA_BROKER_ID"] == "7");
+    REQUIRE(command_of(plan_container({.environment = {{"PORT_COMMAND", "docker port"}}}))
+                .starts_with("PORT_COMMAND: "));
 }
 
 TEST_CASE("bitnami: NAME_FILE gives NAME, unless it names a store") {
     const Variables given{{"ZOO_SERVER_PASSWORDS_FILE", "/secret"},
                           {"ZOO_TLS_CLIENT_KEYSTORE_FILE", "/store"}};
     Variables settings = settings_of(given, {{"/secret", "word\n"}});
-    CHECK(settings["ZOO_SERVER_PASSWORDS"] == "word");
-    CHECK(settings["ZOO_TLS_CLIENT_KEYSTORE_FILE"] == "/store");
-    CHECK(command_of(plan_with(given)).starts_with("ZOO_SERVER_PASSWORDS_FILE: "));
+    REQUIRE(settings["ZOO_SERVER_PASSWORDS"] == "word");
+    REQUIRE(settings["ZOO_TLS_CLIENT_KEYSTORE_FILE"] == "/store");
+    REQUIRE(command_of(plan_with(given)).starts_with("ZOO_SERVER_PASSWORDS_FILE: "));
 }
 
 TEST_CASE("debezium/kafka: variables without a prefix, links and KRaft") {
@@ -71,67 +72,68 @@ TEST_CASE("debezium/kafka: variables without a prefix, links and KRaft") {
                                       {"BROKER_ID", "2"},
                                       {"ADVERTISED_HOST_NAME", "outside"},
                                       {"LOG_LEVEL", "trace"}});
-    CHECK(settings["KAFKA_BROKER_ID"] == "2");
-    CHECK(settings["KAFKA_ADVERTISED_LISTENERS"] == "PLAINTEXT://outside:9092");
-    CHECK(settings["MILLRACE_LOG_LEVEL"] == "DEBUG");
+    REQUIRE(settings["KAFKA_BROKER_ID"] == "2");
+    REQUIRE(settings["KAFKA_ADVERTISED_LISTENERS"] == "PLAINTEXT://outside:9092");
+    REQUIRE(settings["MILLRACE_LOG_LEVEL"] == "DEBUG");
     settings = settings_of({{"ZOOKEEPER_PORT_2181_TCP", "tcp://172.17.0.2:2181"},
                             {"ZOOKEEPER_NAME", "/kafka/zookeeper"}});
-    CHECK(settings["KAFKA_ZOOKEEPER_CONNECT"] == "172.17.0.2:2181");
-    CHECK(settings["KAFKA_BROKER_ID"] == "1");
-    CHECK(command_of(plan_with({{"NODE_ID", "5"},
-                                {"KAFKA_LISTENERS", "PLAINTEXT://:9092,CONTROLLER://:9093"}},
-                               {}, {"start"}))
-              .ends_with("advertised.listeners=PLAINTEXT://box:9092 --override broker.id=5"));
+    REQUIRE(settings["KAFKA_ZOOKEEPER_CONNECT"] == "172.17.0.2:2181");
+    REQUIRE(settings["KAFKA_BROKER_ID"] == "1");
+    REQUIRE(command_of(plan_with({{"NODE_ID", "5"},
+                                  {"KAFKA_LISTENERS", "PLAINTEXT://:9092,CONTROLLER://:9093"}},
+                                 {}, {"start"}))
+                .ends_with("advertised.listeners=PLAINTEXT://box:9092 --override broker.id=5"));
 }
 
 TEST_CASE("debezium/kafka: commands") {
     const auto tool = [](const std::vector<std::string>& words) {
         return command_of(plan_with({{"KAFKA_BROKER", "k:1"}}, {}, words));
     };
-    CHECK(tool({"list-topics"}) == "kafka-topics.sh --list --bootstrap-server k:1");
-    CHECK(
+    REQUIRE(tool({"list-topics"}) == "kafka-topics.sh --list --bootstrap-server k:1");
+    REQUIRE(
         tool({"create-topic", "-p3", "-c", "compact", "t"})
             .ends_with("t --partitions 3 --replication-factor 1 --config cleanup.policy=compact"));
-    CHECK(tool({"watch-topic", "-ak", "t", "--max-messages", "1"})
-              .ends_with("--topic t --from-beginning --property print.key=true --max-messages 1"));
-    CHECK(tool({"watch-topic", "-m"}).starts_with("Usage: watch-topic "));
-    CHECK(tool({"create-topic", "-x", "t"}).starts_with("Usage: create-topic "));
+    REQUIRE(
+        tool({"watch-topic", "-ak", "t", "--max-messages", "1"})
+            .ends_with("--topic t --from-beginning --property print.key=true --max-messages 1"));
+    REQUIRE(tool({"watch-topic", "-m"}).starts_with("Usage: watch-topic "));
+    REQUIRE(tool({"create-topic", "-x", "t"}).starts_with("Usage: create-topic "));
 }
 
 TEST_CASE("a mounted server.properties decides what runs, and variables win as in the image") {
     const std::string text = "zookeeper.connect=z\nlog.dirs=/logs\nnum.partitions=2\n";
     const std::string own = "/opt/kafka/config/server.properties";
     const auto plan = plan_with({{"KAFKA_NUM_PARTITIONS", "3"}}, {{own, text}});
-    CHECK(command_of(plan) == "millrace-broker " + own + " --override num.partitions=3");
-    CHECK(plan->data.at(0) == "/logs");
+    REQUIRE(command_of(plan) == "millrace-broker " + own + " --override num.partitions=3");
+    REQUIRE(plan->data.at(0) == "/logs");
     const auto bitnami = plan_with({{"KAFKA_CFG_NUM_PARTITIONS", "3"}},
                                    {{"/bitnami/kafka/config/server.properties", text}});
-    CHECK_FALSE(command_of(bitnami).contains("--override"));
-    CHECK(bitnami->notices.at(0).starts_with("KAFKA_NUM_PARTITIONS: no effect"));
-    CHECK(settings_of({}, {{"/mnt/shared/config/server.properties",
-                            "process.roles=broker,controller\nnum.partitions=2\n"}})
-              .at("KAFKA_NUM_PARTITIONS") == "2");
+    REQUIRE_FALSE(command_of(bitnami).contains("--override"));
+    REQUIRE(bitnami->notices.at(0).starts_with("KAFKA_NUM_PARTITIONS: no effect"));
+    REQUIRE(settings_of({}, {{"/mnt/shared/config/server.properties",
+                              "process.roles=broker,controller\nnum.partitions=2\n"}})
+                .at("KAFKA_NUM_PARTITIONS") == "2");
 }
 
 TEST_CASE("the images of ZooKeeper have their own defaults") {
     const std::string words = "ZOO_4LW_COMMANDS_WHITELIST";
-    CHECK(settings_of({{"ZOO_TICK_TIME", "1"}})[words].contains("stat"));
-    CHECK(settings_of({{"ZOO_MY_ID", "1"}})[words] == "srvr,ruok");
-    CHECK(settings_of({{"ALLOW_ANONYMOUS_LOGIN", "yes"}})[words] == "srvr,ruok,mntr");
-    CHECK(settings_of({{"ALLOW_ANONYMOUS_LOGIN", "yes"}})["ZOO_INIT_LIMIT"] == "10");
-    CHECK_FALSE(settings_of({{"ZOOKEEPER_CLIENT_PORT", "1"},
-                             {"KAFKA_OPTS", "-Dzookeeper.4lw.commands.whitelist=*"}})
-                    .contains(words));
-    CHECK(plan_with({{"ZOO_SERVERS", "server.1=a:1:2"}})->server_id == "1");
-    CHECK(settings_of({{"ZOO_PEER_TYPE", "observer"}})["ZOO_CFG_peerType"] == "observer");
-    CHECK(settings_of({{"ZOOKEEPER_GROUPS", "1:2;3"}})["ZOO_CFG_group_2"] == "3");
+    REQUIRE(settings_of({{"ZOO_TICK_TIME", "1"}})[words].contains("stat"));
+    REQUIRE(settings_of({{"ZOO_MY_ID", "1"}})[words] == "srvr,ruok");
+    REQUIRE(settings_of({{"ALLOW_ANONYMOUS_LOGIN", "yes"}})[words] == "srvr,ruok,mntr");
+    REQUIRE(settings_of({{"ALLOW_ANONYMOUS_LOGIN", "yes"}})["ZOO_INIT_LIMIT"] == "10");
+    REQUIRE_FALSE(settings_of({{"ZOOKEEPER_CLIENT_PORT", "1"},
+                               {"KAFKA_OPTS", "-Dzookeeper.4lw.commands.whitelist=*"}})
+                      .contains(words));
+    REQUIRE(plan_with({{"ZOO_SERVERS", "server.1=a:1:2"}})->server_id == "1");
+    REQUIRE(settings_of({{"ZOO_PEER_TYPE", "observer"}})["ZOO_CFG_peerType"] == "observer");
+    REQUIRE(settings_of({{"ZOOKEEPER_GROUPS", "1:2;3"}})["ZOO_CFG_group_2"] == "3");
 }
 
 TEST_CASE("what is not offered is named") {
-    CHECK(plan_with({{"KAFKA_JMX_PORT", "1"}})->notices.at(0).starts_with("KAFKA_JMX_PORT: "));
-    CHECK(command_of(plan_with({{"KAFKA_PROCESS_ROLES", "broker"},
-                                {"KAFKA_CONTROLLER_QUORUM_VOTERS", "1@a:1,2@b:1,3@c:1"}}))
-              .contains("supports one KRaft controller"));
+    REQUIRE(plan_with({{"KAFKA_JMX_PORT", "1"}})->notices.at(0).starts_with("KAFKA_JMX_PORT: "));
+    REQUIRE(command_of(plan_with({{"KAFKA_PROCESS_ROLES", "broker"},
+                                  {"KAFKA_CONTROLLER_QUORUM_VOTERS", "1@a:1,2@b:1,3@c:1"}}))
+                .contains("supports one KRaft controller"));
 }
 
 }  // namespace
