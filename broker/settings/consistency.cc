@@ -70,7 +70,7 @@ Conflict broker_id_rule(const Config& config) {
                        : conflict_of(config, "broker.id",
                                      "it must be 0 or more with broker.id.generation.enable=false");
     }
-    return at_most(config, "broker.id", "reserved.broker.max.id").transform([](auto text) {
+    return at_most(config, "broker.id", "reserved.broker.max.id").transform([](const auto& text) {
         return text + ", or set broker.id.generation.enable=false";
     });
 }

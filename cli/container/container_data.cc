@@ -78,7 +78,7 @@ class BrokerDataChoice {
         : x_container(container), x_hints(hints) {}
 
     std::string choose(Notices& notices) const {
-        const std::string earlier = as_used(earlier_choice());
+        std::string earlier = as_used(earlier_choice());
         const std::vector<std::string> others = choices_of_images();
         const auto with_data =
             std::ranges::find_if(others, [this](const std::string& each) { return may_use(each); });
@@ -96,7 +96,7 @@ class BrokerDataChoice {
         if (!x_hints.named.empty() && !is_on_volume(x_container, x_hints.of_image)) {
             return as_used(x_hints.named);
         }
-        if (const std::string renamed = of_other_host_name(); !renamed.empty()) {
+        if (std::string renamed = of_other_host_name(); !renamed.empty()) {
             notices.push_back(
                 fmt::format("the broker continues with the data in {}, which a container with "
                             "another host name has written",
