@@ -11,6 +11,7 @@
 #include "console/call.h"
 #include "console/figures.h"
 #include "lib/base/time.h"
+#include "lib/kafka/ids.h"
 #include "lib/kafka/response_of.h"
 
 namespace millrace::console {
