@@ -19,6 +19,7 @@ from harness.zk_servers import Server
 SETTINGS = ["zookeeper.session.timeout.ms=4000", "zookeeper.connection.timeout.ms=18000", "auto.leader.rebalance.enable=false",
             "auto.create.topics.enable=false", "offsets.topic.num.partitions=2", "transaction.state.log.num.partitions=2",
             "share.coordinator.state.topic.num.partitions=2", "log.initial.task.delay.ms=0", "log.retention.check.interval.ms=200",
+            "controlled.shutdown.retry.backoff.ms=100",
             "authorizer.class.name=kafka.security.authorizer.AclAuthorizer", "super.users=User:ANONYMOUS",
             "sasl.enabled.mechanisms=SCRAM-SHA-512", "listener.name.sasl_plaintext.scram-sha-512.sasl.jaas.config="
             "org.apache.kafka.common.security.scram.ScramLoginModule required;", *USE_JOURNAL]
