@@ -44,6 +44,7 @@ class TakeOver:
     def __exit__(self, error, *_):
         if error:
             print(self.operator.directory.with_suffix(".log").read_text(errors="replace")[-3000:], flush=True)
+            print(self.cluster.kubectl("get", "kcl,bpl", "-o", "jsonpath={.items[*].status.conditions}", check=False).stdout, flush=True)
         self.operator.kill_all()
 
     def move_to_claims(self):
