@@ -185,17 +185,18 @@ Status execute(std::vector<std::string> words) {
 }
 
 // Runs CUSTOM_INIT_SCRIPT of wurstmeister/kafka, and once for each volume the scripts that are mounted
-// for bitnami/kafka. The entry point then starts again, with the variables that they have exported.
+// for bitnami/kafka. The entry point then starts again, with the variables that the former has
+// exported. What the others export would last for one start only, so it does not count.
 constexpr const char* kInitScripts = R"sh(set -e
 settings() { md5sum /opt/kafka/config/server.properties 2>/dev/null || true; }
 entry_point=("$@") before=$(settings) marker=/bitnami/kafka/.user_scripts_initialized
 eval "${CUSTOM_INIT_SCRIPT:-}"
 for script in /docker-entrypoint-initdb.d/*.sh; do
   if [ ! -f "$script" ] || [ -e "$marker" ]; then continue; fi
-  if [ -x "$script" ]; then "$script"; else . "$script"; fi
+  if [ -x "$script" ]; then "$script"; else (. "$script"); fi
 done
 if [ "$(settings)" != "$before" ]; then
-  echo "an init script has changed server.properties, which is not read; export KAFKA_ variables instead" >&2
+  echo "an init script has changed server.properties, which is not read; set KAFKA_ variables on the container instead" >&2
   exit 1
 fi
 if [ -d /docker-entrypoint-initdb.d ] && [ -d /bitnami ]; then
@@ -235,9 +236,11 @@ Container describe_container(const Invocation& invocation) {
     const std::string zoo_config = find_zoo_config(invocation, mounts);
     const auto search = [mounts, program = invocation.program] {
         VolumeSearch result = search_for_data(mounts);
-        for (const std::string& volume : result.too_large) {
-            fmt::print(stderr, "{}: {} has too many files to be searched for data completely\n",
-                       program, volume);
+        for (const std::string& volume : result.incomplete) {
+            fmt::print(
+                stderr,
+                "{}: {} was not searched for data completely, because it is unreadable or has too many files\n",
+                program, volume);
         }
         return std::move(result.found);
     };

@@ -81,7 +81,14 @@ class Planner {
         }
         set_default(x_variables, "KAFKA_ZOOKEEPER_CONNECT", take("ZOOKEEPER_CONNECT"));
         const std::string named(get("KAFKA_LOG_DIRS"));
+        Variables without_file = x_variables;
         x_mounted = TRY(read_mounted_settings(x_container, x_image, x_variables, x_plan.notices));
+        // Earlier Millrace images ran both servers unless a variable named a ZooKeeper.
+        if (!x_mounted.arguments.empty() && !has_value(without_file, "KAFKA_ZOOKEEPER_CONNECT") &&
+            has_data_of_both_servers(named)) {
+            x_variables = std::move(without_file);
+            x_mounted.log_directories.clear();
+        }
         const std::string& of_file = x_mounted.log_directories;
         x_data.earlier = x_mounted.arguments.empty() || of_file.empty() ? named : of_file;
         if (x_image == Image::bitnami) {
@@ -93,6 +100,13 @@ class Planner {
         }
         x_data.named = take("KAFKA_LOG_DIRS");
         return translate_tls_variables(x_variables, x_container.read_file);
+    }
+
+    bool has_data_of_both_servers(const std::string& named) const {
+        Notices unused;
+        const std::string directory = choose_broker_data(
+            x_container, {.earlier = named, .named = named, .with_coordinator = true}, unused);
+        return x_container.look_at(directory + "/kafka-data").has_broker_data;
     }
 
     Status plan_by_variables() {
@@ -234,11 +248,16 @@ class Planner {
         return choose_broker_data(x_container, x_data, x_plan.notices);
     }
 
-    // Earlier Millrace images did not know Debezium's NODE_ID and its default, and generated an id.
+    // Earlier Millrace images did not know Debezium's NODE_ID and its default, and let a
+    // mounted file's broker.id win over the variable.
     void keep_stored_id(const std::string& directory) {
         const std::string stored = x_container.look_at(directory).broker_id;
-        if (x_image == Image::debezium && directory != x_data.of_image && !stored.empty() &&
-            stored != get("KAFKA_BROKER_ID")) {
+        const bool is_earlier = (x_image == Image::debezium && directory != x_data.of_image) ||
+                                stored == x_mounted.broker_id;
+        if (is_earlier && !stored.empty() && stored != get("KAFKA_BROKER_ID")) {
+            std::ranges::replace(x_mounted.arguments,
+                                 fmt::format("broker.id={}", get("KAFKA_BROKER_ID")),
+                                 "broker.id=" + stored);
             x_plan.notices.push_back(
                 fmt::format("the broker keeps the id {} of its data in {}", stored, directory));
             x_variables["KAFKA_BROKER_ID"] = stored;
@@ -324,10 +343,9 @@ class Planner {
             x_plan.notices.emplace_back("KAFKA_NODE_ID: no effect without KAFKA_PROCESS_ROLES");
         }
         if (!x_mounted.arguments.empty()) {
-            x_plan.notices.push_back(
-                fmt::format("{}: no effect, because it has neither "
-                            "zookeeper.connect nor process.roles",
-                            x_mounted.arguments.front()));
+            x_plan.notices.push_back(fmt::format(
+                "{}: no effect, because both servers run in this container; set KAFKA_ZOOKEEPER_CONNECT for a broker alone",
+                x_mounted.arguments.front()));
         }
         // Keys that `millrace dev` sets itself.
         constexpr std::array<std::pair<const char*, const char*>, 7> kOwnKeys{{

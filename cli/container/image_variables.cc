@@ -248,10 +248,13 @@ void respell_bitnami_variables(Variables& variables, Image image) {
 }
 
 void apply_broker_defaults(Variables& variables, Image image, Notices& notices) {
-    if (image == Image::confluent || image == Image::official) {
+    // Several ZooKeeper servers suggest several brokers, which may be those of cp-kafka.
+    const bool may_be_cluster =
+        image == Image::unknown && value_of(variables, "KAFKA_ZOOKEEPER_CONNECT").contains(',');
+    if (image == Image::confluent || image == Image::official || may_be_cluster) {
         return;
     }
-    // A file for cp-kafka can look like one for wurstmeister/kafka, and must not lose replicas.
+    // A file for cp-kafka can look like one for wurstmeister/kafka, so its variables count.
     const bool is_certain = image == Image::bitnami || image == Image::debezium;
     const int replicas = is_certain ? 1 : replicas_implied(variables);
     if (!has_value(variables, "KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR") && replicas == 1) {

@@ -61,16 +61,39 @@ SettingsFile find_settings_file(const Container& container, Image image, Variabl
     return found == files.end() ? SettingsFile() : *found;
 }
 
+// Earlier Millrace images let the file win and the Java images let the variable win, so the data may
+// have been kept under either value. The longer retention deletes nothing that one of them kept.
+bool file_retains_longer(const Property& entry, std::string_view variable) {
+    constexpr auto kKeys =
+        std::to_array<std::string_view>({"log.retention.ms", "log.retention.minutes",
+                                         "log.retention.hours", "log.retention.bytes"});
+    const std::int64_t of_file = java::parse_int64(java::trim(entry.value)).value_or(0);
+    const std::int64_t given = java::parse_int64(variable).value_or(-1);
+    return std::ranges::count(kKeys, entry.key) > 0 && given >= 0 &&
+           (of_file < 0 || of_file > given);
+}
+
 // Makes a setting of a file that the broker reads agree with the variable of the same setting.
-void reconcile_with_variable(const SettingsFile& file, const Property& entry, Variables& variables,
-                             MountedSettings& mounted, Notices& notices) {
+Status reconcile_with_variable(const SettingsFile& file, const Property& entry,
+                               Variables& variables, MountedSettings& mounted, Notices& notices) {
     const std::string name = variable_of_key(entry.key);
     const std::string value = as_variable(entry.value);
+    if (entry.key == "broker.id") {
+        mounted.broker_id = value;
+    }
     if (has_value(variables, name) && variables[name] != value) {
-        if (!file.wins && fits_command_line(entry.key, variables[name])) {
+        if (!file.wins && entry.key == "log.cleanup.policy") {
+            return fail(Errc::invalid_argument,
+                        fmt::format("{}={} contradicts {}={} in {}, and either could delete "
+                                    "records; remove one of them",
+                                    name, variables[name], entry.key, value, file.path));
+        }
+        if (!file.wins && fits_command_line(entry.key, variables[name]) &&
+            !file_retains_longer(entry, variables[name])) {
+            notices.push_back(fmt::format("{} overrides {} of {}", name, entry.key, file.path));
             mounted.arguments.insert(mounted.arguments.end(),
                                      {"--override", entry.key + "=" + variables[name]});
-            return;
+            return {};
         }
         notices.push_back(
             fmt::format("{}: no effect, because {} sets {}", name, file.path, entry.key));
@@ -79,6 +102,7 @@ void reconcile_with_variable(const SettingsFile& file, const Property& entry, Va
     if (std::ranges::count(kPlanKeys, entry.key) > 0) {
         set_default(variables, name, value);
     }
+    return {};
 }
 
 }  // namespace
@@ -111,7 +135,7 @@ Result<MountedSettings> read_mounted_settings(const Container& container, Image 
                 variables.erase(name);
             }
         } else if (!mounted.arguments.empty()) {
-            reconcile_with_variable(file, entry, variables, mounted, notices);
+            TRY(reconcile_with_variable(file, entry, variables, mounted, notices));
         } else if (file.wins) {
             variables[name] = as_variable(entry.value);
         } else if (!is_debeziums || (std::ranges::count(kPlanKeys, entry.key) == 0 &&

@@ -14,6 +14,7 @@ struct MountedSettings {
     // mounted, or if the broker cannot read it and its settings have become variables.
     std::vector<std::string> arguments;
     std::string log_directories;
+    std::string broker_id;  // of the file; empty if it has none
 };
 
 // Looks for such a file, and adds to the variables what the plan needs to know of it.

@@ -1,6 +1,7 @@
 #include "cli/container/volume_search.h"
 
 #include <fcntl.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <array>
@@ -70,14 +71,19 @@ bool is_partition(const std::string& name) {
 
 // Returns false if it has given up.
 bool search_volume(const std::string& volume, const std::set<std::string>& mounts,
-                   std::vector<StoredData>& found) {
+                   VolumeSearch& search) {
     std::deque<std::pair<fs::path, int>> open{{volume, 0}};
     std::size_t entries = 0;
     for (; !open.empty(); open.pop_front()) {
         const auto [directory, level] = open.front();
         const StoredData data = look_at_directory(directory.string());
         if (data.has_broker_data || data.has_snapshots || data.has_transactions) {
-            found.push_back(data);
+            search.found.push_back(data);
+        }
+        std::error_code unknown;
+        if (fs::is_directory(directory, unknown) && directory.filename() != "lost+found" &&
+            ::access(directory.c_str(), R_OK | X_OK) != 0) {
+            search.incomplete.push_back(directory.string());
         }
         visit_entries(directory, [&](const fs::directory_entry& entry) {
             if (level == kLevelsSearched || ++entries > kEntriesSearched) {
@@ -147,8 +153,8 @@ StoredData look_at_directory(const std::string& directory) {
 VolumeSearch search_for_data(const std::set<std::string>& mounts) {
     VolumeSearch search;
     for (const std::string& volume : mounts) {
-        if (!is_of_system(volume) && !search_volume(volume, mounts, search.found)) {
-            search.too_large.push_back(volume);
+        if (!is_of_system(volume) && !search_volume(volume, mounts, search)) {
+            search.incomplete.push_back(volume);
         }
     }
     std::ranges::sort(search.found, {}, &StoredData::path);

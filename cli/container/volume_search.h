@@ -16,7 +16,7 @@ StoredData look_at_directory(const std::string& directory);
 
 struct VolumeSearch {
     std::vector<StoredData> found;
-    std::vector<std::string> too_large;  // volumes that were searched only in part
+    std::vector<std::string> incomplete;  // volumes that are too large, and unreadable directories
 };
 
 // Searches each volume level by level, down to 6 levels and through at most 100,000 entries. It

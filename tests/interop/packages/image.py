@@ -183,8 +183,13 @@ def check_unused_data(checks, root, folder):
     """A broker that would start empty beside another directory's data stops, and has changed nothing."""
     (folder / "old").mkdir(parents=True)
     (folder / "old/meta.properties").write_text("version=0\nbroker.id=1\n")
+    scripts = root.path / "docker-entrypoint-initdb.d"
+    scripts.mkdir()
+    (scripts / "once.sh").write_text("echo the script ran; export MILLRACE_IGNORE_DATA=/kafka\n")
     shown = root.run("/docker-entrypoint.sh", mounts=[(folder, "/kafka")], seconds=SECONDS,
                      environment={"PATH": "/usr/bin", "KAFKA_ZOOKEEPER_CONNECT": "localhost:2181"})
+    shutil.rmtree(scripts)
+    checks.check("an init script runs, and what it exports does not count", "the script ran" in shown.stdout and shown.returncode == 1, shown.stdout)
     checks.check("unused data stops the start", shown.returncode == 1 and "/kafka/old holds data" in shown.stdout, shown.stdout)
     checks.equal("the volume is as it was", [(path.name, path.stat().st_uid) for path in folder.iterdir()], [("old", 0)])
 

@@ -39,6 +39,9 @@ TEST_CASE("images that start from Kafka's sample file have its defaults, and cp-
     REQUIRE_FALSE(settings_of(given).contains(kReplicas));
     given["KAFKA_LISTENERS"] = "A://:1";
     REQUIRE(settings_of(given)[kReplicas] == "1");
+    given["KAFKA_ZOOKEEPER_CONNECT"] = "x,y,z";
+    REQUIRE_FALSE(settings_of(given).contains(kReplicas));
+    given["KAFKA_ZOOKEEPER_CONNECT"] = "z";
     given["KAFKA_DEFAULT_REPLICATION_FACTOR"] = "3";
     REQUIRE(settings_of(given)[kReplicas] == "3");
     REQUIRE(settings_of(given)["KAFKA_TRANSACTION_STATE_LOG_MIN_ISR"] == "2");
@@ -113,6 +116,32 @@ TEST_CASE("a mounted server.properties decides what runs, and variables win as i
     REQUIRE(settings_of({}, {{"/mnt/shared/config/server.properties",
                               "process.roles=broker,controller\nnum.partitions=2\n"}})
                 .at("KAFKA_NUM_PARTITIONS") == "2");
+}
+
+TEST_CASE("a mounted server.properties keeps what an earlier Millrace image has stored with it") {
+    const std::string path = "/opt/kafka/config/server.properties";
+    Container container{.mounts = {path, "/var/lib/millrace"}};
+    container.read_file = [&path](const std::string& name) {
+        return name == path ? Result<std::string>(
+                                  "zookeeper.connect=z\nbroker.id=0\n"
+                                  "log.retention.hours=48\nlog.cleanup.policy=compact")
+                            : fail(Errc::not_found, name);
+    };
+    std::string stored = "/var/lib/millrace/kafka";
+    container.look_at = [&stored](const std::string& name) {
+        return name == stored ? StoredData{.has_broker_data = true, .broker_id = "0"}
+                              : StoredData();
+    };
+    const auto command = [&container](const Variables& variables) {
+        container.environment = variables;
+        return command_of(plan_container(container));
+    };
+    REQUIRE(command({{"KAFKA_BROKER_ID", "1"}}).ends_with("broker.id=0"));
+    REQUIRE(command({{"KAFKA_LOG_RETENTION_HOURS", "24"}}).ends_with(path));
+    REQUIRE(command({{"KAFKA_LOG_RETENTION_HOURS", "-1"}}).ends_with("log.retention.hours=-1"));
+    REQUIRE(command({{"KAFKA_LOG_CLEANUP_POLICY", "delete"}}).contains("contradicts"));
+    stored = "/var/lib/millrace/kafka-data";
+    REQUIRE(command({}).starts_with("millrace dev "));
 }
 
 TEST_CASE("the images of ZooKeeper have their own defaults") {
