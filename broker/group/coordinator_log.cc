@@ -5,6 +5,8 @@
 #include "broker/group/share_group.h"
 #include "lib/base/check.h"
 #include "lib/base/limited_log.h"
+#include "lib/kafka/share.h"
+#include "lib/kafka/versioned.h"
 
 namespace millrace::broker::group {
 namespace {
@@ -20,6 +22,12 @@ constexpr Duration kLinger = std::chrono::milliseconds(5);
 
 // The epochs that are derived from offsets wrap around here, which leaves them room to count on.
 constexpr std::int32_t kShareEpochRange = 1 << 29;
+
+// Returns 0 for an epoch that is unreadable or leaves no room to count on.
+std::int32_t usable_share_epoch(BytesView value) {
+    const auto read = kafka::decode_versioned<kafka::ShareGroupMetadataValue>(value);
+    return read && read->epoch < 2 * kShareEpochRange ? read->epoch : 0;
+}
 
 void warn_of_dropped_offset(const std::string& group_id, const TopicPartition& at,
                             std::int64_t producer_id) {
@@ -93,8 +101,10 @@ Status Coordinator::replay(std::int32_t partition, const LoadedRecord& record) {
         if (record.value) {
             records[modern->key].assign(record.value->begin(), record.value->end());
             loaded.latest = type;
-        } else {
-            records.erase(modern->key);
+        } else if (const auto removed = records.extract(modern->key);
+                   removed && modern->key.type == kShareEpochRecord) {
+            std::int32_t& highest = x_past_share_epochs[partition];
+            highest = std::max(highest, usable_share_epoch(removed.mapped()));
         }
         return {};
     }
@@ -138,10 +148,12 @@ void Coordinator::replay_marker(std::int32_t partition, std::int64_t producer_id
     }
 }
 
-// Each epoch of a share group takes a record, so none is more than 2 above the offset of its record.
-// The end of the log therefore bounds the epochs of groups that compaction has removed altogether.
+// Each epoch of a share group takes a record, so the end of the log bounds the epochs of groups that
+// compaction has removed altogether. Earlier releases could start a group above that bound, and only
+// the replay of its records tells such an epoch.
 void Coordinator::note_deletions(std::int32_t partition, std::int64_t log_end) {
-    x_past_share_epochs[partition] = static_cast<std::int32_t>((log_end + 1) % kShareEpochRange);
+    std::int32_t& highest = x_past_share_epochs[partition];
+    highest = std::max(highest, static_cast<std::int32_t>((log_end + 1) % kShareEpochRange));
 }
 
 std::vector<Effect> Coordinator::finish_load(std::int32_t partition, Moment at) {

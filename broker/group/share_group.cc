@@ -15,7 +15,6 @@ namespace millrace::broker::group {
 namespace {
 
 constexpr std::int16_t kShareMemberRecord = 10;
-constexpr std::int16_t kShareEpochRecord = 11;
 constexpr std::int16_t kShareTargetEpochRecord = 12;
 constexpr std::int16_t kShareTargetRecord = 13;
 constexpr std::int16_t kShareAssignmentRecord = 14;
@@ -106,8 +105,8 @@ kafka::ShareGroupHeartbeatResponse ShareGroup::refusal(
                                      member.previous_epoch)));
 }
 
-// Only topics that are new to the group count against the limit of share partitions, so that the
-// members of a group that is above the limit can always return.
+// Only topics that are new to the group count against the limit of share partitions. A member may
+// always join to read a topic that has state, and its other topics then wait for room.
 GroupError ShareGroup::check_topics(const std::vector<std::string>& names, const Member* member,
                                     const Step& step) const {
     GroupError full = check_subscription(x_subscriptions, {names, ""}, step.subscription_room);
@@ -118,6 +117,8 @@ GroupError ShareGroup::check_topics(const std::vector<std::string>& names, const
     for (const std::string& name : names) {
         if (const auto topic = step.cluster.topic(name); topic && !x_topics.contains(topic->id)) {
             added[topic->id] = topic->partitions;
+        } else if (topic && member == nullptr) {
+            return {};
         }
     }
     std::string why = refusal_of_state(x_topics.missing(added), step);
@@ -365,11 +366,11 @@ std::optional<ShareStateChange> ShareGroup::begin_initialization(Step& step) {
     x_initialize_at.reset();
     ShareTopics::Partitions missing =
         x_topics.missing(x_subscriptions.partition_counts(step.cluster));
-    if (missing.empty()) {
-        return std::nullopt;
-    }
     if (!refusal_of_state(missing, step).empty()) {
         x_initialize_at = step.at.now + kNoRoomRetry;
+        missing = x_topics.that_fit(missing, step.share_partition_room);
+    }
+    if (missing.empty()) {
         return std::nullopt;
     }
     return begin_change(ShareStateChange::Kind::start, std::move(missing), step);

@@ -16,6 +16,8 @@
 
 namespace millrace::broker::group {
 
+inline constexpr std::int16_t kShareEpochRecord = 11;
+
 class ShareGroup final : public ModernGroup {
  public:
     explicit ShareGroup(std::string id, std::int32_t first_epoch = 1)

@@ -1,6 +1,7 @@
 #include "broker/group/share_topics.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "lib/kafka/share.h"
 #include "lib/kafka/versioned.h"
@@ -86,6 +87,22 @@ ShareTopics::Partitions ShareTopics::missing(const PartitionCounts& counts) cons
             if (!has_started || !topic->second.initialized.contains(partition)) {
                 result.push_back({id, partition, has_started ? 0 : -1});
             }
+        }
+    }
+    return result;
+}
+
+ShareTopics::Partitions ShareTopics::that_fit(const Partitions& partitions,
+                                              std::size_t room) const {
+    std::map<std::pair<bool, kafka::Uuid>, Partitions> by_topic;
+    for (const ShareStateChange::Partition& item : partitions) {
+        by_topic[{!contains(item.topic_id), item.topic_id}].push_back(item);
+    }
+    Partitions result;
+    for (const auto& [rank, of_topic] : by_topic) {
+        if (const std::size_t needed = count_new(of_topic); needed <= room) {
+            room -= needed;
+            result.insert(result.end(), of_topic.begin(), of_topic.end());
         }
     }
     return result;

@@ -53,6 +53,8 @@ class ShareTopics {
     // The partitions of these topics that are not initialized. Those that were added to a topic start
     // at offset 0, so that the group does not skip their first records.
     Partitions missing(const PartitionCounts& counts) const;
+    // Takes these partitions topic by topic while they fit, beginning with topics that have state.
+    Partitions that_fit(const Partitions& partitions, std::size_t room) const;
     // Every partition of these topics that may have state.
     Partitions all_of(const std::set<kafka::Uuid>& topic_ids, const ClusterView& cluster) const;
 

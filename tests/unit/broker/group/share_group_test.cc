@@ -2,6 +2,8 @@
 #include "broker/group/share_group.h"
 
 #include "broker/group/records.h"
+#include "lib/kafka/share.h"
+#include "lib/kafka/versioned.h"
 #include "tests/support/fixed_cluster.h"
 #include "tests/unit/broker/group/consumer_world.h"
 
@@ -131,6 +133,39 @@ TEST_CASE("Partitions that are added above the broker's limit wait until there i
     queue.pass(10s);
     queue.join("b");
     REQUIRE(queue.change->partitions.size() == 2);
+}
+
+TEST_CASE("A restarted consumer is admitted although one of its topics waits for room") {
+    Queue queue;
+    const Names both{"jobs", "later"};
+    queue.beat("a", 0, both);
+    queue.finish();
+    queue.cluster.set_topic("later", 3);
+    queue.room = 0;
+    queue.beat("a", -1);
+    REQUIRE(queue.beat("b", 0, both).ends_with("has 2"));
+    REQUIRE(!queue.change);
+    REQUIRE(queue.beat("c", 0, Names{"later"}) == "GROUP_MAX_SIZE_REACHED");
+}
+
+TEST_CASE("A topic that does not fit holds up no other, and added partitions come first") {
+    Queue queue;
+    const Names all{"huge", "jobs", "small"};
+    queue.beat("a", 0, all);
+    queue.finish();
+    queue.cluster.set_topic("huge", 100);
+    queue.cluster.set_topic("jobs", 3);
+    queue.cluster.set_topic("small", 2);
+    queue.room = 2;
+    for (const auto& [name, count] : {std::pair("jobs", 1UZ), std::pair("small", 2UZ)}) {
+        queue.beat("a", 0, all);
+        REQUIRE(queue.change);
+        REQUIRE(queue.change->partitions.size() == count);
+        REQUIRE(queue.change->partitions.front().topic_id == queue.cluster.topic(name)->id);
+        queue.finish();
+    }
+    queue.beat("a", 0, all);
+    REQUIRE(!queue.change);
 }
 
 TEST_CASE("A share group assigns a partition only when its state exists") {
@@ -274,11 +309,21 @@ TEST_CASE("A coordinator starts a share group above the epochs of the deleted on
     };
     REQUIRE(use_and_delete() == 2);
     REQUIRE(use_and_delete() == 5);
+    world.load();
+    REQUIRE(use_and_delete() == 8);
     const std::int64_t log_end = std::ssize(world.log);
     world.compact();
     world.load();
     world.core->note_deletions(0, log_end);
-    REQUIRE(use_and_delete() > 6);
+    REQUIRE(use_and_delete() > 9);
+
+    // Earlier releases stored epochs far above the end of the log.
+    const Bytes key = encode_modern_key("g", {kShareEpochRecord});
+    world.log.push_back({key, kafka::encode_versioned(kafka::ShareGroupMetadataValue{500, 0}, 0)});
+    world.log.push_back({key, std::nullopt});
+    world.load();
+    world.core->note_deletions(0, std::ssize(world.log));
+    REQUIRE(use_and_delete() == 502);
 }
 
 TEST_CASE("A share group drops what the log cannot hold or cannot give back") {
