@@ -128,8 +128,9 @@ void HttpConnection::drop() {
     set_deadline(Duration{});
 }
 
-bool HttpConnection::is_live_stream() const {
-    return x_phase == Phase::streaming && !x_stream->write_queue_full();
+bool HttpConnection::is_transferring() const {
+    return x_phase == Phase::receiving || (x_sends_file && x_stream->queued_bytes() > 0) ||
+           (x_phase == Phase::streaming && !x_stream->write_queue_full());
 }
 
 std::size_t HttpConnection::held_bytes() const {

@@ -45,8 +45,8 @@ class HttpConnection final : public StreamHandler,
     bool is_open() const { return x_stream != nullptr; }
     // Whether a handler is working on a request of this connection.
     bool is_being_answered() const { return x_phase == Phase::answering; }
-    // Whether it carries a stream, such as a watch, whose reader keeps up.
-    bool is_live_stream() const;
+    // Whether it carries an upload, a file that is not yet sent, or a stream whose reader keeps up.
+    bool is_transferring() const;
     // The memory of unsent answers, and of requests that no handler has seen yet.
     std::size_t held_bytes() const;
     // When the peer was last seen to send a request or a part of a body, or to read an answer.

@@ -49,7 +49,7 @@ class StreamHttpServer final : public HttpServer, public HttpConnectionOwner {
     }
 
     // Drops the connection that has waited longest for its peer, among those that hold at least so
-    // many bytes. Live streams go last. False if every such connection is being answered.
+    // many bytes. Transfers go last. False if every such connection is being answered.
     bool drop_stalest(std::size_t held_bytes_min) {
         HttpConnection* stalest = nullptr;
         std::pair<bool, Instant> lowest;
@@ -58,7 +58,7 @@ class StreamHttpServer final : public HttpServer, public HttpConnectionOwner {
                 connection->held_bytes() < held_bytes_min) {
                 continue;
             }
-            const std::pair rank(connection->is_live_stream(), connection->last_progress());
+            const std::pair rank(connection->is_transferring(), connection->last_progress());
             if (stalest == nullptr || rank < lowest) {
                 stalest = connection.get();
                 lowest = rank;

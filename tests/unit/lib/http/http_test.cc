@@ -1,4 +1,5 @@
 #include <signal.h>
+#include <stdlib.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -6,6 +7,7 @@
 #include "lib/http/http_server.h"
 #include "lib/runtime/epoll/epoll_network.h"
 #include "lib/runtime/epoll/socket.h"
+#include "lib/runtime/posix/posix_file_system.h"
 #include "tests/unit/lib/runtime/turns.h"
 
 namespace millrace::runtime::http_test {
@@ -48,6 +50,17 @@ class HttpFixture {
         OwnedDescriptor socket(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
         REQUIRE(::connect(socket.get(), address.get(), address.length) == 0);
         return socket;
+    }
+
+    // Opens silent connections to a server with one free place, until two have been replaced.
+    void crowd() {
+        OwnedDescriptor older = dial();
+        for (int i = 0; i < 2; ++i) {
+            OwnedDescriptor newer = dial();
+            std::string received;
+            run_until(loop, [&] { return receive(older.get(), received); });
+            older = std::move(newer);
+        }
     }
 
     // True at the end of what the peer sends.
@@ -315,6 +328,61 @@ TEST_CASE_METHOD(HttpFixture, "a new connection takes the place of the longest i
     std::string received;
     REQUIRE(receive(idle[0].get(), received));
     REQUIRE_FALSE(receive(idle[2].get(), received));
+}
+
+TEST_CASE_METHOD(HttpFixture, "silent connections do not take the place of an upload") {
+    std::shared_ptr<HttpResponder> upload;
+    std::string body;
+    std::optional<Status> end;
+    serve(
+        [&](const HttpRequest&, const std::shared_ptr<HttpResponder>& responder) {
+            upload = responder;
+            responder->receive(
+                [&](std::string_view piece) {
+                    body += piece;
+                    return Status();
+                },
+                [&](const Status& status) { end = status; });
+        },
+        {.connections_max = 2, .streams_body = [](const HttpRequest&) { return true; }});
+    const OwnedDescriptor socket = dial();
+    say(socket, "PUT / HTTP/1.1\r\nHost: x\r\nContent-Length: 4\r\n\r\nab");
+    run_until(loop, [&] { return body == "ab"; });
+    crowd();
+    say(socket, "cd");
+    run_until(loop, [&] { return end.has_value(); });
+    REQUIRE(end->has_value());
+    REQUIRE(body == "abcd");
+    upload->send(200, {}, "");
+}
+
+TEST_CASE_METHOD(HttpFixture, "silent connections do not take the place of a download") {
+    constexpr std::size_t kFileBytes = 32 << 20;
+    std::string directory = "/tmp/millrace-http-XXXXXX";
+    REQUIRE(::mkdtemp(directory.data()) != nullptr);
+    const auto files = make_posix_file_system();
+    const std::shared_ptr<File> file = *files->open(directory + "/backup", OpenMode::create);
+    REQUIRE(file->truncate(kFileBytes).has_value());
+    REQUIRE(files->remove_tree(directory).has_value());
+    bool has_begun = false;
+    serve(
+        [&](const HttpRequest&, const std::shared_ptr<HttpResponder>& responder) {
+            responder->send_file(200, {}, file, kFileBytes);
+            has_begun = true;
+        },
+        {.connections_max = 2});
+    const OwnedDescriptor socket = dial();
+    say(socket, kGet);
+    run_until(loop, [&] { return has_begun; });
+    crowd();
+    std::size_t received = 0;
+    std::vector<char> buffer(1 << 20);
+    run_until(loop, [&] {
+        const ssize_t count = ::recv(socket.get(), buffer.data(), buffer.size(), MSG_DONTWAIT);
+        received += static_cast<std::size_t>(std::max<ssize_t>(count, 0));
+        return count == 0 || received > kFileBytes;
+    });
+    REQUIRE(received > kFileBytes);
 }
 
 TEST_CASE_METHOD(HttpFixture, "no request is taken while the peer does not read the answers") {
