@@ -148,12 +148,13 @@ void FeatureUpdates::begin(Task& task) {
     const Result<LevelsRecord> next = plan(task);
     const bool is_lowering = std::ranges::any_of(
         task.changes, [this](const FeatureChange& change) { return lowers(x_record, change); });
+    // A survey needs the znode of the levels, which a dry run must not create.
+    const bool needs_survey = is_lowering && (x_record.epoch > 0 || !task.validate_only);
     if (!next) {
         answer(task, ErrorCode::invalid_update_version, next.error().message);
-    } else if (is_lowering && x_record.epoch == 0) {
-        write(
-            {.epoch = 1});  // a survey needs the znode, and the task begins again when it is there
-    } else if (is_lowering && task.stage == Stage::fresh) {
+    } else if (needs_survey && x_record.epoch == 0) {
+        write({.epoch = 1});  // the task begins again when the znode is there
+    } else if (needs_survey && task.stage == Stage::fresh) {
         task.stage = Stage::checking;
         open_survey();
     } else if (task.validate_only || next->epoch == 0) {

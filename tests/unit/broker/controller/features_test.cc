@@ -89,6 +89,7 @@ TEST_CASE("feature levels go up and down under a rising epoch, and leave /featur
     FeatureCluster cluster;
     const Bytes kafka_features = cluster.zk.nodes.at("/feature").data;
     REQUIRE(cluster.ask(kAllOn, kUp, true) == "NONE ");
+    REQUIRE(cluster.ask(kAllOff, kDown, true) == "NONE ");
     REQUIRE_FALSE(cluster.zk.nodes.contains(std::string(paths::kLevels)));
     for (int round = 0; round < 2; ++round) {
         REQUIRE(cluster.ask(kAllOn, kUp) == "NONE ");
