@@ -33,7 +33,8 @@ TEST_CASE("every honoured broker setting of groups changes what the cores read")
     const auto before = in_force(broker_with({}));
     for (const ConfigKey& key : schema().keys) {
         if (key.effect == KeyEffect::honoured &&
-            (key.name.starts_with("group.consumer.") || key.name.starts_with("group.share."))) {
+            (key.name.starts_with("group.consumer.") || key.name.starts_with("group.share.") ||
+             key.name.starts_with("millrace.share."))) {
             const std::string name(key.name);
             const std::int64_t usual = java::parse_int64(*key.default_value).value_or(0);
             const std::int64_t other = static_cast<double>(usual) > key.min ? usual - 1 : usual + 1;

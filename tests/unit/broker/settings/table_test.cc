@@ -156,7 +156,8 @@ TEST_CASE("what is declared as honoured goes into a field") {
             continue;  // read for each listener and mechanism; interop/broker_sasl sets them
         }
         if (setting.name.starts_with("group.consumer.") ||
-            setting.name.starts_with("group.share.")) {
+            setting.name.starts_with("group.share.") ||
+            setting.name.starts_with("millrace.share.")) {
             continue;  // group_values_test.cc sets each of them
         }
         CHECK((goes || topic_only || setting.effect != KeyEffect::honoured ||
