@@ -55,7 +55,7 @@ def settings(keys: list[Key], refused: set[str]) -> dict[str, str]:
 def broker_settings(binaries: pathlib.Path, root: pathlib.Path) -> dict[str, str]:
     keys = read_keys(binaries / "millrace-broker")
     declarations = [part for text in sources(root, "broker/settings").values() for part in re.split(r"\{\.(?=\w+ = )", text)]
-    refused = {match[1] for part in declarations if "KeyEffect::refused" in part and (match := re.match(r'name = "(.*?)"', part))}
+    refused = {match[1] for part in declarations if ".effect = KeyEffect::refused" in part and (match := re.match(r'name = "(.*?)"', part))}
     own = [key for key in keys if key.name.startswith("millrace.")]
     return {"millrace": key_table(own), **settings([key for key in keys if key not in own], refused)}
 
