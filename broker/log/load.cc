@@ -131,7 +131,10 @@ Result<bool> find_or_recover_end(LogState& state, const LoadHints& hints,
         return true;
     }
     if (hints.clean) {
-        if (TRY(find_end(state))) {
+        // A log that has grown behind its last snapshot may end in a batch with a damaged offset.
+        const bool has_last_snapshot =
+            !state.snapshots.empty() && state.snapshots.rbegin()->first == hints.recovery_point;
+        if (TRY(find_end(state)) && !(has_last_snapshot && state.log_end > hints.recovery_point)) {
             return true;
         }
         log_warning("log",

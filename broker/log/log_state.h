@@ -133,9 +133,7 @@ struct LogState {
     std::int64_t last_stable_offset() const;
     // The producer state has transactions and was built across damage. Until the repair, the last
     // stable offset and the aborted transactions may be wrong.
-    bool is_in_doubt() const {
-        return producers.last_unread() >= log_start && producers.has_transactions();
-    }
+    bool is_in_doubt() const;
     std::string path_of(std::string_view name) const;
     std::int64_t now_millis() const {
         return view ? view->now_millis : context.loop.wall_now().millis;

@@ -132,12 +132,13 @@ struct SegmentScan {
     }
 
     // No later batch shows that the offset of the last one has become too high. The recovery point
-    // does, if it is where the batch would have ended without the gap before it.
+    // or a snapshot does, if it is where the batch would end without the gap before it.
     bool has_risen_offset(const BatchCursor& cursor, const BatchHeader& header) const {
+        const std::int64_t end = next_offset + header.last_offset_delta + 1;
         return cursor.at_end() && &segment == &state.active() && !follows_damage &&
                header.magic >= 2 && header.base_offset > next_offset &&
                !state.config.cleanup_compact &&
-               next_offset + header.last_offset_delta + 1 == bounds.synced_end;
+               (end == bounds.synced_end || state.snapshots.contains(end));
     }
 
     // The file of the epochs is complete for synced batches, and may be older than the others. A

@@ -1,5 +1,7 @@
 #include "broker/log/replay.h"
 
+#include <algorithm>
+
 #include "broker/log/epoch_check.h"
 #include "broker/log/file_names.h"
 #include "broker/log/look_up.h"
@@ -90,6 +92,15 @@ bool decides_transaction(const ProducerState& producers, const BatchHeader& head
 }
 
 }  // namespace
+
+// Once the damage is deleted or cut off, no repair can come that would end the doubt.
+bool LogState::is_in_doubt() const {
+    const auto is_damaged = [](const auto& segment) {
+        return segment.second->damage().has_value();
+    };
+    return producers.last_unread() >= log_start && producers.has_transactions() &&
+           std::ranges::any_of(segments, is_damaged);
+}
 
 Result<ProducerState> read_producer_snapshot(runtime::FileSystem& files,
                                              const std::string& directory, std::int64_t offset) {

@@ -491,7 +491,7 @@ TEST_CASE("Recovery notices that the offset of the last batch has become too hig
     pair.put("a", "value");
     pair.put("b", "value");
     pair.own.spoil({1}, [](auto batch) { batch[6] = std::byte{1}; });
-    pair.own.restart(false);
+    pair.own.restart(GENERATE(false, true));
     REQUIRE(pair.own.log->log_end_offset() == 1);
     REQUIRE(pair.own.log->is_suspect());
 }
