@@ -54,13 +54,17 @@ Result<bool> RepairSurvey::measure() {
         if (step.is_taken) {
             x_taken.add(step.batch->header);
         }
+        x_was_compacted |= step.gap_offset < step.batch->header.base_offset ||
+                           (step.batch->header.attributes & kDeleteHorizonBit) != 0;
         return false;
     }
     x_is_measured = true;
     x_at = x_compared_end > 0 ? 0 : x_damaged;
     x_walk.emplace(x_sources[x_at], x_rules, x_peer);
-    // The other replica has all that was ever written there, and this one had no less.
-    return x_compared_end == 0 && x_repaired_bytes == x_sources[x_damaged].facts.size;
+    // The other replica has all that was ever written there, and this one had no less. Compaction
+    // can also lengthen a batch, so equal sizes prove nothing where it has left traces.
+    return x_compared_end == 0 && !x_was_compacted &&
+           x_repaired_bytes == x_sources[x_damaged].facts.size;
 }
 
 // Passes one batch of the log. Returns true at the end.
@@ -125,8 +129,11 @@ Status RepairSurvey::pass_gap(std::int64_t end_offset) {
 
 Status RepairSurvey::pass_batch(const WholeBatch& batch) {
     const BatchHeader& header = batch.header;
-    if (x_at == x_damaged && x_step->is_taken) {
-        x_taken_again.add(header);
+    // The values of other damaged segments count as taken too: their repairs may leave them out.
+    if (x_step->is_taken) {
+        if (x_at == x_damaged) {
+            x_taken_again.add(header);
+        }
         return x_dead.pass(batch, DeadRecords::Origin::taken, std::nullopt);
     }
     if (header.next_offset() <= x_rules.log_start) {

@@ -52,6 +52,7 @@ class RepairSurvey {
     std::uint64_t x_piece_bytes = 0;
 
     bool x_is_measured = false;
+    bool x_was_compacted = false;
     std::uint64_t x_repaired_bytes = 0;
     // The offsets below it may be followed by a tombstone or a marker that is lost.
     std::int64_t x_compared_end = 0;
