@@ -107,6 +107,7 @@ struct LogState {
     std::shared_ptr<Segment> replacement;
     // A truncation that the leader has ordered and that waits for the repair of damage before it.
     std::optional<std::int64_t> pending_cut;
+    std::optional<std::int64_t> closed_for_repair;  // the base offset of a segment that was active
     std::shared_ptr<CutOrder> cut_order;
     bool is_paused = false;  // it is about to be replaced by its copy, or to be closed
     std::vector<runtime::Task> blocked_appends;  // they wait while PartitionLog::is_blocked

@@ -30,6 +30,7 @@ Result<SegmentMap::iterator> segment_to_repair(LogState& log, std::int64_t base_
             return rolled.error().code == Errc::busy ? fail(rolled.error())
                                                      : fail_log(log, rolled.error());
         }
+        log.closed_for_repair = base_offset;
     }
     if (replaceable_end(log) < log.end_of_segment(at) || log.flushing.cut_unsaved) {
         want_sync(log);
@@ -207,19 +208,33 @@ Status SegmentRepair::rebuilt(LogState& log) {
         });
         return {};
     }
+    if (!x_cut && can_reopen(log)) {
+        plan_final_cut(log, &SegmentRepair::rebuilt);
+        return {};
+    }
     if (!x_rebuild->catch_up(log)) {
         run([this] { return x_rebuild->advance(); }, &SegmentRepair::rebuilt);
         return {};
     }
     if (is_cut()) {
-        plan_pending_cut(log);
+        plan_final_cut(log, &SegmentRepair::install);
         return {};
+    }
+    if (!can_reopen(log)) {
+        x_cut.reset();
     }
     return install(log);
 }
 
-// The new segment ends at the pending truncation, so both must take effect in one turn.
-void SegmentRepair::plan_pending_cut(LogState& log) {
+// If nothing was appended since the repair closed the active segment, a cut at its end makes it the
+// active one again. The replica then has the same segments as before, and as the other replicas.
+bool SegmentRepair::can_reopen(const LogState& log) const {
+    return log.closed_for_repair == damaged().facts.base_offset && !x_pending_cut &&
+           !log.cut_order && x_rewrite->end_offset() == log.log_end;
+}
+
+// The new segment ends at the cut, so both must take effect in one turn.
+void SegmentRepair::plan_final_cut(LogState& log, Next next) {
     const auto plan = [self = shared_from_this()](LogState& view) {
         std::shared_ptr<Segment> repaired = self->x_rewrite->copy_for_view();
         repaired->txn_index() = view.active().txn_index();
@@ -234,9 +249,8 @@ void SegmentRepair::plan_pending_cut(LogState& log) {
         return planned;
     };
     look_up(log, {.last_offset = damaged().facts.base_offset}, plan,
-            [self = shared_from_this()](const Status& status) {
-                self->go_on(status ? Result<bool>(true) : fail(status.error()), nullptr,
-                            &SegmentRepair::install);
+            [self = shared_from_this(), next](const Status& status) {
+                self->go_on(status ? Result<bool>(true) : fail(status.error()), nullptr, next);
             });
 }
 
@@ -264,7 +278,13 @@ Status SegmentRepair::install_files(LogState& log) {
         x_cut->active->txn_index() = log.segments.at(base_offset)->txn_index();
         x_cut->producers = log.producers;
     }
-    return apply_cut(log, std::move(*x_cut));
+    // A leader may have begun its epoch at the log end, and only an ordered truncation ends that.
+    const auto begun = x_pending_cut ? std::nullopt : log.epochs.start_after(log.log_end - 1);
+    TRY(apply_cut(log, std::move(*x_cut)));
+    if (begun) {
+        log.epochs.assign(begun->epoch, begun->start_offset);
+    }
+    return {};
 }
 
 // Large files take a while to go, so the lane closes the old ones or removes the unfinished ones.

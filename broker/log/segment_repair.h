@@ -43,7 +43,8 @@ class SegmentRepair : public std::enable_shared_from_this<SegmentRepair> {
     Status rewritten(LogState& log);
     void mark_dirty(LogState& log);
     Status rebuilt(LogState& log);
-    void plan_pending_cut(LogState& log);
+    bool can_reopen(const LogState& log) const;
+    void plan_final_cut(LogState& log, Next next);
     Status install(LogState& log);
     Status install_files(LogState& log);
     void end(const Status& status);

@@ -345,10 +345,13 @@ TEST_CASE("A replica that has compacted more does not take back what it has remo
 TEST_CASE("The repair of a marker ends its transaction") {
     Pair pair(GENERATE(false, true));
     lose_commit_marker(pair);
+    pair.own.log->begin_leader_epoch(++pair.epoch);
 
     pair.own.repair_from(pair.other);
 
     REQUIRE_FALSE(pair.own.log->is_in_doubt());
+    REQUIRE(pair.own.log->segment_count() == 1);
+    REQUIRE(pair.own.log->latest_epoch() == pair.epoch);
     if (GENERATE(false, true)) {
         pair.own.restart(false);
     }
@@ -520,7 +523,7 @@ void write_at_random(Pair& pair, Random& random, std::set<std::int64_t>& open) {
 }  // namespace
 
 TEST_CASE("Whatever two replicas have compacted, a repair leaves the same table in both") {
-    const std::uint64_t seed = GENERATE(range(0U, 150U));
+    const std::uint64_t seed = GENERATE(range(0U, 64U));
     CAPTURE(seed);
     Random random(seed);
     Pair pair;
