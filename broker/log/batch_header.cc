@@ -189,7 +189,7 @@ Result<bool> BatchCursor::is_epoch_damaged(const BatchHeader& header) {
     if (!has_damaged_epoch(*x_epochs, header, neighbors, x_is_strict)) {
         return false;
     }
-    if (neighbors.after &&
+    if (neighbors.after && neighbors.after->leader_epoch < header.leader_epoch &&
         neighbors.after->leader_epoch == x_epochs->epoch_at(header.base_offset)) {
         return true;
     }

@@ -1,5 +1,7 @@
 #include "broker/log/epoch_check.h"
 
+#include <algorithm>
+
 namespace millrace::broker::log {
 
 namespace {
@@ -32,14 +34,24 @@ bool has_damaged_epoch(const LeaderEpochs& epochs, const BatchHeader& batch,
             return false;
         }
     }
-    // The forgotten epochs lie directly before the one to which the log fell, and are not lower.
-    const auto next = epochs.start_after(batch.base_offset);
-    const bool returns =
-        neighbors.after && neighbors.after->leader_epoch == epochs.epoch_at(batch.base_offset);
-    if (!next || epoch < next->epoch || returns) {
+    const std::int32_t expected = epochs.epoch_at(batch.base_offset);
+    const bool is_in_order = neighbors.before && neighbors.before->leader_epoch <= epoch;
+    // Had the epoch fallen to the expected one, the log would have that start behind this batch.
+    if (epoch > expected && neighbors.after && neighbors.after->leader_epoch == expected) {
         return true;
     }
-    return std::int64_t{epoch} - epochs.latest() > (is_strict ? 0 : kEpochFallMax);
+    if (epoch < expected) {
+        return !is_in_order;
+    }
+    if (is_strict && epoch > epochs.latest()) {
+        return true;
+    }
+    // What is left may be a forgotten epoch, unless it is far above all that are known.
+    std::int64_t highest = epochs.latest();
+    for (const auto& neighbor : {neighbors.before, neighbors.after}) {
+        highest = std::max<std::int64_t>(highest, neighbor ? neighbor->leader_epoch : -1);
+    }
+    return epoch - highest > kEpochFallMax;
 }
 
 bool is_epoch_outlier(const BatchHeader& batch, const BatchNeighbors& neighbors) {

@@ -176,6 +176,7 @@ Status load_segments(LogState& state, const LoadHints& hints, const FolderConten
         }
     }
     state.producers.note_unread(last_unread);
+    forget_deleted_damage(state);
     state.producers.on_high_watermark(state.high_watermark);
     state.recovery_point =
         clean ? state.log_end : std::clamp<std::int64_t>(hints.recovery_point, 0, state.log_end);

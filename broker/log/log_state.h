@@ -192,6 +192,9 @@ Status create_log(LogState& state);
 Status load_log(LogState& state, const LoadHints& hints);
 // Sets the producer state to that at an offset: the newest snapshot at or below, and the batches behind it.
 Status rebuild_producers(LogState& state, std::int64_t end_offset);
+// To be called when the log start has risen, or the producer state is new. Forgets damage below the
+// log start, and the open transactions that have no readable batch and whose markers it may hide.
+void forget_deleted_damage(LogState& state);
 // Adds the batches before the last one of each producer, as far as they lie close to the offset.
 Status recall_batches(LogState& state, std::int64_t end_offset);
 // Whether a batch that is out of sequence may repeat one from before a clean start, which reads no

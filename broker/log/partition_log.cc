@@ -376,11 +376,7 @@ Status PartitionLog::advance_log_start_offset(std::int64_t offset) {
     }
     if (offset > state.log_start) {
         state.log_start = offset;
-        // If the damage reaches beyond the new start, the next reader finds it again.
-        Segment& first = *state.floor_segment(offset)->second;
-        if (first.damage() && first.damage()->offset < offset && !state.is_compacting) {
-            first.forget_damage();
-        }
+        forget_deleted_damage(state);
         if (state.epochs.truncate_start(offset)) {
             save_epochs(state);
         }

@@ -1,5 +1,7 @@
 #include "broker/log/repair_survey.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 
 namespace millrace::broker::log {
@@ -142,9 +144,18 @@ Status RepairSurvey::pass_batch(const WholeBatch& batch) {
     const bool is_compared = header.base_offset < x_compared_end;
     std::optional<WholeBatch> other;
     if (is_compared || (x_taken_again != TakenBatches{} && !batch.has_all_records())) {
-        // Every version of a batch has the same last offset, also in the old formats.
-        other = TRY(x_peer.from(header.last_offset()));
+        other = TRY(x_peer.from(std::max(header.base_offset, x_rules.log_start)));
         if (other->header.last_offset() != header.last_offset()) {
+            // A compressed set of the old formats bears the offset of the last message that is left
+            // in it, so its absence proves nothing about the others.
+            if (is_compared && ((header.magic < 2 && header.compressed()) ||
+                                other->header.base_offset <= header.last_offset())) {
+                return fail(
+                    Errc::conflict,
+                    fmt::format(
+                        "the replicas have compacted the messages of an old format at offset {} differently",
+                        header.last_offset()));
+            }
             other.reset();
         }
     }

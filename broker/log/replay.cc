@@ -102,6 +102,29 @@ bool LogState::is_in_doubt() const {
            std::ranges::any_of(segments, is_damaged);
 }
 
+void forget_deleted_damage(LogState& state) {
+    ProducerState& producers = state.producers;
+    if (producers.last_unread() >= state.log_start) {
+        return;
+    }
+    // If the damage reaches beyond the log start, the next reader finds it again.
+    Segment& first = *state.floor_segment(state.log_start)->second;
+    if (first.damage() && first.damage()->offset < state.log_start && !state.is_compacting) {
+        first.forget_damage();
+    }
+    if (producers.last_unread() < 0) {
+        return;
+    }
+    // A transaction that does go on is opened again by its next batch.
+    for (const auto& [producer_id, producer] : producers.producers()) {
+        if (producer.transaction_first_offset.value_or(kNoLimit) <= producers.last_unread() &&
+            (producer.batches.empty() || producer.batches.back().last_offset < state.log_start)) {
+            producers.forget_transaction(producer_id);
+        }
+    }
+    producers.forget_unread();
+}
+
 Result<ProducerState> read_producer_snapshot(runtime::FileSystem& files,
                                              const std::string& directory, std::int64_t offset) {
     constexpr std::uint64_t kSnapshotBytesMax = 1U << 30;

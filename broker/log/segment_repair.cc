@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "broker/log/checkpoints.h"
 #include "broker/log/journal_link.h"
 #include "lib/base/log.h"
 
@@ -264,13 +265,20 @@ Status SegmentRepair::install(LogState& log) {
 
 Status SegmentRepair::install_files(LogState& log) {
     const std::int64_t base_offset = damaged().facts.base_offset;
+    bool has_new_epochs = false;
+    for (const EpochStart& start : x_rewrite->walk().found_epochs()) {
+        has_new_epochs |= log.epochs.amend(start);
+    }
+    if (has_new_epochs) {
+        // The queue stores them before the rename. A sync that is running may write the old ones,
+        // and uses the usual temporary name.
+        const std::string name = fmt::format("{}.repaired", kLeaderEpochFile);
+        TRY(log.queue->adopt(name, 0)->replace(as_bytes(encode_leader_epochs(log.epochs))));
+        TRY(log.queue->rename(name, std::string(kLeaderEpochFile)));
+        save_epochs(log);
+    }
     TRY(x_rebuild->install(log));
     TRY(x_rewrite->install(log));
-    for (const EpochStart& start : x_rewrite->walk().found_epochs()) {
-        if (log.epochs.amend(start)) {
-            save_epochs(log);
-        }
-    }
     if (!x_cut) {
         return {};
     }

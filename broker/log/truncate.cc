@@ -90,6 +90,7 @@ Status cut_files(LogState& state, CutPlan plan) {
     }
     after_cut(state, std::min(state.log_start, new_end), new_end);
     state.producers = std::move(plan.producers);
+    forget_deleted_damage(state);
     state.producers.on_high_watermark(state.high_watermark);
     return remove_snapshots(state,
                             [&](std::int64_t offset) { return !plan.snapshots.contains(offset); });
@@ -256,6 +257,7 @@ Result<bool> retain(LogState& state, const MissingSegments& missing) {
                       std::chrono::milliseconds(state.config.file_delete_delay_ms)));
     state.log_start = std::max(state.log_start, start);
     state.high_watermark = std::max(state.high_watermark, state.log_start);
+    forget_deleted_damage(state);
     if (state.epochs.truncate_start(state.log_start)) {
         save_epochs(state);
     }

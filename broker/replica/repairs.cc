@@ -212,6 +212,7 @@ void Repairs::end(const Status& status) {
         return;
     }
     if (status.error().code == Errc::busy) {
+        x_damaged[id].next = x_runtime.loop.now();  // the other segments have their turn first
         return;
     }
     Tries& tries = x_damaged[id];

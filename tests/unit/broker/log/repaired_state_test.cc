@@ -1,203 +1,24 @@
 // Repairs of logs with transactions, and of replicas that are compacted differently.
-#include "broker/log/batch_records.h"
 #include "broker/log/file_names.h"
-#include "broker/log/stretch_check.h"
 #include "lib/base/random.h"
-#include "tests/unit/broker/log/fixture.h"
+#include "lib/kafka/message_set.h"
+#include "tests/unit/broker/log/repaired_log.h"
 
 namespace repaired_state_test {
 
 using namespace millrace;
 using namespace millrace::broker::log;
 using namespace millrace::broker::log::testing;
+using namespace millrace::broker::log::testing::repair;
 
 namespace {
-
-using Table = std::map<std::string, std::string>;
-using Offsets = std::vector<std::int64_t>;
-using Change = std::pair<std::string, std::optional<std::string>>;  // no value: a tombstone
-
-const std::string kFolder = "/logs/t-0/";
-
-struct Replica : World {
-    explicit Replica(bool is_compacted) {
-        config.cleanup_delete = false;
-        config.cleanup_compact = is_compacted;
-        config.delete_retention_ms = 1;
-        config.segment_bytes = 700;
-        log = open(config);
-    }
-
-    void sync() {
-        log->set_high_watermark(log->log_end_offset());
-        log->sync_soon();
-        settle();
-    }
-    // Removes what is superseded, and with more passes the tombstones and the spent markers too.
-    void compact(int passes = 3) {
-        for (int pass = 0; pass < passes; ++pass) {
-            sync();
-            loop.advance(1s);
-            CompactionPlan plan = log->compaction_plan();
-            plan.first_dirty = 0;
-            log->compact(plan, {.lane = runtime::DiskLane{7},
-                                .key_memory_bytes = 1 << 20,
-                                .load_factor = 0.9,
-                                .piece_bytes = 700,
-                                .pause = [](std::uint64_t) { return Duration{}; },
-                                .then = [](const auto&) {}});
-            settle();
-        }
-    }
-    void restart(bool is_clean) {
-        const LoadHints hints{.clean = is_clean,
-                              .recovery_point = log->recovery_point(),
-                              .high_watermark = log->high_watermark(),
-                              .cleaned_to = log->cleaned_to()};
-        REQUIRE((!is_clean || log->close()));
-        log.reset();
-        crash();
-        files.set_fault(nullptr);
-        settle();
-        log = open(config, hints);
-    }
-
-    Result<Bytes> serve(std::int64_t offset, std::uint32_t max_bytes = 200) {
-        const ReadResult read =
-            TRY(read_verified(*log, {offset, log->log_end_offset(), max_bytes, true}));
-        Bytes bytes(read.size);
-        if (read.size > 0) {
-            TRY(read.file->read_at(read.position, bytes));
-        }
-        return bytes;
-    }
-    // Stops at damage.
-    void visit(const std::function<void(const BatchHeader&, BytesView)>& on_batch) {
-        for (std::int64_t offset = log->log_start_offset();;) {
-            const auto batch = serve(offset, 1);
-            if (!batch || batch->empty()) {
-                return;
-            }
-            const BatchHeader header = parse_batch_header(*batch).value();
-            on_batch(header, *batch);
-            offset = header.next_offset();
-        }
-    }
-    Offsets record_offsets() {
-        Offsets offsets;
-        visit([&](const BatchHeader& header, BytesView) {
-            if (header.record_count > 0) {
-                offsets.push_back(header.base_offset);
-            }
-        });
-        return offsets;
-    }
-    Offsets aborted() {
-        Offsets first_offsets;
-        for (const auto& found : log->aborted_transactions(0, log->log_end_offset()).value()) {
-            first_offsets.push_back(found.first_offset);
-        }
-        return first_offsets;
-    }
-    // What a consumer with read_committed makes of the log, if it gets all of it in one response.
-    Table table() {
-        Table values;
-        auto pending = log->aborted_transactions(0, log->log_end_offset()).value();
-        std::set<std::int64_t> aborting;
-        visit([&](const BatchHeader& header, BytesView batch) {
-            std::erase_if(pending, [&](const AbortedTransaction& one) {
-                return one.first_offset <= header.last_offset() &&
-                       (aborting.insert(one.producer_id), true);
-            });
-            if (const auto marker = parse_marker(batch); marker && !marker->commit) {
-                aborting.erase(header.producer_id);
-            }
-            if (header.control() || header.base_offset >= log->last_stable_offset() ||
-                (header.transactional() && aborting.contains(header.producer_id))) {
-                return;
-            }
-            REQUIRE(visit_records(header, batch, [&](const kafka::Record& record) {
-                if (record.value) {
-                    values[to_text(*record.key)] = to_text(*record.value);
-                } else {
-                    values.erase(to_text(*record.key));
-                }
-                return true;
-            }));
-        });
-        values.erase("padding");
-        return values;
-    }
-
-    std::vector<std::string> files_with(std::string_view part) {
-        std::vector<std::string> paths;
-        for (const auto& entry : files.list("/logs/t-0").value()) {
-            if (entry.name.contains(part)) {
-                paths.push_back(kFolder + entry.name);
-            }
-        }
-        return paths;
-    }
-    // Changes the batches that begin at these offsets. By default they become zeros.
-    void spoil(
-        const Offsets& offsets, const std::function<void(std::span<std::byte>)>& change =
-                                    [](auto batch) { std::ranges::fill(batch, std::byte{}); }) {
-        sync();
-        for (const std::string& path : files_with(kLogSuffix)) {
-            if (!path.ends_with(kLogSuffix)) {
-                continue;
-            }
-            Bytes bytes = files.contents(path);
-            for (std::span rest(bytes); const auto header = parse_batch_header(rest);
-                 rest = rest.subspan(header->size)) {
-                if (std::ranges::count(offsets, header->base_offset) > 0) {
-                    change(rest.first(header->size));
-                }
-            }
-            const auto file = *files.open(path, runtime::OpenMode::read_write);
-            REQUIRE(file->write_at(0, bytes));
-            REQUIRE(file->sync_data());
-        }
-        loop.advance(120s);  // the records are no longer trusted for being fresh
-    }
-
-    std::optional<Status> outcome;
-    void begin_repair(Replica& other, std::size_t which = 0) {
-        outcome.reset();
-        log->repair({.segment_base_offset = log->damage().at(which).segment_base_offset,
-                     .fetch = [&other](std::int64_t offset,
-                                       const auto& then) { then(other.serve(offset)); },
-                     .then = [this](const Status& status) { outcome = status; }});
-    }
-    Status repair_one(Replica& other, std::size_t which = 0) {
-        begin_repair(other, which);
-        settle();
-        if (!outcome.value() && outcome->error().code == Errc::busy) {  // it was the active segment
-            begin_repair(other, which);
-            settle();
-        }
-        return outcome.value();
-    }
-    // Reads the log, and repairs each damaged segment that this finds.
-    void repair_from(Replica& other) {
-        for (record_offsets(); !log->damage().empty(); record_offsets()) {
-            const Status repaired = repair_one(other);
-            INFO((repaired ? "" : repaired.error().message));
-            REQUIRE(repaired);
-            log->invariants();
-        }
-    }
-
-    LogConfig config;
-    std::unique_ptr<PartitionLog> log;
-};
 
 // Two replicas that get the same appends. `own` is the one that is damaged.
 struct Pair {
     explicit Pair(bool is_compacted = true) : own(is_compacted), other(is_compacted) {}
 
     void append_to_both(const Bytes& batch, AppendOrigin origin) {
-        for (Replica* replica : {&own, &other}) {
+        for (RepairedLog* replica : {&own, &other}) {
             REQUIRE(append(*replica->log, batch, epoch, origin).ok());
         }
     }
@@ -229,14 +50,14 @@ struct Pair {
     // Closes the segment. Compaction keeps the last batch of a segment, so that is padding.
     void roll() {
         put("padding", "");
-        for (Replica* replica : {&own, &other}) {
+        for (RepairedLog* replica : {&own, &other}) {
             REQUIRE(replica->log->roll());
             replica->sync();
         }
     }
 
-    Replica own;
-    Replica other;
+    RepairedLog own;
+    RepairedLog other;
     std::int32_t epoch = 0;
     std::map<std::int64_t, std::int32_t> sequences;
 };
@@ -472,6 +293,45 @@ TEST_CASE("The batches from before a fall of the leader epoch are not damaged") 
     REQUIRE(pair.own.log->damage().empty());
 }
 
+TEST_CASE("A plausible epoch that the file of the epochs lacks stays readable") {
+    Pair pair(false);
+    for (const std::int32_t epoch : {0, 0, 4, 6}) {
+        pair.epoch = epoch;
+        pair.put("a", "value");
+    }
+    REQUIRE(pair.own.log->close());
+    const std::string stored = GENERATE("0\n1\n0 0\n", "0\n2\n0 0\n4 2\n", "0\n2\n0 0\n6 3\n");
+    pair.own.files.put(kFolder + "leader-epoch-checkpoint", as_bytes(stored));
+    pair.own.restart(true);
+    REQUIRE(pair.own.record_offsets() == Offsets{0, 1, 2, 3});
+}
+
+TEST_CASE("A transaction ends when its records and its damaged marker are deleted") {
+    Pair pair(false);
+    lose_commit_marker(pair);
+    REQUIRE(pair.own.log->advance_log_start_offset(2));
+    REQUIRE_FALSE(pair.own.log->is_in_doubt());
+    REQUIRE(pair.own.log->last_stable_offset() == 3);
+}
+
+TEST_CASE("A repair is refused if a compressed set of an old format was compacted differently") {
+    Pair pair;
+    for (RepairedLog* replica : {&pair.own, &pair.other}) {
+        const Bytes batch =
+            make_batch({.records = replica == &pair.own ? 4 : 2, .codec = kafka::Codec::gzip});
+        const auto set =
+            kafka::message_set_of_batches(batch, {.magic = 1, .inflated_bytes_max = 1 << 20});
+        REQUIRE(replica->log->append_as_follower(set.value(), 0).ok());
+        for (std::int64_t offset = replica == &pair.own ? 4 : 5; offset < 6; ++offset) {
+            REQUIRE(replica->log->append_as_follower(make_batch({}, {}, offset), 0).ok());
+        }
+    }
+    pair.roll();
+    pair.own.spoil({4});
+    REQUIRE(pair.own.record_offsets() == Offsets{3});
+    REQUIRE(pair.own.repair_one(pair.other).error().code == Errc::conflict);
+}
+
 TEST_CASE("A repair restores the start of an epoch that lay in the damage") {
     Pair pair(false);
     for (const std::int32_t epoch : {0, 0, 1, 3, 3}) {
@@ -533,7 +393,7 @@ TEST_CASE("Whatever two replicas have compacted, a repair leaves the same table 
             write_at_random(pair, random, open);
         }
         pair.roll();
-        for (Replica* replica : {&pair.own, &pair.other}) {
+        for (RepairedLog* replica : {&pair.own, &pair.other}) {
             replica->compact(random.chance(0.3) ? static_cast<int>(random.between(1, 3)) : 0);
         }
     }
