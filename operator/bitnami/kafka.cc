@@ -55,6 +55,24 @@ void add_kafka_config(const Workload& kafka, const Settings& settings, json& spe
     }
 }
 
+// The settings and variables with which the brokers authenticate to ZooKeeper or encrypt.
+std::vector<std::string> zookeeper_security(const Workload& kafka, const Settings& settings) {
+    std::vector<std::string> found;
+    for (const char* key : {"zookeeper.ssl.client.enable", "zookeeper.set.acl"}) {
+        if (java::parse_boolean(java::trim(value_of(settings, key, "false"))).value_or(true)) {
+            found.emplace_back(key);
+        }
+    }
+    for (const char* name :
+         {"KAFKA_ZOOKEEPER_PROTOCOL", "KAFKA_ZOOKEEPER_USER", "KAFKA_ZOOKEEPER_PASSWORD"}) {
+        const Content value = kafka.variable(name);
+        if (!value.unread.empty() || (!value.text.empty() && value.text != "PLAINTEXT")) {
+            found.emplace_back(name);
+        }
+    }
+    return found;
+}
+
 void add_coordinators(const Workload& kafka, const Settings& settings, const std::string& ensemble,
                       bool takes_over, json& spec) {
     const std::string connect = value_of(settings, "zookeeper.connect");
@@ -70,6 +88,13 @@ void add_coordinators(const Workload& kafka, const Settings& settings, const std
         kafka.note(
             "its ZooKeeper is not in the input and stays in use; if it needs TLS or SASL, add "
             "them to spec.coordinator");
+        if (const auto security = zookeeper_security(kafka, settings); !security.empty()) {
+            kafka.lose(conversion::LossKind::authentication,
+                       fmt::format("TLS and SASL for its ZooKeeper are not carried over ({}), so "
+                                   "the new brokers cannot use it until you add them to "
+                                   "spec.coordinator",
+                                   fmt::join(security, ", ")));
+        }
     } else {
         spec["ensembleRef"]["name"] = ensemble;
     }

@@ -76,6 +76,11 @@ class KafkaTakeOver {
         note("spec.kafka",
              "topics.deletionPolicy is Retain, so that a hand-back deletes no topic; set it to "
              "Delete once the take-over is final");
+        note("spec.kafka",
+             fmt::format("the Service {0}-kafka-bootstrap keeps its name, but {0}-kafka-brokers "
+                         "and the names of single pods below it end; first move clients that "
+                         "bootstrap from them",
+                         x_name));
         keep_protocol_version(spec);
         conversion::screen_broker_config(spec, fmt::format("Kafka {}: spec.kafka.config.", x_name),
                                          x_outcome.losses);

@@ -143,6 +143,25 @@ TEST_CASE_METHOD(Release, "The import neither widens nor loses access in silence
     REQUIRE(convert().errors.at(0).contains("both a certificate and a password"));
 }
 
+TEST_CASE_METHOD(Release, "TLS or SASL for an external ZooKeeper is a loss", "[take_over]") {
+    kafka["KAFKA_CFG_ZOOKEEPER_CONNECT"] = "elsewhere:2181";
+    kafka["KAFKA_ZOOKEEPER_PROTOCOL"] = "PLAINTEXT";
+    kafka["KAFKA_CFG_ZOOKEEPER_SET_ACL"] = "false";
+    REQUIRE_FALSE(losses().contains("spec.coordinator"));
+    const auto [name, value] =
+        GENERATE(table<std::string, std::string>({{"KAFKA_CFG_ZOOKEEPER_SSL_CLIENT_ENABLE", "true"},
+                                                  {"KAFKA_CFG_ZOOKEEPER_SET_ACL", "TRUE"},
+                                                  {"KAFKA_ZOOKEEPER_PROTOCOL", "SASL_SSL"},
+                                                  {"KAFKA_ZOOKEEPER_USER", "kafka"},
+                                                  {"KAFKA_ZOOKEEPER_PASSWORD", "hunter2"}}));
+    kafka[name] = value;
+    REQUIRE(std::ranges::any_of(convert().losses, [](const conversion::Loss& loss) {
+        return loss.kind == conversion::LossKind::authentication &&
+               loss.text.contains("spec.coordinator");
+    }));
+    REQUIRE_FALSE(losses().contains("hunter2"));
+}
+
 TEST_CASE_METHOD(Release, "A ZooKeeper that is not in the input stays in use", "[take_over]") {
     kafka["KAFKA_CFG_ZOOKEEPER_CONNECT"] = "zk-0.zk-headless:2181,zk-1.zk-headless:2181";
     REQUIRE(convert().resources.at(1)["spec"]["coordinator"]["connect"] ==

@@ -34,6 +34,7 @@ TEST_CASE("A Kafka without node pools is taken over on its claims", "[take_over]
             json{{"name", "data-shop-zookeeper-2"}, {"nodeId", 3}, {"directory", "data"}});
     json& cluster = outcome.resources.at(1)["spec"];
     REQUIRE(cluster["chroot"] == "/");
+    REQUIRE(json(outcome.notes).dump().contains("shop-kafka-brokers and the names of single pods"));
     REQUIRE(!cluster.contains("paused"));
     REQUIRE(cluster["topics"]["deletionPolicy"] == "Retain");
     REQUIRE(cluster["config"]["inter.broker.protocol.version"] == "3.7");
