@@ -86,7 +86,10 @@ std::string console_name(std::string_view cluster) {
 }
 
 std::string console_hash(const Console& console) {
-    return Node{.arguments = {unmarked_console_pod(console).dump(), console_config_map(console),
+    // The default CPU limit matters only when a pod is created, so it restarts no console.
+    Console hashed = console;
+    hashed.broker_resources.clear();
+    return Node{.arguments = {unmarked_console_pod(hashed).dump(), console_config_map(console),
                               console.secret_versions}}
         .settings_hash();
 }

@@ -1,6 +1,7 @@
 #include <catch2/catch.hpp>
 
 #include "operator/reconcile/plan_console.h"
+#include "operator/resources/console.h"
 #include "tests/unit/operator/reconcile/cluster.h"
 
 namespace millrace::kube_operator::reconcile::console_test {
@@ -89,6 +90,15 @@ TEST_CASE("A console has a CPU limit if the brokers have one, or the resources o
     REQUIRE(planned(input).contains(R"("limits":{"cpu":"500m","memory":"512Mi"})"));
     input.cluster.spec.console.resources = R"({"limits":{"cpu":2}})";
     REQUIRE(planned(input).contains(R"("resources":{"limits":{"cpu":2}})"));
+}
+
+TEST_CASE("The default CPU limit does not restart a console") {
+    resources::Console console;
+    const std::string hash = resources::console_hash(console);
+    console.broker_resources = R"({"limits":{"cpu":4}})";
+    REQUIRE(resources::console_hash(console) == hash);
+    console.resources = console.broker_resources;
+    REQUIRE(resources::console_hash(console) != hash);
 }
 
 TEST_CASE("A console trusts the certificate of its listener without mounting the key") {
