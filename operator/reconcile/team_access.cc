@@ -175,23 +175,14 @@ std::string user_refusal(const api::KafkaCluster& cluster, std::span<const api::
     return refusal;
 }
 
-std::string acl_refusal(const api::KafkaCluster& cluster, std::span<const api::BrokerPool> pools,
-                        const api::KafkaUser& user) {
+std::string acl_refusal(const api::KafkaCluster& cluster, const api::KafkaUser& user) {
     const std::string& name_space = user.metadata.namespace_name;
     if (name_space == cluster.metadata.namespace_name) {
         return "";
     }
     const std::optional<api::AllowedNamespace> grant = grant_for(cluster, name_space);
-    const bool is_open = opens_resources_without_acls(cluster, pools);
     for (std::size_t i = 0; i < user.spec.acls.size(); ++i) {
         const api::AclRule& rule = user.spec.acls[i];
-        if (rule.type == "deny" && is_open && !(grant && is_teams_own(*grant, rule))) {
-            return fmt::format(
-                "spec.authorization.acls[{}]: namespace {} may not deny anything on {}, because "
-                "with allow.everyone.if.no.acl.found the rule would lock out all other users; "
-                "remove the rule",
-                i, name_space, resource_title(rule));
-        }
         for (const std::string& operation : rule.operations) {
             if (rule.type == "deny" || (grant && allows_operation(*grant, rule, operation))) {
                 continue;
@@ -219,14 +210,25 @@ std::string lockout_refusal(const api::KafkaCluster& cluster,
     }
     for (std::size_t i = 0; i < user.spec.acls.size(); ++i) {
         const api::AclRule& rule = user.spec.acls[i];
-        const auto covers = [&rule](const UserAcl& acl) { return covers_rule(acl, rule); };
-        if (!is_teams_own(*grant, rule) && std::ranges::none_of(present, covers)) {
-            return fmt::format(
-                "spec.authorization.acls[{}]: {} has no ACL and is open to everybody by "
-                "allow.everyone.if.no.acl.found, so the rule would lock out all other users; "
-                "remove the rule until its owner has given it an ACL",
-                i, resource_title(rule));
+        // A denial that the brokers have already is kept, because its removal would grant access.
+        const auto covers = [&rule](const UserAcl& acl) {
+            return covers_rule(acl, rule) && (rule.type != "deny" || acl.permission == "Deny");
+        };
+        if (is_teams_own(*grant, rule) || std::ranges::any_of(present, covers)) {
+            continue;
         }
+        if (rule.type == "deny") {
+            return fmt::format(
+                "spec.authorization.acls[{}]: namespace {} may not deny anything on {}, because "
+                "with allow.everyone.if.no.acl.found the rule would lock out all other users; "
+                "remove the rule",
+                i, name_space, resource_title(rule));
+        }
+        return fmt::format(
+            "spec.authorization.acls[{}]: {} has no ACL and is open to everybody by "
+            "allow.everyone.if.no.acl.found, so the rule would lock out all other users; "
+            "remove the rule until its owner has given it an ACL",
+            i, resource_title(rule));
     }
     return "";
 }
@@ -250,8 +252,9 @@ const Claimant* find_name_owner(std::span<const Claimant> claimants,
 
 std::string unread_message(std::string_view what, std::string_view name_space) {
     return fmt::format(
-        "{} exists and may belong to namespace {}, which the operator has not been able to read; "
-        "restore the operator's Role there, or stop watching that namespace",
+        "{} exists and may belong to namespace {}; if the operator cannot read that namespace, "
+        "restore its Role there or stop watching it, and otherwise delete the resource there that "
+        "has lost the permission for this name",
         what, name_space);
 }
 

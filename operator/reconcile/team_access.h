@@ -20,8 +20,7 @@ std::string topic_refusal(const api::KafkaCluster& cluster, const std::string& n
 // pools: those of the cluster, whose settings may name super users.
 std::string user_refusal(const api::KafkaCluster& cluster, std::span<const api::BrokerPool> pools,
                          const std::string& name_space, std::string_view user);
-std::string acl_refusal(const api::KafkaCluster& cluster, std::span<const api::BrokerPool> pools,
-                        const api::KafkaUser& user);
+std::string acl_refusal(const api::KafkaCluster& cluster, const api::KafkaUser& user);
 
 // With allow.everyone.if.no.acl.found, the first ACL on a resource closes it to everybody else. This
 // returns why a rule of the user would close a resource that is not its team's, or an empty string.

@@ -86,6 +86,14 @@ reconcile::NameAccess claim_name(Caches& caches, const OwnKey& key, const nlohma
     if (!own.is_allowed) {
         return {.refusal = refusal_for(caches, resource, cluster, own.name_space)};
     }
+    // A holder whose permission was withdrawn under an earlier release has no proof. Its status may
+    // also be forged, so it only keeps other teams from adopting what exists on the brokers.
+    if (!own.holds && own.name_space != cluster.metadata.namespace_name) {
+        if (const auto holder = std::ranges::find_if(claimants, &reconcile::Claimant::holds);
+            holder != claimants.end()) {
+            return {.unread = holder->name_space};
+        }
+    }
     for (const std::string& name_space : caches.unread()) {
         if (!(own.holds && own.is_proven) &&
             refusal_for(caches, resource, cluster, name_space).empty()) {

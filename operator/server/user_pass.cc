@@ -107,7 +107,7 @@ class UserPass : public std::enable_shared_from_this<UserPass> {
         const std::string refusal =
             names_key
                 ? "spec.authentication.password names the Secret with the operator's key; name another Secret"
-                : reconcile::acl_refusal(*x_cluster, x_pools, x_user);
+                : reconcile::acl_refusal(*x_cluster, x_user);
         if (!refusal.empty() && !x_user.metadata.deleting()) {
             finish("NotAllowed", refusal);
         } else if (x_user.metadata.deleting() ||

@@ -16,7 +16,7 @@ bool allows(const api::AllowedNamespace& grant, const api::AclRule& rule) {
     api::KafkaUser user;
     user.metadata.namespace_name = "shop";
     user.spec.acls = {rule};
-    return acl_refusal(cluster_with({grant}), {}, user).empty();
+    return acl_refusal(cluster_with({grant}), user).empty();
 }
 
 std::set<UserAcl> acl_on(const char* type, const char* name, const char* pattern) {
@@ -109,15 +109,20 @@ TEST_CASE("where resources without ACLs are open, a team cannot close those of o
     api::KafkaUser user;
     user.metadata.namespace_name = "shop";
     user.spec.acls = {{"topic", "*", "literal", {"Read"}, "*", "deny"}};
-    REQUIRE(acl_refusal(cluster, pools, user).empty());
+    REQUIRE(lockout_refusal(cluster, pools, user, {}).empty());
     pools[0].spec.config["allow.everyone.if.no.acl.found"] = GENERATE("true", "${env:OPEN}");
-    REQUIRE(acl_refusal(cluster, pools, user).contains("may not deny anything on topic *"));
+    REQUIRE(lockout_refusal(cluster, pools, user, acl_on("Topic", "*", "Literal"))
+                .contains("may not deny anything on topic *"));
+    // A user whose rule an earlier release has applied is still managed.
+    REQUIRE(acl_refusal(cluster, user).empty());
+    REQUIRE(lockout_refusal(cluster, pools, user, {{"Topic", "*", "Literal", "*", "Read", "Deny"}})
+                .empty());
     user.spec.acls[0].resource_name = "shop.orders";
-    REQUIRE(acl_refusal(cluster, pools, user).empty());
+    REQUIRE(acl_refusal(cluster, user).empty());
     REQUIRE(lockout_refusal(cluster, pools, user, {}).empty());
 
     user.spec.acls = {{"topic", "bank.rates", "prefix", {"Read"}, "*", "allow"}};
-    REQUIRE(acl_refusal(cluster, pools, user).empty());
+    REQUIRE(acl_refusal(cluster, user).empty());
     REQUIRE(lockout_refusal(cluster, pools, user, acl_on("Topic", "bank.rates", "Literal"))
                 .contains("lock out"));
     REQUIRE(lockout_refusal(cluster, pools, user, acl_on("Topic", "bank.", "Prefixed")).empty());

@@ -78,4 +78,23 @@ TEST_CASE_METHOD(Claims, "a resource that is not allowed keeps a name only with 
     }
 }
 
+TEST_CASE_METHOD(Claims, "a holder without a proof keeps other teams from adopting its name") {
+    const std::string kind = GENERATE("KafkaTopic", "KafkaUser");
+    json withdrawn = add(kind, "other");
+    withdrawn["status"] = {{"partitions", 1}, {"username", "app"}};
+    put(withdrawn);
+    json waiting = add(kind, "bank");
+    REQUIRE(claim_name(caches, key, waiting, cluster).unread == "other");
+    SECTION("but not the namespace of the cluster") {
+        const reconcile::NameAccess access = claim_name(caches, key, add(kind, "kafka"), cluster);
+        REQUIRE((access.unread.empty() && access.owner.empty()));
+    }
+    SECTION("and takes nothing from a team that holds it") {
+        waiting["status"] = withdrawn["status"];
+        put(waiting);
+        const reconcile::NameAccess access = claim_name(caches, key, waiting, cluster);
+        REQUIRE((access.unread.empty() && access.owner.empty()));
+    }
+}
+
 }  // namespace millrace::kube_operator::server::name_access_test
