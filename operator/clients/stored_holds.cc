@@ -3,7 +3,6 @@
 #include <nlohmann/json.hpp>
 
 #include "lib/base/java_values.h"
-#include "lib/base/log.h"
 #include "lib/zk/client.h"
 #include "operator/kube/json_text.h"
 
@@ -26,7 +25,7 @@ class ReleaseRemoval : public std::enable_shared_from_this<ReleaseRemoval> {
  public:
     ReleaseRemoval(const runtime::Runtime& runtime, const zk::ConnectString& coordinators,
                    const TopicWatches::Access& access, std::unique_ptr<runtime::Network> secure,
-                   runtime::Task then)
+                   std::move_only_function<void(Status)> then)
         : x_loop(runtime.loop),
           x_then(std::move(then)),
           x_login(login_of(access)),
@@ -50,12 +49,9 @@ class ReleaseRemoval : public std::enable_shared_from_this<ReleaseRemoval> {
         const runtime::TimerId former = x_timer;
         x_timer = x_loop.run_after(delay, [self = shared_from_this()] {
             if (self->x_open > 0) {
-                log_warning("brokers",
-                            "the coordinators did not answer; overrides of {} are checked once "
-                            "the brokers serve",
-                            reconcile::kRetentionHoldKey);
+                self->x_result = fail(Errc::busy, "the coordinators do not answer");
             }
-            self->x_then();
+            self->x_then(self->x_result);
         });
         x_loop.cancel(former);
     }
@@ -74,11 +70,9 @@ class ReleaseRemoval : public std::enable_shared_from_this<ReleaseRemoval> {
     }
 
     void end_one(const std::string& path, bool is_done) {
-        if (!is_done) {
-            log_warning("brokers",
-                        "{} cannot be read or changed; its {} is checked once the "
-                        "brokers serve",
-                        path, reconcile::kRetentionHoldKey);
+        if (!is_done && x_result) {
+            x_result =
+                fail(Errc::busy, fmt::format("the znode {} cannot be read or changed", path));
         }
         if (--x_open == 0) {
             x_client.close([this] { finish_after({}); });
@@ -86,7 +80,8 @@ class ReleaseRemoval : public std::enable_shared_from_this<ReleaseRemoval> {
     }
 
     runtime::Loop& x_loop;
-    runtime::Task x_then;
+    std::move_only_function<void(Status)> x_then;
+    Status x_result;
     runtime::TimerId x_timer = runtime::TimerId::none;
     std::size_t x_open = 0;
     std::unique_ptr<sasl::Login> x_login;        // null: none
@@ -98,10 +93,10 @@ class ReleaseRemoval : public std::enable_shared_from_this<ReleaseRemoval> {
 
 void remove_stored_releases(const runtime::Runtime& runtime, const zk::ConnectString& coordinators,
                             const TopicWatches::Access& access, const reconcile::NodeIds& brokers,
-                            runtime::Task then) {
+                            std::move_only_function<void(Status)> then) {
     auto secure = secure_network(runtime, access.tls, access.checks_names);
     if (!secure) {
-        then();
+        then(fail(secure.error()));
         return;
     }
     std::make_shared<ReleaseRemoval>(runtime, coordinators, access, std::move(*secure),

@@ -3,11 +3,14 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <nlohmann/json.hpp>
 
 #include "lib/base/java_values.h"
+#include "lib/base/json.h"
 #include "operator/reconcile/claim_marks.h"
 #include "operator/reconcile/conditions.h"
 #include "operator/reconcile/nodes.h"
+#include "operator/resources/console.h"
 
 namespace millrace::kube_operator::reconcile {
 namespace {
@@ -57,25 +60,38 @@ std::string foreign_data_cause(const ClusterInput& input, const Node& node) {
                                                                                        : "";
 }
 
-// Returns the cause of the first claim with foreign data. Such a claim is marked as known only
-// after the hold is stored in the status, so that no crash of the operator loses the hold.
-std::string examine_claims(const ClusterInput& input, const WantedBrokers& brokers,
+bool is_confirmed(const api::Metadata& cluster, const api::RetentionHoldStatus& hold) {
+    const auto confirmed = cluster.annotations.find(std::string(api::kAnnotationConfirmRetention));
+    return confirmed != cluster.annotations.end() && confirmed->second == hold.id;
+}
+
+struct ForeignData {
+    std::string cause;       // of the first claim with foreign data; empty: there is none
+    bool has_claim = false;  // one of these claims exists already
+};
+
+// A claim with foreign data is marked as known only while an unconfirmed hold is stored in the
+// status, so that neither a crash of the operator nor an earlier confirmation loses the hold.
+ForeignData examine_claims(const ClusterInput& input, const WantedBrokers& brokers,
                            ClusterPlan& plan) {
     const api::RetentionHoldStatus& stored = input.cluster.status.retention_hold;
-    const bool is_stored = !stored.id.empty() && stored.cause != kByBrokers;
-    std::string first_cause;
+    const bool is_stored = !stored.id.empty() && stored.cause != kByBrokers &&
+                           !is_confirmed(input.cluster.metadata, stored);
+    ForeignData found;
     for (const Node* broker : brokers) {
         for (const Node& node : resources::per_claim(*broker)) {
             const std::string cause = foreign_data_cause(input, node);
             const auto claim = input.known.claims.find(resources::claim_name(node));
-            if (claim != input.known.claims.end() && (cause.empty() || is_stored)) {
+            const bool exists = claim != input.known.claims.end();
+            if (exists && (cause.empty() || is_stored)) {
                 set_mark(input.known, node, kAnnotationKnownTo, known_to(input, claim->second),
                          plan.actions);
             }
-            first_cause = first_cause.empty() ? cause : first_cause;
+            found.cause = found.cause.empty() ? cause : found.cause;
+            found.has_claim = found.has_claim || (exists && !cause.empty());
         }
     }
-    return first_cause;
+    return found;
 }
 
 // Brokers read a value that is not valid as true.
@@ -184,12 +200,15 @@ void add_up_held_bytes(const HoldView& view, std::size_t brokers, api::Retention
     hold.compaction_bytes = total(&HeldBytes::compaction);
 }
 
+std::string confirm_command(const api::Metadata& cluster, const api::RetentionHoldStatus& hold) {
+    return fmt::format("kubectl annotate -n {} kafkacluster {} --overwrite {}={}",
+                       cluster.namespace_name, cluster.name, api::kAnnotationConfirmRetention,
+                       hold.id);
+}
+
 api::Condition hold_condition(const ClusterInput& input, const HoldView& view,
                               const api::RetentionHoldStatus& hold) {
-    const api::Metadata& cluster = input.cluster.metadata;
-    const std::string command = fmt::format(
-        "kubectl annotate -n {} kafkacluster {} --overwrite {}={}", cluster.namespace_name,
-        cluster.name, api::kAnnotationConfirmRetention, hold.id);
+    const std::string command = confirm_command(input.cluster.metadata, hold);
     const std::string_view occasion = hold.cause == kByTakeOver ? "after a take-over"
                                       : hold.cause == kByRestore
                                           ? "after a restore"
@@ -229,6 +248,11 @@ void await_confirmation(const ClusterInput& input, const WantedBrokers& brokers,
         node->holds_retention = is_own;
     }
     enforce_hold(view, is_own, plan);
+    // Somebody has deleted the default, which uncovers the files of a hold that was confirmed.
+    if (!is_own && view.any(&SettingLayers::file, true) &&
+        !view.any(&SettingLayers::for_all, true) && !view.any(&SettingLayers::for_all, false)) {
+        plan.requests.defaults[kRetentionHoldKey] = "false";
+    }
     add_up_held_bytes(view, brokers.size(), plan.status.retention_hold);
     stamp(plan.status.conditions, hold_condition(input, view, plan.status.retention_hold),
           input.cluster.metadata.generation, input.environment.now);
@@ -243,9 +267,10 @@ void end_hold(ClusterPlan& plan, std::string reason, std::string message) {
 void decide_hold(const ClusterInput& input, const WantedBrokers& brokers, ClusterPlan& plan) {
     const api::Metadata& cluster = input.cluster.metadata;
     const HoldView view = view_hold(input, brokers);
-    const std::string cause = examine_claims(input, brokers, plan);
+    const auto [cause, has_claim] = examine_claims(input, brokers, plan);
     api::RetentionHoldStatus& hold = plan.status.retention_hold;
-    if (!cause.empty() && (hold.id.empty() || hold.cause == kByBrokers)) {
+    if (!cause.empty() && (hold.id.empty() || hold.cause == kByBrokers ||
+                           (has_claim && is_confirmed(cluster, hold)))) {
         hold = {.id = new_hold_id(cluster), .cause = cause};
     } else if (hold.id.empty() && view.is_held()) {
         hold = {.id = new_hold_id(cluster), .cause = kByBrokers};
@@ -257,8 +282,7 @@ void decide_hold(const ClusterInput& input, const WantedBrokers& brokers, Cluste
         }
         return;
     }
-    const auto confirmed = cluster.annotations.find(std::string(api::kAnnotationConfirmRetention));
-    if (confirmed == cluster.annotations.end() || confirmed->second != hold.id) {
+    if (!is_confirmed(cluster, hold)) {
         if (hold.cause == kByBrokers && view.has_answer && !view.is_held()) {
             end_hold(plan, "RetentionResumed", "The hold was ended on the brokers.");
         } else {
@@ -288,6 +312,34 @@ void plan_retention_hold(const ClusterInput& input, std::vector<PoolNodes>& pool
     for (const Node* node : brokers) {
         if (node->holds_retention && find_pod(input.pods, node->name()) == nullptr) {
             plan.held_starts.push_back(node->id);
+        }
+    }
+}
+
+void defer_held_starts(const ClusterInput& input, std::string_view obstacle, ClusterPlan& plan) {
+    // A hold applies to all brokers.
+    const std::string console = resources::console_name(input.cluster.metadata.name);
+    std::set<std::string> deferred;
+    std::erase_if(plan.actions, [&](const Action& action) {
+        if (const auto* news = std::get_if<Announce>(&action)) {
+            return deferred.contains(news->node);
+        }
+        const auto* apply = std::get_if<ApplyObject>(&action);
+        if (apply == nullptr || apply->node.empty() || apply->node == console ||
+            find_pod(input.pods, apply->node) != nullptr ||
+            json_or_null(apply->json)["kind"] != "Pod") {
+            return false;
+        }
+        deferred.insert(apply->node);
+        return true;
+    });
+    for (api::Condition& held : plan.status.conditions) {
+        if (held.type == kRetentionHeld) {
+            held.message = fmt::format(
+                "no broker is started until the operator has checked that no stored override "
+                "switches the hold off, but {}; correct that, or start the brokers without the "
+                "hold by running: {}",
+                obstacle, confirm_command(input.cluster.metadata, plan.status.retention_hold));
         }
     }
 }

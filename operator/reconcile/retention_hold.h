@@ -15,4 +15,8 @@ inline constexpr const char* kRetentionHeld = "RetentionHeld";
 void plan_retention_hold(const ClusterInput& input, std::vector<PoolNodes>& pools,
                          ClusterPlan& plan);
 
+// Takes the starts of held brokers out of a finished plan, because an override that beats their
+// files may still be stored. The condition RetentionHeld names the obstacle.
+void defer_held_starts(const ClusterInput& input, std::string_view obstacle, ClusterPlan& plan);
+
 }  // namespace millrace::kube_operator::reconcile

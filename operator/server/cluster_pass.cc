@@ -14,6 +14,7 @@
 #include "operator/reconcile/machine_values.h"
 #include "operator/reconcile/nodes.h"
 #include "operator/reconcile/restore.h"
+#include "operator/reconcile/retention_hold.h"
 #include "operator/reconcile/scaling.h"
 #include "operator/reconcile/spec_check.h"
 #include "operator/reconcile/state_owner.h"
@@ -287,14 +288,21 @@ class ClusterPass : public std::enable_shared_from_this<ClusterPass> {
     void prepare_held_starts(const ClusterPlan& plan) {
         const auto coordinators = coordinators_of(x_world, x_input.cluster);
         const auto access = watch_access(x_world.caches, x_input.cluster);
-        if (plan.held_starts.empty() || !coordinators || !access || !x_world.may_act()) {
+        if (plan.held_starts.empty()) {
             send_broker_requests(plan.requests);
             return;
         }
-        remove_stored_releases(x_world.runtime, *coordinators, *access, plan.held_starts,
-                               [self = shared_from_this(), requests = plan.requests] {
-                                   self->send_broker_requests(requests);
-                               });
+        if (!coordinators || !access || !x_world.may_act()) {
+            x_start_obstacle = "the operator cannot connect to the coordinators";
+            send_broker_requests(plan.requests);
+            return;
+        }
+        remove_stored_releases(
+            x_world.runtime, *coordinators, *access, plan.held_starts,
+            [self = shared_from_this(), requests = plan.requests](const Status& removed) {
+                self->x_start_obstacle = removed ? "" : removed.error().message;
+                self->send_broker_requests(requests);
+            });
     }
 
     // Sends the plan's admin requests to the brokers, if this operator still holds the Lease.
@@ -381,9 +389,13 @@ class ClusterPass : public std::enable_shared_from_this<ClusterPass> {
 
     // Applies the Secrets first, then the plan's other objects, and then updates the statuses.
     void apply(ClusterPlan plan) {
+        if (!x_start_obstacle.empty()) {
+            reconcile::defer_held_starts(x_input, x_start_obstacle, plan);
+        }
         x_world.rolls.update({Subject::cluster, x_name},
                              x_input.cluster.spec.paused ? "" : plan.status.rollout.phase);
-        const Duration again = reconcile::requeue_after(plan);
+        const Duration again =
+            x_start_obstacle.empty() ? reconcile::requeue_after(plan) : reconcile::kWhileUnsettled;
         std::vector<reconcile::Action> actions = reconcile::repair_objects(x_input, plan.status);
         std::ranges::move(plan.actions, std::back_inserter(actions));
         if (x_certificates && !plan.certificates.empty()) {
@@ -426,6 +438,7 @@ class ClusterPass : public std::enable_shared_from_this<ClusterPass> {
     kube::JsonPtr x_object;
     ObjectName x_name;
     PassDone x_done;
+    std::string x_start_obstacle;  // why held brokers may not start; empty: they may
     reconcile::ClusterInput x_input;
     std::optional<ClusterCertificates> x_certificates;  // private keys stay out of the plan
     std::string x_awaited_keys;

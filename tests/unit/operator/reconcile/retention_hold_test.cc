@@ -98,6 +98,10 @@ TEST_CASE("brokers on data that the resource has not seen are held from their fi
         claim.marks["millrace.dev/known-to"] = "k1/c0";
         input.cluster.status.used_ids = {0};
     }
+    SECTION("a claim that a person has marked") {
+        claim.marks["millrace.dev/known-to"] = "restored";
+        input.cluster.status.used_ids = {0};
+    }
     SECTION("a claim of an earlier release") {
         claim.marks.clear();
     }
@@ -180,6 +184,52 @@ TEST_CASE("a confirmation ends its hold without a restart, and no later one") {
         pass(input);
         REQUIRE(writes_hold_to_file(pass(input)));
     }
+}
+
+TEST_CASE("a confirmation that has not taken effect does not cover a later restore") {
+    ClusterInput input = restored();
+    const std::string first = input.cluster.status.retention_hold.id;
+    confirm(input);
+    input.reports.clear();
+    pass(input);
+    REQUIRE(held(input).reason == "Releasing");
+    input.known.claims[kClaim].uid = "c2";
+    REQUIRE(writes_hold_to_file(pass(input)));
+    REQUIRE(input.cluster.status.retention_hold.id != first);
+    REQUIRE(input.known.claims[kClaim].marks.at("millrace.dev/known-to") == "k1/c1");
+}
+
+TEST_CASE("deleting the default does not bring a confirmed hold back") {
+    ClusterInput input = living();
+    if (GENERATE(true, false)) {
+        set_layers(input, "true", "true");
+        REQUIRE(pass(input).requests.defaults.empty());
+    }
+    set_layers(input, "true", {});
+    REQUIRE(pass(input).requests.defaults == SettingsChange{{kRetentionHoldKey, "false"}});
+    set_layers(input, "true", "false");
+    REQUIRE(pass(input).status.retention_hold.id.empty());
+}
+
+TEST_CASE("no held broker starts while a stored override may switch the hold off") {
+    ClusterInput input = restored();
+    input.pods.clear();
+    input.reports.clear();
+    const auto started = [](const ClusterPlan& plan) {
+        return std::ranges::count_if(plan.actions, [](const Action& action) {
+            const auto* apply = std::get_if<ApplyObject>(&action);
+            return apply != nullptr && apply->json.contains(R"("kind":"Pod")");
+        });
+    };
+    ClusterPlan plan = pass(input);
+    REQUIRE(started(plan) == 2);
+    defer_held_starts(input, "the coordinators do not answer", plan);
+    REQUIRE((started(plan) == 0 && writes_hold_to_file(plan)));
+    input.cluster.status = plan.status;
+    REQUIRE(held(input).message.contains("but the coordinators do not answer"));
+    confirm(input);
+    plan = pass(input);
+    REQUIRE((started(plan) == 2 && plan.held_starts.empty()));
 }
 
 TEST_CASE("an override that switches the hold off is undone and announced") {
