@@ -124,7 +124,10 @@ std::optional<Refusal> Access::check_login(const runtime::HttpRequest& request,
     });
     const std::pair key{peer, user.substr(0, kUserBytesMax)};
     const auto failures = x_failures.find(key);
-    if (failures == x_failures.end() ? x_failures.size() >= kCountersMax * (is_listed ? 2 : 1)
+    if (failures == x_failures.end() && !is_listed && x_failures.size() >= kCountersMax) {
+        return refusal;  // another status would show that the user does not exist
+    }
+    if (failures == x_failures.end() ? x_failures.size() >= 2 * kCountersMax
                                      : failures->second >= kFailuresMax) {
         return Refusal{429, "There were too many wrong passwords. Try again in 10 seconds.", true};
     }

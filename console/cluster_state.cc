@@ -90,8 +90,10 @@ void take_offset(Partition& partition, OffsetKind kind, std::int64_t offset, Ins
         partition.stable = offset;
     } else {
         partition.end.read(offset, asked_at);
-        partition.open_transaction.observe(partition.stable < offset ? partition.stable : kUnknown,
-                                           asked_at);
+        if (partition.stable >= 0) {
+            partition.open_transaction.observe(
+                partition.stable < offset ? partition.stable : kUnknown, asked_at);
+        }
     }
 }
 
@@ -355,7 +357,9 @@ void ClusterState::take_positions(Group& group, Positions next, Instant now) con
         position.first_end = position.first_end < 0 ? log.end.value : position.first_end;
         // A lag of 1 can be a transaction marker.
         const bool has_work = position.committed < log.end.value - 1;
-        position.standstill.observe(has_work ? position.committed : kUnknown, now);
+        if (log.end.value >= 0 && position.committed >= 0) {
+            position.standstill.observe(has_work ? position.committed : kUnknown, now);
+        }
     }
     group.positions = std::move(next);
     group.positions_read_at = now;

@@ -57,8 +57,9 @@ std::string excess_warning(const std::vector<const Partition*>& partitions,
     }
     return excess.value <= 0
                ? ""
-               : fmt::format("The logs exceed this size by {}{}, which retention will delete.",
-                             excess.is_partial() ? "at least " : "", size_text(excess.value));
+               : fmt::format(
+                     "The logs exceed this size by {}{}, which is deleted if cleanup.policy includes delete.",
+                     excess.is_partial() ? "at least " : "", size_text(excess.value));
 }
 
 }  // namespace
@@ -117,12 +118,12 @@ void ResetEffect::add(const Extent& extent, std::int64_t from, std::int64_t to) 
 
 std::string ResetEffect::sentence() const {
     if (skipped.value < 0) {
-        return "It has no earlier offsets there, so the number of records that it skips is unknown.";
+        return "No earlier offsets are known there, so the number of records that it skips is unknown.";
     }
     return fmt::format(
         "It skips {} and reads {} again{}.", counted(skipped.value, "record"),
         counted(repeated.value, "record"),
-        skipped.is_partial() ? ", not counting the partitions without an earlier offset" : "");
+        skipped.is_partial() ? ", not counting the partitions without a known offset" : "");
 }
 
 }  // namespace millrace::console

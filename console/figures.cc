@@ -26,7 +26,10 @@ void Gauge::expire(Instant stale) {
 
 void Standstill::observe(std::int64_t offset, Instant now) {
     if (offset != x_offset) {
-        x_longest = x_offset >= 0 ? std::max(x_longest, now - x_since) : x_longest;
+        if (x_offset >= 0) {
+            x_usual = std::min(x_previous, now - x_since);
+            x_previous = now - x_since;
+        }
         x_offset = offset;
         x_since = now;
     }
@@ -34,7 +37,7 @@ void Standstill::observe(std::int64_t offset, Instant now) {
 }
 
 bool Standstill::is_overdue(Duration least) const {
-    return x_lasted >= std::clamp(2 * x_longest, least, kPatienceMax);
+    return x_lasted >= std::clamp(2 * x_usual, least, kPatienceMax);
 }
 
 }  // namespace millrace::console

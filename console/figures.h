@@ -51,14 +51,15 @@ class Standstill {
     // `offset` is kUnknown if nothing waits behind it.
     void observe(std::int64_t offset, Instant now);
     Duration lasted() const { return x_lasted; }
-    // Whether it has lasted for `least`, and twice as long as every earlier one.
+    // Whether it has lasted for `least`, and twice as long as the shorter of the last two.
     bool is_overdue(Duration least) const;
 
  private:
     std::int64_t x_offset = kUnknown;
     Instant x_since;
     Duration x_lasted{};
-    Duration x_longest{};
+    Duration x_previous{};
+    Duration x_usual{};
 };
 
 }  // namespace millrace::console

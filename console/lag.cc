@@ -14,6 +14,8 @@ namespace {
 
 // Two halves of this many points are compared, which evens out the steps of periodic commits.
 constexpr std::size_t kTrendPointsMax = 30;
+// Markers and aborted records at the end of a quiet log can leave this much lag for good.
+constexpr std::int64_t kTailMax = 4;
 
 // A lag of 1 can be a transaction marker, which some consumers never commit.
 void find_standstill(const Group& group, const Position& position, const Partition& log,
@@ -32,9 +34,11 @@ void find_standstill(const Group& group, const Position& position, const Partiti
     result.waited = pause.lasted();
     if (!group.members.empty()) {
         // The members may have left this topic, or be waiting for a transaction that is not late.
-        const bool is_reading = position.is_assigned || group.state != "Stable";
+        const bool is_reading =
+            position.is_assigned || (group.state != "Stable" && position.has_moved);
+        const bool is_tail = result.lag <= kTailMax && log.end.value == position.first_end;
         const bool is_held = log.stable >= 0 && (to_stable == 0 || to_stable == 1);
-        if (is_reading && !is_held && pause.is_overdue(kNoProgressPatience)) {
+        if (is_reading && !is_tail && !is_held && pause.is_overdue(kNoProgressPatience)) {
             result.hindrance = Hindrance::no_progress;
         }
     } else if (pause.is_overdue(kNoMembersPatience)) {
@@ -85,11 +89,14 @@ PartitionLag lag_of(const ClusterState& state, const Group& group,
         std::max<std::int64_t>(end - std::max(position.committed, log->start), 0);
     const std::int64_t start = position.log_start >= 0 ? position.log_start : log->start;
     result.lag = position.reported_lag >= 0 ? position.reported_lag : left;
-    if (position.committed < start) {
+    const bool has_left =
+        group.state == "Stable" && !group.members.empty() && !position.is_assigned;
+    const bool is_only_marker = start == end && start - position.committed == 1;
+    if (position.committed < start && !is_only_marker) {
         result.lag = std::min(result.lag, left);
         result.lost = start - position.committed;
-        result.hindrance = Hindrance::records_lost;
-    } else if (!result.is_stale) {
+        result.hindrance = has_left ? Hindrance::none : Hindrance::records_lost;
+    } else if (!result.is_stale && !has_left) {
         find_standstill(group, position, *log, result);
     }
     return result;
@@ -97,6 +104,7 @@ PartitionLag lag_of(const ClusterState& state, const Group& group,
 
 GroupLag lag_of(const ClusterState& state, const Group& group, const std::string& topic) {
     GroupLag result;
+    result.lag.has_gap = static_cast<bool>(group.offsets_trouble);
     Sum<std::int64_t> lost{0};
     for (const auto& entry : group.positions) {
         if (!topic.empty() && entry.first.topic != topic) {

@@ -17,15 +17,14 @@ using nlohmann::json;
 // A parsed document takes many times the memory of its text.
 constexpr std::size_t kScreenedJsonBytesMax = 256 << 10;
 
-// These are no part of any harmless word, so anything may follow them.
+// These count wherever they stand.
 constexpr auto kSecretStems = std::to_array<std::string_view>(
-    {"password", "passwd", "passphrase", "credential", "scramsha", "jaas", "authorization"});
-// These must end a word, as in "authtoken" but not in "tokenizer", or have one of kEndings.
-constexpr auto kSecretWords =
-    std::to_array<std::string_view>({"secret", "token", "pwd", "hmac", "privatekey", "keystorekey",
-                                     "apikey", "accesskey", "storedkey", "serverkey"});
-constexpr auto kEndings = std::to_array<std::string_view>(
-    {"", "s", "key", "keys", "id", "value", "data", "hash", "str", "string", "sha", "pem", "base"});
+    {"password", "passwd", "passphrase", "credential", "scramsha", "jaas", "authorization",
+     "privatekey", "keystorekey", "apikey", "accesskey", "storedkey", "serverkey"});
+// These are short enough to occur by chance, as in "tokenizer" or "ship to Kenya".
+constexpr auto kSecretWords = std::to_array<std::string_view>({"secret", "token", "pwd", "hmac"});
+constexpr auto kHarmlessStems =
+    std::to_array<std::string_view>({"tokeniz", "tokenis", "tokenfilter", "secretar"});
 
 bool is_upper_letter(char c) {
     return c >= 'A' && c <= 'Z';
@@ -52,8 +51,10 @@ class Words {
         x_starts.push_back(true);
     }
 
-    // A match may begin inside a word, but then it must not go on into the next one.
-    bool has(std::string_view word, bool must_end) const {
+    bool has_stem(std::string_view stem) const { return x_letters.contains(stem); }
+
+    // A match that spans words counts only if it begins and ends with them.
+    bool has_word(std::string_view word) const {
         for (std::size_t at = x_letters.find(word); at != std::string::npos;
              at = x_letters.find(word, at + 1)) {
             const std::size_t end = at + word.size();
@@ -61,8 +62,10 @@ class Words {
             for (std::size_t i = at + 1; i < end; ++i) {
                 spans_words |= x_starts[i];
             }
-            if ((x_starts[at] || !spans_words || word.ends_with("key")) &&
-                (!must_end || has_ending(end))) {
+            const std::string_view rest = std::string_view(x_letters).substr(at);
+            const bool is_harmless = std::ranges::any_of(
+                kHarmlessStems, [rest](auto stem) { return rest.starts_with(stem); });
+            if (!is_harmless && (!spans_words || (x_starts[at] && x_starts[end]))) {
                 return true;
             }
         }
@@ -77,13 +80,6 @@ class Words {
                    (i + 1 < text.size() && is_lower_letter(text[i + 1]));
         }
         return !is_lower_letter(text[i]) || !(is_lower_letter(before) || is_upper_letter(before));
-    }
-
-    bool has_ending(std::size_t at) const {
-        return std::ranges::any_of(kEndings, [&](std::string_view ending) {
-            return std::string_view(x_letters).substr(at).starts_with(ending) &&
-                   x_starts[at + ending.size()];
-        });
     }
 
     std::string x_letters;
@@ -171,8 +167,8 @@ bool is_secret_path(std::string_view path) {
 
 bool names_secret(std::string_view name) {
     const Words words(name);
-    return std::ranges::any_of(kSecretStems, [&](auto stem) { return words.has(stem, false); }) ||
-           std::ranges::any_of(kSecretWords, [&](auto word) { return words.has(word, true); });
+    return std::ranges::any_of(kSecretStems, [&](auto stem) { return words.has_stem(stem); }) ||
+           std::ranges::any_of(kSecretWords, [&](auto word) { return words.has_word(word); });
 }
 
 bool embeds_secret(std::string_view value) {

@@ -81,6 +81,9 @@ void add_broker(std::int32_t id, const Broker& broker, Problems& found) {
         add(false, broker.offsets_trouble.message);
     } else if (broker.is_slow) {
         add(false, fmt::format("Broker {} is slow to answer.", id));
+    } else if (broker.sizes_trouble && broker.sizes_trouble.kind != Trouble::denied) {
+        add(false, fmt::format("The disks of broker {} cannot be checked. {}", id,
+                               broker.sizes_trouble.message));
     }
     for (const LogDirectory& directory : broker.directories) {
         const DiskUse use = disk_use(directory);

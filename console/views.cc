@@ -30,6 +30,16 @@ void warn_of(Call& call, const ClusterState& state, Trouble Broker::* field,
     }
 }
 
+void warn_of_free_space(Call& call, const ClusterState& state) {
+    for (const auto& [id, broker] : state.brokers) {
+        if (std::ranges::any_of(broker.directories, [](const LogDirectory& one) {
+                return !one.trouble && disk_use(one) == DiskUse::unknown;
+            })) {
+            return call.warn(fmt::format("The free space of broker {} is unknown.", id));
+        }
+    }
+}
+
 void warn_of_hold(Call& call, const ClusterState& state) {
     for (const auto& [id, broker] : state.brokers) {
         if (broker.is_live && broker.settings_trouble && !broker.offsets_trouble) {
@@ -210,6 +220,7 @@ void show_overview(Call& call, const ClusterState& state, const std::vector<Prob
     warn_of_partitions(call, state);
     warn_of_in_sync_min(call, state);
     warn_of_hold(call, state);
+    warn_of_free_space(call, state);
     warn_of_groups(call, state);
     const char* const health = std::ranges::any_of(problems, &Problem::is_critical) ? "critical"
                                : problems.empty()                                   ? "ok"

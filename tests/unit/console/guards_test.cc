@@ -85,6 +85,7 @@ TEST_CASE("A login guards every path, and guessing is slowed down") {
     for (int i = 0; i < 10'000; ++i) {
         status_of(access, "GET", "/", as((std::to_string(i) + ":x").c_str()));
     }
+    REQUIRE(status_of(access, "GET", "/", as("eve:x")) == 401);
     REQUIRE(status_of(access, "GET", "/", as("bob:b")) == 200);
     REQUIRE(status_of(access, "GET", "/", as("ann:a:b"), {Access::kFailureWindow}) == 200);
     for (const char* text : {"", "hunter2", "ann:", ":hunter2"}) {
@@ -105,6 +106,9 @@ TEST_CASE("Secrets in znodes are hidden") {
          {"/app", "-----BEGIN PRIVATE KEY-----\nhunter2"},
          {"/app", "Server=db;Uid=ann;Pwd=hunter2"},
          {"/app", "MYSQL_PWD=hunter2"},
+         {"/app", "JWT_SECRETPHRASE=hunter2"},
+         {"/app", "apikeyprod=hunter2"},
+         {"/app", "dbpassWord=hunter2"},
          {"/app", "authtoken=hunter2"},
          {"/app", "AWSSECRETKEY=hunter2"},
          {"/app", "SECRETValue2=hunter2"},

@@ -246,7 +246,8 @@ TEST_CASE_METHOD(Cluster, "A transaction stalls the groups that stand before it"
 }
 
 TEST_CASE_METHOD(Cluster, "Transactions that always take long are no problem") {
-    sample(1s, 10, 10, 20);
+    sample(1s, 5, 5, 10);
+    sample(60s, 10, 10, 20);
     sample(60s, 20, 20, 30);
     group().members = {{.id = "m"}};
     REQUIRE(sample(100s, 20, 20, 30) == Hindrance::none);
@@ -268,6 +269,37 @@ TEST_CASE_METHOD(Cluster, "Members that do not commit are stalled only if record
     REQUIRE(sample(kNoProgressPatience, 9, 10, 10) == Hindrance::none);
     REQUIRE(sample(1s, 9, 50, 50) == Hindrance::none);
     REQUIRE(sample(kNoProgressPatience, 9, 50, 50) == Hindrance::no_progress);
+}
+
+TEST_CASE_METHOD(Cluster, "Neither a failed request nor an earlier stall hides a stall") {
+    group().members = {{.id = "m", .assignment = {{"t", {0}}}}};
+    sample(1s, 9, 50, 50);
+    sample(480s, 9, 50, 50);
+    state.forget_offsets(1);
+    commit({{"t", {9}}});
+    REQUIRE(sample(1s, 9, 50, 50) == Hindrance::no_progress);
+    sample(1s, 10, 50, 50);
+    REQUIRE(sample(kNoProgressPatience, 10, 50, 50) == Hindrance::no_progress);
+}
+
+TEST_CASE_METHOD(Cluster, "Markers at the end of a log and topics that were left are no problem") {
+    group().state = "Stable";
+    group().members = {{.id = "m", .assignment = {{"t", {0}}}}};
+    sample(1s, 10, 13, 13);
+    REQUIRE(sample(kNoProgressPatience, 10, 13, 13) == Hindrance::none);
+    now = now + 1s;
+    log("t", 13, 13, 13);
+    log("u", 50, 60, 60);
+    commit({{"t", {12}}, {"u", {0}}});
+    REQUIRE(problems().empty());
+}
+
+TEST_CASE_METHOD(Cluster, "Disks and offsets that cannot be read are not called fine") {
+    disk(1, 0, -1);
+    REQUIRE(overview()["warnings"].dump().contains("free space of broker 1 is unknown"));
+    state.brokers[2].sizes_trouble = group().offsets_trouble = {Trouble::failed, "No."};
+    REQUIRE(problems() == "The disks of broker 2 cannot be checked. No.");
+    REQUIRE(overview()["groups"]["behind"][0]["lost"].is_null());
 }
 
 TEST_CASE_METHOD(Cluster, "The verdict names a few groups as text, and counts the others") {
