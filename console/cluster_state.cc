@@ -348,11 +348,14 @@ void ClusterState::take_positions(Group& group, Positions next, Instant now) con
         position.log_start = log.start;
         if (const auto old = group.positions.find(at); old != group.positions.end()) {
             const Position& before = old->second;
-            const bool is_same = before.committed == position.committed;
-            position.has_moved = before.has_moved || !is_same;
-            position.seen_at = is_same ? before.seen_at : now;
-            position.first_end = is_same ? before.first_end : kUnknown;
+            position.has_moved = true;
+            position.first_end = kUnknown;
             position.standstill = before.standstill;
+            if (before.committed == position.committed) {
+                position.has_moved = before.has_moved;
+                position.seen_at = before.seen_at;
+                position.first_end = before.first_end;
+            }
         }
         position.first_end = position.first_end < 0 ? log.end.value : position.first_end;
         // A lag of 1 can be a transaction marker.

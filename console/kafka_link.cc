@@ -174,7 +174,8 @@ void KafkaLink::list_offsets(const std::string& topic, std::int64_t timestamp,
                              std::int64_t Extent::* field,
                              const std::shared_ptr<std::vector<Extent>>& extents,
                              std::int32_t leader, const std::function<void()>& done) {
-    kafka::ListOffsetsRequest request{.isolation_level = field == &Extent::stable};
+    kafka::ListOffsetsRequest request{.isolation_level =
+                                          static_cast<std::int8_t>(field == &Extent::stable)};
     for (const Extent& extent : *extents) {
         if (extent.leader == leader) {
             add_partition(request, topic, extent.partition, timestamp);

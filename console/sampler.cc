@@ -156,8 +156,8 @@ void Sampler::list_moves(const std::function<void()>& done) {
 
 void Sampler::list_offsets(std::int32_t broker, OffsetKind kind,
                            const std::function<void()>& done) {
-    kafka::ListOffsetsRequest request{.replica_id = -1,
-                                      .isolation_level = kind == OffsetKind::stable};
+    kafka::ListOffsetsRequest request{
+        .replica_id = -1, .isolation_level = static_cast<std::int8_t>(kind == OffsetKind::stable)};
     for (const auto& [name, topic] : x_state.topics) {
         std::int32_t number = 0;
         for (const Partition& partition : topic.partitions) {

@@ -179,7 +179,9 @@ void DeadRecords::commit(const Effects& effects) {
         }
         std::vector<Suspect>& suspects = found->second;
         auto at = std::ranges::lower_bound(suspects, use.offset, {}, &Suspect::offset);
-        while (at != suspects.begin() && !std::exchange((--at)->is_superseded, true)) {
+        while (at != suspects.begin() && !std::prev(at)->is_superseded) {
+            --at;
+            at->is_superseded = true;
             at->is_dead = true;
         }
     }

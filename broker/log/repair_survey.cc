@@ -85,7 +85,8 @@ Result<bool> RepairSurvey::compare() {
     if (x_at != x_damaged && x_walk->first_fault()) {
         x_faults[x_sources[x_at].facts.base_offset] = *x_walk->first_fault();
     }
-    if (++x_at < x_sources.size() && (x_at <= x_damaged || !x_dead.is_settled())) {
+    ++x_at;
+    if (x_at < x_sources.size() && (x_at <= x_damaged || !x_dead.is_settled())) {
         x_walk.emplace(x_sources[x_at], x_rules, x_peer);
         return false;
     }

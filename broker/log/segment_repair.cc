@@ -86,7 +86,7 @@ SegmentRepair::SegmentRepair(LogState& log, RepairJob job)
     }
 }
 
-void SegmentRepair::run(Work work, Next next) {
+void SegmentRepair::run(const Work& work, Next next) {
     const auto outcome = std::make_shared<Result<bool>>();
     x_disk.submit(
         x_job.lane, [self = shared_from_this(), work, outcome] { *outcome = work(); },
@@ -103,7 +103,7 @@ void SegmentRepair::go_on(const Result<bool>& is_complete, Work work, Next next)
     } else if (!is_complete) {
         end(fail(is_complete.error()));
     } else if (!*is_complete) {
-        run(std::move(work), next);
+        run(work, next);
     } else if (const Status status = (this->*next)(*log); !status) {
         end(status);
     }

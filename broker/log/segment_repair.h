@@ -34,7 +34,7 @@ class SegmentRepair : public std::enable_shared_from_this<SegmentRepair> {
     using Next = Status (SegmentRepair::*)(LogState&);
 
     // Repeats the work on the lane, and fetches for it, until it is complete.
-    void run(Work work, Next next);
+    void run(const Work& work, Next next);
     void go_on(const Result<bool>& is_complete, Work work, Next next);
     void fetch(Work work, Next next);
 
