@@ -180,6 +180,7 @@ def main() -> int:
     parser.add_argument("--build", type=pathlib.Path, help="a finished build, for clang-tidy (default: build/release)")
     parser.add_argument("--baseline", default=BASELINE, help="the last commit whose files are not checked")
     parser.add_argument("--jobs", type=int, default=len(os.sched_getaffinity(0)))
+    parser.add_argument("--part", choices=("product", "tests"), help="only the files outside tests/, or only those in it")
     parser.add_argument("--list", action="store_true", help="print the new files")
     options = parser.parse_args()
     if unknown := [name for name in options.checkers if name not in CHECKERS]:
@@ -188,7 +189,9 @@ def main() -> int:
     if subprocess.run(["git", "cat-file", "-e", options.baseline], cwd=root, capture_output=True, check=False).returncode != 0:
         print(f"The commit {options.baseline} is not in this checkout, so the new files are unknown. Run `git fetch --unshallow`.")
         return SKIPPED
-    checkout = Checkout(root, (options.build or root / "build/release").resolve(), find_new_files(root, options.baseline), options.jobs)
+    files = [name for name in find_new_files(root, options.baseline)
+             if options.part is None or name.startswith("tests/") == (options.part == "tests")]
+    checkout = Checkout(root, (options.build or root / "build/release").resolve(), files, options.jobs)
     if options.list:
         print(*checkout.new_files, sep="\n")
         return 0

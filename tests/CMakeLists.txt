@@ -8,12 +8,16 @@ add_test(NAME tidy/python_imports COMMAND python3 ${CMAKE_SOURCE_DIR}/tests/tidy
 add_test(NAME tidy/ctest_twice COMMAND python3 ${CMAKE_SOURCE_DIR}/tests/tidy/ctest_twice_test.py)
 add_test(NAME tidy/install_packages COMMAND python3 ${CMAKE_SOURCE_DIR}/tests/tidy/install_packages_test.py)
 add_test(NAME tidy/lint COMMAND python3 ${CMAKE_SOURCE_DIR}/tests/tidy/lint_test.py)
-foreach(checker clang_format clang_tidy ruff shellcheck mypy biome tsc)
+foreach(checker clang_format ruff shellcheck mypy biome tsc)
   add_test(NAME lint/${checker} COMMAND ${CMAKE_SOURCE_DIR}/scripts/lint.py ${checker} --build ${CMAKE_BINARY_DIR} --jobs 2)
   set_tests_properties(lint/${checker} PROPERTIES SKIP_RETURN_CODE 77)
 endforeach()
 # Only clang-tidy uses both jobs. It computes for minutes, so it starts first and holds two of ctest's slots.
-set_tests_properties(lint/clang_tidy PROPERTIES PROCESSORS 2 COST 1000)
+foreach(part product tests)
+  add_test(NAME lint/clang_tidy.${part}
+           COMMAND ${CMAKE_SOURCE_DIR}/scripts/lint.py clang_tidy --part ${part} --build ${CMAKE_BINARY_DIR} --jobs 2)
+  set_tests_properties(lint/clang_tidy.${part} PROPERTIES SKIP_RETURN_CODE 77 PROCESSORS 2 COST 1000)
+endforeach()
 
 # The system's Python has the Debian packages of the clients. PYTHONPATH is part of the command, not the property ENVIRONMENT, because
 # scripts/proof.py runs the commands without ctest.
