@@ -16,7 +16,7 @@ OTHER_WORDS = set("""
     ContainersReady FileSystemResizePending PodResizePending PodScheduled ReadinessGatesNotReady
     Node PersistentVolume In NotIn Exists Gt Lt NodeStatusUnknown Resizing Infeasible ControllerResizeError NodeResizeError
     Bound Claim Ingress Initialized Open Route VolumeSnapshot
-    Any Literal Prefixed Mon Tue Wed Thu Fri Sat Sun The
+    Any Deny Literal Prefixed Mon Tue Wed Thu Fri Sat Sun The
 """.split())
 CAMEL_CASE = r"[A-Z][a-z]+[A-Za-z]*"
 METADATA_KEY = r"millrace\.dev/(?!v\d)[a-z-]+"
