@@ -45,16 +45,21 @@ def replicas_down(binaries):
         check(aged, "the in-sync replica has returned")
 
 
+def replace_controller(tree):
+    tree.delete("/controller")
+    eventually(lambda: tree.exists("/controller"), what="the next controller")
+
+
 def another_topic_id(binaries):
     """A topic has got a new id, as after an old tool has rewritten its znode."""
     with aged_processes(binaries) as aged, tree_of(aged.nodes) as tree:
         path = "/brokers/topics/transfers"
         original = tree.get(path)[0]
         tree.set(path, json.dumps(json.loads(original) | {"topic_id": "AQIDBAUGBwgJCgsMDQ4PEA"}).encode())
-        tree.delete("/controller")
+        replace_controller(tree)
         await_log(aged.nodes, "holds topic id")
         tree.set(path, original)
-        tree.delete("/controller")
+        replace_controller(tree)
         check(aged, "the znode has its topic id again")
         aged.roll()
         check(aged, "after a rolling restart")
@@ -66,7 +71,7 @@ def unreadable_state(binaries):
         nodes, path = aged.nodes, "/brokers/topics/transfers/partitions/1/state"
         original = tree.get(path)[0]
         tree.set(path, b"{")
-        tree.delete("/controller")
+        replace_controller(tree)
         await_log(nodes, "the partition is skipped")
         tree.set(path, original)
         controller = json.loads(tree.get("/controller")[0])["brokerid"]
