@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "broker/replica/fetch_sessions.h"
+#include "lib/base/limited_log.h"
 #include "lib/base/log.h"
 #include "lib/kafka/handshake.h"
 
@@ -423,12 +424,23 @@ void Fetcher::truncate(const Entry& entry, log::PartitionLog& log, std::int64_t 
         }
     };
     // A cut at damage waits for the repair; a disk error takes the directory offline.
-    const auto pause = x_life.guard([this, id = entry.first] {
+    auto pause = x_life.guard([this, id = entry.first] {
         if (const auto found = x_followed.find(id); found != x_followed.end()) {
             found->second.core.failed(x_runtime.loop.now() + x_options.limits.pause_max);
         }
     });
-    log.truncate_to(new_end, [report, pause = pause](const Status& cut) mutable {
+    // After a restore of the coordinators, a stale replica may lead and this log be the true one.
+    if (new_end < log.high_watermark() && log.config().is_retention_held) {
+        log_limited(
+            LogLevel::error, "replica", x_runtime.loop.now(),
+            "{}: broker {} leads without the committed offsets {} to {}. This replica keeps them "
+            "and stays out of sync while millrace.retention.hold is true. To serve them, stop "
+            "that broker and run an unclean election; to discard them, end the hold",
+            entry.first.to_string(), x_options.leader_id, new_end, log.high_watermark() - 1);
+        pause();
+        return;
+    }
+    log.truncate_to(new_end, [report, pause](const Status& cut) mutable {
         if (cut) {
             report();
         } else if (cut.error().code != Errc::conflict) {

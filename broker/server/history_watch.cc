@@ -4,6 +4,7 @@
 #include <ranges>
 
 #include "broker/metadata/zk_paths.h"
+#include "lib/base/limited_log.h"
 #include "lib/base/log.h"
 
 namespace millrace::broker::server {
@@ -172,7 +173,7 @@ void HistoryWatch::read(const std::shared_ptr<Round>& round, std::string_view pa
         if (answer.ok()) {
             round->view.*node = std::move(answer.value);
         } else if (answer.error != zk::ErrorCode::no_node) {
-            failed(answer.error);
+            failed(answer.error, false);
             return;
         }
         if (--round->open_reads == 0) {
@@ -204,7 +205,8 @@ void HistoryWatch::write(const std::shared_ptr<Round>& round) {
     x_session.client().multi(
         ops, [this, round, plan = *std::move(plan)](const zk::Answer<zk::MultiResults>& answer) {
             if (round == x_round) {
-                answer.ok() ? written(*round, plan) : failed(answer.error);
+                answer.ok() ? written(*round, plan)
+                            : failed(answer.error, plan.restore == HistoryPlan::Restore::found);
             }
         });
 }
@@ -229,13 +231,23 @@ void HistoryWatch::written(const Round& round, const HistoryPlan& plan) {
     end_round();
 }
 
-void HistoryWatch::failed(zk::ErrorCode error) {
+void HistoryWatch::failed(zk::ErrorCode error, bool has_found_restore) {
     using enum zk::ErrorCode;
     const bool was_outrun = error == bad_version || error == node_exists || error == no_node;
     const bool is_passing = error == connection_loss || error == throttled_op;
-    if (error == session_expired || error == auth_failed || (is_passing && x_is_finishing)) {
+    // Until the numbers are raised, the broker would serve with the ISRs and ids of the backup.
+    const bool must_insist = has_found_restore && !was_outrun && !is_passing;
+    if (error == session_expired || error == auth_failed ||
+        ((is_passing || must_insist) && x_is_finishing)) {
         detach();
-    } else if (was_outrun || is_passing) {
+    } else if (was_outrun || is_passing || must_insist) {
+        if (must_insist) {
+            log_limited(LogLevel::error, "broker", x_loop.now(),
+                        "the coordinators were restored to an earlier state, and raising the "
+                        "epochs failed with {}. The broker waits until it may write {} and the "
+                        "znodes of Kafka; check their ACLs",
+                        zk::name_of(error), controller::paths::kHistory);
+        }
         std::ranges::move(std::exchange(x_round, nullptr)->waiting, std::back_inserter(x_waiting));
         x_is_outdated = true;
         // Brokers hear of a change together, and a random pause lets one after the other write.

@@ -61,7 +61,7 @@ class HistoryWatch {
               std::optional<zk::NodeData> controller::HistoryView::* node);
     void write(const std::shared_ptr<Round>& round);
     void written(const Round& round, const controller::HistoryPlan& plan);
-    void failed(zk::ErrorCode error);
+    void failed(zk::ErrorCode error, bool has_found_restore);
     void end_round();
 
     runtime::Loop& x_loop;

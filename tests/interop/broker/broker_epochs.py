@@ -1,20 +1,23 @@
 """Leader epochs never repeat and never go back: broker_epochs.py BINARIES
 
 The controller misses the crash of a leader, a log comes with a later epoch than its partition has, and a snapshot of the coordinators'
-volume is restored whose ISR is out of date."""
+volume is restored whose ISR is out of date, once with a leader that notices it and once with one that does not."""
 import json
 import re
 import shutil
+import signal
 import sys
 import tempfile
 
 from kazoo.client import KazooClient
+from kazoo.security import make_acl
 
 from harness.kafka_cluster import PROGRESS_SECONDS, Cluster
 from harness.kafka_servers import Checks
 from harness.waiting import eventually
 
 STEP = 10_000
+HISTORY = "/cluster/millrace_history"
 SETTINGS = ["zookeeper.session.timeout.ms=4000", "zookeeper.connection.timeout.ms=18000", "auto.leader.rebalance.enable=false"]
 
 
@@ -89,6 +92,57 @@ class Scene:
                           self.state("crashed")["leader_epoch"] > before["leader_epoch"], self.state("crashed"))
         self.checks.equal("both records are there", self.values("crashed"), ["first", "second"])
 
+    def copy_coordinator(self, source, target):
+        """Copies one directory of the stopped coordinator over another, as a volume snapshot does."""
+        coordinator = self.cluster.zookeeper
+        self.tree.stop()
+        coordinator.stop()
+        shutil.rmtree(coordinator.folder / target, ignore_errors=True)
+        shutil.copytree(coordinator.folder / source, coordinator.folder / target)
+        coordinator.start()
+        self.connect()
+
+    def unnoticed_restore(self):
+        """Broker 0 was killed at the time of the snapshot, so it cannot recognize the restore. It starts first, and takes a write."""
+        brokers = self.cluster.brokers
+        self.create("split", [0, 1, 2])
+        self.write("split", "before")
+        brokers[0].process.send_signal(signal.SIGSTOP)
+        self.copy_coordinator("data", "backup")
+        brokers[0].kill()
+        self.settle("split", {1, 2})
+        self.write("split", "after")
+        for broker in brokers[1:]:
+            broker.process.send_signal(signal.SIGSTOP)
+        for broker in brokers[1:]:
+            # What the next checkpoint would have stored.
+            (broker.data / "replication-offset-checkpoint").write_text("0\n1\nsplit 0 2\n")
+            broker.kill()
+        self.copy_coordinator("backup", "data")
+        brokers[0].start()
+        self.settle("split", {0})
+        brokers[0].stop()
+        brokers[0].start()
+        self.settle("split", {0})
+        self.cluster.kcat("-P", "-t", "split", "-Xacks=1", lines="stale\n").check_returncode()
+
+        self.tree.set_acls(HISTORY, [make_acl("world", "anyone", read=True, admin=True)])
+        brokers[1].spawn()
+        eventually(lambda: "raising the epochs failed" in self.logs(), PROGRESS_SECONDS, what="the refusal of the raise")
+        self.checks.equal("a broker that may not raise the numbers does not serve", self.state("split")["isr"], [0])
+        self.tree.set_acls(HISTORY, [make_acl("world", "anyone", all=True)])
+        self.cluster.start()
+        eventually(lambda: all("leads without the committed offsets 1 to 1" in broker.log_text(1 << 30) for broker in brokers[1:]),
+                   PROGRESS_SECONDS, what="the refusal of both followers")
+        brokers[0].stop()
+        self.cluster.tool("kafka-leader-election.sh", "--election-type", "unclean", "--topic", "split", "--partition", "0")
+        self.settle("split", {1, 2})
+        self.checks.equal("the followers have kept what was acknowledged", self.values("split"), ["before", "after"])
+        brokers[0].start()
+        self.cluster.tool("kafka-configs.sh", "--alter", "--entity-type", "brokers", "--entity-default",
+                          "--delete-config", "millrace.retention.hold").check_returncode()
+        self.settle("split", {0, 1, 2})
+
     def stale_snapshot(self):
         """Broker 0 leads in the snapshot, and lacks what was acknowledged afterwards."""
         brokers, coordinator = self.cluster.brokers, self.cluster.zookeeper
@@ -151,6 +205,7 @@ def main(binaries):
             scene.missed_crash()
             scene.adopted_log()
             scene.stale_snapshot()
+            scene.unnoticed_restore()
         finally:
             scene.tree.stop()
             if checks.failures or sys.exc_info()[0]:
