@@ -130,11 +130,9 @@ std::optional<PartitionOutcome> ElectionRequests::elect_leader(const kafka::Topi
     }
     is_written = true;
     const bool is_member = std::ranges::count(state.isr, next->leader) > 0;
-    const bool waits_after_restore =
-        x_context.state.is_restored(*partition) && !partition->missing_replicas().empty();
-    if (!is_preferred && (is_member || waits_after_restore)) {
-        // A member of the ISR is back: the comparison of logs that is under way elects, unless it
-        // waits for replicas that are down.
+    if (!is_preferred && (is_member || x_context.state.is_restored(*partition))) {
+        // The comparison of logs that is under way elects, unless it waits for replicas that are
+        // down.
         next->isr = isr_without_waiting(*partition, input, next->isr);
         if (next->isr.empty()) {
             return std::nullopt;

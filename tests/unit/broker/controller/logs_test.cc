@@ -106,10 +106,19 @@ TEST_CASE("after a restore an unclean election takes the latest of the logs that
     cluster.raise_floors(kRestored);
     cluster.start(2);
     cluster.start(3);
+    const auto elect = [&cluster](std::uint64_t token) {
+        if (Host* host = cluster.active()) {
+            host->take(host->controller.elect_leaders(ControlToken(token), ElectionKind::unclean,
+                                                      {{"t", kafka::PartitionId(0)}}));
+        }
+    };
+    // The first request may come while the answers of the replicas are awaited.
+    for (int steps = GENERATE(range(0, 80)); steps > 0; --steps) {
+        (void)cluster.hosts.at(9)->step();
+    }
+    elect(1);
     cluster.run();
-    Host& host = *cluster.active();
-    host.take(host.controller.elect_leaders(ControlToken(1), ElectionKind::unclean,
-                                            {{"t", kafka::PartitionId(0)}}));
+    elect(2);
     REQUIRE(cluster.elected() == Ids{3});
     REQUIRE(cluster.zk.state("t", 0)->leader_epoch == 1'100);
 }
