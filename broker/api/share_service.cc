@@ -82,43 +82,60 @@ void ShareService::heartbeat(const kafka::ShareGroupHeartbeatRequest& request,
            });
 }
 
+struct ShareService::Audit {
+    std::string group_id;
+    std::uint64_t id = 0;
+    group::ShareTopics::Partitions left = {};  // the next one is last
+    group::ShareTopics::Partitions lost = {};
+    bool is_complete = true;
+    std::size_t open = 0;  // requests of this slice
+};
+
 void ShareService::audit(const std::string& group_id, std::uint64_t id) {
     const group::ShareGroup* found = find(group_id);
     if (found == nullptr) {
         return;
     }
-    struct Findings {
-        group::ShareTopics::Partitions lost;
-        bool is_complete = true;
-        std::size_t open = 1;  // one for the loop below
-    };
-    const auto findings = std::make_shared<Findings>();
-    const auto count_down = [this, group_id, id, findings] {
-        if (--findings->open == 0) {
-            finish_audit(group_id, id, findings->lost, findings->is_complete);
+    const auto audit = std::make_shared<Audit>(group_id, id);
+    for (const auto& [topic_id, partitions] : found->topics().initialized()) {
+        for (const std::int32_t partition : partitions) {
+            audit->left.push_back({topic_id, partition});
+        }
+    }
+    std::ranges::reverse(audit->left);
+    continue_audit(audit);
+}
+
+void ShareService::continue_audit(const std::shared_ptr<Audit>& audit) {
+    const auto count_down = [this, audit] {
+        if (--audit->open == 0) {
+            audit->left.empty()
+                ? finish_audit(audit->group_id, audit->id, audit->lost, audit->is_complete)
+                : continue_audit(audit);
         }
     };
     // A request would create __share_group_state again after the level has been lowered.
     const auto is_wanted = [this] { return x_features.has(kafka::Feature::share); };
-    for (const auto& [topic_id, partitions] : found->topics().initialized()) {
-        for (const std::int32_t partition : partitions) {
-            share_state::Key key{group_id, topic_id, partition};
-            if (!x_coordinator.is_known(key)) {
-                continue;
-            }
-            ++findings->open;
-            x_client.submit_while(
-                is_wanted, {share_state::Operation::summarize, std::move(key)},
-                [findings, count_down, topic_id, partition](const share_state::Outcome& outcome) {
-                    // A group's epochs begin at 1, and the summary of missing state has epoch 0.
-                    if (outcome.error != ErrorCode::none) {
-                        findings->is_complete = false;
-                    } else if (outcome.state.state_epoch == 0 && outcome.state.start_offset < 0) {
-                        findings->lost.push_back({topic_id, partition});
-                    }
-                    count_down();
-                });
+    constexpr std::size_t kAuditedAtOnce = 5'000;  // the client's queue serves other groups too
+    audit->open = 1;
+    for (; !audit->left.empty() && audit->open <= kAuditedAtOnce; audit->left.pop_back()) {
+        const auto partition = audit->left.back();
+        share_state::Key key{audit->group_id, partition.topic_id, partition.partition};
+        if (!x_coordinator.is_known(key)) {
+            continue;
         }
+        ++audit->open;
+        x_client.submit_while(
+            is_wanted, {share_state::Operation::summarize, std::move(key)},
+            [audit, count_down, partition](const share_state::Outcome& outcome) {
+                // A group's epochs begin at 1, and the summary of missing state has epoch 0.
+                if (outcome.error != ErrorCode::none) {
+                    audit->is_complete = false;
+                } else if (outcome.state.state_epoch == 0 && outcome.state.start_offset < 0) {
+                    audit->lost.push_back(partition);
+                }
+                count_down();
+            });
     }
     // In a later turn, since this runs among the effects of a heartbeat.
     x_loop.post(x_life.guard(count_down));

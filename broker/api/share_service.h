@@ -61,6 +61,8 @@ class ShareService {
     void finish(const std::string& group_id, const Change& state_change, Stored then);
     // Asks the share coordinators for the group's state, and has what they lack created again.
     void audit(const std::string& group_id, std::uint64_t id);
+    struct Audit;
+    void continue_audit(const std::shared_ptr<Audit>& audit);
     void finish_audit(const std::string& group_id, std::uint64_t id,
                       const group::ShareTopics::Partitions& lost, bool is_complete);
     // Null unless this broker coordinates such a share group.
