@@ -241,6 +241,7 @@ RepairEdits DeadRecords::finish() {
         abort(effects);
     }
     for (const auto& [key, suspects] : x_suspects) {
+        x_edits.deleted_keys += suspects.back().is_dead && !suspects.back().is_superseded ? 1 : 0;
         for (auto at = suspects.rbegin(); at != suspects.rend() && at->is_dead; ++at) {
             x_edits.dead_records.push_back(at->offset);
         }

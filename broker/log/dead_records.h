@@ -28,6 +28,8 @@ struct RepairEdits {
     // These two have the base offsets of batches whose marker is in neither part of the log.
     std::set<std::int64_t> dead_batches;
     std::set<std::int64_t> committed_batches;  // they stay, outside of a transaction
+    // Keys that count as deleted only because the other replica lacks their values.
+    std::int64_t deleted_keys = 0;
 
     // Whether an edit lies in [first_offset, end_offset).
     bool touch(std::int64_t first_offset, std::int64_t end_offset) const;

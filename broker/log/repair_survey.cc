@@ -94,6 +94,13 @@ Result<bool> RepairSurvey::compare() {
         return peer_has_changed();
     }
     x_edits = x_dead.finish();
+    // Each of these keys needs a tombstone of its own among the offsets that both replicas lack.
+    if (x_edits.deleted_keys > x_lost_offsets) {
+        return fail(Errc::conflict,
+                    fmt::format("the other replica lacks the values of {} keys, and the damage can "
+                                "have hidden at most {} tombstones; it may have lost a segment",
+                                x_edits.deleted_keys, x_lost_offsets));
+    }
     return true;
 }
 
@@ -102,6 +109,7 @@ Status RepairSurvey::begin_step() {
     if (x_at == x_damaged && x_step->follows_lost_offsets) {
         x_dead.pass_lost_offsets();
     }
+    count_lost_offsets();
     if (!x_step->batch) {
         return {};
     }
@@ -112,6 +120,17 @@ Status RepairSurvey::begin_step() {
         batch.bytes = x_step_bytes;
     }
     return {};
+}
+
+// The count is an upper bound.
+void RepairSurvey::count_lost_offsets() {
+    const std::optional<WholeBatch>& batch = x_step->batch;
+    const std::int64_t first = std::max(x_passed_end, x_sources[x_at].facts.base_offset);
+    x_passed_end = batch ? batch->header.next_offset() : x_sources[x_at].end_offset;
+    if (x_step->follows_lost_offsets || (batch && x_step->is_taken)) {
+        const bool is_counted = batch && batch->header.magic >= 2;
+        x_lost_offsets += x_passed_end - first - (is_counted ? batch->header.record_count : 0);
+    }
 }
 
 // What this replica has compacted away matters only for batches that were taken before it.

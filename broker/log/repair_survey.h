@@ -41,6 +41,7 @@ class RepairSurvey {
     Result<bool> measure();
     Result<bool> compare();
     Status begin_step();
+    void count_lost_offsets();
     Status pass_gap(std::int64_t end_offset);
     Status pass_batch(const WholeBatch& batch);
 
@@ -62,6 +63,8 @@ class RepairSurvey {
     std::size_t x_at = 0;
     std::optional<MergedWalk::Step> x_step;  // it may have to wait for a fetch
     Bytes x_step_bytes;
+    std::int64_t x_passed_end = 0;
+    std::int64_t x_lost_offsets = 0;  // damaged here, and without a record in the other replica
     DeadRecords x_dead;
     RepairEdits x_edits;
     std::map<std::int64_t, BatchFault> x_faults;

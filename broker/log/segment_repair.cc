@@ -158,7 +158,12 @@ Status SegmentRepair::surveyed(LogState& log) {
 
 Status SegmentRepair::rewrite_next(LogState& log) {
     const RepairSource& source = x_edited.empty() ? damaged() : x_sources[x_edited.front()];
-    x_rewrite = std::make_unique<SegmentRewrite>(log, source, x_rules, x_edits, x_peer);
+    std::uint64_t kept_bytes = damaged().facts.size;
+    for (const std::size_t at : x_edited) {
+        kept_bytes += x_sources[at].facts.size;
+    }
+    x_rewrite = std::make_unique<SegmentRewrite>(log, source, x_rules, x_edits, x_peer,
+                                                 kept_bytes - source.facts.size);
     run([this] { return x_rewrite->advance(); }, &SegmentRepair::rewritten);
     return {};
 }

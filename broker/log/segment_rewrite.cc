@@ -20,7 +20,8 @@ constexpr std::uint64_t kRewriteSyncBytes = 8 << 20;
 }  // namespace
 
 SegmentRewrite::SegmentRewrite(LogState& log, const RepairSource& source, const RepairRules& rules,
-                               const RepairEdits& edits, PeerBatches& peer)
+                               const RepairEdits& edits, PeerBatches& peer,
+                               std::uint64_t later_bytes)
     : x_files(log.context.files),
       x_directory(log.directory),
       x_index_interval_bytes(log.config.index_interval_bytes),
@@ -29,6 +30,7 @@ SegmentRewrite::SegmentRewrite(LogState& log, const RepairSource& source, const 
       x_source(source),
       x_rules(rules),
       x_edits(edits),
+      x_later_bytes(later_bytes),
       x_walk(source, rules, peer),
       x_end_offset(source.facts.base_offset) {}
 
@@ -52,11 +54,12 @@ Status SegmentRewrite::prepare() {
     const Status exists = x_source.file->check_exists();
     TRY(ignore_missing(exists));
     const std::uint64_t size = x_source.facts.size;
-    const std::uint64_t needed = (exists ? 2 * size : size) + size / 4;  // appends go on meanwhile
+    const std::uint64_t for_appends = size / 4;
+    const std::uint64_t needed = (exists ? 2 * size : size) + for_appends + x_later_bytes;
     if (const std::uint64_t free = TRY(x_files.free_bytes(x_directory)); free < needed) {
         return fail(Errc::disk_full,
-                    fmt::format("the new segment and the copy of the old one need {} bytes, and {} "
-                                "are free",
+                    fmt::format("the new segment and the copies of the old ones need {} bytes, and "
+                                "{} are free",
                                 needed, free));
     }
     x_output = TRY(Segment::create(*x_output_queue, x_source.facts.base_offset,

@@ -12,9 +12,10 @@ namespace millrace::broker::log {
 
 class SegmentRewrite {
  public:
-    // The last four arguments outlive the rewrite.
+    // The references outlive the rewrite. The disk must also have room for later_bytes, which the
+    // rest of the repair will keep.
     SegmentRewrite(LogState& log, const RepairSource& source, const RepairRules& rules,
-                   const RepairEdits& edits, PeerBatches& peer);
+                   const RepairEdits& edits, PeerBatches& peer, std::uint64_t later_bytes);
 
     // Returns whether all files are complete and synced. Errors: disk_full, too_large, and those
     // of MergedWalk.
@@ -50,6 +51,7 @@ class SegmentRewrite {
     const RepairSource& x_source;
     const RepairRules& x_rules;
     const RepairEdits& x_edits;
+    const std::uint64_t x_later_bytes;
     MergedWalk x_walk;
     Stage x_stage = Stage::prepare;
     TakenBatches x_taken;

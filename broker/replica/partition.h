@@ -114,11 +114,10 @@ class Partition {
     // A new leader does not know at once how far its predecessor had come: its high watermark may be behind (KIP-207).
     bool knows_end() const { return x_leader.knows_end(); }
     std::int64_t high_watermark() const { return x_log.high_watermark(); }
-    // False while damage hides how transactions ended and another replica in sync can repair it.
+    // False while damage hides how transactions ended and another replica may come to repair it.
     // Nothing counts as stable then.
     bool knows_transactions() const {
-        return !x_log.is_in_doubt() || std::ranges::count(x_leadership.isr, x_around.broker_id) ==
-                                           std::ssize(x_leadership.isr);
+        return !x_log.is_in_doubt() || x_leadership.replicas.size() <= 1;
     }
     std::int64_t last_stable_offset() const {
         return knows_transactions() ? x_log.last_stable_offset() : x_log.log_start_offset();

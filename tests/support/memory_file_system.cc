@@ -333,7 +333,7 @@ Result<std::uint64_t> MemoryFileSystem::free_bytes(const std::string& path) {
     if (!contains(path)) {
         return fail(Errc::not_found, path + " does not exist");
     }
-    return std::uint64_t{1} << 40;
+    return x_free_bytes;
 }
 
 Result<std::unique_ptr<runtime::FileLock>> MemoryFileSystem::lock(const std::string& path) {

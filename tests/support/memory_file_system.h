@@ -42,6 +42,9 @@ class MemoryFileSystem : public runtime::FileSystem {
     using InspectionFault = std::function<bool(const std::string& path)>;
     void set_inspection_fault(InspectionFault fault) { x_inspection_fault = std::move(fault); }
 
+    // What free_bytes answers. Writes do not change it.
+    void set_free_bytes(std::uint64_t bytes) { x_free_bytes = bytes; }
+
     // While this is set, nothing is in the page cache, so read_cached_at always fails.
     void set_cold(bool is_cold) { x_is_cold = is_cold; }
 
@@ -70,6 +73,7 @@ class MemoryFileSystem : public runtime::FileSystem {
     bool contains(const std::string& path) const;
     Status faulted(std::string_view operation, const std::string& path) const;
 
+    std::uint64_t x_free_bytes = std::uint64_t{1} << 40;
     // Paths are absolute or relative, taken as they are. A folder is an entry without a node.
     std::map<std::string, std::shared_ptr<Node>> x_files;
     std::map<std::string, std::shared_ptr<Node>> x_durable_files;

@@ -91,7 +91,7 @@ TEST_CASE("A fetch gets the batches before damage and then CORRUPT_MESSAGE", "[d
     REQUIRE(world.append() == ErrorCode::none);
 }
 
-TEST_CASE("A replica in doubt leaves read_committed to another one in sync", "[damage]") {
+TEST_CASE("A replica in doubt serves read_committed only if there is no other one", "[damage]") {
     const bool is_alone = GENERATE(false, true);
     World world(is_alone ? std::vector{kLoneBrokerId} : std::vector{kLoneBrokerId, 2});
     const Bytes marker = kafka::end_transaction_batch(
@@ -107,6 +107,12 @@ TEST_CASE("A replica in doubt leaves read_committed to another one in sync", "[d
     log.truncate_to(12, [](const Status& status) { REQUIRE(status); });
     world.disk.run_until_idle();
     log.set_high_watermark(12);
+    if (!is_alone && GENERATE(false, true)) {
+        replica::Leadership shrunk = world.partition().leadership();
+        ++shrunk.partition_epoch;
+        shrunk.isr = {kLoneBrokerId};
+        REQUIRE(world.partition().apply(shrunk));
+    }
 
     REQUIRE(log.is_in_doubt());
     REQUIRE(world.fetch(0, 12).first == ErrorCode::none);

@@ -1,6 +1,7 @@
 // Records are deleted only on an order: what a start does about lost and damaged files.
 #include "broker/log/checkpoints.h"
 #include "broker/log/file_names.h"
+#include "tests/support/captured_log.h"
 #include "tests/unit/broker/log/restarted_directory.h"
 
 namespace lost_files_test {
@@ -445,6 +446,21 @@ TEST_CASE("One check of retention deletes all that is due, of assigned logs only
     disk.settle();
     REQUIRE(disk.log().segment_count() == (is_assigned ? 1 : 201));
     REQUIRE(disk.directory->unassigned_count() == (is_assigned ? 0 : 1));
+}
+
+TEST_CASE("A log is called unassigned only if the metadata stays without it") {
+    Disk disk;
+    disk.fill(5);
+    disk.stop(true);
+    bool is_assigned = false;
+    disk.options.is_assigned = [&](const PartitionLog&) { return is_assigned; };
+    disk.start();
+    disk.directory->start();
+    const millrace::testing::CapturedLog log;
+    disk.loop.advance(std::chrono::milliseconds(disk.options.initial_task_delay_ms) + 2s);
+    is_assigned = GENERATE(false, true);
+    disk.loop.advance(20s);
+    REQUIRE(log.text().contains("is not assigned to this broker") == !is_assigned);
 }
 
 TEST_CASE("A stray log outlives delays and restarts, and is counted until a person removes it") {

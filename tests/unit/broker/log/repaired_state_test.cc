@@ -120,6 +120,53 @@ TEST_CASE("A value stays deleted when its tombstone is lost in both replicas") {
     REQUIRE(pair.own.files_with(".replaced-").size() == 2);
 }
 
+TEST_CASE("A repair deletes no values because the other replica has lost a segment") {
+    Pair pair;
+    pair.put("first", "value");
+    pair.roll();
+    pair.write({{"a", "only here"}, {"b", "only here"}, {"c", "only here"}});
+    pair.roll();
+    pair.put("old", "superseded");
+    pair.put("old", "new");
+    pair.roll();
+    pair.other.config.segment_bytes = 100;  // compaction then joins no segments
+    pair.other.log->set_config(pair.other.config);
+    pair.other.compact();
+    REQUIRE(pair.other.files.remove(kFolder + segment_file_name(2, kLogSuffix)));
+    REQUIRE(pair.other.files.sync_directory("/logs/t-0"));
+    pair.other.restart(true);
+    pair.own.spoil({6});
+    const Table before = pair.own.table();
+
+    const Status repaired = pair.own.repair_one(pair.other);
+
+    REQUIRE_FALSE(repaired);
+    REQUIRE(repaired.error().message.contains("it may have lost a segment"));
+    REQUIRE(before.size() == 4);
+    REQUIRE(pair.own.table() == before);
+}
+
+TEST_CASE("A repair changes no segment unless there is room for the copies of all") {
+    constexpr int kSegments = 8;
+    Pair pair;
+    std::vector<Change> tombstones;
+    for (int i = 0; i < kSegments; ++i) {
+        pair.put(std::to_string(i), std::string(400, 'v'));
+        pair.roll();
+        tombstones.emplace_back(std::to_string(i), std::nullopt);
+    }
+    const std::int64_t damaged = pair.own.log->log_end_offset();
+    pair.write(tombstones);
+    pair.roll();
+    pair.other.compact();
+    pair.own.spoil({damaged});
+    pair.own.record_offsets();
+    pair.own.files.set_free_bytes(pair.own.log->size_bytes() / 2);
+
+    REQUIRE(pair.own.repair_one(pair.other).error().code == Errc::disk_full);
+    REQUIRE(pair.own.files_with(".replaced-").empty());
+}
+
 TEST_CASE("A transaction ends when its marker is lost in both replicas") {
     Pair pair;
     const bool commits = GENERATE(false, true);
