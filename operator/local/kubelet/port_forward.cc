@@ -16,6 +16,7 @@ using kube::value_at;
 constexpr Duration kConnectTime = 2s;
 // After one side has ended, the other has so long to read the rest.
 constexpr Duration kLingerMax = 30s;
+constexpr runtime::StreamLimits kForwardLimits{.output_bytes_high = 128 << 10};
 
 bool is_ready(const Json& pod) {
     const Json& conditions = value_at(pod, {"status", "conditions"});
@@ -62,6 +63,7 @@ std::optional<ForwardedPort> ForwardedPort::parse(std::string_view text) {
 struct PortForward::Connection {
     struct Side final : runtime::StreamHandler {
         std::size_t on_bytes(BytesView bytes) override {
+            has_sent = true;
             if (other->stream) {
                 other->stream->write(Bytes(bytes.begin(), bytes.end()));
                 if (other->stream->write_queue_full()) {
@@ -87,6 +89,7 @@ struct PortForward::Connection {
         }
 
         std::unique_ptr<runtime::Stream> stream;
+        bool has_sent = false;
         Side* other = nullptr;
         runtime::Loop* loop = nullptr;
         runtime::TimerId linger = runtime::TimerId::none;
@@ -128,14 +131,23 @@ Status PortForward::open(ForwardedPort port) {
 
 void PortForward::accept(std::uint16_t pod_port, std::unique_ptr<runtime::Stream> client) {
     const std::string address = address_for(x_store, pod_port);
-    if (address.empty() || x_connections.size() >= kConnectionsMax) {
+    if (address.empty()) {
         return;
+    }
+    if (x_connections.size() >= kConnectionsMax) {
+        const auto silent = std::ranges::find_if(
+            x_connections, [](const auto& open) { return !open.second->client.has_sent; });
+        if (silent == x_connections.end()) {
+            return;
+        }
+        x_connections.erase(silent);
     }
     const std::uint64_t id = x_next++;
     const auto connection =
         std::make_shared<Connection>(x_runtime.loop, [this, id] { x_connections.erase(id); });
     x_connections.emplace(id, connection);
     client->set_handler(&connection->client);
+    client->set_limits(kForwardLimits);
     client->pause_reading();
     connection->client.stream = std::move(client);
     x_runtime.network.connect(
@@ -150,6 +162,7 @@ void PortForward::accept(std::uint16_t pod_port, std::unique_ptr<runtime::Stream
                 return;
             }
             (*pod)->set_handler(&alive->pod);
+            (*pod)->set_limits(kForwardLimits);
             alive->pod.stream = std::move(*pod);
             alive->client.stream->resume_reading();
         });

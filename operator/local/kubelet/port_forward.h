@@ -21,7 +21,7 @@ struct ForwardedPort {
 
 class PortForward {
  public:
-    // Connections under way at once; further ones are closed.
+    // A further connection replaces the oldest one that has sent nothing, or is closed.
     static constexpr std::size_t kConnectionsMax = 1000;
 
     // Both outlive it. Destroying it closes the connections.

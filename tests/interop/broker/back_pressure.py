@@ -2,7 +2,7 @@
 """Every port of every program gets clients that send and never read, and clients that connect and say nothing. The server's memory must
 stay bounded, and another client must be served meanwhile. The network is the test's own.
 
-Usage: back_pressure.py BIN_DIRECTORY [PROGRAM...], with the programs coordinator, broker, console and operator; by default all of them.
+Usage: back_pressure.py BIN_DIRECTORY [PROGRAM...], with the keys of PROGRAMS; by default all of them.
 Exit 77 (skipped) without a network of its own.
 """
 import collections.abc
@@ -25,6 +25,7 @@ from harness.console_process import Console
 from harness.free_port import free_port
 from harness.kafka_servers import Broker, Checks
 from harness.kafka_tls import Authority, add_listeners
+from harness.paths import ROOT
 from harness.sasl_cluster import jaas, mechanism_line
 from harness.waiting import eventually
 from harness.zk_client import framed
@@ -154,6 +155,22 @@ def start_ensemble(stack, binaries, folder, settings):
     return sorted((member.wait_serving() for member in members), key=lambda member: "Mode: leader" in zk_client.word(member.port, "srvr"))
 
 
+def peer_ports(follower, leader, tls=None):
+    ping = quorum_packet(PING, b"")
+    vote = framed(struct.pack(">iqqqqii", LOOKING, 1, 0, 0, 0, 2, 0))
+
+    def caller(number):
+        return struct.pack(">qq", -65536, 100 + number) + zk_client.text("127.0.0.1:3999")
+
+    def observer(number):
+        return quorum_packet(OBSERVER_INFO, struct.pack(">qiq", 100 + number, 0x10000, 0))
+
+    name = "coordinator with sslQuorum" if tls else "coordinator"
+    return [Port(f"{name}, election port", leader.process, 3880 + leader.id, vote, caller, tls),
+            Port(f"{name}, quorum port", leader.process, 2880 + leader.id, ping, observer, tls, answers_greeting=True),
+            Port(f"{name}, port for observers", follower.process, 2191, ping, observer, tls, answers_greeting=True)]
+
+
 def coordinator_ports(stack, binaries, folder, authority, identity):
     follower, leader = start_ensemble(stack, binaries, folder, lambda number: [
         f"secureClientPort={2280 + number}", f"ssl.keyStore.location={identity}", f"ssl.trustStore.location={authority.certificate}",
@@ -163,17 +180,9 @@ def coordinator_ports(stack, binaries, folder, authority, identity):
         client.open()
         checks.equal("a large znode is created", client.ask(zk_client.CREATE, zk_client.create("/large", bytes(100_000)))[1], 0)
     read = framed(struct.pack(">ii", 1, zk_client.GET) + zk_client.read("/large"))
-    ping = quorum_packet(PING, b"")
-    vote = framed(struct.pack(">iqqqqii", LOOKING, 1, 0, 0, 0, 2, 0))
 
     def session(_):
         return framed(zk_client.connect())
-
-    def caller(number):
-        return struct.pack(">qq", -65536, 100 + number) + zk_client.text("127.0.0.1:3999")
-
-    def observer(number):
-        return quorum_packet(OBSERVER_INFO, struct.pack(">qiq", 100 + number, 0x10000, 0))
 
     process = leader.process
     return [Port("coordinator, client port", process, leader.port, read, session),
@@ -181,9 +190,16 @@ def coordinator_ports(stack, binaries, folder, authority, identity):
             Port("coordinator, four-letter words", process, leader.port, b"mntr", answer=b"zk_version"),
             http_port("coordinator, AdminServer", process, 8080 + leader.id, "/commands/mntr"),
             http_port("coordinator, metrics port", process, 7000 + leader.id, "/metrics"),
-            Port("coordinator, election port", process, 3880 + leader.id, vote, caller),
-            Port("coordinator, quorum port", process, 2880 + leader.id, ping, observer, answers_greeting=True),
-            Port("coordinator, port for observers", follower.process, 2191, ping, observer, answers_greeting=True)]
+            *peer_ports(follower, leader)]
+
+
+def secured_coordinator_ports(stack, binaries, folder, authority, identity):
+    follower, leader = start_ensemble(stack, binaries, folder, lambda number: [
+        "sslQuorum=true", f"ssl.quorum.keyStore.location={identity}", f"ssl.quorum.trustStore.location={authority.certificate}",
+        "admin.enableServer=true", f"admin.serverPort={8080 + number}", "admin.forceHttps=true", "observerMasterPort=2191"])
+    tls = authority.client(identity)
+    return [http_port("coordinator, AdminServer with TLS", leader.process, 8080 + leader.id, "/commands/mntr", tls),
+            *peer_ports(follower, leader, tls)]
 
 
 def start_broker(stack, binaries, folder, settings=(), **listeners):
@@ -199,14 +215,18 @@ def start_broker(stack, binaries, folder, settings=(), **listeners):
 
 
 def broker_ports(stack, binaries, folder, authority, identity):
-    settings = [*authority.properties(identity), "sasl.enabled.mechanisms=PLAIN",
+    settings = [*authority.properties(identity), "sasl.enabled.mechanisms=PLAIN", f"millrace.admin.ssl.keystore.location={identity}",
+                f"millrace.admin.ssl.truststore.location={authority.certificate}",
                 mechanism_line("PLAIN", "sasl.jaas.config", jaas("PLAIN", user_ann="ann-secret"))]
     broker, ports = start_broker(stack, binaries, folder, settings, ENCRYPTED="SSL", SECURE="SASL_PLAINTEXT")
     metadata = kafka_request(3, 1, struct.pack(">i", -1))
+    login = kafka_request(17, 1, b"\0\5PLAIN") + kafka_request(36, 0, framed(b"\0ann\0ann-secret"))
     return [Port("broker, PLAINTEXT", broker.process, broker.port, metadata),
             Port("broker, SSL", broker.process, ports["ENCRYPTED"], metadata, tls=authority.client()),
             Port("broker, SASL before authentication", broker.process, ports["SECURE"], kafka_request(18, 0)),
-            http_port("broker, admin port", broker.process, broker.admin_port, "/metrics")]
+            Port("broker, SASL after authentication", broker.process, ports["SECURE"], metadata, lambda _: login),
+            http_port("broker, admin port", broker.process, broker.admin_port, "/metrics"),
+            http_port("broker, admin port with TLS", broker.process, broker.admin_port, "/metrics", authority.client(identity))]
 
 
 def console_ports(stack, binaries, folder, authority, identity):
@@ -218,16 +238,18 @@ def console_ports(stack, binaries, folder, authority, identity):
 
 
 def operator_ports(stack, binaries, folder, authority, identity):
-    api, admin = free_port(), free_port()
+    api, admin, forwarded = free_port(), free_port(), free_port()
     process = stack.enter_context(subprocess.Popen(
-        [binaries / "millrace-operator", "--local", folder, "--port", str(api), "--admin", f"127.0.0.1:{admin}"],
-        stderr=subprocess.DEVNULL))
-    stack.callback(process.kill)
+        [binaries / "millrace-operator", "--local", folder, "--port", str(api), "--admin", f"127.0.0.1:{admin}",
+         "--apply", ROOT / "examples/quickstart.yaml", "--forward", f"{forwarded}:9092"], stderr=subprocess.DEVNULL))
+    stack.callback(process.terminate)
     return [http_port("operator, admin port", process, admin, "/metrics"),
-            http_port("operator, embedded API server", process, api, "/apis/apiextensions.k8s.io/v1/customresourcedefinitions")]
+            http_port("operator, embedded API server", process, api, "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"),
+            Port("operator, forwarded port", process, forwarded, kafka_request(18, 0))]
 
 
-PROGRAMS = {"coordinator": coordinator_ports, "broker": broker_ports, "console": console_ports, "operator": operator_ports}
+PROGRAMS = {"coordinator": coordinator_ports, "secured-coordinator": secured_coordinator_ports, "broker": broker_ports,
+            "console": console_ports, "operator": operator_ports}
 
 
 def main(binaries, *programs):

@@ -179,6 +179,30 @@ TEST_CASE_METHOD(AdminFixture, "many half-sent requests do not keep a probe wait
     REQUIRE(loop.now() - before < 900ms);
 }
 
+TEST_CASE_METHOD(AdminFixture,
+                 "requests for a stuck loop do not pile up when their clients leave") {
+    constexpr int kRequests = 1500;
+    int handled = 0;
+    admin->route("POST", "/work", [&](const AdminRequest&) {
+        ++handled;
+        return AdminResponse{};
+    });
+    start();
+    const SocketAddress address = *numeric_address(admin->local());
+    const std::string_view request = "POST /work HTTP/1.1\r\nHost: a\r\nContent-Length: 0\r\n\r\n";
+    for (int i = 0; i < kRequests; ++i) {
+        const OwnedDescriptor link(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
+        REQUIRE(::connect(link.get(), address.get(), address.length) == 0);
+        REQUIRE(::send(link.get(), request.data(), request.size(), MSG_NOSIGNAL) ==
+                std::ssize(request));
+        if (i % 100 == 99) {  // the server's thread answers this itself, after the earlier ones
+            REQUIRE(call_from_elsewhere("/unknown").status == 404);
+        }
+    }
+    run_until(loop, [&] { return call({.path = "/livez"}).status == 200; });
+    REQUIRE(handled == 1024);
+}
+
 TEST_CASE_METHOD(AdminFixture, "a port in use is told") {
     start();
     const auto second = make_admin_http(loop, "second", [] { return Status(); });
