@@ -23,8 +23,8 @@ constexpr auto kSecretStems = std::to_array<std::string_view>(
      "privatekey", "keystorekey", "apikey", "accesskey", "storedkey", "serverkey"});
 // These are short enough to occur by chance, as in "tokenizer" or "ship to Kenya".
 constexpr auto kSecretWords = std::to_array<std::string_view>({"secret", "token", "pwd", "hmac"});
-constexpr auto kHarmlessStems =
-    std::to_array<std::string_view>({"tokeniz", "tokenis", "tokenfilter", "secretar"});
+constexpr auto kHarmlessStems = std::to_array<std::string_view>(
+    {"tokeniz", "tokenis", "tokenfilter", "tokenlength", "tokencount", "secretar"});
 
 bool is_upper_letter(char c) {
     return c >= 'A' && c <= 'Z';

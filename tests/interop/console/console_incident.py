@@ -73,6 +73,7 @@ class Incident:
         for name, replicas in ("payments", "0:1"), ("single", "1"), ("ledger", "0"), ("trimmed", "0"):
             self.tool("kafka-topics.sh", "--create", "--topic", name, "--replica-assignment", replicas,
                       "--config", "retention.ms=604800000")
+        self.tool("kafka-topics.sh", "--create", "--topic", "table", "--replica-assignment", "0", "--config", "cleanup.policy=compact")
         for name, count in ("payments", 10), ("single", 1000), ("trimmed", 30):
             self.cluster.kcat("-P", "-t", name, lines="\x1b[31mred\x1b[0m \u202etext\n" * count)
         for kind in 0, 1:
@@ -157,10 +158,10 @@ class Incident:
             page.load(self.console.url)
             for name, fragment, *wanted in [
                     ("incident", "#/", "Critical", "refuses writes", "partial", "internal"),
-                    ("groups", "#/groups", "Records lost", "Open transaction", "Beyond the end", "<U+202E>", "<U+000A>"),
+                    ("groups", "#/groups", "Records lost", "Open transaction", "Beyond the end", "payments", "<U+202E>", "<U+000A>"),
                     ("group", "#/groups/wide", "No leader", "partial"),
                     ("odd group", f"#/groups/{urllib.parse.quote(ODD_GROUPS[2], safe='')}", "payments"),
-                    ("topics", "#/topics", "Refuses writes", "7 days"), ("topic", "#/topics/payments", "refused"),
+                    ("topics", "#/topics", "Refuses writes", "7 days", "compacted"), ("topic", "#/topics/payments", "refused"),
                     ("colored records", "#/topics/payments/records", "<U+001B>[31mred", "<U+202E>text"),
                     ("transactions", "#/topics/ledger/records", "Aborted", "Open"), ("stopped broker", "#/brokers/1", "Unknown"),
                     ("units", "#/brokers/0/settings?all=1&q=log.", "no limit", "1 GiB")]:

@@ -153,6 +153,8 @@ TEST_CASE("What is no secret is shown") {
     REQUIRE(screen_znode("/app", R"(["TOKEN://a:1","B://a:2","--token","x","-v"])") ==
             R"(["TOKEN://a:1","B://a:2","--token","[hidden]","-v"])");
     for (const char* const text : {R"(<tokenizer class="solr.StandardTokenizerFactory"/>)",
+                                   R"(<filter class="solr.LimitTokenCountFilterFactory"/>)",
+                                   R"(<tokenizer name="standard" maxTokenLength="255"/>)",
                                    "role=secretary", "note: ship to Kenya", "graph_macro=1"}) {
         REQUIRE(screen_znode("/app", text) == text);
     }
