@@ -252,6 +252,12 @@ void apply_broker_defaults(Variables& variables, Image image, Notices& notices) 
     const bool may_be_cluster =
         image == Image::unknown && value_of(variables, "KAFKA_ZOOKEEPER_CONNECT").contains(',');
     if (image == Image::confluent || image == Image::official || may_be_cluster) {
+        if (!has_value(variables, "KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR")) {
+            notices.emplace_back(
+                "consumer groups need three brokers, as in the images of Confluent and Apache; "
+                "with fewer, set KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR, or name the image that "
+                "this one replaces in MILLRACE_REPLACES");
+        }
         return;
     }
     // A file for cp-kafka can look like one for wurstmeister/kafka, so its variables count.

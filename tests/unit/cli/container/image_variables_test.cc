@@ -41,6 +41,7 @@ TEST_CASE("images that start from Kafka's sample file have its defaults, and cp-
     REQUIRE(settings_of(given)[kReplicas] == "1");
     given["KAFKA_ZOOKEEPER_CONNECT"] = "x,y,z";
     REQUIRE_FALSE(settings_of(given).contains(kReplicas));
+    REQUIRE(fmt::to_string(fmt::join(plan_with(given)->notices, "")).contains(kReplicas));
     given["KAFKA_ZOOKEEPER_CONNECT"] = "z";
     given["KAFKA_DEFAULT_REPLICATION_FACTOR"] = "3";
     REQUIRE(settings_of(given)[kReplicas] == "3");
