@@ -6,7 +6,7 @@ import socket
 import threading
 import time
 
-from harness.cluster_life import is_ready
+from harness.cluster_life import STALE_STATUS_SECONDS, is_ready, is_running
 from harness.waiting import eventually
 from namespace import name_of
 from testbed import KEPT, PATIENCE
@@ -16,10 +16,6 @@ TABLE = "application/json;as=Table;v=v1;g=meta.k8s.io"
 TOLD = {"pods": ("Ready", "Status", "Node"), "events": ("Type", "Reason", "Object", "Message"), "cens": ("Ready", "Status", "Leader", "Rollout"),
         "kcl": ("Ready", "Status", "Controller", "URP", "Rollout"), "bpl": ("Ready", "Node IDs", "Draining"), "cnode": ("Phase",),
         "rbl": ("Phase", "Status")}
-# The kubelet can take a pod's first readiness back. Its SyncPod reads the last result of the probe, triggers the probe, and stores the
-# status later. If the probe succeeds in between, the stale status overwrites that until the next SyncPod. A server cannot do the same so
-# soon: it takes three failed probes, one second apart.
-STALE_STATUS_SECONDS = 2
 
 
 @dataclasses.dataclass
@@ -142,10 +138,6 @@ class Journal:
         return eventually(lambda: next((change.at for change in self.of("kcl") if change.at > last_turn.began
                                         and change.thing["status"]["rollout"]["phase"] == "Idle"), None),
                           PATIENCE, 0.1, what="the roll is over")
-
-
-def is_running(pod):
-    return all("running" in container["state"] and not container["restartCount"] for container in pod["status"]["containerStatuses"])
 
 
 def is_ours(change):

@@ -78,7 +78,8 @@ class Restore:
         self.saved = json.loads(space.kubectl("get", ",".join(velero.KINDS), "-o", "json").stdout)["items"]
 
     def add_neighbors(self):
-        """The backup must leave the console and a cluster without claims alone. It must also refuse that cluster before it stops it."""
+        """The backup must leave the console and a cluster without claims alone. It must refuse that cluster, and a ResourceQuota without
+        room for its helpers, before it stops anything."""
         space, storage = self.original, {"type": "Ephemeral"}
         space.patch("kcl", CLUSTER, {"spec": {"console": {"enabled": True, "listener": "plain"}}})
         space.apply(resource("CoordinatorEnsemble", NEIGHBOR, members=1, storage=storage, image=self.image),
@@ -90,6 +91,12 @@ class Restore:
         with self.page_shell(CLUSTER=NEIGHBOR) as shell, contextlib.suppress(RuntimeError):
             list(shell)
         assert "jq: error" in shell.shown() and "has Ephemeral storage" in shell.shown().rpartition("jq: error")[2], shell.shown()[-2000:]
+        space.kubectl("create", "quota", "full", f"--hard=pods={len(space.items('pods'))}")
+        wait("the quota is counted", lambda: space.kubectl("get", "quota", "full", "-o", "jsonpath={.status.used}").stdout)
+        with self.page_shell() as shell, contextlib.suppress(RuntimeError):
+            list(shell)
+        space.kubectl("delete", "quota", "full")
+        assert "exceeded quota" in shell.shown(), shell.shown()[-2000:]
         assert space.processes() == before
 
     def page_shell(self, **variables):
@@ -136,6 +143,7 @@ class Restore:
         with self.page_shell() as shell:
             for block in shell:
                 if "start_helpers()" in block:  # The next block stops the cluster.
+                    self.aged.traffic()  # The transactions that are open in the backup must not expire before the last restore.
                     self.acknowledged, self.ledger = set(self.clients.producer.update().records), copy.deepcopy(self.aged.ledger)
                 elif "pause true" in block:
                     self.original.wait_settled()

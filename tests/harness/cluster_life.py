@@ -2,6 +2,7 @@
 and for a real Kubernetes (tests/e2e/run.py). A step knows neither: it speaks through the functions it was given.
 """
 import dataclasses
+import datetime
 import json
 import re
 import time
@@ -29,6 +30,19 @@ class Names:
     cluster: str
     pool: str
     topic: str
+# The kubelet can take a pod's first readiness back. Its SyncPod reads the last result of the probe, triggers the probe, and stores the
+# status later. If the probe succeeds in between, the stale status overwrites that until the next SyncPod. A server cannot do the same so
+# soon: it takes three failed probes, one second apart.
+STALE_STATUS_SECONDS = 2
+
+
+def is_running(pod):
+    return all("running" in container["state"] and not container["restartCount"] for container in pod["status"]["containerStatuses"])
+
+
+def readiness_changed_at(pod):
+    (ready,) = (condition for condition in pod["status"]["conditions"] if condition["type"] == "Ready")
+    return datetime.datetime.fromisoformat(ready["lastTransitionTime"]).timestamp()
 
 
 def is_ready(thing):
@@ -267,16 +281,21 @@ class ClusterLife:
 
     def restarts(self, watch, before):
         """The pods in the order in which they were made anew, from the API's own record of changes; never two of them away at a time."""
-        serving, order = set(before), []
+        serving, order, first_ready = set(before), [], {}
         for line in self.kubectl("get", "--raw", watch).stdout.splitlines():
             event = json.loads(line)
             pod, name = event["object"], event["object"]["metadata"].get("name")
             if name not in before:
                 continue
-            away = event["type"] == "DELETED" or "deletionTimestamp" in pod["metadata"] or not is_ready(pod)
+            uid = pod["metadata"]["uid"]
+            if is_ready(pod) and uid != before[name]:
+                first_ready.setdefault(uid, readiness_changed_at(pod))
+            is_up = is_ready(pod) or (uid in first_ready and is_running(pod)
+                                      and readiness_changed_at(pod) <= first_ready[uid] + STALE_STATUS_SECONDS)
+            away = event["type"] == "DELETED" or "deletionTimestamp" in pod["metadata"] or not is_up
             serving = serving - {name} if away else serving | {name}
             assert len(serving) >= len(before) - 1, f"{set(before) - serving} are away at the same time"
-            if event["type"] == "ADDED" and pod["metadata"]["uid"] != before[name]:
+            if event["type"] == "ADDED" and uid != before[name]:
                 order.append(name)
         return order
 

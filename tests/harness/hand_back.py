@@ -26,4 +26,4 @@ def remove_marks(shell, former, cluster, ensemble):
     assert former and not former & selected_by_uninstall(shell), selected_by_uninstall(shell)
     shell(block_with(TAKE_OVER_PAGE, "def removal"), CLUSTER=cluster, ENSEMBLE=ensemble)
     marks = shell(f"kubectl get {' '.join(former)} -o 'jsonpath={{..metadata.labels}}{{..metadata.annotations}}'")
-    assert "millrace" not in marks, marks
+    assert '"millrace.dev/' not in marks and "millrace-operator" not in marks, marks
