@@ -121,11 +121,11 @@ def unit_test_programs():
 def tests_of(mutant):
     """The tests that may notice it, each as a program and its arguments, the quickest first."""
     path = pathlib.Path(mutant["file"])
-    modules = filter(None, [str(path.parent), ALSO_TESTED_BY.get(str(path.parent))])
-    unit_tests = [(unit_test_programs()[module], "--abort") for module in modules]
-    world = mutant.get("world") or mutant.get("fallback_world") or WORLDS[path.parts[0]]
-    simulator = (SIMULATOR, *world, *SEEDS)
-    return [simulator] if "world" in mutant else [*unit_tests, simulator]
+    tested = next(str(folder) for folder in path.parents if str(folder) in unit_test_programs())
+    unit_tests = [(unit_test_programs()[module], "--abort") for module in filter(None, [tested, ALSO_TESTED_BY.get(tested)])]
+    world = mutant.get("world") or mutant.get("fallback_world") or WORLDS.get(path.parts[0])
+    simulator = [(SIMULATOR, *world, *SEEDS)] if world else []
+    return simulator if "world" in mutant else [*unit_tests, *simulator]
 
 
 @functools.cache
