@@ -38,7 +38,7 @@ Row row_of(const replica::Partition& partition) {
             .size = static_cast<std::int64_t>(log.size_bytes()),
             .start = log.log_start_offset(),
             .end = log.log_end_offset(),
-            .segments = static_cast<std::int64_t>(log.segment_count()),
+            .segments = static_cast<std::int64_t>(log.segment_starts().size()),
             .high_watermark = log.high_watermark(),
             .stable_lag = log.high_watermark() - log.last_stable_offset(),
             .follower_lag = partition.follower_lag(),
@@ -306,8 +306,8 @@ std::vector<Row> read_rows(const api::Services& services) {
     const std::int64_t late_before =
         services.loop.wall_now().millis -
         to_millis(services.config.values().transaction_timeout_max + kGrace);
-    const auto is_late = [late_before](const log::ActiveProducer& producer) {
-        return producer.current_transaction_first_offset >= 0 && producer.last_timestamp > 0 &&
+    const auto is_late = [late_before](const log::ProducerEntry& producer) {
+        return producer.transaction_first_offset && producer.last_timestamp > 0 &&
                producer.last_timestamp < late_before;
     };
     std::vector<Row> rows;
@@ -315,7 +315,7 @@ std::vector<Row> read_rows(const api::Services& services) {
     for (const replica::Partition* partition : services.replicas.all()) {
         Row& row = rows.emplace_back(row_of(*partition));
         row.is_late = row.leads != 0 && row.stable_lag > 0 &&
-                      std::ranges::any_of(partition->log().active_producers(), is_late);
+                      std::ranges::any_of(partition->log().producers().producers() | std::views::values, is_late);
         row.damage = partition->log().damage();
     }
     return rows;

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "broker/log/batch_records.h"
-#include "broker/log/stretch_check.h"
 #include "lib/base/log.h"
 
 namespace millrace::broker::api {
@@ -17,9 +16,8 @@ constexpr std::uint32_t kLoadSlice = 256 << 10;
 constexpr Duration kRepairPoll = 1s;
 
 // Verified whole batches; empty at the end. Blocks. Errors: malformed at damage, io_error.
-Result<Bytes> read_load_slice(log::PartitionLog& view, std::int64_t offset, std::int64_t end) {
-    const log::ReadResult read = TRY(log::read_verified(
-        view,
+Result<Bytes> read_load_slice(log::LogView& view, std::int64_t offset, std::int64_t end) {
+    const log::ReadResult read = TRY(view.read_verified(
         {.offset = offset, .upper_bound = end, .max_bytes = kLoadSlice, .whole_batch_min = true}));
     Bytes slice(read.size);
     if (read.size > 0 && TRY(read.file->read_at(read.position, slice)) != slice.size()) {
@@ -39,7 +37,7 @@ void CoordinatorLogs::append(const log::TopicPartition& to, BytesView batch, Dur
                              Appended then, CoordinatorAppend how) {
     replica::Partition* partition = x_replicas.find(to.topic, to.partition);
     if (partition != nullptr && partition->leads() &&
-        (partition->log().is_blocked() || x_paused.contains(to))) {
+        (partition->log().gate().is_blocked() || x_paused.contains(to))) {
         // The marker of its transaction could overtake a batch that waits. A retry is verified again.
         if (is_part_of_transaction(batch)) {
             x_loop.post(x_life.guard(
@@ -87,7 +85,7 @@ void CoordinatorLogs::postpone(replica::Partition& partition, Postponed append) 
     if (is_first) {
         at->second.timer = x_loop.run_after(
             append.timeout, x_life.guard([this, id = partition.id()] { resume(id, true); }));
-        partition.log().when_writable(
+        partition.log().gate().when_open(
             x_life.guard([this, id = partition.id()] { resume(id, false); }));
     }
     at->second.appends.push_back(std::move(append));
@@ -187,7 +185,7 @@ void CoordinatorLogs::continue_load(const std::shared_ptr<Load>& load) {
     const auto slice = std::make_shared<Bytes>();
     partition->log().look_up(
         {.first_offset = load->offset},
-        [slice, offset = load->offset, end = load->end](log::PartitionLog& view) -> Status {
+        [slice, offset = load->offset, end = load->end](log::LogView& view) -> Status {
             *slice = TRY(read_load_slice(view, offset, end));
             return {};
         },

@@ -69,13 +69,13 @@ Found find_named_offset(const replica::Partition& partition, std::int64_t timest
     const log::PartitionLog& log = partition.log();
     if (timestamp == kLatest) {
         const Found beyond = beyond_bound(partition, bound);
-        return beyond.error == ErrorCode::none ? Found{.at = {-1, bound, log.latest_epoch()}}
+        return beyond.error == ErrorCode::none ? Found{.at = {-1, bound, log.epochs().latest()}}
                                                : beyond;
     }
     if (timestamp == kLatestTiered || timestamp == kEarliestPendingUpload) {
         return {};
     }
-    return {.at = {-1, log.log_start_offset(), log.epoch_at(log.log_start_offset())}};
+    return {.at = {-1, log.log_start_offset(), log.epochs().epoch_at(log.log_start_offset())}};
 }
 
 // The answer of version 0, which searches segments and not records: the log end and the first
@@ -85,7 +85,7 @@ std::vector<std::int64_t> segment_offsets_before(const Services& services,
                                                  const ListOffsetsRequest::Topic::Partition& asked,
                                                  std::int64_t bound) {
     std::vector<log::TimestampAndOffset> places = log.segment_starts();
-    if (log.active_segment_base_offset() < log.log_end_offset()) {
+    if (log.ends().active_segment < log.log_end_offset()) {
         places.push_back({services.loop.wall_now().millis, log.log_end_offset()});
     }
     if (asked.timestamp == kEarliest) {
@@ -237,7 +237,7 @@ void OffsetListing::search(const Item& item, replica::Partition& partition, std:
     ++x_searching;
     partition.log().look_up(
         {},
-        [found, bound, timestamp = item.asked->timestamp](log::PartitionLog& view) -> Status {
+        [found, bound, timestamp = item.asked->timestamp](log::LogView& view) -> Status {
             *found = TRY(timestamp == kMaxTimestamp ? view.offset_of_max_timestamp()
                                                     : view.offset_for_timestamp(timestamp, bound));
             return {};
@@ -291,7 +291,7 @@ bool tell_end_without_leader(Services& services, const std::string& topic, const
         return false;
     }
     const log::PartitionLog& log = held->log();
-    const log::EpochEnd last{log.epoch_at(log.log_end_offset() - 1), log.log_end_offset()};
+    const log::EpochEnd last{log.epochs().epoch_at(log.log_end_offset() - 1), log.log_end_offset()};
     const log::EpochEnd end =
         asked.leader_epoch >= last.epoch ? last : log.end_of_epoch(asked.leader_epoch);
     answer.error_code =

@@ -247,14 +247,14 @@ void handle_describe_producers(Services& services, kafka::DescribeProducersReque
             if (held.partition == nullptr) {
                 continue;
             }
-            for (const log::ActiveProducer& producer : held.partition->log().active_producers()) {
+            for (const auto& [id, producer] : held.partition->log().producers().producers()) {
                 answer.active_producers.push_back(
                     {.producer_id = producer.producer_id,
-                     .producer_epoch = producer.producer_epoch,
-                     .last_sequence = producer.last_sequence,
+                     .producer_epoch = producer.epoch,
+                     .last_sequence = producer.last_sequence(),
                      .last_timestamp = producer.last_timestamp,
                      .coordinator_epoch = producer.coordinator_epoch,
-                     .current_txn_start_offset = producer.current_transaction_first_offset});
+                     .current_txn_start_offset = producer.transaction_first_offset.value_or(-1)});
             }
         }
     }

@@ -61,7 +61,7 @@ void keep_records(ProducedBatch& batch) {
 }  // namespace
 
 bool ProduceQueue::can_append_now(const ProducedBatch& batch) const {
-    return batch.valid && !batch.partition->log().is_backlogged() &&
+    return batch.valid && !batch.partition->log().gate().is_backlogged() &&
            !(batch.transactional &&
              x_services.transactions.verifier().is_needed(*batch.transactional));
 }
@@ -154,13 +154,13 @@ bool ProduceQueue::find_room(Request& request) {
     // A log that had room may have been paused or truncated since.
     for (std::size_t i = 0; i < request.with_room; ++i) {
         ProducedBatch& batch = request.batches[i];
-        if (find_partition(request, batch) && batch.partition->log().is_blocked()) {
+        if (find_partition(request, batch) && batch.partition->log().gate().is_blocked()) {
             request.with_room = i;
         }
     }
     for (; !x_failure && request.with_room < request.batches.size(); ++request.with_room) {
         ProducedBatch& batch = request.batches[request.with_room];
-        if (!find_partition(request, batch) || !batch.partition->log().is_backlogged()) {
+        if (!find_partition(request, batch) || !batch.partition->log().gate().is_backlogged()) {
             continue;
         }
         if (x_services.loop.now() < request.deadline) {
@@ -186,7 +186,7 @@ void ProduceQueue::wait_for_room(log::PartitionLog& log, Instant deadline) {
     // Only the timer keeps the queue alive, because a disk that hangs never calls back.
     x_room_timer = x_services.loop.run_at(
         deadline, x_services.offload.guard([resume, self = shared_from_this()] { resume(self); }));
-    log.when_writable(
+    log.gate().when_open(
         x_services.offload.guard([resume, self = weak_from_this()] { resume(self.lock()); }));
 }
 

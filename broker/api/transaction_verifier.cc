@@ -83,15 +83,14 @@ bool TransactionVerifier::is_needed(const TransactionalWrite& write) const {
     if (partition == nullptr || !(write.adds_partition || x_config.values().verify_transactions)) {
         return false;
     }
-    const auto known = partition->log().active_producer(write.producer.id);
-    return !known || known->producer_epoch != write.producer.epoch ||
-           known->current_transaction_first_offset < 0;
+    const auto* known = partition->log().producers().find(write.producer.id);
+    return known == nullptr || known->epoch != write.producer.epoch || !known->transaction_first_offset;
 }
 
 // Whether the write would add a partition that knows a later epoch. The partition is led here.
 bool TransactionVerifier::is_fenced_here(const TransactionalWrite& write) const {
-    const auto known = find_led(write.partition)->log().active_producer(write.producer.id);
-    return write.adds_partition && known && known->producer_epoch > write.producer.epoch;
+    const auto* known = find_led(write.partition)->log().producers().find(write.producer.id);
+    return write.adds_partition && known != nullptr && known->epoch > write.producer.epoch;
 }
 
 // nullptr: there is no room.
@@ -244,7 +243,7 @@ ErrorCode TransactionVerifier::admit(const TransactionalWrite& write, bool knows
     // A log takes any sequence from a producer it does not know: this batch must not overtake one that was told to retry.
     // With version 2 every transaction begins with sequence 0.
     const bool overtakes = write.sequence > (write.adds_partition ? 0 : entry.lowest_sequence) &&
-                           !partition.log().active_producer(write.producer.id);
+                           partition.log().producers().find(write.producer.id) == nullptr;
     return overtakes ? ErrorCode::out_of_order_sequence_number : ErrorCode::none;
 }
 

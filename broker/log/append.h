@@ -32,7 +32,7 @@ struct LeaderAppend {
 struct AppendResult {
     kafka::ErrorCode error = kafka::ErrorCode::none;
     std::string message;  // for the log and for error_message of the response; empty when none
-    std::vector<RecordError> record_errors;
+    std::vector<RecordError> record_errors = {};
     std::int64_t first_offset = -1;     // of the first batch
     std::int64_t last_offset = -1;      // of the last batch
     std::int64_t log_append_time = -1;  // milliseconds; -1 for a new batch with CreateTime
@@ -42,5 +42,13 @@ struct AppendResult {
 
     bool ok() const { return error == kafka::ErrorCode::none; }
 };
+
+inline constexpr const char* kPausedLog = "the log is being moved or closed; try again";
+
+class LogParts;
+// Records enter a log only through these two, which are the appends of PartitionLog.
+AppendResult append_records(LogParts& log, const LeaderAppend& append);
+AppendResult append_replicated(LogParts& log, BytesView records, std::int32_t leader_epoch,
+                               const SharedBytes& owner, std::size_t checked_bytes);
 
 }  // namespace millrace::broker::log

@@ -44,18 +44,19 @@ std::optional<std::int64_t> CheckpointWriter::offset_in(std::string_view file,
     if (file == kSuspectFile) {
         return log.is_suspect() ? std::optional<std::int64_t>(0) : std::nullopt;
     }
-    const std::int64_t written = x_owner.acknowledges_unsynced ? log.written_end_offset() : 0;
+    const LogEnds ends = log.ends();
+    const std::int64_t written = x_owner.acknowledges_unsynced ? ends.written : 0;
     const std::int64_t stored =
-        std::min(std::max(log.durable_end_offset(), written), log.checkpoint_limit());
+        std::min(std::max(ends.durable, written), log.durability().checkpoint_limit());
     if (file == kRecoveryPointFile) {
-        return std::min(log.recovery_point(), stored);
+        return std::min(ends.synced, stored);
     }
     if (file == kHighWatermarkFile) {
-        return std::min(log.high_watermark(), stored);
+        return std::min(ends.high_watermark, stored);
     }
     // A start that is the first segment's base needs no entry.
-    const std::int64_t start = std::min(log.log_start_offset(), stored);
-    return start > log.first_segment_base_offset() ? std::optional(start) : std::nullopt;
+    const std::int64_t start = std::min(ends.start, stored);
+    return start > ends.first_segment ? std::optional(start) : std::nullopt;
 }
 
 void CheckpointWriter::note_stored(std::string_view name, std::string text) {

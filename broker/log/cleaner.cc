@@ -5,6 +5,7 @@
 #include <set>
 
 #include "lib/base/log.h"
+#include "broker/log/compaction.h"
 
 namespace millrace::broker::log {
 
@@ -115,12 +116,12 @@ std::optional<Cleaner::State::Candidate> Cleaner::State::dirtiest() {
     figures.overdue_ms_max = 0;
     for (LogDirectory* directory : directories) {
         for (PartitionLog* log : directory->all()) {
-            if (!log->config().cleanup_compact || log->failed() || log->is_moving() ||
-                log->is_compacting() || running.contains(log->partition()) ||
+            if (!log->config().cleanup_compact || log->failed() || log->parts().claims().has(SegmentClaims::Purpose::move) ||
+                log->parts().claims().is_rewriting() || running.contains(log->partition()) ||
                 failed.contains(log->partition()) || !directory->is_assigned(*log)) {
                 continue;
             }
-            const CompactionPlan plan = log->compaction_plan();
+            const CompactionPlan plan = compaction_plan_of(log->parts());
             if (plan.lacks_times) {
                 load_times(*log);
             }
@@ -138,7 +139,7 @@ std::optional<Cleaner::State::Candidate> Cleaner::State::dirtiest() {
 // The next look uses them.
 void Cleaner::State::load_times(PartitionLog& log) {
     if (loading.insert(log.partition()).second) {
-        log.prepare_compaction([weak = self, partition = log.partition()](const Status& /*done*/) {
+        prepare_compaction(log.parts(), [weak = self, partition = log.partition()](const Status& /*done*/) {
             if (const auto alive = weak.lock()) {
                 alive->loading.erase(partition);
             }
@@ -175,7 +176,7 @@ void Cleaner::State::compact(const Candidate& next) {
                                   alive->ended(next, lane, report);
                               }
                           }};
-    next.directory->find(next.partition)->compact(next.plan, std::move(job));
+    log::compact(next.directory->find(next.partition)->parts(), next.plan, std::move(job));
 }
 
 Duration Cleaner::State::pause_after(std::uint64_t bytes) {
@@ -267,7 +268,7 @@ Cleaner::Uncleanable Cleaner::uncleanable(const std::string& directory_path) con
                 continue;
             }
             ++found.logs;
-            found.bytes += log->compaction_plan().dirty_bytes;
+            found.bytes += compaction_plan_of(log->parts()).dirty_bytes;
         }
     }
     return found;

@@ -5,6 +5,7 @@
 #include <memory>
 #include <vector>
 
+#include "broker/log/compaction_job.h"
 #include "broker/log/log_directory.h"
 #include "broker/log/retention_hold.h"
 #include "lib/base/time.h"

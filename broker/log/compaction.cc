@@ -8,8 +8,9 @@
 
 #include "broker/log/batch_records.h"
 #include "broker/log/file_names.h"
-#include "broker/log/journal_link.h"
+#include "broker/log/file_writer.h"
 #include "lib/base/check.h"
+#include "broker/log/log_retention.h"
 
 namespace millrace::broker::log {
 
@@ -22,9 +23,9 @@ constexpr std::uint64_t kInflatedPerByteMax = 1000;
 // Others that sync on this disk wait for no more of ours.
 constexpr std::uint64_t kCompactionSyncBytes = 8 << 20;
 
-LastBatches last_batches_of(const LogState& log) {
+LastBatches last_batches_of(const LogParts& log) {
     LastBatches last;
-    for (const auto& [id, producer] : log.producers.producers()) {
+    for (const auto& [id, producer] : log.producers().state().producers()) {
         last[id] = {producer.batches.empty() ? -1 : producer.batches.back().last_offset,
                     producer.epoch};
     }
@@ -33,22 +34,22 @@ LastBatches last_batches_of(const LogState& log) {
 
 }  // namespace
 
-CompactionPlan compaction_plan_of(const LogState& log) {
-    const LogConfig& config = log.config;
+CompactionPlan compaction_plan_of(const LogParts& log) {
+    const LogConfig& config = log.config();
     // Which records were aborted is not known while the producer state is in doubt.
-    const std::int64_t stable_end = log.is_in_doubt() ? log.log_start : log.last_stable_offset();
-    const CompactionBounds bounds{.log_start = log.log_start,
-                                  .stable_end = std::min(stable_end, replaceable_end(log)),
-                                  .cleaned_to = log.cleaned_to,
+    const std::int64_t stable_end = log.producers().is_in_doubt() ? log.segments().start_offset() : log.producers().last_stable_offset();
+    const CompactionBounds bounds{.log_start = log.segments().start_offset(),
+                                  .stable_end = std::min(stable_end, log.durability().replaceable_end()),
+                                  .cleaned_to = log.segments().cleaned_to(),
                                   .now_millis = log.now_millis()};
     const bool needs_times =
         config.min_compaction_lag_ms > 0 || config.max_compaction_lag_ms != kNoLimit;
     bool lacks_times = false;
     std::vector<SegmentFacts> facts;
-    for (auto at = log.segments.begin(); at != log.segments.end(); ++at) {
+    for (auto at = log.segments().begin(); at != log.segments().end(); ++at) {
         const Segment& segment = *at->second;
-        SegmentFacts fact = log.facts_of(at);
-        if (needs_times && fact.end_offset > log.cleaned_to.value_or(0)) {
+        SegmentFacts fact = log.segments().facts_of(at);
+        if (needs_times && fact.end_offset > log.segments().cleaned_to().value_or(0)) {
             // A segment whose age is not known counts as new.
             fact.largest_timestamp =
                 segment.has_indexes() ? segment.largest_timestamp().timestamp : bounds.now_millis;
@@ -62,24 +63,33 @@ CompactionPlan compaction_plan_of(const LogState& log) {
     return plan;
 }
 
-Compaction::Compaction(LogState& log, const CompactionPlan& plan, CompactionJob job)
-    : x_log(log.self),
-      x_loop(log.context.loop),
-      x_disk(log.context.disk),
-      x_files(log.context.files),
-      x_directory(log.directory),
-      x_config(log.config),
-      x_epochs(log.epochs),
+void prepare_compaction(LogParts& log, LookUpDone then) {
+    load_indexes(log, {.first_offset = log.segments().cleaned_to().value_or(0)}, std::move(then));
+}
+
+void compact(LogParts& log, const CompactionPlan& plan, CompactionJob job) {
+    std::make_shared<Compaction>(log, plan, std::move(job))->start();
+}
+
+Compaction::Compaction(LogParts& log, const CompactionPlan& plan, CompactionJob job)
+    : x_log(log.weak()),
+      x_claim(log.claims().take(SegmentClaims::Purpose::compaction)),
+      x_loop(log.loop()),
+      x_disk(log.context().disk),
+      x_files(log.context().files),
+      x_directory(log.directory()),
+      x_config(log.config()),
+      x_epochs(log.epochs()),
       x_plan(plan),
       x_job(std::move(job)),
-      x_generation(log.flushing.generation),
+      x_generation(log.segments().generation()),
       x_started(x_loop.now()),
       x_now_millis(log.now_millis()),
       x_secret({x_loop.random().next(), x_loop.random().next()}),
       x_keys_end(plan.first_dirty),
-      x_output_queue(std::make_shared<FileQueue>(log.context.writer.open_files(), log.directory)),
-      x_log_queue(log.queue) {
-    for (const auto& [base_offset, segment] : log.segments) {
+      x_output_queue(std::make_shared<FileQueue>(log.context().writer.open_files(), log.directory())),
+      x_log_queue(log.queue()) {
+    for (const auto& [base_offset, segment] : log.segments()) {
         // A transaction may end behind what is compacted.
         if (segment->txn_index().count() > 0) {
             x_txn_indexes.push_back(segment->txn_index());
@@ -134,13 +144,13 @@ void Compaction::run_paced(Work work, Next next) {
 }
 
 // Only a cut takes segments out of a log that is being compacted: retention waits.
-bool Compaction::is_current(const LogState& log) const {
-    return log.flushing.generation == x_generation;
+bool Compaction::is_current(const LogParts& log) const {
+    return log.segments().generation() == x_generation;
 }
 
 void Compaction::go_on(Next next) {
     const auto log = x_log.lock();
-    if (!log || log->failure || log->is_closed) {
+    if (!log || !log->life().is_working()) {
         end(fail(Errc::conflict, "the log was closed"));
         return;
     }
@@ -178,9 +188,9 @@ void Compaction::end(const Result<CompactionReport>& report) {
                             (x_replacement || report.error().code == Errc::io_error);
     const auto log = x_log.lock();
     if (log && has_failed) {
-        (void)fail_log(*log, report.error());
+        (void)log->life().take_offline(report.error());
     }
-    if (!log || log->failure || log->is_closed || is_ready_for_retention(*log)) {
+    if (!log || !log->life().is_working() || is_ready_for_retention(*log)) {
         release(report, {});
         return;
     }
@@ -191,13 +201,9 @@ void Compaction::end(const Result<CompactionReport>& report) {
 
 // Retention has its turn here, because the next compaction of the log may begin at once.
 void Compaction::release(const Result<CompactionReport>& report, const MissingSegments& missing) {
+    x_claim.reset();
     if (const auto log = x_log.lock()) {
-        log->is_compacting = false;
-        if (!log->failure && !log->is_closed) {
-            if (const auto dropped = retain(*log, missing); !dropped) {
-                (void)fail_log(*log, dropped.error());
-            }
-        }
+        (void)apply_retention(*log, missing);
     }
     x_job.then(report);
 }
@@ -227,10 +233,10 @@ Status Compaction::prepare() {
     return {};
 }
 
-Status Compaction::collect(LogState& log) {
-    for (auto at = log.segments.begin(); at != log.segments.end(); ++at) {
+Status Compaction::collect(LogParts& log) {
+    for (auto at = log.segments().begin(); at != log.segments().end(); ++at) {
         if (at->first < x_plan.end) {
-            x_sources.push_back({log.facts_of(at), at->second});
+            x_sources.push_back({log.segments().facts_of(at), at->second});
         }
     }
     x_transactions.emplace(x_aborted, x_plan.first_dirty);
@@ -259,12 +265,12 @@ Status Compaction::open_source() {
 
 // A source that ends before the next one begins was either compacted or cut short, and the segment
 // can tell which.
-void Compaction::check_source_end(LogState& log, std::int64_t reached, Next next) {
+void Compaction::check_source_end(LogParts& log, std::int64_t reached, Next next) {
     const std::int64_t base_offset = x_sources[x_at].facts.base_offset;
-    const auto search = [reached](LogState& view) -> Status {
-        Segment& segment = view.active();
-        TRY(segment.ensure_indexes(view.config.index_interval_bytes));
-        const BatchSearch rest = TRY(segment.search(reached, view.log_end));
+    const auto search = [reached](LogView& view) -> Status {
+        Segment& segment = view.segments().active();
+        TRY(segment.ensure_indexes(view.config().index_interval_bytes));
+        const BatchSearch rest = TRY(segment.search(reached, view.segments().end_offset()));
         return rest.fault ? fail(segment.note_damage(*rest.fault)) : Status();
     };
     look_up(log, {.first_offset = base_offset, .last_offset = base_offset}, search,
@@ -274,7 +280,7 @@ void Compaction::check_source_end(LogState& log, std::int64_t reached, Next next
             });
 }
 
-Status Compaction::map_on(LogState& log) {
+Status Compaction::map_on(LogParts& log) {
     if (!x_cursor && !x_is_full && x_at + 1 < x_sources.size()) {
         ++x_at;
         TRY(open_source());
@@ -357,7 +363,7 @@ Result<bool> Compaction::map_batch(const BatchHeader& header, std::uint64_t& inf
     });
 }
 
-Status Compaction::begin_copying(LogState& log) {
+Status Compaction::begin_copying(LogParts& log) {
     if (x_keys_end <= x_plan.first_dirty) {
         return fail(Errc::too_large, "log.cleaner.dedupe.buffer.size has no room for a single key");
     }
@@ -376,9 +382,9 @@ Status Compaction::begin_copying(LogState& log) {
     return begin_group(log);
 }
 
-Status Compaction::begin_group(LogState& log) {
+Status Compaction::begin_group(LogParts& log) {
     if (x_next_group == x_groups.size()) {
-        log.cleaned_to = x_keys_end;
+        log.segments().set_cleaned_to(x_keys_end);
         x_report.key_memory_use = x_keys->use();
         x_report.took = x_loop.now() - x_started;
         end(x_report);
@@ -408,7 +414,7 @@ Status Compaction::make_output() {
     return {};
 }
 
-Status Compaction::copy_on(LogState&) {
+Status Compaction::copy_on(LogParts&) {
     if (!x_cursor && ++x_at < x_group_end) {
         TRY(open_source());
     }
@@ -473,42 +479,40 @@ Status Compaction::sync_folder() {
 }
 
 // From here on a crash ends with the new segment. A cut of the log in the meantime takes it away again (drop_segments).
-Status Compaction::offer(LogState& log) {
+Status Compaction::offer(LogParts& log) {
     SegmentFiles files = x_output->sealed_files();
     files.modified_millis = x_sources[x_group_end - 1].facts.modified_millis;
     x_replacement =
-        Segment::adopt(*log.queue, x_output->base_offset(), files, std::string(kCleanedSuffix));
+        Segment::adopt(*log.queue(), x_output->base_offset(), files, std::string(kCleanedSuffix));
     TRY(x_replacement->change_suffix(std::string(kSwapSuffix)));
     x_output.reset();
-    log.replacement = x_replacement;
+    log.segments().offer(x_replacement);
     run(&Compaction::sync_folder, &Compaction::replace);
     return {};
 }
 
-Status Compaction::replace(LogState& log) {
+Status Compaction::replace(LogParts& log) {
     CHECK(x_replacement, "only a cut takes it away, and go_on notices that");
-    log.replacement = nullptr;
+    log.segments().withdraw_offer();
     const std::int64_t base = x_replacement->base_offset();
     const std::int64_t end = x_sources[x_group_end - 1].facts.end_offset;
-    TRY(drop_segments(log, log.segments.find(base), log.segments.lower_bound(end),
-                      std::chrono::milliseconds(log.config.file_delete_delay_ms)));
-    log.segments[base] = x_replacement;
-    log.positions.clear();
-    TRY(remove_snapshots(log, [&](std::int64_t at) { return at > base && at < end; }));
+    TRY(drop_segments(log, log.segments().all().find(base), log.segments().all().lower_bound(end),
+                      std::chrono::milliseconds(log.config().file_delete_delay_ms)));
+    log.segments().replace(x_replacement);
+    TRY(log.producers().remove_snapshots([&](std::int64_t at) { return at > base && at < end; }));
     x_group_first = x_group_end;
     run(&Compaction::sync_folder, &Compaction::begin_group);
     return {};
 }
 
 // A segment that has its place gets its name, whatever has become of the log: a .swap file beside a later .cleaned one would go.
-Status Compaction::name_replacement(LogState& log) {
-    if (!x_replacement || log.replacement == x_replacement) {
+Status Compaction::name_replacement(LogParts& log) {
+    if (!x_replacement || log.segments().offered() == x_replacement) {
         return {};
     }
-    const auto placed = log.segments.find(x_replacement->base_offset());
-    if (placed != log.segments.end() && placed->second == x_replacement) {
+    if (log.segments().contains(*x_replacement)) {
         TRY(x_replacement->change_suffix(""));
-        log.flushing.folder_dirty = true;
+        log.durability().note_unsynced({.directory = true});
     }
     x_replacement.reset();
     return {};

@@ -13,16 +13,21 @@
 
 #include "broker/log/compaction_job.h"
 #include "broker/log/compaction_plan.h"
-#include "broker/log/log_state.h"
+#include "broker/log/log_parts.h"
 #include "broker/log/survivors.h"
+#include "broker/log/look_up.h"
 
 namespace millrace::broker::log {
 
-CompactionPlan compaction_plan_of(const LogState& log);
+// What can be compacted now. If the plan lacks times, prepare_compaction loads them.
+CompactionPlan compaction_plan_of(const LogParts& log);
+void prepare_compaction(LogParts& log, LookUpDone then);
+// Compacts that much, while appends and reads go on. The log must not be rewritten already.
+void compact(LogParts& log, const CompactionPlan& plan, CompactionJob job);
 
 class Compaction : public std::enable_shared_from_this<Compaction> {
  public:
-    Compaction(LogState& log, const CompactionPlan& plan, CompactionJob job);
+    Compaction(LogParts& log, const CompactionPlan& plan, CompactionJob job);
 
     // Lives until the job is told of its end.
     void start();
@@ -33,7 +38,7 @@ class Compaction : public std::enable_shared_from_this<Compaction> {
         std::shared_ptr<Segment> segment;  // looked at on the loop only
     };
     using Work = Status (Compaction::*)();
-    using Next = Status (Compaction::*)(LogState&);
+    using Next = Status (Compaction::*)(LogParts&);
 
     // On the loop.
     void run(Work work, Next next);
@@ -42,17 +47,17 @@ class Compaction : public std::enable_shared_from_this<Compaction> {
     void go_on(Next next);
     void end(const Result<CompactionReport>& report);
     void release(const Result<CompactionReport>& report, const MissingSegments& missing);
-    bool is_current(const LogState& log) const;
-    Status collect(LogState& log);
+    bool is_current(const LogParts& log) const;
+    Status collect(LogParts& log);
     Status open_source();
-    void check_source_end(LogState& log, std::int64_t reached, Next next);
-    Status map_on(LogState& log);
-    Status begin_copying(LogState& log);
-    Status begin_group(LogState& log);
-    Status copy_on(LogState& log);
-    Status offer(LogState& log);
-    Status replace(LogState& log);
-    Status name_replacement(LogState& log);
+    void check_source_end(LogParts& log, std::int64_t reached, Next next);
+    Status map_on(LogParts& log);
+    Status begin_copying(LogParts& log);
+    Status begin_group(LogParts& log);
+    Status copy_on(LogParts& log);
+    Status offer(LogParts& log);
+    Status replace(LogParts& log);
+    Status name_replacement(LogParts& log);
 
     // On the lane.
     Status prepare();
@@ -69,7 +74,8 @@ class Compaction : public std::enable_shared_from_this<Compaction> {
     Status store_output();
     Status sync_folder();
 
-    std::weak_ptr<LogState> x_log;
+    std::weak_ptr<LogParts> x_log;
+    SegmentClaims::Claim x_claim;
     runtime::Loop& x_loop;
     runtime::DiskPool& x_disk;
     runtime::FileSystem& x_files;

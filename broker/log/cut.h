@@ -5,52 +5,71 @@
 
 #include <functional>
 #include <memory>
-#include <set>
+#include <optional>
 
-#include "broker/log/log_state.h"
+#include "broker/log/log_view.h"
+#include "broker/log/producer_history.h"
 
 namespace millrace::broker::log {
 
 struct CutPlan {
     std::int64_t end_offset = 0;
     // A copy of the segment that becomes the active one, already cut. Null if no record stays.
-    std::shared_ptr<Segment> active;
-    ProducerState producers;
-    std::set<std::int64_t> snapshots;  // the offsets of those that stay
-    bool is_behind_damage = false;     // the reason why planning has failed
+    std::shared_ptr<Segment> active = nullptr;
+    ProducerState producers = {};
+    Snapshots snapshots = {};       // those that stay
+    bool is_behind_damage = false;  // the reason why planning has failed
 };
 
-// Runs on a view that begins with the first segment of the log. Errors: those of a read.
-Status plan_cut(LogState& view, std::int64_t end_offset, CutPlan& plan);
-// The segments of the view must be unchanged. An error fails the log.
-Status apply_cut(LogState& log, CutPlan plan);
+// Runs on a view that begins with the first segment of the log. Snapshots above last_snapshot are
+// not used, and do not stay. Errors: those of a read.
+Status plan_cut(LogView& view, std::int64_t end_offset, std::int64_t last_snapshot, CutPlan& plan);
 
-// A truncation that has been ordered and is not applied yet. A log has at most one.
-class CutOrder : public std::enable_shared_from_this<CutOrder> {
+// These three are in truncate.cc. For a cut, the segments of the view must be unchanged, and an
+// error takes the log offline.
+Status apply_cut(LogParts& log, CutPlan plan);
+// Drops all records, and begins an empty segment at the offset.
+Status restart_log_at(LogParts& log, std::int64_t offset);
+// Takes segments out of the log: renamed at once, removed after a delay. A cut has none: beside a
+// new segment of the same name, a .deleted file says that it was compacted.
+Status drop_segments(LogParts& log, SegmentSet::Iterator first, SegmentSet::Iterator last,
+                     Duration delay = {});
+
+// The truncation that has been ordered and is not applied yet. A log has at most one.
+class Truncations {
  public:
     using Done = std::function<void(const Status&)>;
 
-    // These three are PartitionLog::truncate_to, PartitionLog::cancel_truncation, and the hand-over
-    // of an order to the copy that replaces a log.
-    static void start(LogState& log, std::int64_t end_offset, Done then);
-    static void cancel(LogState& log);
-    static void pass_on(LogState& from, LogState& to);
+    explicit Truncations(LogParts& log) : x_log(log) {}
 
-    CutOrder(LogState& log, std::int64_t end_offset, Done then)
-        : x_log(log.self), x_end_offset(end_offset), x_then(std::move(then)) {}
+    // See PartitionLog::truncate_to.
+    void start(std::int64_t end_offset, Done then);
+    bool is_running() const { return x_order != nullptr; }
+    void cancel();
+    // Hands the order to the copy that replaces the log.
+    void pass_on(Truncations& other);
+    // The end of a truncation that waits for the repair of damage before it.
+    std::optional<std::int64_t> pending() const { return x_pending; }
+    void forget_pending() { x_pending.reset(); }
 
  private:
-    // Null if the log is gone, or no longer has this order.
-    std::shared_ptr<LogState> find_log() const;
+    struct Order {
+        std::int64_t end_offset = 0;
+        Done then;
+    };
+
+    // The result does nothing once the present order has ended.
+    template <class Work>
+    auto while_ordered(Work work);
     void attempt();
-    void attempt_later(LogState& log);
+    void attempt_later();
     void plan();
     void planned(const Status& status, CutPlan plan);
-    void end(LogState& log, const Status& status);
+    void end(const Status& status);
 
-    std::weak_ptr<LogState> x_log;
-    std::int64_t x_end_offset;
-    Done x_then;
+    LogParts& x_log;
+    std::shared_ptr<Order> x_order;
+    std::optional<std::int64_t> x_pending;
 };
 
 }  // namespace millrace::broker::log

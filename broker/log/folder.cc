@@ -11,18 +11,18 @@ namespace millrace::broker::log {
 
 namespace {
 
-Status remove_all(LogState& state, const std::vector<std::string>& names) {
+Status remove_all(LogParts& log, const std::vector<std::string>& names) {
     for (const std::string& name : names) {
-        TRY(state.context.files.remove(state.path_of(name)));
-        state.flushing.folder_dirty = true;
+        TRY(log.context().files.remove(log.path_of(name)));
+        log.durability().note_unsynced({.directory = true});
     }
     return {};
 }
 
 // The offset behind the last batch of a .swap file. Nothing when the file is damaged and the first
 // of the segments that it would replace is still there: they are removed in order.
-Result<std::optional<std::int64_t>> end_of_swap(LogState& state, std::int64_t base_offset) {
-    const auto entries = TRY(state.context.files.list(state.directory));
+Result<std::optional<std::int64_t>> end_of_swap(LogParts& log, std::int64_t base_offset) {
+    const auto entries = TRY(log.context().files.list(log.directory()));
     const std::string name = segment_file_name(base_offset, kLogSuffix);
     const auto size_of = [&](const std::string& wanted) -> std::optional<std::uint64_t> {
         const auto found = std::ranges::find(entries, wanted, &runtime::DirectoryEntry::name);
@@ -30,7 +30,7 @@ Result<std::optional<std::int64_t>> end_of_swap(LogState& state, std::int64_t ba
     };
     SegmentFiles files;
     files.log_bytes = size_of(name + std::string(kSwapSuffix)).value_or(0);
-    const auto swap = Segment::adopt(*state.queue, base_offset, files, std::string(kSwapSuffix));
+    const auto swap = Segment::adopt(*log.queue(), base_offset, files, std::string(kSwapSuffix));
     std::int64_t end = base_offset;
     SegmentWalk walk(*swap);
     while (const auto header = TRY(walk.next())) {
@@ -44,39 +44,39 @@ using NamedFiles = std::vector<std::pair<SegmentFileName, std::string>>;
 // A .swap is a finished output of the cleaner, unless a .cleaned at or below says that its group
 // was still being made (KAFKA-6264). It replaces the segments whose offsets it covers. Returns the
 // bases of the new segments.
-Result<std::set<std::int64_t>> finish_swaps(LogState& state, const NamedFiles& swaps,
+Result<std::set<std::int64_t>> finish_swaps(LogParts& log, const NamedFiles& swaps,
                                             std::int64_t first_unfinished) {
     std::set<std::int64_t> bases;
     for (const auto& [file, name] : swaps) {
         if (file.base_offset >= first_unfinished) {
-            TRY(state.context.files.remove(state.path_of(name)));
+            TRY(log.context().files.remove(log.path_of(name)));
         } else if (file.suffix == kLogSuffix) {
             bases.insert(file.base_offset);
         }
     }
     std::set<std::int64_t> damaged;
     for (const std::int64_t base : bases) {
-        const auto end = TRY(end_of_swap(state, base));
+        const auto end = TRY(end_of_swap(log, base));
         if (!end) {
             damaged.insert(base);
             continue;
         }
-        for (const auto& entry : TRY(state.context.files.list(state.directory))) {
+        for (const auto& entry : TRY(log.context().files.list(log.directory()))) {
             const auto file = parse_segment_file_name(entry.name);
             const bool covered = file && file->state.empty() && file->suffix != kSnapshotSuffix &&
                                  file->base_offset >= base && file->base_offset < *end;
             if (covered) {
-                TRY(state.context.files.remove(state.path_of(entry.name)));
+                TRY(log.context().files.remove(log.path_of(entry.name)));
             }
         }
     }
     for (const auto& [file, name] : swaps) {
         if (damaged.contains(file.base_offset)) {
-            TRY(state.context.files.remove(state.path_of(name)));
+            TRY(log.context().files.remove(log.path_of(name)));
         } else if (file.base_offset < first_unfinished) {
-            TRY(state.context.files.rename(
-                state.path_of(name),
-                state.path_of(segment_file_name(file.base_offset, file.suffix))));
+            TRY(log.context().files.rename(
+                log.path_of(name),
+                log.path_of(segment_file_name(file.base_offset, file.suffix))));
         }
     }
     return bases;
@@ -85,7 +85,7 @@ Result<std::set<std::int64_t>> finish_swaps(LogState& state, const NamedFiles& s
 void note_file(FolderContent& content, const SegmentFileName& file,
                const runtime::DirectoryEntry& entry) {
     if (file.suffix == kSnapshotSuffix) {
-        content.snapshots[file.base_offset] = true;
+        content.snapshots.insert(file.base_offset);
         content.newest_snapshot = entry;  // they come sorted
         return;
     }
@@ -107,7 +107,7 @@ void note_file(FolderContent& content, const SegmentFileName& file,
 // whose name a .deleted file has, too. The entries of the folder are listed again when they have
 // changed.
 Result<std::set<std::int64_t>> settle_interrupted_work(
-    LogState& state, std::vector<runtime::DirectoryEntry>& entries) {
+    LogParts& log, std::vector<runtime::DirectoryEntry>& entries) {
     std::set<std::int64_t> compacted;
     std::vector<std::string> leftovers;
     NamedFiles swaps;
@@ -128,19 +128,19 @@ Result<std::set<std::int64_t>> settle_interrupted_work(
             compacted.insert(file->base_offset);
         }
     }
-    TRY(remove_all(state, leftovers));
+    TRY(remove_all(log, leftovers));
     if (!swaps.empty()) {
-        state.flushing.folder_dirty = true;
-        compacted.merge(TRY(finish_swaps(state, swaps, first_unfinished)));
+        log.durability().note_unsynced({.directory = true});
+        compacted.merge(TRY(finish_swaps(log, swaps, first_unfinished)));
     }
     if (!leftovers.empty() || !swaps.empty()) {
-        entries = TRY(state.context.files.list(state.directory));
+        entries = TRY(log.context().files.list(log.directory()));
     }
     return compacted;
 }
 
 // Recovery reads only the snapshots that it needs, so it would leave the others that a crash has torn.
-Status remove_torn_snapshots(LogState& state, std::vector<runtime::DirectoryEntry>& entries,
+Status remove_torn_snapshots(LogParts& log, std::vector<runtime::DirectoryEntry>& entries,
                              std::int64_t unsynced_from) {
     constexpr std::uint64_t kSnapshotBytesMax = 1U << 30;
     std::vector<std::string> torn;
@@ -151,31 +151,31 @@ Status remove_torn_snapshots(LogState& state, std::vector<runtime::DirectoryEntr
         if (!file || (entry.size > 0 && file->base_offset < unsynced_from)) {
             continue;
         }
-        const std::string path = state.path_of(entry.name);
-        const Bytes bytes = TRY(state.context.files.read_file(path, kSnapshotBytesMax));
+        const std::string path = log.path_of(entry.name);
+        const Bytes bytes = TRY(log.context().files.read_file(path, kSnapshotBytesMax));
         if (!decode_producer_snapshot(bytes)) {
             log_warning("log", "{} was not written completely, and is removed", path);
             torn.push_back(entry.name);
         }
     }
     std::erase_if(entries, [&](const auto& entry) { return std::ranges::count(torn, entry.name); });
-    return remove_all(state, torn);
+    return remove_all(log, torn);
 }
 
 }  // namespace
 
-Result<FolderContent> tidy_folder(LogState& state, std::int64_t unsynced_from) {
+Result<FolderContent> tidy_folder(LogParts& log, std::int64_t unsynced_from) {
     FolderContent content;
-    auto entries = TRY(state.context.files.list(state.directory));
+    auto entries = TRY(log.context().files.list(log.directory()));
     for (const auto& entry : entries) {
         // Segments are opened only when they are read, so this one would pass for an empty file.
         const auto file = entry.is_broken_link ? parse_segment_file_name(entry.name) : std::nullopt;
         if (file && (file->state.empty() || file->state == kSwapSuffix)) {
-            return runtime::fail_broken_link(state.path_of(entry.name));
+            return runtime::fail_broken_link(log.path_of(entry.name));
         }
     }
-    content.compacted = TRY(settle_interrupted_work(state, entries));
-    TRY(remove_torn_snapshots(state, entries, unsynced_from));
+    content.compacted = TRY(settle_interrupted_work(log, entries));
+    TRY(remove_torn_snapshots(log, entries, unsynced_from));
     std::set<std::int64_t> logs;
     for (const auto& entry : entries) {
         content.has_epochs |= entry.name == kLeaderEpochFile;
@@ -192,7 +192,7 @@ Result<FolderContent> tidy_folder(LogState& state, std::int64_t unsynced_from) {
         const auto file = parse_segment_file_name(entry.name);
         if (file && file->suffix != kSnapshotSuffix && !logs.contains(file->base_offset)) {
             if (file->suffix == kOffsetIndexSuffix) {
-                log_warning("log", "{} has no segment, and is removed", state.path_of(entry.name));
+                log_warning("log", "{} has no segment, and is removed", log.path_of(entry.name));
             }
             orphans.push_back(entry.name);
         } else if (entry.name == kUnfinishedCopyFile) {
@@ -202,9 +202,10 @@ Result<FolderContent> tidy_folder(LogState& state, std::int64_t unsynced_from) {
             content.late_txn_indexes.insert(file->base_offset);
         }
     }
-    TRY(remove_all(state, orphans));
-    for (auto& [offset, is_durable] : content.snapshots) {
-        is_durable = offset < unsynced_from;  // after a kill it may be in the page cache only
+    TRY(remove_all(log, orphans));
+    for (const std::int64_t offset : content.snapshots) {
+        // After a kill it may be in the page cache only.
+        log.durability().note_snapshot(offset, offset >= unsynced_from);
     }
     std::erase_if(content.segments, [&](const auto& item) { return !logs.contains(item.first); });
     return content;

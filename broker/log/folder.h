@@ -5,14 +5,14 @@
 #include <map>
 #include <set>
 
-#include "broker/log/log_state.h"
+#include "broker/log/log_parts.h"
 
 namespace millrace::broker::log {
 
 // The files in the folder of a partition, by what is to be done with them.
 struct FolderContent {
     std::map<std::int64_t, SegmentFiles> segments;
-    std::map<std::int64_t, bool> snapshots;  // offset -> durable
+    Snapshots snapshots;
     runtime::DirectoryEntry newest_snapshot;
     bool has_epochs = false;
     bool has_metadata = false;
@@ -24,7 +24,7 @@ struct FolderContent {
 
 // Removes .deleted and .cleaned files, finishes or undoes swaps, removes indexes without a segment.
 // Snapshots from the offset unsynced_from on are verified, and removed if they are torn.
-Result<FolderContent> tidy_folder(LogState& state, std::int64_t unsynced_from);
+Result<FolderContent> tidy_folder(LogParts& log, std::int64_t unsynced_from);
 
 // The base offset of the last segment, if a listing shows the snapshot that a clean shutdown leaves
 // above it.

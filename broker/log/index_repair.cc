@@ -27,14 +27,15 @@ Result<bool> lacks_search_indexes(Segment& segment, const SegmentFiles& files) {
 
 class IndexRepair {
  public:
-    IndexRepair(LogState& state, const FolderContent& content, bool is_untouched)
-        : x_state(state), x_content(content), x_is_untouched(is_untouched) {}
+    IndexRepair(LogParts& log, ProducerReplay& producers, const FolderContent& content,
+ bool is_untouched)
+        : x_log(log), x_producers(producers), x_content(content), x_is_untouched(is_untouched) {}
 
-    Status check(SegmentMap::iterator at) {
+    Status check(SegmentSet::Iterator at) {
         Segment& segment = *at->second;
         const SegmentFiles& files = x_content.segments.at(at->first);
         const auto next = std::next(at);
-        const std::int64_t end = next == x_state.segments.end() ? kNoLimit : next->first;
+        const std::int64_t end = next == x_log.segments().end() ? kNoLimit : next->first;
         const bool lacks_others = TRY(lacks_search_indexes(segment, files));
         const auto stored = TRY(read_sound_aborts(segment, end));
         const bool is_damaged =
@@ -48,7 +49,7 @@ class IndexRepair {
             TRY(rebuild_txn_index(segment, end, stored.value_or(std::vector<AbortedEntry>{}),
                                   is_damaged));
         }
-        return lacks_others ? segment.ensure_indexes(x_state.config.index_interval_bytes)
+        return lacks_others ? segment.ensure_indexes(x_log.config().index_interval_bytes)
                             : Status{};
     }
 
@@ -58,7 +59,7 @@ class IndexRepair {
     // A segment without aborted transactions need not have the file. It is looked for only in a log
     // that is known to have transactions, or of which nothing is known.
     Result<bool> may_have_lost_txn_index() {
-        return !x_is_untouched && (TRY(has_transactions()) || x_state.snapshots.empty());
+        return !x_is_untouched && (TRY(has_transactions()) || x_producers.snapshots().empty());
     }
 
     Result<bool> has_transactions() {
@@ -68,8 +69,9 @@ class IndexRepair {
         x_has_transactions = std::ranges::any_of(x_content.segments, [](const auto& segment) {
             return segment.second.txn_index_bytes.has_value();
         });
-        if (!*x_has_transactions && !x_state.snapshots.empty()) {
-            x_has_transactions = TRY(has_transactions_in_snapshot(x_state));
+        if (!*x_has_transactions && !x_producers.snapshots().empty()) {
+            TRY(x_producers.load_snapshot(kNoLimit));
+            x_has_transactions = x_producers.state().has_transactions();
             x_replayed_to.reset();
         }
         return *x_has_transactions;
@@ -78,11 +80,11 @@ class IndexRepair {
     // Without snapshots the state of the last rebuild is carried on, so that no batch is read
     // twice.
     Status set_producers_at(std::int64_t offset) {
-        const auto snapshot = x_state.snapshots.upper_bound(x_replayed_to.value_or(0));
-        const bool has_nearer = snapshot != x_state.snapshots.end() && snapshot->first <= offset;
-        TRY(x_replayed_to && !has_nearer ? replay_producers(x_state, *x_replayed_to, offset)
-                                         : rebuild_producers(x_state, offset));
-        x_state.producers.on_high_watermark(offset);  // forgets the transactions that have ended
+        const auto snapshot = x_producers.snapshots().upper_bound(x_replayed_to.value_or(0));
+        const bool has_nearer = snapshot != x_producers.snapshots().end() && *snapshot <= offset;
+        TRY(x_replayed_to && !has_nearer ? x_producers.replay(*x_replayed_to, offset)
+                                         : x_producers.rebuild(offset));
+        x_producers.note_replicated(offset);
         return {};
     }
 
@@ -93,33 +95,34 @@ class IndexRepair {
         std::vector<AbortedEntry> found;
         SegmentWalk walk(segment);
         walk.on_damage(
-            [&](std::int64_t first, std::int64_t) { x_state.producers.note_unread(first); });
+            [&](std::int64_t first, std::int64_t) { x_producers.note_unread(first); });
         while (const auto header = TRY(walk.next())) {
-            if (const auto aborted = TRY(replay_batch(x_state.producers, walk.cursor(), *header))) {
+            if (const auto aborted = TRY(x_producers.apply(walk.cursor(), *header))) {
                 found.push_back(*aborted);
             }
         }
         x_replayed_to = end;
         // Markers may be lost in damage, and then the stored entries know better.
-        const std::int64_t unread = x_state.producers.last_unread();
+        const std::int64_t unread = x_producers.state().last_unread();
         x_last_unread = std::max(x_last_unread, unread);
         found = unread >= 0 ? merge_aborts(stored, found) : merge_aborts(found, stored);
         if (is_damaged || found.size() != stored.size()) {
             log_warning("log", "{} was missing or damaged, and is built again with {} entries",
                         segment.path(kTxnIndexSuffix), found.size());
         }
-        x_state.flushing.folder_dirty = true;
+        x_log.durability().note_unsynced({.directory = true});
         if (is_damaged || found != stored) {
             return segment.txn_index().replace(found);
         }
         if (is_transactional) {  // an empty file spares the next start this search
-            TRY(x_state.context.files.open(segment.path(kTxnIndexSuffix),
+            TRY(x_log.context().files.open(segment.path(kTxnIndexSuffix),
                                            runtime::OpenMode::create));
         }
         return {};
     }
 
-    LogState& x_state;
+    LogParts& x_log;
+    ProducerReplay& x_producers;
     const FolderContent& x_content;
     bool x_is_untouched;
     std::int64_t x_last_unread = -1;
@@ -156,10 +159,10 @@ std::vector<AbortedEntry> merge_aborts(const std::vector<AbortedEntry>& preferre
     return merged;
 }
 
-Result<std::int64_t> repair_indexes(LogState& state, const FolderContent& content,
-                                    SegmentMap::iterator last, bool is_untouched) {
-    IndexRepair repair(state, content, is_untouched);
-    for (auto at = state.segments.begin(); at != last; ++at) {
+Result<std::int64_t> repair_indexes(LogParts& log, ProducerReplay& producers, const FolderContent& content,
+                                    SegmentSet::Iterator last, bool is_untouched) {
+    IndexRepair repair(log, producers, content, is_untouched);
+    for (auto at = log.segments().begin(); at != last; ++at) {
         TRY(repair.check(at));
     }
     return repair.last_unread();

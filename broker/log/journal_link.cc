@@ -1,121 +1,90 @@
 #include "broker/log/journal_link.h"
 
-#include "broker/journal/journal.h"
-#include "broker/log/log_file.h"
-#include "broker/log/read_queue.h"
+#include "broker/log/file_queue.h"
 #include "lib/kafka/topic_name.h"
 
 namespace millrace::broker::log {
 
-namespace {
-
-// Null if the journal is switched off, and for a future log, whose directory replay would not find.
-const journal::Journal::LogPtr& journaled(LogState& state) {
-    if (state.context.journal && !state.journaled &&
-        state.directory.ends_with("/" + state.partition.to_string())) {
-        const auto while_alive = [&state](auto work) {
-            return [weak = state.self, work] {
-                if (const auto alive = weak.lock()) {
-                    work(*alive);
-                }
-            };
-        };
-        state.journaled = std::make_shared<journal::Journal::Log>(
-            journal::Journal::LogHooks{state.partition.topic, state.partition.partition,
-                                       while_alive(want_sync), while_alive(tell_progress)});
+bool JournalLink::is_linked() {
+    const TopicPartition& partition = x_home.partition();
+    if (x_home.context().journal && !x_log &&
+        x_home.directory().ends_with("/" + partition.to_string())) {
+        x_log = std::make_shared<journal::Journal::Log>(journal::Journal::LogHooks{
+            partition.topic, partition.partition, x_home.while_alive([this] { x_want_sync(); }),
+            x_home.while_alive([this] { x_on_progress(); })});
     }
-    return state.journaled;
+    return x_log != nullptr;
 }
 
-journal::ActiveSegment active_segment_of(const LogState& state) {
-    return {state.topic_id.value_or(kafka::Uuid{}), state.active().base_offset()};
+std::int64_t JournalLink::first_replayed_segment() const {
+    return x_log ? journal().oldest_replayed_segment(*x_log).value_or(kNoLimit) : kNoLimit;
+}
+
+journal::ActiveSegment JournalLink::active_segment() const {
+    return {x_home.topic_id().value_or(kafka::Uuid{}), x_segments.active().base_offset()};
+}
+
+void JournalLink::note_append(std::vector<SharedBytes> pieces, std::uint64_t position,
+                              std::int64_t first_offset) {
+    if (is_linked()) {
+        journal().appended(x_log,
+                           {active_segment(), position, first_offset, x_segments.end_offset()},
+                           std::move(pieces));
+    }
+}
+
+// A postponed write to the segment saves a system call and two changes of thread, but tools that
+// read the files of a running broker see the records later. So it is kept for the times when many
+// logs are busy, and for the many tiny appends of the coordinators.
+bool JournalLink::make_durable() {
+    return journal().make_durable(x_log, x_segments.end_offset()) &&
+           (journal().serves_many_logs() || kafka::is_internal_topic(x_home.partition().topic));
+}
+
+void JournalLink::note_sync_begin() {
+    if (is_linked()) {
+        journal().sync_began(x_log, active_segment(), x_segments.end_offset());
+    }
+}
+
+void JournalLink::note_sync_end() {
+    if (x_log) {
+        journal().sync_ended(x_log);
+    }
 }
 
 // A segment that retention has dropped must stay away, since it may lack its end.
-void queue_sync_of_segment(LogState& state, std::int64_t base_offset) {
-    const auto found = state.segments.find(base_offset);
-    if (found == state.segments.end()) {
-        (void)state.queue->sync_folder();
+void JournalLink::queue_sync_of_segment(std::int64_t base_offset) {
+    if (!x_segments.all().contains(base_offset)) {
+        (void)x_home.queue()->sync_folder();
         return;
     }
-    (void)state.queue->run(
-        [file = found->second->log_file()](runtime::FileSystem&) { return file->sync_written(); });
+    (void)x_home.queue()->run([file = x_segments.at(base_offset).log_file()](runtime::FileSystem&) {
+        return file->sync_written();
+    });
 }
 
-}  // namespace
-
-void journal_append(LogState& state, std::vector<SharedBytes> pieces, std::uint64_t position,
-                    std::int64_t end_offset) {
-    if (const auto& log = journaled(state)) {
-        state.context.journal->appended(
-            log, {active_segment_of(state), position, state.log_end, end_offset},
-            std::move(pieces));
-    }
-}
-
-void want_durable(LogState& state) {
-    state.context.reads.note_durable_write();
-    const auto& log = journaled(state);
-    if (!log) {
-        want_sync(state);
+void JournalLink::leave(std::int64_t end_offset) {
+    if (!x_log) {
         return;
     }
-    // A postponed write to the segment saves a system call and two changes of thread, but tools that
-    // read the files of a running broker see the records later. So it is kept for the times when
-    // many logs are busy, and for the many tiny appends of the coordinators.
-    journal::Journal& journal = *state.context.journal;
-    state.flushing.may_gather =
-        journal.make_durable(log, state.log_end) &&
-        (journal.serves_many_logs() || kafka::is_internal_topic(state.partition.topic));
-    want_turn(state);
-}
-
-std::int64_t durable_end(const LogState& state) {
-    return std::max(state.recovery_point,
-                    state.journaled ? state.journaled->member().journaled_end() : 0);
-}
-
-void journal_sync_began(LogState& state) {
-    if (const auto& log = journaled(state)) {
-        state.context.journal->sync_began(log, active_segment_of(state), state.log_end);
-    }
-}
-
-void journal_sync_ended(LogState& state) {
-    if (state.journaled) {
-        state.context.journal->sync_ended(state.journaled);
-    }
-}
-
-void leave_journal(LogState& state, std::int64_t end_offset) {
-    const auto& log = state.journaled;
-    if (!log) {
+    journal().cut(x_log, end_offset);
+    if (!journal().oldest_replayed_segment(*x_log)) {
         return;
     }
-    const auto& journal = state.context.journal;
-    journal->cut(log, end_offset);
-    if (!journal->oldest_replayed_segment(*log)) {
-        return;
-    }
-    if (const auto unsynced = log->member().unsynced_segment()) {
-        queue_sync_of_segment(state, *unsynced);
+    if (const auto unsynced = x_log->member().unsynced_segment()) {
+        queue_sync_of_segment(*unsynced);
     }
     const auto resume = std::make_shared<FileQueue::Callback>();
-    state.queue->after([journal, log, resume](const Status& synced) {
-        if (synced) {
-            journal->forget(log, std::move(*resume));
-        } else {
-            (*resume)(synced);
-        }
-    });
-    *resume = state.queue->hold();
-}
-
-std::int64_t replaceable_end(const LogState& state) {
-    const auto replayed = state.journaled
-                              ? state.context.journal->oldest_replayed_segment(*state.journaled)
-                              : std::nullopt;
-    return std::min(state.recovery_point, replayed.value_or(kNoLimit));
+    x_home.queue()->after(
+        [journal = x_home.context().journal, log = x_log, resume](const Status& synced) {
+            if (synced) {
+                journal->forget(log, std::move(*resume));
+            } else {
+                (*resume)(synced);
+            }
+        });
+    *resume = x_home.queue()->hold();
 }
 
 }  // namespace millrace::broker::log

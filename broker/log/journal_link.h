@@ -1,27 +1,55 @@
-// Connects a log with the journal of its directory. Without a journal, want_durable asks for a sync
-// and the other functions do nothing. All are called on the loop.
+// Connects a log with the journal of its directory. Without a journal, nothing here has an effect.
 #pragma once
 
-#include "broker/log/log_state.h"
+#include <functional>
+#include <vector>
+
+#include "broker/journal/journal.h"
+#include "broker/log/log_home.h"
+#include "broker/log/segment_set.h"
 
 namespace millrace::broker::log {
 
-// The pieces were appended to the active segment at this position, and the log end is about to move
-// to end_offset.
-void journal_append(LogState& state, std::vector<SharedBytes> pieces, std::uint64_t position,
-                    std::int64_t end_offset);
-// Asks for the log to become durable up to its end, by the journal or by a sync.
-void want_durable(LogState& state);
-std::int64_t durable_end(const LogState& state);
+class JournalLink {
+ public:
+    // The journal calls want_sync when it needs the log's segment on the disk, and on_progress when
+    // the journaled end has risen.
+    JournalLink(LogHome& home, const SegmentSet& segments, std::function<void()> want_sync,
+                std::function<void()> on_progress)
+        : x_home(home),
+          x_segments(segments),
+          x_want_sync(std::move(want_sync)),
+          x_on_progress(std::move(on_progress)) {}
 
-// A sync of the whole log begins, and has succeeded.
-void journal_sync_began(LogState& state);
-void journal_sync_ended(LogState& state);
+    // False if the journal is switched off, and for a future log, which a replay would not find.
+    bool is_linked();
+    std::int64_t journaled_end() const { return x_log ? x_log->member().journaled_end() : 0; }
+    // The base offset of the first segment to which a replay would write, or kNoLimit.
+    std::int64_t first_replayed_segment() const;
 
-// To be called before a cut at this offset, or a rename of the log's directory, is queued. If replay
-// would write to the log, the queue syncs those records and then waits until their entries are void.
-void leave_journal(LogState& state, std::int64_t end_offset);
-// Segments that end at or below this offset are synced, and replay would not write to them.
-std::int64_t replaceable_end(const LogState& state);
+    // The pieces hold the offsets from first_offset to the end of the log.
+    void note_append(std::vector<SharedBytes> pieces, std::uint64_t position,
+                     std::int64_t first_offset);
+    // Asks a linked journal for all records. Returns whether their write to the segment may wait.
+    bool make_durable();
+    // A sync of the whole log begins, and has succeeded.
+    void note_sync_begin();
+    void note_sync_end();
+    // To be called before a truncation at this offset, or a rename of the directory, is queued. If
+    // a replay would write to the log, the queue syncs those records and waits until their entries
+    // are void.
+    void leave(std::int64_t end_offset);
+
+ private:
+    journal::Journal& journal() const { return *x_home.context().journal; }
+    journal::ActiveSegment active_segment() const;
+    void queue_sync_of_segment(std::int64_t base_offset);
+
+    LogHome& x_home;
+    const SegmentSet& x_segments;
+    std::function<void()> x_want_sync;
+    std::function<void()> x_on_progress;
+    journal::Journal::LogPtr x_log;  // made at its first use
+};
 
 }  // namespace millrace::broker::log

@@ -1,4 +1,5 @@
-// Opening the folder of a partition, and the small files beside its segments.
+#include "broker/log/load.h"
+
 #include <fmt/format.h>
 
 #include "broker/log/checkpoints.h"
@@ -10,6 +11,7 @@
 #include "broker/log/stray.h"
 #include "lib/base/check.h"
 #include "lib/base/log.h"
+#include "broker/log/cut.h"
 
 namespace millrace::broker::log {
 
@@ -19,9 +21,9 @@ constexpr std::uint64_t kSmallFileBytesMax = 16 << 20;
 constexpr std::uint64_t kEmptySnapshotBytes = 10;  // version, checksum, count
 
 // Returns false when the file is empty or damaged.
-Result<bool> load_epochs(LogState& state) {
-    const std::string path = state.path_of(kLeaderEpochFile);
-    const auto bytes = state.context.files.read_file(path, kSmallFileBytesMax);
+Result<bool> load_epochs(LogParts& log) {
+    const std::string path = log.path_of(kLeaderEpochFile);
+    const auto bytes = log.context().files.read_file(path, kSmallFileBytesMax);
     if (!bytes && bytes.error().code == Errc::busy) {
         return fail(bytes.error());
     }
@@ -34,39 +36,38 @@ Result<bool> load_epochs(LogState& state) {
         log_warning("log", "{}: {}", path, epochs.error().to_string());
         return false;
     }
-    state.epochs = std::move(*epochs);
+    log.epochs() = std::move(*epochs);
     return true;
 }
 
-bool has_records(const LogState& state) {
-    return std::ranges::any_of(state.segments,
+bool has_records(const LogParts& log) {
+    return std::ranges::any_of(log.segments(),
                                [](const auto& segment) { return segment.second->size() > 0; });
 }
 
-Status load_topic_id(LogState& state) {
-    const std::string path = state.path_of(kPartitionMetadataFile);
-    const Bytes bytes = TRY(state.context.files.read_file(path, kSmallFileBytesMax));
+Status load_topic_id(LogParts& log) {
+    const std::string path = log.path_of(kPartitionMetadataFile);
+    const Bytes bytes = TRY(log.context().files.read_file(path, kSmallFileBytesMax));
     const auto id = decode_partition_metadata(as_text(bytes));
     if (id && !id->is_zero()) {
-        state.topic_id = *id;
+        log.note_topic_id(*id);
     } else {
         log_warning("log", "{} holds no topic id; it is written again", path);
     }
     return {};
 }
 
-Status start_segment(LogState& state, std::int64_t base_offset) {
-    auto segment = TRY(Segment::create(*state.queue, base_offset, state.now_millis()));
-    state.segments[base_offset] = std::move(segment);
-    state.flushing.folder_dirty = true;
+Status start_segment(LogParts& log, std::int64_t base_offset) {
+    log.segments().roll(TRY(Segment::create(*log.queue(), base_offset, log.now_millis())));
+    log.durability().note_unsynced({.directory = true});
     return {};
 }
 
 // The offset behind the last batch, from the last index entry on. False: the end is not in order.
-Result<bool> find_end(LogState& state) {
-    Segment& active = state.active();
-    TRY(active.ensure_indexes(state.config.index_interval_bytes));
-    state.log_end = active.base_offset();
+Result<bool> find_end(LogParts& log) {
+    Segment& active = log.segments().active();
+    TRY(active.ensure_indexes(log.config().index_interval_bytes));
+    log.segments().set_end(active.base_offset());
     if (active.size() == 0) {
         return true;
     }
@@ -74,48 +75,50 @@ Result<bool> find_end(LogState& state) {
     BatchCursor walk = TRY(active.cursor(start));
     walk.expect_offsets(active.base_offset(), offset_limit_of(active.base_offset()));
     while (const auto header = TRY(walk.next_intact())) {
-        state.log_end = header->next_offset();
+        log.segments().set_end(header->next_offset());
     }
     return walk.at_end();
 }
 
-Status set_bounds(LogState& state, const LoadHints& hints) {
-    state.log_start = std::max(hints.log_start_offset, state.segments.begin()->first);
-    if (state.log_end < state.log_start) {
+Status set_bounds(LogParts& log, const LoadHints& hints, Random& random) {
+    SegmentSet& segments = log.segments();
+    const std::int64_t start = std::max(hints.log_start_offset, segments.begin()->first);
+    segments.set_start(start);
+    if (segments.end_offset() < start) {
         log_warning("log",
                     "{}: the log ends at {}, below its start {}; it restarts empty at that offset",
-                    state.partition.to_string(), state.log_end, state.log_start);
+                    log.partition().to_string(), segments.end_offset(), start);
         // The checkpoint may be that of another log, whose folder was replaced by hand.
-        if (has_records(state)) {
+        if (has_records(log)) {
             const std::string stray =
-                TRY(set_records_aside(state, state.segments.begin(), 0, state.segments.end()));
-            log_warning("log", "{}: its records are set aside in {}", state.partition.to_string(),
+                TRY(set_records_aside(log, random, segments.begin(), 0, segments.end()));
+            log_warning("log", "{}: its records are set aside in {}", log.partition().to_string(),
                         stray);
         }
-        const std::int64_t start = state.log_start;
-        TRY(restart_log_at(state, start));
+        TRY(restart_log_at(log, start));
     }
-    state.high_watermark = std::clamp(hints.high_watermark, state.log_start, state.log_end);
-    bool changed = state.epochs.truncate_end(state.log_end);
-    changed |= state.epochs.truncate_start(state.log_start);
-    return changed || state.flushing.epochs_dirty ? save_epochs_now(state) : Status{};
+    segments.set_high_watermark(hints.high_watermark);
+    bool changed = log.epochs().truncate_end(segments.end_offset());
+    changed |= log.epochs().truncate_start(start);
+    return changed || log.durability().unsynced().epochs ? log.durability().write_epochs() : Status{};
 }
 
 // An orderly end leaves a snapshot at the log end, after the last write. Where the checkpoint agrees and nobody has touched the folder
 // since, the segment and its indexes need not be opened.
 // A copy can have any modification times, so a folder that needed tidying or repair is not trusted.
-bool ends_at_snapshot(const LogState& state, const LoadHints& hints, const FolderContent& content) {
-    const std::int64_t lowest_end = state.active().base_offset() + (state.active().size() > 0);
-    return hints.is_untouched && !state.flushing.folder_dirty && !state.snapshots.empty() &&
-           state.snapshots.rbegin()->first == hints.recovery_point &&
+bool ends_at_snapshot(const LogParts& log, const Snapshots& snapshots, const LoadHints& hints,
+ const FolderContent& content) {
+    const std::int64_t lowest_end = log.segments().active().base_offset() + (log.segments().active().size() > 0);
+    return hints.is_untouched && !log.durability().unsynced().directory && !snapshots.empty() &&
+ *snapshots.rbegin() == hints.recovery_point &&
            lowest_end <= hints.recovery_point &&
-           state.active().modified_millis() <= content.newest_snapshot.modified_millis;
+           log.segments().active().modified_millis() <= content.newest_snapshot.modified_millis;
 }
 
 // After a clean shutdown everything was synced, and only the last segment can be in doubt.
-RecoveryBounds bounds_of(const LogState& state, const LoadHints& hints) {
+RecoveryBounds bounds_of(const LogParts& log, const LoadHints& hints) {
     if (hints.clean) {
-        return {.checked_from = state.active().base_offset(), .synced_end = kNoLimit};
+        return {.checked_from = log.segments().active().base_offset(), .synced_end = kNoLimit};
     }
     if (hints.recovery_point == kUnknownRecoveryPoint) {
         return {.checked_from = 0, .synced_end = kNoLimit};
@@ -124,143 +127,150 @@ RecoveryBounds bounds_of(const LogState& state, const LoadHints& hints) {
 }
 
 // Sets the log end and the epochs. Returns whether the log was in order, and needed no scan.
-Result<bool> find_or_recover_end(LogState& state, const LoadHints& hints,
-                                 const FolderContent& content) {
-    if (ends_at_snapshot(state, hints, content)) {
-        state.log_end = hints.recovery_point;
+Result<bool> find_or_recover_end(LogParts& log, ProducerReplay& producers, const LoadHints& hints,
+                                 const FolderContent& content, Random& random) {
+    const Snapshots& snapshots = producers.snapshots();
+    if (ends_at_snapshot(log, snapshots, hints, content)) {
+        log.segments().set_end(hints.recovery_point);
         return true;
     }
     if (hints.clean) {
         // A log that has grown behind its last snapshot may end in a batch with a damaged offset.
         const bool has_last_snapshot =
-            !state.snapshots.empty() && state.snapshots.rbegin()->first == hints.recovery_point;
-        if (TRY(find_end(state)) && !(has_last_snapshot && state.log_end > hints.recovery_point)) {
+            !snapshots.empty() && *snapshots.rbegin() == hints.recovery_point;
+        if (TRY(find_end(log)) && !(has_last_snapshot && log.segments().end_offset() > hints.recovery_point)) {
             return true;
         }
         log_warning("log",
                     "{}: the last segment is damaged despite a clean shutdown; recovering it",
-                    state.partition.to_string());
+                    log.partition().to_string());
     }
-    TRY(recover_segments(state, bounds_of(state, hints), content));
+    TRY(recover_segments(log, producers, bounds_of(log, hints), content, random));
     return false;
 }
 
-Status load_segments(LogState& state, const LoadHints& hints, const FolderContent& content) {
-    const std::vector<EpochStart> stored_epochs = state.epochs.entries();
+Status remove_snapshots_behind_end(LogParts& log) {
+    return log.producers().remove_snapshots([&](std::int64_t offset) { return offset > log.segments().end_offset(); });
+}
+
+void take_producers(LogParts& log, ProducerReplay& producers) {
+    log.producers().set_snapshots(producers.snapshots());
+    log.producers().replace(producers.take_state());
+}
+
+// For a log that needed no scan.
+Status load_producers(LogParts& log, LogView& view) {
+    ProducerReplay producers(view, log.producers().snapshots(), true);
+    if (log.segments().high_watermark() < log.segments().end_offset()) {  // producers may wait for an answer
+        TRY(producers.rebuild_with_recent(log.segments().end_offset()));
+    } else {
+        TRY(producers.rebuild(log.segments().end_offset()));
+        log.producers().set_unloaded_end(log.segments().end_offset());
+    }
+    take_producers(log, producers);
+    return {};
+}
+
+Status load_segments(LogParts& log, const LoadHints& hints, const FolderContent& content,
+                     Random& random) {
+    const std::vector<EpochStart> stored_epochs = log.epochs().entries();
+    LogView view = log.view_while_loading();
+    ProducerReplay producers(view, content.snapshots, true);
     const std::int64_t last_unread = TRY(repair_indexes(
-        state, content,
-        hints.clean ? state.segments.end() : first_to_recover(state, bounds_of(state, hints)),
+        log, producers, content,
+        hints.clean ? log.segments().end() : first_to_recover(log, bounds_of(log, hints)),
         hints.is_untouched));
-    state.producers.clear();
-    const bool clean = TRY(find_or_recover_end(state, hints, content));
+    (void)producers.take_state();
+    const bool clean = TRY(find_or_recover_end(log, producers, hints, content, random));
+    take_producers(log, producers);
     // Without its epochs a follower would cut its log back to the high watermark.
-    if (!content.has_epochs && has_records(state)) {
+    if (!content.has_epochs && has_records(log)) {
         log_warning("log", "{} is missing or damaged, and is built again from the batches",
-                    state.path_of(kLeaderEpochFile));
-        TRY(rebuild_epochs(state));
+                    log.path_of(kLeaderEpochFile));
+        log.epochs() = TRY(read_epochs(view));
     }
-    if (!content.has_epochs || state.epochs.entries() != stored_epochs) {
-        TRY(save_epochs_now(state));
-        state.flushing.epochs_dirty = clean || hints.sync_by == SyncBy::log;
+    if (!content.has_epochs || log.epochs().entries() != stored_epochs) {
+        TRY(log.durability().write_epochs());
+        log.durability().note_unsynced({.epochs = clean || hints.sync_by == SyncBy::log});
     }
-    const bool has_no_producers = ends_at_snapshot(state, hints, content) &&
+    const bool has_no_producers = ends_at_snapshot(log, producers.snapshots(), hints, content) &&
                                   content.newest_snapshot.size == kEmptySnapshotBytes;
-    TRY(set_bounds(state, hints));
-    TRY(remove_snapshots(state, [&](std::int64_t offset) { return offset > state.log_end; }));
+    TRY(set_bounds(log, hints, random));
+    TRY(remove_snapshots_behind_end(log));
     if (clean && !has_no_producers) {
-        TRY(rebuild_producers(state, state.log_end));
-        if (state.high_watermark < state.log_end) {  // producers may wait for an answer
-            TRY(recall_batches(state, state.log_end));
-        } else {
-            state.unrecalled_end = state.log_end;
-        }
+        TRY(load_producers(log, view));
     }
-    state.producers.note_unread(last_unread);
-    forget_deleted_damage(state);
-    state.producers.on_high_watermark(state.high_watermark);
-    state.recovery_point =
-        clean ? state.log_end : std::clamp<std::int64_t>(hints.recovery_point, 0, state.log_end);
+    log.producers().note_unread(last_unread);
+    log.producers().forget_deleted_damage();
+    log.producers().note_high_watermark();
+    log.durability().set_loaded_end(
+        clean ? log.segments().end_offset() : std::clamp<std::int64_t>(hints.recovery_point, 0, log.segments().end_offset()));
     if (clean) {
         return {};
     }
     // A process that died may have left all this in the page cache only, and the entries of its files too. Nobody may be shown
     // what a loss of power would take away.
-    state.flushing.folder_dirty = true;
-    state.flushing.topic_id_dirty = state.topic_id.has_value();
-    return sync_all(state, hints.sync_by);
+    log.durability().note_unsynced({.directory = true, .topic_id = log.topic_id().has_value()});
+    return log.durability().sync_all(hints.sync_by);
+}
+
+Status load_files(LogParts& log, const LoadHints& hints) {
+    // Logs are opened on several threads, which cannot share the generator of the loop.
+    Random random(hints.jitter_seed);
+    if (!hints.is_untouched && !TRY(log.context().files.is_present(log.directory()))) {
+        TRY(log.context().files.make_directories(log.directory()));
+        log.durability().note_unsynced({.parent = true});
+    }
+    FolderContent content = TRY(tidy_folder(log, hints.clean ? kNoLimit : hints.recovery_point));
+    for (const auto& [base_offset, files] : content.segments) {
+        log.segments().put(Segment::adopt(*log.queue(), base_offset, files));
+    }
+    log.producers().set_snapshots(content.snapshots);
+    content.has_epochs = content.has_epochs && TRY(load_epochs(log));
+    if (content.has_metadata) {
+        TRY(load_topic_id(log));
+    }
+    // An earlier try to create the log may have run out of descriptors.
+    log.durability().note_unsynced({.parent = !hints.clean && !log.topic_id() && !has_records(log)});
+    if (!log.segments().all().empty()) {
+        return load_segments(log, hints, content, random);
+    }
+    TRY(start_segment(log, hints.log_start_offset));
+    log.segments().set_start(hints.log_start_offset);
+    log.durability().set_loaded_end(hints.log_start_offset);
+    TRY(remove_snapshots_behind_end(log));
+    return content.has_epochs ? set_bounds(log, hints, random) : log.durability().write_epochs();
+}
+
+// The transaction and group coordinators append without waiting for AppendGate::load_active_end.
+Status load_end_if_needed(LogParts& log) {
+    Segment& active = log.segments().active();
+    if (!active.is_appendable() && !log.producers().state().has_transactions() &&
+        !log.partition().topic.starts_with("__")) {
+        return {};
+    }
+    const Status loaded = active.load_end();
+    return loaded || loaded.error().code == Errc::io_error ? loaded : Status{};
 }
 
 }  // namespace
 
-Status create_log(LogState& state) {
-    state.unsynced_since = state.context.loop.now();
-    state.flushing.parent_dirty = true;
-    TRY(start_segment(state, 0));
-    if (state.context.has_stale_checkpoints) {
-        await_checkpoints(state);
+Status create_log(LogParts& log) {
+    log.durability().note_unsynced({.parent = true});
+    TRY(start_segment(log, 0));
+    if (log.context().has_stale_checkpoints) {
+        log.durability().await_checkpoints();
     }
-    return save_epochs_now(state);
+    return log.durability().write_epochs();
 }
 
-Status load_log(LogState& state, const LoadHints& hints) {
-    state.segment_jitter_seed = hints.jitter_seed;
-    state.unsynced_since = state.context.loop.now();
-    state.cleaned_to = hints.cleaned_to;
-    if (!hints.is_untouched && !TRY(state.context.files.is_present(state.directory))) {
-        TRY(state.context.files.make_directories(state.directory));
-        state.flushing.parent_dirty = true;
+Status load_log(LogParts& log, const LoadHints& hints) {
+    log.segments().set_cleaned_to(hints.cleaned_to);
+    TRY(load_files(log, hints));
+    if (log.segments().cleaned_to().value_or(0) > log.segments().end_offset()) {
+        log.segments().set_cleaned_to(std::nullopt);  // later records there were never compacted
     }
-    FolderContent content = TRY(tidy_folder(state, hints.clean ? kNoLimit : hints.recovery_point));
-    for (const auto& [base_offset, files] : content.segments) {
-        state.segments[base_offset] = Segment::adopt(*state.queue, base_offset, files);
-    }
-    state.snapshots = std::move(content.snapshots);
-    content.has_epochs = content.has_epochs && TRY(load_epochs(state));
-    if (content.has_metadata) {
-        TRY(load_topic_id(state));
-    }
-    // An earlier try to create the log may have run out of descriptors.
-    state.flushing.parent_dirty |= !hints.clean && !state.topic_id && !has_records(state);
-    if (!state.segments.empty()) {
-        return load_segments(state, hints, content);
-    }
-    TRY(start_segment(state, hints.log_start_offset));
-    state.log_start = hints.log_start_offset;
-    state.log_end = state.log_start;
-    state.recovery_point = state.log_start;
-    state.high_watermark = state.log_start;
-    TRY(remove_snapshots(state, [&](std::int64_t offset) { return offset > state.log_end; }));
-    return content.has_epochs ? set_bounds(state, hints) : save_epochs_now(state);
-}
-
-Status save_epochs_now(LogState& state) {
-    const std::string name(kLeaderEpochFile);
-    // Not synced here: recovery finds epochs in the batches.
-    TRY(state.queue->write_file(name + ".tmp", to_bytes(encode_leader_epochs(state.epochs))));
-    state.flushing.folder_dirty = true;
-    return state.queue->rename(name + ".tmp", name);
-}
-
-Status save_snapshot_now(LogState& state, std::int64_t offset) {
-    if (state.is_in_doubt()) {
-        return {};
-    }
-    state.snapshots[offset] = false;
-    return state.queue->write_file(segment_file_name(offset, kSnapshotSuffix),
-                                   encode_producer_snapshot(state.producers));
-}
-
-Status remove_snapshots(LogState& state, const std::function<bool(std::int64_t)>& drop) {
-    for (auto at = state.snapshots.begin(); at != state.snapshots.end();) {
-        if (!drop(at->first)) {
-            ++at;
-            continue;
-        }
-        TRY(state.queue->remove(segment_file_name(at->first, kSnapshotSuffix)));
-        state.flushing.folder_dirty = true;
-        at = state.snapshots.erase(at);
-    }
-    return {};
+    return load_end_if_needed(log);
 }
 
 }  // namespace millrace::broker::log

@@ -3,21 +3,20 @@
 #include <fmt/format.h>
 
 #include "broker/log/batch_header.h"
-#include "broker/log/cut.h"
-#include "broker/log/stretch_check.h"
 #include "lib/base/check.h"
+#include "broker/log/log_parts.h"
 
 namespace millrace::broker::log {
 
 namespace {
 
-Status read_into(PartitionLog& view, std::int64_t offset, std::uint32_t max_bytes,
+Status read_into(LogView& view, std::int64_t offset, std::uint32_t max_bytes,
                  CopiedPiece& into) {
-    into.log_end = view.log_end_offset();
-    if (offset < view.log_start_offset() || offset > into.log_end) {
+    into.log_end = view.segments().end_offset();
+    if (offset < view.segments().start_offset() || offset > into.log_end) {
         return fail(Errc::conflict, "the records were deleted meanwhile");
     }
-    const ReadResult piece = TRY(read_verified(view, {.offset = offset,
+    const ReadResult piece = TRY(view.read_verified({.offset = offset,
                                                       .upper_bound = into.log_end,
                                                       .max_bytes = max_bytes,
                                                       .whole_batch_min = true,
@@ -37,7 +36,7 @@ void read_piece(PartitionLog& log, std::int64_t offset, std::uint32_t max_bytes,
     const auto piece = std::make_shared<CopiedPiece>();
     log.look_up(
         {.first_offset = offset},
-        [=](PartitionLog& view) { return read_into(view, offset, max_bytes, *piece); },
+        [=](LogView& view) { return read_into(view, offset, max_bytes, *piece); },
         [piece, then = std::move(then)](const Status& status) {
             then(status ? Result<CopiedPiece>(std::move(*piece)) : fail(status.error()));
         });
@@ -52,7 +51,7 @@ Status clear_copy(const PartitionLog& current, PartitionLog& copy) {
 }
 
 std::int64_t common_end(const PartitionLog& current, const PartitionLog& copy) {
-    const std::int64_t epoch_end = current.end_of_epoch(copy.latest_epoch()).end_offset;
+    const std::int64_t epoch_end = current.end_of_epoch(copy.epochs().latest()).end_offset;
     return epoch_end < 0 ? current.log_end_offset() : epoch_end;
 }
 
@@ -82,34 +81,24 @@ Status append_to_copy(PartitionLog& copy, BytesView batches) {
     return {};
 }
 
-Status PartitionLog::complete_copy_of(const PartitionLog& original) {
-    LogState& state = *x_state;
-    const LogState& from = *original.x_state;
-    CHECK(state.log_end == from.log_end);
-    if (from.topic_id) {
-        TRY(set_topic_id(*from.topic_id));
+Status complete_copy(const PartitionLog& current, PartitionLog& copy) {
+    const LogParts& from = current.parts();
+    LogParts& log = copy.parts();
+    CHECK(copy.log_end_offset() == current.log_end_offset());
+    if (from.topic_id()) {
+        TRY(copy.set_topic_id(*from.topic_id()));
     }
-    state.log_start = from.log_start;
-    state.high_watermark = from.high_watermark;
-    state.cleaned_to = from.cleaned_to;
-    state.is_suspect = from.is_suspect;
+    log.segments().set_start(current.log_start_offset());
+    log.segments().set_high_watermark(current.high_watermark());
+    log.segments().set_cleaned_to(current.cleaned_to());
+    copy.set_suspect(current.is_suspect());
     // The records tell nothing of an epoch without appends, or of a producer whose batches are deleted.
-    state.producers = from.producers;
-    state.unrecalled_end = from.unrecalled_end;
-    if (state.epochs.entries() != from.epochs.entries()) {
-        state.epochs = from.epochs;
-        save_epochs(state);
+    log.producers().copy_from(from.producers());
+    if (log.epochs().entries() != from.epochs().entries()) {
+        log.epochs() = from.epochs();
+        log.durability().save_epochs();
     }
     return {};
-}
-
-void PartitionLog::swap_files(PartitionLog& copy) {
-    set_paused(false);
-    CutOrder::pass_on(*x_state, *copy.x_state);
-    std::swap(x_state, copy.x_state);
-    std::swap(x_state->on_progress, copy.x_state->on_progress);
-    std::swap(x_state->has_followers, copy.x_state->has_followers);
-    want_write(*x_state);  // requests may wait for a sync of the old files
 }
 
 }  // namespace millrace::broker::log

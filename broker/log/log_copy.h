@@ -25,5 +25,7 @@ std::int64_t common_end(const PartitionLog& current, const PartitionLog& copy);
 Status follow_bounds(const PartitionLog& current, PartitionLog& copy);
 // Appends whole batches that were read from the copy's log end on.
 Status append_to_copy(PartitionLog& copy, BytesView batches);
+// The copy has all records of the current log, and takes over what else that knows.
+Status complete_copy(const PartitionLog& current, PartitionLog& copy);
 
 }  // namespace millrace::broker::log

@@ -52,14 +52,12 @@ LogMove::LogMove(LogDirectory& source, LogDirectory& destination, const TopicPar
       x_current(*source.find(partition)),
       x_future(destination.find_future(partition)),
       x_on_wait_over(std::move(on_wait_over)) {
-    x_current.set_moving(true);
     log_info("log", "{} is moving from {} to {}", partition.to_string(), source.path(),
              destination.path());
 }
 
 LogMove::~LogMove() {
     end_pause();
-    x_current.set_moving(false);
 }
 
 template <class Then>
@@ -74,7 +72,7 @@ auto LogMove::waiting(Then then) {
 
 void LogMove::end_pause() {
     if (is_finishing() && !is_renaming()) {
-        x_current.set_paused(false);
+        x_current.parts().life().set_paused(false);
         x_phase = Phase::ready;
         x_has_caught_up = false;
     }
@@ -103,7 +101,7 @@ Result<bool> LogMove::step(std::uint32_t piece_bytes) {
 
 Status LogMove::advance(std::uint32_t piece_bytes) {
     x_future->set_config(x_current.config());
-    if (x_truncations != x_current.truncations()) {
+    if (x_truncations != x_current.parts().segments().generation()) {
         return align();
     }
     TRY(follow_bounds(x_current, *x_future));
@@ -113,14 +111,14 @@ Status LogMove::advance(std::uint32_t piece_bytes) {
         verify(piece_bytes);
         return {};
     }
-    if (!x_future->is_settled() || !x_future->prepare_append() || x_future->is_backlogged() ||
+    if (!x_future->durability().is_settled() || !x_future->gate().prepare() || x_future->gate().is_backlogged() ||
         x_phase == Phase::checkpointing) {
         return {};
     }
-    const bool may_pause = x_phase == Phase::ready && x_has_caught_up && !x_future->is_syncing() &&
-                           x_current.is_settled() && !x_current.is_truncating();
+    const bool may_pause = x_phase == Phase::ready && x_has_caught_up && !x_future->durability().is_syncing() &&
+                           x_current.durability().is_settled() && !x_current.is_truncating();
     if (may_pause) {
-        x_current.set_paused(true);
+        x_current.parts().life().set_paused(true);
         x_phase = Phase::paused;
         x_paused_at = x_source.runtime().loop.now();
         x_final_pieces = 0;
@@ -133,7 +131,7 @@ Status LogMove::advance(std::uint32_t piece_bytes) {
 Status LogMove::align() {
     end_pause();
     x_has_caught_up = false;
-    const std::uint64_t truncations = x_current.truncations();
+    const std::uint64_t truncations = x_current.parts().segments().generation();
     // While the destination was offline, tombstones may have gone whose keys the copy still holds.
     if (!x_truncations && x_current.config().cleanup_compact) {
         TRY(clear_copy(x_current, *x_future));
@@ -195,12 +193,12 @@ Status LogMove::take_verified(const CopiedPiece& piece) {
 
 Status LogMove::copy(std::uint32_t piece_bytes) {
     const bool needs_sync = x_has_caught_up || x_unsynced_bytes >= kMoveSyncBytes;
-    if (needs_sync && (x_future->is_syncing() || (x_has_caught_up && x_phase == Phase::ready))) {
+    if (needs_sync && (x_future->durability().is_syncing() || (x_has_caught_up && x_phase == Phase::ready))) {
         return {};
     }
-    if (needs_sync && x_future->recovery_point() < x_future->log_end_offset()) {
+    if (needs_sync && x_future->durability().synced_end() < x_future->log_end_offset()) {
         x_unsynced_bytes = 0;
-        x_future->sync_soon();
+        x_future->durability().sync_soon();
     } else if (!x_has_caught_up) {
         read(piece_bytes);
     } else {
@@ -217,7 +215,7 @@ void LogMove::read(std::uint32_t piece_bytes) {
 
 // Damage ends the move, at the latest when the next piece begins with it.
 Status LogMove::append(const CopiedPiece& piece) {
-    if (x_truncations != x_current.truncations()) {
+    if (x_truncations != x_current.parts().segments().generation()) {
         return {};
     }
     if (!piece.batches.empty()) {
@@ -229,7 +227,9 @@ Status LogMove::append(const CopiedPiece& piece) {
         // below the recovery point.
         end_pause();
         x_phase = Phase::copying;
-        TRY(x_future->skip_to(piece.log_end));
+        if (const Status rolled = x_future->parts().roller().roll_to(piece.log_end); !rolled) {
+ return x_future->parts().life().take_offline_unless_busy(rolled.error());
+}
     }
     x_has_caught_up = x_future->log_end_offset() >= piece.log_end;
     return {};
@@ -245,13 +245,13 @@ Status LogMove::finish() {
         return {};
     }
     if (x_phase == Phase::paused) {
-        TRY(x_future->complete_copy_of(x_current));
-        x_future->sync_soon();
+        TRY(complete_copy(x_current, *x_future));
+        x_future->durability().sync_soon();
         x_phase = Phase::syncing;
         return {};
     }
     const TopicPartition& partition = x_current.partition();
-    if (x_future->is_syncing() || x_future->recovery_point() < x_future->log_end_offset() ||
+    if (x_future->durability().is_syncing() || x_future->durability().synced_end() < x_future->log_end_offset() ||
         x_destination.is_changing(partition)) {
         return {};
     }

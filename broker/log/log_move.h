@@ -10,6 +10,7 @@
 #include "broker/log/log_copy.h"
 #include "broker/log/log_directory.h"
 #include "lib/runtime/life.h"
+#include "broker/log/log_parts.h"
 
 namespace millrace::broker::log {
 
@@ -32,7 +33,7 @@ class LogMove {
     void end_pause();
 
     const LogDirectory& destination() const { return x_destination; }
-    bool must_wait() const { return x_current.is_compacting() && !is_finishing(); }
+    bool must_wait() const { return x_current.parts().claims().is_rewriting() && !is_finishing(); }
     // The current log takes no appends, so the move must have its turn and not be throttled.
     bool is_finishing() const { return x_phase >= Phase::paused; }
     // The move can no longer be cancelled.
@@ -58,6 +59,7 @@ class LogMove {
     LogDirectory& x_source;
     LogDirectory& x_destination;
     PartitionLog& x_current;
+    SegmentClaims::Claim x_claim = x_current.parts().claims().take(SegmentClaims::Purpose::move);
     PartitionLog* x_future;  // the same as x_current once the log has moved
     std::function<void()> x_on_wait_over;
     Phase x_phase = Phase::copying;

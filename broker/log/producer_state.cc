@@ -210,6 +210,11 @@ void ProducerState::forget_transaction(std::int64_t producer_id) {
     }
 }
 
+const ProducerEntry* ProducerState::find(std::int64_t producer_id) const {
+    const auto found = x_producers.find(producer_id);
+    return found == x_producers.end() ? nullptr : &found->second;
+}
+
 bool ProducerState::has_transactions() const {
     return !x_ongoing.empty() || std::ranges::any_of(x_producers, [](const auto& item) {
         return item.second.coordinator_epoch >= 0;

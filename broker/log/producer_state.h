@@ -88,6 +88,7 @@ class ProducerState {
     std::int64_t last_unread() const { return x_last_unread; }  // -1 when no batch was hidden
 
     const std::map<std::int64_t, ProducerEntry>& producers() const { return x_producers; }
+    const ProducerEntry* find(std::int64_t producer_id) const;  // null if it is unknown
     // Whether a known producer has begun or ended a transaction.
     bool has_transactions() const;
     bool has_open_transaction() const { return !x_ongoing.empty(); }

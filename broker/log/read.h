@@ -9,15 +9,12 @@
 
 namespace millrace::broker::log {
 
-class StretchCheck;
-
 struct ReadRequest {
     std::int64_t offset = 0;
     std::int64_t upper_bound = 0;  // exclusive: log end, high watermark or last stable offset
     std::uint32_t max_bytes = 0;
     bool whole_batch_min = false;  // yield the first batch even when it is above max_bytes
     bool always_check = false;     // also what was written a moment ago
-    bool is_for_follower = false;  // it cannot append a batch of a later epoch than the newest
 };
 
 // A stretch of whole batches in a file.
@@ -28,7 +25,7 @@ struct ReadResult {
     std::int64_t base_offset = -1;  // of the first batch; at most the offset asked for
     std::int64_t end_offset = -1;   // behind the last batch; the offset asked for when size is 0
     std::int64_t segment_base_offset = -1;
-    std::shared_ptr<StretchCheck> check;  // to be run before the bytes are passed on; may be null
+    bool needs_check = false;  // by LogView::verify, before the bytes are passed on
 };
 
 // One of the batches of a read.

@@ -3,10 +3,9 @@
 #include <algorithm>
 #include <set>
 
-#include "broker/log/log_state.h"
-#include "broker/log/no_wait.h"
-#include "broker/log/stretch_check.h"
+#include "broker/log/log_parts.h"
 #include "lib/runtime/lent_file.h"
+#include "broker/log/look_up.h"
 
 namespace millrace::broker::log {
 
@@ -15,7 +14,6 @@ namespace {
 constexpr int kEmptySegmentsMax = 1000;  // that one read passes
 constexpr std::size_t kEmptyHeadersWindow = 4096;
 constexpr std::uint32_t kVerifiedOnLoopMax = 16 << 10;  // bytes of one read
-constexpr std::size_t kParkedReadsMax = 8;              // for each log
 constexpr Duration kParkedFor = 5s;
 constexpr std::size_t kListedBatchesMax = 8192;
 constexpr std::size_t kListingWindow = 4096;
@@ -39,15 +37,14 @@ Result<bool> has_no_records(const ReadResult& read) {
     return walk.at_end();
 }
 
-Result<ReadResult> find_stretch(LogState& log, const RecordRequest& request) {
+Result<ReadResult> find_stretch(LogView& view, const RecordRequest& request) {
     ReadRequest range = request.range;
-    range.is_for_follower = request.is_for_follower;
-    ReadResult read = TRY(read_batches(log, range));
+    ReadResult read = TRY(view.read(range));
     for (int passed = 0; request.skips_empty_batches && passed < kEmptySegmentsMax &&
                          read.end_offset < range.upper_bound && TRY(has_no_records(read));
          ++passed) {
         range.offset = read.end_offset;
-        ReadResult next = TRY(read_batches(log, range));
+        ReadResult next = TRY(view.read(range));
         if (next.size == 0) {
             break;
         }
@@ -57,9 +54,9 @@ Result<ReadResult> find_stretch(LogState& log, const RecordRequest& request) {
 }
 
 // A read from this offset on may pass gaps and empty batches, but ends in the returned segment.
-std::int64_t last_segment_needed(LogState& log, std::int64_t offset) {
-    auto at = log.floor_segment(offset);
-    for (int passed = 0; passed < kEmptySegmentsMax && std::next(at) != log.segments.end();
+std::int64_t last_segment_needed(LogParts& log, std::int64_t offset) {
+    auto at = log.segments().floor(offset);
+    for (int passed = 0; passed < kEmptySegmentsMax && std::next(at) != log.segments().end();
          ++passed) {
         if (!may_have_no_records((++at)->second->size())) {
             break;
@@ -114,28 +111,23 @@ void list_batches(std::span<const BatchPlace> places, std::int64_t offset, Recor
     records.end_offset = offset;
 }
 
-// Blocks, except in a NoWaitScope, where it also refuses to verify much.
-Result<Records> collect_records(LogState& log, const RecordRequest& request) {
-    ReadResult read = TRY(find_stretch(log, request));
+// A view that may not block also refuses to verify much.
+Result<Records> collect_records(LogView& view, const RecordRequest& request) {
+    ReadResult read = TRY(find_stretch(view, request));
     if (read.size == 0) {
         return Records{.end_offset = read.end_offset};
     }
     std::vector<BatchPlace> places;
-    if (const auto check = read.check) {
-        const std::size_t places_max = request.lists_batches ? kListedBatchesMax : 0;
-        if (!NoWaitScope::is_active()) {
-            places = check->run(places_max);
-        } else if (request.may_verify_on_loop && read.size <= kVerifiedOnLoopMax) {
-            const NoWaitScope from_file(false);
-            places = check->run(places_max);
-        } else {
+    if (read.needs_check) {
+        if (!view.may_block() && (!request.may_verify_on_loop || read.size > kVerifiedOnLoopMax)) {
             return would_block();
         }
-        read = TRY(check->finish());
+        places = TRY(view.verify(read, request.is_for_follower,
+                                 request.lists_batches ? kListedBatchesMax : 0));
     }
     Records records{.size = read.size, .end_offset = read.end_offset, .position = read.position};
     if (request.with_aborted) {
-        auto aborted = find_aborted(log, request.range.offset, read.end_offset);
+        auto aborted = view.aborted_transactions(request.range.offset, read.end_offset);
         if (!aborted && aborted.error().code == Errc::malformed) {
             aborted.error().code = Errc::not_found;  // the records themselves are not corrupt
         }
@@ -147,9 +139,9 @@ Result<Records> collect_records(LogState& log, const RecordRequest& request) {
         }
         list_batches(places, request.range.offset, records);
     }
-    LogFile& file = *log.segments.at(read.segment_base_offset)->log_file();
+    LogFile& file = *view.segments().at(read.segment_base_offset).log_file();
     LogFile::Parts parts =
-        file.parts(read.position, records.size, request.prefers_memory && !log.view);
+        file.parts(read.position, records.size, request.prefers_memory && !view.may_block());
     records.file_bytes = static_cast<std::uint32_t>(parts.file_bytes);
     records.memory = std::move(parts.memory);
     if (records.file_bytes > 0) {
@@ -160,11 +152,11 @@ Result<Records> collect_records(LogState& log, const RecordRequest& request) {
 
 }  // namespace
 
-BackgroundRead::BackgroundRead(LogState& log, const RecordRequest& request)
-    : x_log(log.self),
-      x_generation(log.flushing.generation),
+BackgroundRead::BackgroundRead(LogParts& log, const RecordRequest& request)
+    : x_log(log.weak()),
+      x_generation(log.segments().generation()),
       x_request(request),
-      x_started_at(log.context.loop.now()) {}
+      x_started_at(log.loop().now()) {}
 
 void BackgroundRead::park() {
     x_then = nullptr;
@@ -172,58 +164,55 @@ void BackgroundRead::park() {
     if (!log || (x_outcome && (!*x_outcome || (*x_outcome)->size == 0))) {
         return;
     }
-    if (log->parked_reads.size() >= kParkedReadsMax) {
-        log->parked_reads.erase(log->parked_reads.begin());
-    }
-    log->parked_reads.push_back(shared_from_this());
+    log->parked_reads().add(shared_from_this());
     expire_later(*log);
 }
 
-void BackgroundRead::expire_later(LogState& log) {
-    x_expiry = log.context.loop.run_after(kParkedFor, [weak = weak_from_this()] {
+void BackgroundRead::expire_later(LogParts& log) {
+    x_expiry = log.loop().run_after(kParkedFor, [weak = weak_from_this()] {
         const auto read = weak.lock();
         const auto alive = read ? read->x_log.lock() : nullptr;
         if (alive && read->is_done()) {
-            std::erase(alive->parked_reads, read);
+            alive->parked_reads().take([&](const auto& parked) { return &parked == read.get(); });
         } else if (alive) {
             read->expire_later(*alive);
         }
     });
 }
 
-RecordReader::RecordReader(PartitionLog& log) : x_log(*log.x_state) {
-    x_log.fetched_at = x_log.context.loop.now();
+RecordReader::RecordReader(PartitionLog& log) : x_log(log.parts()) {
+    x_log.durability().note_fetch();
 }
 
 Result<Records> RecordReader::read_fresh(const RecordRequest& request) {
-    return lend(find_fresh(request), x_log.context.loop.now());
+    return lend(find_fresh(request), x_log.loop().now());
 }
 
 // Even RWF_NOWAIT starts a read-ahead, which can wait for metadata, so old records are not tried.
 Result<Records> RecordReader::find_fresh(const RecordRequest& request) {
     const ReadRequest& range = request.range;
-    const Instant now = x_log.context.loop.now();
-    if (range.offset < std::min(range.upper_bound, x_log.log_end) &&
-        !x_log.fresh.contains(range.offset, now)) {
+    const Instant now = x_log.loop().now();
+    if (range.offset < std::min(range.upper_bound, x_log.segments().end_offset()) &&
+        !x_log.fresh().contains(range.offset, now)) {
         return would_block();
     }
-    const NoWaitScope scope;
-    return collect_records(x_log, request);
+    LogView view = x_log.view_of_memory();
+    return collect_records(view, request);
 }
 
 Result<Records> RecordReader::measure(const RecordRequest& request) {
-    const NoWaitScope scope;
-    const ReadResult read = TRY(find_stretch(x_log, request));
+    LogView view = x_log.view_of_memory();
+    const ReadResult read = TRY(find_stretch(view, request));
     return Records{.size = read.size, .end_offset = read.end_offset};
 }
 
 std::uint64_t RecordReader::estimate(const ReadRequest& range) const {
-    const auto at = x_log.floor_segment(range.offset);
+    const auto at = x_log.segments().floor(range.offset);
     const std::uint64_t size = at->second->size();
     std::uint64_t rest = 0;
-    if (const auto position = x_log.positions.find(at->first, range.offset)) {
+    if (const auto position = x_log.segments().positions().find(at->first, range.offset)) {
         rest = size - std::min(size, *position);
-    } else if (const std::int64_t end = x_log.end_of_segment(at);
+    } else if (const std::int64_t end = x_log.segments().end_of(at);
                range.offset >= at->first && range.offset < end) {
         rest = static_cast<std::uint64_t>(static_cast<double>(size) *
                                           static_cast<double>(end - range.offset) /
@@ -233,12 +222,9 @@ std::uint64_t RecordReader::estimate(const ReadRequest& range) const {
 }
 
 std::shared_ptr<BackgroundRead> RecordReader::start(const RecordRequest& request) {
-    runtime::Loop& loop = x_log.context.loop;
-    const auto parked = std::ranges::find_if(
-        x_log.parked_reads, [&](const auto& read) { return suits(*read, request); });
-    if (parked != x_log.parked_reads.end()) {
-        std::shared_ptr<BackgroundRead> read = std::move(*parked);
-        x_log.parked_reads.erase(parked);
+    runtime::Loop& loop = x_log.loop();
+    const auto is_suitable = [&](const BackgroundRead& read) { return suits(read, request); };
+    if (std::shared_ptr<BackgroundRead> read = x_log.parked_reads().take(is_suitable)) {
         loop.cancel(read->x_expiry);
         return read;
     }
@@ -246,7 +232,7 @@ std::shared_ptr<BackgroundRead> RecordReader::start(const RecordRequest& request
     const std::weak_ptr<BackgroundRead> weak = read;
     const auto found = std::make_shared<Records>();
     const std::int64_t offset = request.range.offset;
-    const bool is_fresh = x_log.fresh.contains(offset, loop.now());
+    const bool is_fresh = x_log.fresh().contains(offset, loop.now());
     RecordRequest loading = request;
     loading.range.always_check = !is_fresh;  // the check brings the bytes into the page cache
     look_up(
@@ -257,7 +243,7 @@ std::shared_ptr<BackgroundRead> RecordReader::start(const RecordRequest& request
          .is_large = !request.is_for_follower && estimate(request.range) >= kLargeReadBytes,
          .with_aborted = request.with_aborted,
          .is_wanted = [weak] { return !weak.expired(); }},
-        [loading, found](LogState& view) -> Status {
+        [loading, found](LogView& view) -> Status {
             *found = TRY(collect_records(view, loading));
             return {};
         },
@@ -277,7 +263,7 @@ std::shared_ptr<BackgroundRead> RecordReader::start(const RecordRequest& request
 bool RecordReader::suits(const BackgroundRead& read, const RecordRequest& request) const {
     const ReadRequest& had = read.x_request.range;
     const ReadRequest& wanted = request.range;
-    if (read.x_log.lock().get() != &x_log || read.x_generation != x_log.flushing.generation ||
+    if (read.x_log.lock().get() != &x_log || read.x_generation != x_log.segments().generation() ||
         had.offset != wanted.offset || had.upper_bound > wanted.upper_bound ||
         read.x_request.with_aborted != request.with_aborted ||
         read.x_request.lists_batches != request.lists_batches ||
@@ -314,10 +300,10 @@ Result<Records> RecordReader::take(const BackgroundRead& read, const RecordReque
 Result<Records> RecordReader::lend(Result<Records> records, Instant cached_at) const {
     if (records && records->file) {
         records->file =
-            runtime::lend_file(x_log.context.disk, {.file = std::move(records->file),
+            runtime::lend_file(x_log.context().disk, {.file = std::move(records->file),
                                                     .end = records->position + records->file_bytes,
                                                     .cached_at = cached_at,
-                                                    .threads = x_log.context.threads.reads});
+                                                    .threads = x_log.context().threads.reads});
     }
     return records;
 }

@@ -44,7 +44,7 @@ struct Records {
 // A read on a thread. If its owner drops it before the thread begins, it is cancelled.
 class BackgroundRead : public std::enable_shared_from_this<BackgroundRead> {
  public:
-    BackgroundRead(LogState& log, const RecordRequest& request);
+    BackgroundRead(LogParts& log, const RecordRequest& request);
 
     Instant started_at() const { return x_started_at; }
     bool is_done() const { return x_outcome.has_value(); }
@@ -58,9 +58,9 @@ class BackgroundRead : public std::enable_shared_from_this<BackgroundRead> {
     friend class BatchWindow;
     friend class RecordReader;
 
-    void expire_later(LogState& log);
+    void expire_later(LogParts& log);
 
-    std::weak_ptr<LogState> x_log;
+    std::weak_ptr<LogParts> x_log;
     std::uint64_t x_generation;
     RecordRequest x_request;
     Instant x_started_at;
@@ -70,7 +70,7 @@ class BackgroundRead : public std::enable_shared_from_this<BackgroundRead> {
     runtime::TimerId x_expiry = runtime::TimerId::none;
 };
 
-// The errors of a read are those of PartitionLog::read and StretchCheck::finish.
+// The errors of a read are those of LogView::read and LogView::verify.
 class RecordReader {
  public:
     explicit RecordReader(PartitionLog& log);
@@ -97,7 +97,7 @@ class RecordReader {
     Result<Records> find_fresh(const RecordRequest& request);
     Result<Records> lend(Result<Records> records, Instant cached_at) const;
 
-    LogState& x_log;
+    LogParts& x_log;
 };
 
 }  // namespace millrace::broker::log

@@ -9,6 +9,7 @@
 #include "broker/log/segment_walk.h"
 #include "broker/log/stray.h"
 #include "lib/base/log.h"
+#include "broker/log/cut.h"
 
 namespace millrace::broker::log {
 
@@ -20,13 +21,13 @@ constexpr std::size_t kHeadersWindowBytes = 8 << 10;
 
 // Java's followers begin a segment at the first offset that they append, so those of a compacted leader leave holes between segments.
 // A Java broker that died is known by its last index: as large as it was made, with zeros at the end. Ours are never preallocated.
-Result<bool> was_left_by_java(LogState& state) {
+Result<bool> was_left_by_java(LogParts& log) {
     const auto file =
-        state.context.files.open(state.active().path(kOffsetIndexSuffix), runtime::OpenMode::read);
+        log.context().files.open(log.segments().active().path(kOffsetIndexSuffix), runtime::OpenMode::read);
     if (!file) {
         return file.error().code == Errc::not_found ? Result<bool>(false) : fail(file.error());
     }
-    const auto index_bytes = static_cast<std::uint64_t>(state.config.segment_index_bytes);
+    const auto index_bytes = static_cast<std::uint64_t>(log.config().segment_index_bytes);
     const std::uint64_t size = TRY((*file)->size());
     if (size == 0 || size != index_bytes - index_bytes % OffsetIndex::kEntryBytes) {
         return false;
@@ -51,7 +52,8 @@ Result<bool> is_zero_from(Segment& segment, std::uint64_t position) {
 
 // Scans one segment, and builds its indexes, the epochs and the producer state on the way.
 struct SegmentScan {
-    LogState& state;
+    LogParts& log;
+    ProducerReplay& producers;
     Segment& segment;
     const RecoveryBounds& bounds;
     const LeaderEpochs& stored_epochs;
@@ -82,7 +84,7 @@ struct SegmentScan {
                 break;
             }
             (void)segment.note_damage(*fault);
-            state.producers.note_unread(next_offset);
+            producers.note_unread(next_offset);
             position = *found;
             follows_damage = true;
             TRY(walk_on());
@@ -93,7 +95,7 @@ struct SegmentScan {
             has_batch_behind_fault = true;
         }
         const bool may_lack_markers =
-            state.producers.last_unread() >= 0 || (fault && next_offset < bounds.synced_end);
+            producers.state().last_unread() >= 0 || (fault && next_offset < bounds.synced_end);
         if (!may_lack_markers || !aborted_before || aborted_before->empty()) {
             return {};
         }
@@ -135,16 +137,16 @@ struct SegmentScan {
     // or a snapshot does, if it is where the batch would end without the gap before it.
     bool has_risen_offset(const BatchCursor& cursor, const BatchHeader& header) const {
         const std::int64_t end = next_offset + header.last_offset_delta + 1;
-        return cursor.at_end() && &segment == &state.active() && !follows_damage &&
+        return cursor.at_end() && &segment == &log.segments().active() && !follows_damage &&
                header.magic >= 2 && header.base_offset > next_offset &&
-               !state.config.cleanup_compact &&
-               (end == bounds.synced_end || state.snapshots.contains(end));
+               !log.config().cleanup_compact &&
+               (end == bounds.synced_end || producers.snapshots().contains(end));
     }
 
     // The file of the epochs is complete for synced batches, and may be older than the others. A
     // damaged epoch must not get into it, where it would erase the true ones.
     Status take_epoch(BatchCursor& cursor, const BatchHeader& header) {
-        if (header.leader_epoch == state.epochs.epoch_at(header.base_offset)) {
+        if (header.leader_epoch == log.epochs().epoch_at(header.base_offset)) {
             return {};
         }
         const BatchNeighbors neighbors{last_taken, TRY(cursor.peek(cursor.position()))};
@@ -156,7 +158,7 @@ struct SegmentScan {
             (void)segment.note_damage(
                 {cursor.batch_position(), header.base_offset, std::string(kWrongEpoch)});
         } else if (!is_outlier || stored_epochs.start_after(header.base_offset)) {
-            state.epochs.assign(header.leader_epoch, header.base_offset);
+            log.epochs().assign(header.leader_epoch, header.base_offset);
         }
         return {};
     }
@@ -165,10 +167,10 @@ struct SegmentScan {
         TRY(segment.index_batch({header, cursor.batch_position()},
                                 std::exchange(follows_damage, false)
                                     ? kIndexAtOnce
-                                    : state.config.index_interval_bytes));
+                                    : log.config().index_interval_bytes));
         TRY(take_epoch(cursor, header));
         last_taken = header;
-        if (const auto aborted = TRY(replay_batch(state.producers, cursor, header))) {
+        if (const auto aborted = TRY(producers.apply(cursor, header))) {
             TRY(segment.txn_index().append(*aborted));
         }
         next_offset = header.next_offset();
@@ -179,25 +181,23 @@ struct SegmentScan {
 
 class Recovery {
  public:
-    Recovery(LogState& state, const RecoveryBounds& bounds, const FolderContent& content)
-        : x_state(state), x_bounds(bounds), x_content(content), x_stored_epochs(state.epochs) {}
+    Recovery(LogParts& log, ProducerReplay& producers, const RecoveryBounds& bounds, const FolderContent& content, Random& random)
+        : x_log(log), x_producers(producers), x_bounds(bounds), x_content(content), x_random(random), x_stored_epochs(log.epochs()) {}
 
     Status run() {
         // Before the scan trims the indexes. A copy of the .log files alone has none.
-        x_may_have_holes = TRY(was_left_by_java(x_state)) || !x_content.has_indexes;
-        const auto first = first_to_recover(x_state, x_bounds);
+        x_may_have_holes = TRY(was_left_by_java(x_log)) || !x_content.has_indexes;
+        const auto first = first_to_recover(x_log, x_bounds);
         bool has_damage = false;
-        for (auto at = first; at != x_state.segments.end(); ++at) {
+        for (auto at = first; at != x_log.segments().end(); ++at) {
             if (at == first || may_have_missed_marker(at->first)) {
-                TRY(rebuild_producers(x_state, at->first));
-                TRY(recall_batches(x_state, at->first));
+                TRY(x_producers.rebuild_with_recent(at->first));
             }
             TRY(recover(at));
             has_damage |= at->second->damage().has_value();
         }
         if (has_damage) {  // a snapshot behind the damage knows what the scan has missed
-            TRY(rebuild_producers(x_state, x_state.log_end));
-            TRY(recall_batches(x_state, x_state.log_end));
+            TRY(x_producers.rebuild_with_recent(x_log.segments().end_offset()));
         }
         return {};
     }
@@ -206,35 +206,35 @@ class Recovery {
     // Compaction removes markers and damage hides them, so a snapshot knows better than the scan
     // what is open at its offset.
     bool may_have_missed_marker(std::int64_t offset) const {
-        const ProducerState& producers = x_state.producers;
+        const ProducerState& producers = x_producers.state();
         return (producers.has_open_transaction() || producers.last_unread() >= 0) &&
-               offset <= x_bounds.synced_end && x_state.snapshots.contains(offset);
+               offset <= x_bounds.synced_end && x_producers.snapshots().contains(offset);
     }
 
     // Takes the later segments out of the log when this one is its end.
-    Status recover(SegmentMap::iterator at) {
+    Status recover(SegmentSet::Iterator at) {
         Segment& segment = *at->second;
         const auto next = std::next(at);
-        const bool is_last = next == x_state.segments.end();
+        const bool is_last = next == x_log.segments().end();
         const bool is_synced = !is_last && next->first <= x_bounds.synced_end;
         const std::int64_t limit = offset_limit_of(at->first);
-        SegmentScan scan{x_state, segment, x_bounds, x_stored_epochs,
+        SegmentScan scan{x_log, x_producers, segment, x_bounds, x_stored_epochs,
                          is_synced ? std::min(limit, next->first) : limit};
         TRY(scan.run());
-        x_state.log_end = scan.next_offset;
+        x_log.segments().set_end(scan.next_offset);
         if (scan.fault && is_synced && scan.next_offset == next->first) {
             TRY(cut(at, scan, next));  // no offset is missing
         } else if (scan.fault && !is_last && scan.next_offset < x_bounds.synced_end) {
             (void)segment.note_damage(*scan.fault);
-            x_state.producers.note_unread(scan.next_offset);
+            x_producers.note_unread(scan.next_offset);
         } else if (scan.fault) {
-            return cut(at, scan, x_state.segments.end());
+            return cut(at, scan, x_log.segments().end());
         } else if (!is_last && has_lost_its_end(at, scan.next_offset)) {
             scan.fault = {
                 segment.size(), scan.next_offset,
                 fmt::format("the segment ends at offset {}, and the next one begins at {}",
                             scan.next_offset, next->first)};
-            return cut(at, scan, x_state.segments.end());
+            return cut(at, scan, x_log.segments().end());
         }
         return is_last ? Status{} : segment.seal();
     }
@@ -242,17 +242,17 @@ class Recovery {
     // A power failure may take the end of a segment and leave the next one, or bring back a segment
     // that a truncation had removed. Our segments begin where the one before ended, unless no
     // segment reaches so far. Compaction leaves gaps too, and so does a person who removes a file.
-    bool has_lost_its_end(SegmentMap::iterator at, std::int64_t end_offset) const {
+    bool has_lost_its_end(SegmentSet::Iterator at, std::int64_t end_offset) const {
         const std::int64_t next_base = std::next(at)->first;
         if (end_offset >= next_base) {
             return end_offset > next_base;
         }
         return !x_may_have_holes && !x_content.compacted.contains(at->first) &&
                next_base <= offset_limit_of(at->first) &&
-               end_offset >= std::max(x_bounds.synced_end, x_state.cleaned_to.value_or(0));
+               end_offset >= std::max(x_bounds.synced_end, x_log.segments().cleaned_to().value_or(0));
     }
 
-    Result<bool> has_intact_batch(SegmentMap::iterator first, SegmentMap::iterator last) const {
+    Result<bool> has_intact_batch(SegmentSet::Iterator first, SegmentSet::Iterator last) const {
         for (auto at = first; at != last; ++at) {
             const auto file = TRY(at->second->file());
             if (TRY(find_intact_batch(file, 0, at->second->size(), 0, kNoLimit))) {
@@ -264,7 +264,7 @@ class Recovery {
 
     // Takes everything from the fault up to the segment `last` out of the log. Only zeros and a
     // torn write are destroyed: bytes above the recovery point with no intact batch behind.
-    Status cut(SegmentMap::iterator at, const SegmentScan& scan, SegmentMap::iterator last) {
+    Status cut(SegmentSet::Iterator at, const SegmentScan& scan, SegmentSet::Iterator last) {
         Segment& segment = *at->second;
         const BatchFault& fault = *scan.fault;
         const bool is_torn = scan.next_offset >= x_bounds.synced_end &&
@@ -275,16 +275,16 @@ class Recovery {
                         "{}: at position {} {}; this unfinished write of {} bytes is cut off",
                         segment.path(kLogSuffix), fault.position, fault.reason,
                         segment.size() - fault.position);
-            TRY(drop_segments(x_state, std::next(at), last));
+            TRY(drop_segments(x_log, std::next(at), last));
         } else if (std::next(at) == last && TRY(is_zero_from(segment, fault.position))) {
             // Apache Kafka leaves such an end with log.preallocate, but so may a failing disk.
             log_warning("log", "{}: the {} bytes from position {} on are zeros, and are cut off",
                         segment.path(kLogSuffix), segment.size() - fault.position, fault.position);
-            if (last == x_state.segments.end()) {
-                TRY(mark_suspect(x_state));
+            if (last == x_log.segments().end()) {
+                TRY(mark_suspect(x_log));
             }
         } else {
-            const std::string stray = TRY(set_records_aside(x_state, at, fault.position, last));
+            const std::string stray = TRY(set_records_aside(x_log, x_random, at, fault.position, last));
             log_warning("log", "{}: at position {} {}; what follows offset {} is set aside in {}",
                         segment.path(kLogSuffix), fault.position, fault.reason,
                         scan.next_offset - 1, stray);
@@ -292,24 +292,26 @@ class Recovery {
         return segment.truncate(fault.position, scan.next_offset);
     }
 
-    LogState& x_state;
+    LogParts& x_log;
+    ProducerReplay& x_producers;
     const RecoveryBounds& x_bounds;
     const FolderContent& x_content;
+    Random& x_random;
     const LeaderEpochs x_stored_epochs;
     bool x_may_have_holes = false;
 };
 
 }  // namespace
 
-SegmentMap::iterator first_to_recover(LogState& state, const RecoveryBounds& bounds) {
+SegmentSet::Iterator first_to_recover(LogParts& log, const RecoveryBounds& bounds) {
     // A recovery point at the base of a segment may be older than the roll, and then the indexes of
     // the segment before it were not synced with it.
-    return state.floor_segment(bounds.checked_from - 1);
+    return log.segments().floor(bounds.checked_from - 1);
 }
 
-Status recover_segments(LogState& state, const RecoveryBounds& bounds,
-                        const FolderContent& content) {
-    return Recovery(state, bounds, content).run();
+Status recover_segments(LogParts& log, ProducerReplay& producers, const RecoveryBounds& bounds,
+                        const FolderContent& content, Random& random) {
+    return Recovery(log, producers, bounds, content, random).run();
 }
 
 }  // namespace millrace::broker::log

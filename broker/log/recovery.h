@@ -11,6 +11,8 @@
 #pragma once
 
 #include "broker/log/folder.h"
+#include "broker/log/replay.h"
+#include "lib/base/random.h"
 
 namespace millrace::broker::log {
 
@@ -23,11 +25,11 @@ struct RecoveryBounds {
     std::int64_t synced_end = 0;    // no crash can have torn what lies below it
 };
 
-SegmentMap::iterator first_to_recover(LogState& state, const RecoveryBounds& bounds);
+SegmentSet::Iterator first_to_recover(LogParts& log, const RecoveryBounds& bounds);
 
 // Scans the segments from first_to_recover on, builds their indexes, the epochs and the producer
 // state again, and sets the log end.
-Status recover_segments(LogState& state, const RecoveryBounds& bounds,
-                        const FolderContent& content);
+Status recover_segments(LogParts& log, ProducerReplay& producers, const RecoveryBounds& bounds,
+                        const FolderContent& content, Random& random);
 
 }  // namespace millrace::broker::log

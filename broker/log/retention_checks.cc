@@ -3,6 +3,8 @@
 #include "broker/log/log_directory.h"
 #include "broker/log/retention.h"
 #include "lib/base/limited_log.h"
+#include "broker/log/log_parts.h"
+#include "broker/log/log_retention.h"
 
 namespace millrace::broker::log {
 
@@ -12,7 +14,7 @@ constexpr std::size_t kLogsCheckedPerTurn = 64;
 constexpr Duration kMetadataDelayMax = 10s;
 
 bool is_occupied(const PartitionLog& log) {
-    return log.is_compacting() || log.is_paused();
+    return log.parts().claims().is_rewriting() || log.gate().is_paused();
 }
 
 }  // namespace
@@ -89,14 +91,14 @@ void RetentionChecks::go_on(const TopicPartition& from, std::optional<MissingSeg
             continue;
         }
         const bool is_loaded = missing && next->first == from;
-        if (!is_loaded && !log.is_ready_for_retention()) {
+        if (!is_loaded && !is_ready_for_retention(log.parts())) {
             load(log);
             return;
         }
         if (!log.config().is_retention_held) {
-            log.expire_producers(x_options.producer_id_expiration_ms);
+            log.parts().producers().expire(x_options.producer_id_expiration_ms);
         }
-        if (log.apply_retention(is_loaded ? *missing : MissingSegments{}).value_or(false)) {
+        if (apply_retention(log.parts(), is_loaded ? *missing : MissingSegments{}).value_or(false)) {
             break;  // more may be due, so the next turn goes on with this log
         }
     }
@@ -108,7 +110,7 @@ void RetentionChecks::go_on(const TopicPartition& from, std::optional<MissingSeg
 }
 
 void RetentionChecks::load(PartitionLog& log) {
-    log.prepare_retention(
+    prepare_retention(log.parts(), 
         x_life.guard([this, partition = log.partition()](const Result<MissingSegments>& missing) {
             if (!missing) {  // it was changed meanwhile, or descriptors are short
                 x_passed_over.insert(partition);

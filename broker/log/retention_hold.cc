@@ -4,61 +4,22 @@
 
 #include <algorithm>
 
-#include "broker/log/log_state.h"
 #include "lib/base/log.h"
 #include "lib/runtime/count_down.h"
+#include "broker/log/compaction.h"
+#include "broker/log/log_retention.h"
 
 namespace millrace::broker::log {
 
 namespace {
 
 constexpr std::size_t kLogsMeasuredPerTurn = 64;
-constexpr std::size_t kIndexesLoadedAtOnce = 16;
 constexpr std::size_t kTopicsNamed = 5;
 constexpr Duration kMetadataPause = 200ms;
 constexpr std::string_view kHowToRelease =
     "to end the hold, run kafka-configs.sh --bootstrap-server BROKER --alter --entity-type brokers "
     "--entity-default --delete-config millrace.retention.hold, or remove the setting where else "
     "it is set";
-
-struct Expired {
-    std::uint64_t bytes = 0;
-    // The first segment that stays, if it stays only because its indexes are not loaded.
-    std::optional<std::int64_t> undecided_offset;
-};
-
-// The high watermark may still be behind after a start, so the log end takes its place.
-Expired find_expired(const LogState& log, const MissingSegments& missing) {
-    LogConfig released = log.config;
-    released.is_retention_held = false;
-    const std::vector<SegmentFacts> facts = retention_facts(log, missing);
-    const RetentionPlan plan = plan_retention(
-        facts, released, {log.log_start, log.log_end, log.now_millis(), facts.size()});
-    Expired expired;
-    for (const SegmentFacts& segment : std::span(facts).first(plan.drop)) {
-        expired.bytes += segment.end_offset > log.log_start ? segment.size : 0;
-    }
-    if (plan.drop < facts.size() && released.cleanup_delete && released.retention_ms >= 0) {
-        const std::int64_t next = facts[plan.drop].base_offset;
-        if (!log.segments.at(next)->has_indexes() && !missing.contains(next)) {
-            expired.undecided_offset = next;
-        }
-    }
-    return expired;
-}
-
-Result<std::uint64_t> read_expired_bytes(LogState& view) {
-    MissingSegments missing;
-    Expired expired = find_expired(view, missing);
-    while (expired.undecided_offset) {
-        auto at = view.segments.find(*expired.undecided_offset);
-        for (std::size_t i = 0; i < kIndexesLoadedAtOnce && at != view.segments.end(); ++i, ++at) {
-            TRY(load_for_retention(view, *at->second, missing));
-        }
-        expired = find_expired(view, missing);
-    }
-    return expired.bytes;
-}
 
 std::string name_largest_topics(const std::map<std::string, std::uint64_t>& by_topic) {
     std::vector<std::pair<std::string, std::uint64_t>> topics(by_topic.begin(), by_topic.end());
@@ -72,17 +33,6 @@ std::string name_largest_topics(const std::map<std::string, std::uint64_t>& by_t
 }
 
 }  // namespace
-
-Result<std::uint64_t> PartitionLog::expired_bytes() {
-    if (x_state->view) {
-        return read_expired_bytes(*x_state);
-    }
-    const Expired expired = find_expired(*x_state, {});
-    if (expired.undecided_offset) {
-        return fail(Errc::busy, "the indexes of a segment are not loaded");
-    }
-    return expired.bytes;
-}
 
 RetentionHold::RetentionHold(runtime::Loop& loop, std::vector<LogDirectory*> directories)
     : x_loop(loop), x_directories(std::move(directories)) {
@@ -134,22 +84,22 @@ void RetentionHold::continue_pass() {
 }
 
 bool RetentionHold::measure(PartitionLog& log) {
-    const bool lacks_times = log.config().cleanup_compact && log.compaction_plan().lacks_times;
-    if (const auto expired = log.expired_bytes(); expired && !lacks_times) {
-        count(*expired, true);
+    const bool lacks_times = log.config().cleanup_compact && compaction_plan_of(log.parts()).lacks_times;
+    if (const auto expired = expired_bytes(log.parts()); expired && !lacks_times) {
+        count(expired, true);
         return true;
     }
     const auto expired = std::make_shared<std::optional<std::uint64_t>>();
     const auto has_times = std::make_shared<bool>(!lacks_times);
     runtime::CountDown reads;
     if (lacks_times) {
-        log.prepare_compaction([has_times, done = reads.add()](const Status& loaded) mutable {
+        prepare_compaction(log.parts(), [has_times, done = reads.add()](const Status& loaded) mutable {
             *has_times = loaded.has_value();
             done();
         });
     }
-    const auto read = [expired](PartitionLog& view) -> Status {
-        *expired = TRY(view.expired_bytes());
+    const auto read = [expired](LogView& view) -> Status {
+        *expired = TRY(read_expired_bytes(view));
         return {};
     };
     log.look_up({}, read, [done = reads.add()](const Status& /*read*/) mutable { done(); });
@@ -168,7 +118,7 @@ void RetentionHold::count(const std::optional<std::uint64_t>& expired, bool has_
     }
     std::optional<std::uint64_t> dirty = 0;
     if (x_is_cleaner_enabled && log->config().cleanup_compact) {
-        const CompactionPlan plan = log->compaction_plan();
+        const CompactionPlan plan = compaction_plan_of(log->parts());
         const std::uint64_t due = plan.is_due(log->config()) ? plan.dirty_bytes : 0;
         dirty = has_times ? std::optional(due) : std::nullopt;
     }

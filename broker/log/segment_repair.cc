@@ -5,8 +5,8 @@
 #include <algorithm>
 
 #include "broker/log/checkpoints.h"
-#include "broker/log/journal_link.h"
 #include "lib/base/log.h"
+#include "broker/log/look_up.h"
 
 namespace millrace::broker::log {
 
@@ -15,26 +15,24 @@ namespace {
 constexpr Duration kCheckpointPoll = 20ms;
 
 // The active segment is closed first, because the repair replaces a whole file.
-Result<SegmentMap::iterator> segment_to_repair(LogState& log, std::int64_t base_offset) {
-    const auto at = log.segments.find(base_offset);
-    if (log.failure || log.is_closed || at == log.segments.end() || !at->second->damage()) {
+Result<SegmentSet::Iterator> segment_to_repair(LogParts& log, std::int64_t base_offset) {
+    const auto at = log.segments().all().find(base_offset);
+    if (!log.life().is_working() || at == log.segments().end() || !at->second->damage()) {
         return fail(Errc::conflict, "the damaged segment is gone");
     }
-    if (log.is_compacting || log.is_paused) {
+    if (log.claims().is_rewriting() || log.life().is_paused()) {
         return fail(Errc::busy, "the log is being compacted or moved");
     }
-    if (at->second.get() == &log.active()) {
-        if (log.log_end == base_offset) {
+    if (at->second.get() == &log.segments().active()) {
+        if (log.segments().end_offset() == base_offset) {
             return fail(Errc::conflict, "the damaged segment has no offsets");
         }
-        if (const Status rolled = roll_segment(log); !rolled) {
-            return rolled.error().code == Errc::busy ? fail(rolled.error())
-                                                     : fail_log(log, rolled.error());
+        if (const Status rolled = log.roller().roll_for_repair(); !rolled) {
+            return log.life().take_offline_unless_busy(rolled.error());
         }
-        log.closed_for_repair = base_offset;
     }
-    if (replaceable_end(log) < log.end_of_segment(at) || log.flushing.cut_unsaved) {
-        want_sync(log);
+    if (log.durability().replaceable_end() < log.segments().end_of(at) || !log.durability().is_settled()) {
+        log.durability().sync_soon();
         return fail(Errc::busy, "the segment is being synced");
     }
     return at;
@@ -42,14 +40,13 @@ Result<SegmentMap::iterator> segment_to_repair(LogState& log, std::int64_t base_
 
 }  // namespace
 
-void SegmentRepair::start(LogState& log, RepairJob job) {
+void SegmentRepair::start(LogParts& log, RepairJob job) {
     const auto damaged = segment_to_repair(log, job.segment_base_offset);
     if (!damaged) {
-        log.context.loop.post(
+        log.loop().post(
             [then = std::move(job.then), error = damaged.error()] { then(fail(error)); });
         return;
     }
-    log.is_compacting = true;  // retention, compaction and moves wait
     const auto repair = std::make_shared<SegmentRepair>(log, std::move(job));
     if (!repair->x_rules.may_have_gaps) {
         (void)repair->rewrite_next(log);
@@ -60,23 +57,24 @@ void SegmentRepair::start(LogState& log, RepairJob job) {
     repair->run([&survey] { return survey.advance(); }, &SegmentRepair::surveyed);
 }
 
-SegmentRepair::SegmentRepair(LogState& log, RepairJob job)
-    : x_log(log.self),
-      x_disk(log.context.disk),
+SegmentRepair::SegmentRepair(LogParts& log, RepairJob job)
+    : x_log(log.weak()),
+      x_claim(log.claims().take(SegmentClaims::Purpose::repair)),
+      x_disk(log.context().disk),
       x_job(std::move(job)),
-      x_generation(log.flushing.generation),
-      x_pending_cut(log.pending_cut),
-      x_rules{.epochs = log.epochs,
-              .log_start = log.log_start,
-              .may_have_gaps = log.config.cleanup_compact || log.cleaned_to} {
-    const std::int64_t end_offset = x_pending_cut.value_or(log.log_end);
-    for (auto at = log.segments.begin(); at != log.segments.end(); ++at) {
+      x_generation(log.segments().generation()),
+      x_pending_cut(log.truncations().pending()),
+      x_rules{.epochs = log.epochs(),
+              .log_start = log.segments().start_offset(),
+              .may_have_gaps = log.config().cleanup_compact || log.segments().cleaned_to()} {
+    const std::int64_t end_offset = x_pending_cut.value_or(log.segments().end_offset());
+    for (auto at = log.segments().begin(); at != log.segments().end(); ++at) {
         if (at->first == x_job.segment_base_offset) {
             x_damaged = x_sources.size();
         } else if (at->first > x_job.segment_base_offset && at->first >= end_offset) {
             break;
         }
-        const SegmentFacts facts = log.facts_of(at);
+        const SegmentFacts facts = log.segments().facts_of(at);
         const std::optional<BatchFault>& damage = at->second->damage();
         x_sources.push_back(
             {.file = at->second->log_file(),
@@ -95,8 +93,8 @@ void SegmentRepair::run(const Work& work, Next next) {
 
 void SegmentRepair::go_on(const Result<bool>& is_complete, Work work, Next next) {
     const auto log = x_log.lock();
-    if (!log || log->failure || log->is_closed || log->is_paused ||
-        log->flushing.generation != x_generation || log->pending_cut != x_pending_cut) {
+    if (!log || !log->life().is_working() || log->life().is_paused() ||
+        log->segments().generation() != x_generation || log->truncations().pending() != x_pending_cut) {
         end(fail(Errc::conflict, "the log was truncated or closed meanwhile"));
     } else if (!is_complete && is_complete.error().code == Errc::would_block) {
         fetch(std::move(work), next);
@@ -129,9 +127,9 @@ void SegmentRepair::fetch(Work work, Next next) {
     });
 }
 
-Status SegmentRepair::surveyed(LogState& log) {
+Status SegmentRepair::surveyed(LogParts& log) {
     for (const auto& [base_offset, fault] : x_survey->faults()) {
-        (void)log.segments.at(base_offset)->note_damage(fault);
+        (void)log.segments().at(base_offset).note_damage(fault);
     }
     x_edits = x_survey->take_edits();
     for (std::size_t at = 0; at < x_damaged; ++at) {
@@ -139,7 +137,7 @@ Status SegmentRepair::surveyed(LogState& log) {
         if (!x_edits.touch(facts.base_offset, facts.end_offset)) {
             continue;
         }
-        if (log.segments.at(facts.base_offset)->damage()) {
+        if (log.segments().at(facts.base_offset).damage()) {
             return fail(
                 Errc::conflict,
                 fmt::format("the segment at offset {} must be repaired first", facts.base_offset));
@@ -151,12 +149,12 @@ Status SegmentRepair::surveyed(LogState& log) {
             "log",
             "{}: the repair leaves out {} deleted or superseded records and {} batches of "
             "ended transactions, because compaction has removed their tombstones or markers",
-            log.partition.to_string(), x_edits.dead_records.size(), x_edits.dead_batches.size());
+            log.partition().to_string(), x_edits.dead_records.size(), x_edits.dead_batches.size());
     }
     return rewrite_next(log);
 }
 
-Status SegmentRepair::rewrite_next(LogState& log) {
+Status SegmentRepair::rewrite_next(LogParts& log) {
     const RepairSource& source = x_edited.empty() ? damaged() : x_sources[x_edited.front()];
     std::uint64_t kept_bytes = damaged().facts.size;
     for (const std::size_t at : x_edited) {
@@ -168,7 +166,7 @@ Status SegmentRepair::rewrite_next(LogState& log) {
     return {};
 }
 
-Status SegmentRepair::rewritten(LogState& log) {
+Status SegmentRepair::rewritten(LogParts& log) {
     if (x_edited.empty()) {
         if (x_survey && x_survey->taken() != x_rewrite->taken()) {
             return peer_has_changed();
@@ -180,10 +178,10 @@ Status SegmentRepair::rewritten(LogState& log) {
     }
     if (const auto& fault = x_rewrite->walk().first_fault()) {
         const std::int64_t base_offset = x_sources[x_edited.front()].facts.base_offset;
-        return fail(log.segments.at(base_offset)->note_damage(*fault));
+        return fail(log.segments().at(base_offset).note_damage(*fault));
     }
     if (const Status installed = x_rewrite->install(log); !installed) {
-        return fail_log(log, installed.error());
+        return log.life().take_offline(installed.error());
     }
     x_edited.pop_front();
     return rewrite_next(log);
@@ -191,15 +189,15 @@ Status SegmentRepair::rewritten(LogState& log) {
 
 // The other replica may have kept values that were removed here. Unless they count as dirty, also
 // after a crash, compaction would remove their tombstones and leave them.
-void SegmentRepair::mark_dirty(LogState& log) {
-    const std::int64_t first_dirty = std::max(damaged().facts.base_offset, log.log_start);
-    if (!log.cleaned_to) {
+void SegmentRepair::mark_dirty(LogParts& log) {
+    const std::int64_t first_dirty = std::max(damaged().facts.base_offset, log.segments().start_offset());
+    if (!log.segments().cleaned_to()) {
         return;
     }
-    log.cleaned_to = std::min(*log.cleaned_to, first_dirty);
-    if (log.context.save_recovery_points) {
+    log.segments().set_cleaned_to(std::min(*log.segments().cleaned_to(), first_dirty));
+    if (log.context().save_recovery_points) {
         x_awaits_checkpoints = true;
-        log.context.save_recovery_points([weak = weak_from_this()] {
+        log.context().save_recovery_points([weak = weak_from_this()] {
             if (const auto self = weak.lock()) {
                 self->x_awaits_checkpoints = false;
             }
@@ -207,9 +205,9 @@ void SegmentRepair::mark_dirty(LogState& log) {
     }
 }
 
-Status SegmentRepair::rebuilt(LogState& log) {
+Status SegmentRepair::rebuilt(LogParts& log) {
     if (x_awaits_checkpoints) {  // a log directory that fails meanwhile never answers
-        log.context.loop.run_after(kCheckpointPoll, [self = shared_from_this()] {
+        log.loop().run_after(kCheckpointPoll, [self = shared_from_this()] {
             self->go_on(true, nullptr, &SegmentRepair::rebuilt);
         });
         return {};
@@ -234,24 +232,24 @@ Status SegmentRepair::rebuilt(LogState& log) {
 
 // If nothing was appended since the repair closed the active segment, a cut at its end makes it the
 // active one again. The replica then has the same segments as before, and as the other replicas.
-bool SegmentRepair::can_reopen(const LogState& log) const {
-    return log.closed_for_repair == damaged().facts.base_offset && !x_pending_cut &&
-           !log.cut_order && x_rewrite->end_offset() == log.log_end;
+bool SegmentRepair::can_reopen(const LogParts& log) const {
+    return log.roller().was_closed_for_repair(damaged().facts.base_offset) && !x_pending_cut &&
+           !log.truncations().is_running() && x_rewrite->end_offset() == log.segments().end_offset();
 }
 
 // The new segment ends at the cut, so both must take effect in one turn.
-void SegmentRepair::plan_final_cut(LogState& log, Next next) {
-    const auto plan = [self = shared_from_this()](LogState& view) {
+void SegmentRepair::plan_final_cut(LogParts& log, Next next) {
+    const auto plan = [self = shared_from_this()](LogView& view) {
+        SegmentSet& copies = view.segments();
+        const std::shared_ptr<Segment> damaged = copies.all().rbegin()->second;
         std::shared_ptr<Segment> repaired = self->x_rewrite->copy_for_view();
-        repaired->txn_index() = view.active().txn_index();
-        std::shared_ptr<Segment>& place = view.segments.rbegin()->second;
-        place.swap(repaired);
-        view.log_end = self->x_rewrite->end_offset();
+        repaired->txn_index() = damaged->txn_index();
+        copies.put(std::move(repaired));
+        copies.set_end(self->x_rewrite->end_offset());
         // Later snapshots may have been built across the damage, and the rebuild removes them.
-        view.snapshots.erase(view.snapshots.upper_bound(place->base_offset()),
-                             view.snapshots.end());
-        const Status planned = plan_cut(view, view.log_end, self->x_cut.emplace());
-        place.swap(repaired);  // the log must not take over what was found in the new files
+        const Status planned =
+            plan_cut(view, copies.end_offset(), damaged->base_offset(), self->x_cut.emplace());
+        copies.put(damaged);  // the log must not take over what was found in the new files
         return planned;
     };
     look_up(log, {.last_offset = damaged().facts.base_offset}, plan,
@@ -260,27 +258,27 @@ void SegmentRepair::plan_final_cut(LogState& log, Next next) {
             });
 }
 
-Status SegmentRepair::install(LogState& log) {
+Status SegmentRepair::install(LogParts& log) {
     if (const Status installed = install_files(log); !installed) {
-        return fail_log(log, installed.error());
+        return log.life().take_offline(installed.error());
     }
     end({});
     return {};
 }
 
-Status SegmentRepair::install_files(LogState& log) {
+Status SegmentRepair::install_files(LogParts& log) {
     const std::int64_t base_offset = damaged().facts.base_offset;
     bool has_new_epochs = false;
     for (const EpochStart& start : x_rewrite->walk().found_epochs()) {
-        has_new_epochs |= log.epochs.amend(start);
+        has_new_epochs |= log.epochs().amend(start);
     }
     if (has_new_epochs) {
         // The queue stores them before the rename. A sync that is running may write the old ones,
         // and uses the usual temporary name.
         const std::string name = fmt::format("{}.repaired", kLeaderEpochFile);
-        TRY(log.queue->adopt(name, 0)->replace(as_bytes(encode_leader_epochs(log.epochs))));
-        TRY(log.queue->rename(name, std::string(kLeaderEpochFile)));
-        save_epochs(log);
+        TRY(log.queue()->adopt(name, 0)->replace(as_bytes(encode_leader_epochs(log.epochs()))));
+        TRY(log.queue()->rename(name, std::string(kLeaderEpochFile)));
+        log.durability().save_epochs();
     }
     TRY(x_rebuild->install(log));
     TRY(x_rewrite->install(log));
@@ -288,14 +286,14 @@ Status SegmentRepair::install_files(LogState& log) {
         return {};
     }
     if (x_cut->active && x_cut->active->base_offset() == base_offset) {
-        x_cut->active->txn_index() = log.segments.at(base_offset)->txn_index();
-        x_cut->producers = log.producers;
+        x_cut->active->txn_index() = log.segments().at(base_offset).txn_index();
+        x_cut->producers = log.producers().state();
     }
     // A leader may have begun its epoch at the log end, and only an ordered truncation ends that.
-    const auto begun = x_pending_cut ? std::nullopt : log.epochs.start_after(log.log_end - 1);
+    const auto begun = x_pending_cut ? std::nullopt : log.epochs().start_after(log.segments().end_offset() - 1);
     TRY(apply_cut(log, std::move(*x_cut)));
     if (begun) {
-        log.epochs.assign(begun->epoch, begun->start_offset);
+        log.epochs().assign(begun->epoch, begun->start_offset);
     }
     return {};
 }
@@ -317,9 +315,9 @@ void SegmentRepair::end(const Status& status) {
             self->x_sources.clear();
         },
         [self = shared_from_this(), status] {
+            self->x_claim.reset();
             if (const auto log = self->x_log.lock()) {
-                log->is_compacting = false;
-                want_turn(*log);  // the last stable offset may have moved
+                log->durability().tell_soon();  // the last stable offset may have moved
             }
             self->x_job.then(status);
         });

@@ -25,34 +25,35 @@ namespace millrace::broker::log {
 class SegmentRepair : public std::enable_shared_from_this<SegmentRepair> {
  public:
     // The repair keeps itself alive until job.then is called.
-    static void start(LogState& log, RepairJob job);
+    static void start(LogParts& log, RepairJob job);
 
-    SegmentRepair(LogState& log, RepairJob job);
+    SegmentRepair(LogParts& log, RepairJob job);
 
  private:
     using Work = std::function<Result<bool>()>;  // returns whether it is complete
-    using Next = Status (SegmentRepair::*)(LogState&);
+    using Next = Status (SegmentRepair::*)(LogParts&);
 
     // Repeats the work on the lane, and fetches for it, until it is complete.
     void run(const Work& work, Next next);
     void go_on(const Result<bool>& is_complete, Work work, Next next);
     void fetch(Work work, Next next);
 
-    Status surveyed(LogState& log);
-    Status rewrite_next(LogState& log);
-    Status rewritten(LogState& log);
-    void mark_dirty(LogState& log);
-    Status rebuilt(LogState& log);
-    bool can_reopen(const LogState& log) const;
-    void plan_final_cut(LogState& log, Next next);
-    Status install(LogState& log);
-    Status install_files(LogState& log);
+    Status surveyed(LogParts& log);
+    Status rewrite_next(LogParts& log);
+    Status rewritten(LogParts& log);
+    void mark_dirty(LogParts& log);
+    Status rebuilt(LogParts& log);
+    bool can_reopen(const LogParts& log) const;
+    void plan_final_cut(LogParts& log, Next next);
+    Status install(LogParts& log);
+    Status install_files(LogParts& log);
     void end(const Status& status);
 
     const RepairSource& damaged() const { return x_sources[x_damaged]; }
     bool is_cut() const { return damaged().end_offset < damaged().facts.end_offset; }
 
-    const std::weak_ptr<LogState> x_log;
+    const std::weak_ptr<LogParts> x_log;
+    SegmentClaims::Claim x_claim;
     runtime::DiskPool& x_disk;
     const RepairJob x_job;
     const std::uint64_t x_generation;  // of the log; a truncation changes it

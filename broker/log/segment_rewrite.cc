@@ -6,6 +6,7 @@
 #include <limits>
 
 #include "broker/log/file_names.h"
+#include "broker/log/file_writer.h"
 #include "broker/log/survivors.h"
 #include "lib/base/log.h"
 
@@ -19,14 +20,14 @@ constexpr std::uint64_t kRewriteSyncBytes = 8 << 20;
 
 }  // namespace
 
-SegmentRewrite::SegmentRewrite(LogState& log, const RepairSource& source, const RepairRules& rules,
+SegmentRewrite::SegmentRewrite(LogParts& log, const RepairSource& source, const RepairRules& rules,
                                const RepairEdits& edits, PeerBatches& peer,
                                std::uint64_t later_bytes)
-    : x_files(log.context.files),
-      x_directory(log.directory),
-      x_index_interval_bytes(log.config.index_interval_bytes),
-      x_log_queue(log.queue),
-      x_output_queue(std::make_shared<FileQueue>(log.context.writer.open_files(), log.directory)),
+    : x_files(log.context().files),
+      x_directory(log.directory()),
+      x_index_interval_bytes(log.config().index_interval_bytes),
+      x_log_queue(log.queue()),
+      x_output_queue(std::make_shared<FileQueue>(log.context().writer.open_files(), log.directory())),
       x_source(source),
       x_rules(rules),
       x_edits(edits),
@@ -156,29 +157,27 @@ void SegmentRewrite::discard() {
 
 // The old offset and time indexes go first, so that no crash leaves them beside the new file. A
 // start builds missing ones.
-Status SegmentRewrite::install(LogState& log) {
+Status SegmentRewrite::install(LogParts& log) {
     const std::int64_t base_offset = x_source.facts.base_offset;
-    std::shared_ptr<Segment>& segment = log.segments.at(base_offset);
     SegmentFiles files = x_output->sealed_files();
     files.modified_millis = x_source.facts.modified_millis;
     x_output.reset();
     if (x_has_copy) {
         const std::string name =
-            replaced_file_name(base_offset, log.context.loop.wall_now().millis);
-        TRY(log.queue->rename(std::string(kUnfinishedCopyFile), name));
+            replaced_file_name(base_offset, log.loop().wall_now().millis);
+        TRY(log.queue()->rename(std::string(kUnfinishedCopyFile), name));
         log_warning("log",
                     "{} is the segment as it was before the repair; remove it if it is not needed",
                     log.path_of(name));
     }
-    TRY(log.queue->remove(segment_file_name(base_offset, kOffsetIndexSuffix)));
-    TRY(log.queue->remove(segment_file_name(base_offset, kTimeIndexSuffix)));
-    TRY(log.queue->sync_folder());
-    const TxnIndex aborted = segment->txn_index();
-    segment = Segment::adopt(*log.queue, base_offset, files, std::string(kCleanedSuffix));
-    segment->txn_index() = aborted;
+    TRY(log.queue()->remove(segment_file_name(base_offset, kOffsetIndexSuffix)));
+    TRY(log.queue()->remove(segment_file_name(base_offset, kTimeIndexSuffix)));
+    TRY(log.queue()->sync_folder());
+    const auto segment = Segment::adopt(*log.queue(), base_offset, files, std::string(kCleanedSuffix));
+    segment->txn_index() = log.segments().at(base_offset).txn_index();
+    log.segments().replace(segment);
     TRY(segment->change_suffix(""));
-    log.positions.clear();
-    return log.queue->sync_folder();
+    return log.queue()->sync_folder();
 }
 
 }  // namespace millrace::broker::log

@@ -5,7 +5,7 @@
 #include <memory>
 #include <string>
 
-#include "broker/log/log_state.h"
+#include "broker/log/log_parts.h"
 #include "broker/log/repair_survey.h"
 
 namespace millrace::broker::log {
@@ -14,7 +14,7 @@ class SegmentRewrite {
  public:
     // The references outlive the rewrite. The disk must also have room for later_bytes, which the
     // rest of the repair will keep.
-    SegmentRewrite(LogState& log, const RepairSource& source, const RepairRules& rules,
+    SegmentRewrite(LogParts& log, const RepairSource& source, const RepairRules& rules,
                    const RepairEdits& edits, PeerBatches& peer, std::uint64_t later_bytes);
 
     // Returns whether all files are complete and synced. Errors: disk_full, too_large, and those
@@ -31,7 +31,7 @@ class SegmentRewrite {
 
     // On the loop. Queues the renames, and puts the new segment into the log with the transaction
     // index of the old one. An error leaves the log unusable.
-    Status install(LogState& log);
+    Status install(LogParts& log);
 
  private:
     enum class Stage { prepare, write, keep_old };

@@ -38,18 +38,18 @@ bool agrees(const ProducerState& stored, const ProducerState& rebuilt, std::int6
 
 }  // namespace
 
-StateRebuild::StateRebuild(LogState& log, std::shared_ptr<Segment> repaired, bool is_last)
-    : x_files(log.context.files),
-      x_log_queue(log.queue),
-      x_directory(log.directory),
+StateRebuild::StateRebuild(LogParts& log, std::shared_ptr<Segment> repaired, bool is_last)
+    : x_files(log.context().files),
+      x_log_queue(log.queue()),
+      x_directory(log.directory()),
       x_repaired(std::move(repaired)),
       x_is_last(is_last),
-      x_log_start(log.log_start),
-      x_high_watermark(log.high_watermark),
-      x_may_have_gaps(log.config.cleanup_compact || log.cleaned_to),
-      x_has_passed_log_start(log.log_start <= x_repaired->base_offset()) {
-    x_repaired->txn_index() = log.segments.at(x_repaired->base_offset())->txn_index();
-    for (const auto& [producer_id, producer] : log.producers.producers()) {
+      x_log_start(log.segments().start_offset()),
+      x_high_watermark(log.segments().high_watermark()),
+      x_may_have_gaps(log.config().cleanup_compact || log.segments().cleaned_to()),
+      x_has_passed_log_start(log.segments().start_offset() <= x_repaired->base_offset()) {
+    x_repaired->txn_index() = log.segments().at(x_repaired->base_offset()).txn_index();
+    for (const auto& [producer_id, producer] : log.producers().state().producers()) {
         if (producer.transaction_first_offset) {
             x_open_in_log.insert(*producer.transaction_first_offset);
         }
@@ -57,9 +57,9 @@ StateRebuild::StateRebuild(LogState& log, std::shared_ptr<Segment> repaired, boo
     look_at(log);
 }
 
-void StateRebuild::look_at(LogState& log) {
+void StateRebuild::look_at(LogParts& log) {
     x_walk.reset();
-    for (const auto& [base_offset, segment] : log.segments) {
+    for (const auto& [base_offset, segment] : log.segments()) {
         if (base_offset == x_repaired->base_offset()) {
             x_segments[base_offset] = x_repaired;
         } else if (base_offset >= x_at.value_or(0) &&
@@ -67,11 +67,8 @@ void StateRebuild::look_at(LogState& log) {
             x_segments[base_offset] = segment->copy_for_view();
         }
     }
-    for (const auto& [offset, is_durable] : log.snapshots) {
-        x_stored_snapshots.insert(offset);
-    }
-    x_trail = std::make_shared<AppendTrail>();
-    log.append_trail = x_trail;
+    x_stored_snapshots.merge(Snapshots(log.producers().snapshots()));
+    x_trail = log.producers().start_trail();
     x_outcome = Outcome::running;
 }
 
@@ -240,7 +237,7 @@ void StateRebuild::note_snapshot(std::int64_t offset) {
     }
 }
 
-bool StateRebuild::catch_up(LogState& log) {
+bool StateRebuild::catch_up(LogParts& log) {
     if (x_outcome != Outcome::at_end || x_is_last) {
         return true;
     }
@@ -249,14 +246,14 @@ bool StateRebuild::catch_up(LogState& log) {
         return false;
     }
     const auto roll_up_to = [&](std::int64_t offset) {
-        for (auto next = log.segments.upper_bound(*x_at);
-             next != log.segments.end() && next->first <= offset; ++next) {
+        for (auto next = log.segments().all().upper_bound(*x_at);
+             next != log.segments().end() && next->first <= offset; ++next) {
             x_at = next->first;
             x_aborted[*x_at] = {};
             note_snapshot(*x_at);
         }
     };
-    for (const auto& [header, marker] : x_trail->batches) {
+    for (const auto& [header, marker] : x_trail->batches()) {
         roll_up_to(header.base_offset);
         if (const auto aborted = apply_batch(x_producers, header, marker)) {
             x_aborted[*x_at].push_back(*aborted);
@@ -268,48 +265,46 @@ bool StateRebuild::catch_up(LogState& log) {
 
 // All this is durable before the repaired file gets its name. After a crash in between, the damage
 // is still there, and is repaired again.
-Status StateRebuild::install(LogState& log) {
-    log.append_trail.reset();
+Status StateRebuild::install(LogParts& log) {
+    x_trail.reset();
     for (const auto& [base_offset, entries] : x_aborted) {
-        TxnIndex& index = log.segments.at(base_offset)->txn_index();
+        TxnIndex& index = log.segments().at(base_offset).txn_index();
         if (!entries.empty() || index.count() > 0) {
             TRY(index.replace(entries));
         }
     }
     for (const auto& [base_offset, copy] : x_segments) {
-        if (copy->damage() && !log.segments.at(base_offset)->damage()) {
-            (void)log.segments.at(base_offset)->note_damage(*copy->damage());
+        if (copy->damage() && !log.segments().at(base_offset).damage()) {
+            (void)log.segments().at(base_offset).note_damage(*copy->damage());
         }
     }
     if (!x_is_tainted) {
         TRY(install_snapshots(log));
     }
     if (x_outcome == Outcome::at_end) {
-        log.producers = std::move(x_producers);
-        log.producers.on_high_watermark(log.high_watermark);
-        log.unrecalled_end = x_from;
+        log.producers().replace(std::move(x_producers));
+        log.producers().set_unloaded_end(x_from);
     } else if (x_outcome == Outcome::met_damage) {
-        log.producers.note_unread(x_producers.last_unread());
-    } else if (std::ranges::none_of(log.segments, [&](const auto& segment) {
+        log.producers().note_unread(x_producers.last_unread());
+    } else if (std::ranges::none_of(log.segments(), [&](const auto& segment) {
                    return segment.second->damage() && segment.first != x_repaired->base_offset();
                })) {
-        log.producers.forget_unread();
+        log.producers().forget_unread();
     }
     return {};
 }
 
 // A replay ends at the first snapshot that is right, so no crash may leave a wrong one behind that.
-Status StateRebuild::install_snapshots(LogState& log) {
+Status StateRebuild::install_snapshots(LogParts& log) {
     const std::int64_t end_offset = x_outcome == Outcome::at_end   ? kNoLimit
                                     : x_outcome == Outcome::agreed ? *x_at
                                                                    : *x_at + 1;
-    TRY(remove_snapshots(log, [&](std::int64_t offset) {
+    TRY(log.producers().remove_snapshots([&](std::int64_t offset) {
         return offset > x_repaired->base_offset() && offset < end_offset;
     }));
-    TRY(log.queue->sync_folder());
+    TRY(log.queue()->sync_folder());
     for (const auto& [offset, bytes] : x_snapshots) {
-        TRY(log.queue->adopt(segment_file_name(offset, kSnapshotSuffix), 0)->replace(bytes));
-        log.snapshots[offset] = true;
+        TRY(log.producers().store_snapshot(offset, bytes));
     }
     return {};
 }

@@ -10,43 +10,29 @@
 #include <set>
 #include <vector>
 
-#include "broker/log/log_state.h"
+#include "broker/log/log_parts.h"
 #include "broker/log/segment_walk.h"
 
 namespace millrace::broker::log {
-
-// The batches of producers that a log has appended since the replay took its last look at the log.
-struct AppendTrail {
-    static constexpr std::size_t kBatchesMax = 64 << 10;
-
-    void note(const BatchHeader& header, const std::optional<TransactionMarker>& marker) {
-        if (header.has_producer() && !is_full()) {
-            batches.emplace_back(header, marker);
-        }
-    }
-    bool is_full() const { return batches.size() == kBatchesMax; }
-
-    std::vector<std::pair<BatchHeader, std::optional<TransactionMarker>>> batches;
-};
 
 class StateRebuild {
  public:
     // `repaired` is read in place of the segment with its base offset. With is_last, the log is
     // about to be cut behind it.
-    StateRebuild(LogState& log, std::shared_ptr<Segment> repaired, bool is_last);
+    StateRebuild(LogParts& log, std::shared_ptr<Segment> repaired, bool is_last);
 
     // On the lane. Returns whether it has read all that it knows of. Errors: io_error, busy.
     Result<bool> advance();
     // On the loop, after that. Returns false if the log has grown so much that advance must go on.
-    bool catch_up(LogState& log);
+    bool catch_up(LogParts& log);
     // On the loop, in the same turn. Queues the files and replaces the producer state of the log.
     // An error leaves the log unusable.
-    Status install(LogState& log);
+    Status install(LogParts& log);
 
  private:
     enum class Outcome { running, agreed, met_damage, at_end };
 
-    void look_at(LogState& log);
+    void look_at(LogParts& log);
     Status begin();
     Result<std::optional<ProducerState>> read_snapshot(std::int64_t offset) const;
     Status replay_piece();
@@ -54,7 +40,7 @@ class StateRebuild {
     void close_vanished(std::int64_t offset);
     Status end_segment();
     void note_snapshot(std::int64_t offset);
-    Status install_snapshots(LogState& log);
+    Status install_snapshots(LogParts& log);
 
     runtime::FileSystem& x_files;
     const std::shared_ptr<FileQueue> x_log_queue;
@@ -69,7 +55,7 @@ class StateRebuild {
 
     SegmentMap x_segments;  // copies
     std::set<std::int64_t> x_stored_snapshots;
-    std::shared_ptr<AppendTrail> x_trail;
+    std::shared_ptr<const AppendTrail> x_trail;
 
     Outcome x_outcome = Outcome::running;
     std::optional<std::int64_t> x_at;  // the base offset of the segment that is read

@@ -65,15 +65,15 @@ Status copy_piece(runtime::FileSystem& files, Segment& segment, const Piece& pie
 }
 
 // A large copy leaves room for the small files that the start still has to write.
-Status check_room(LogState& state, std::uint64_t bytes) {
-    const std::uint64_t free = state.context.files.free_bytes(state.directory).value_or(UINT64_MAX);
+Status check_room(LogParts& log, std::uint64_t bytes) {
+    const std::uint64_t free = log.context().files.free_bytes(log.directory()).value_or(UINT64_MAX);
     if (bytes <= kCopyBytes || free >= bytes + kCopyBytes) {
         return {};
     }
     return fail(Errc::disk_full,
                 fmt::format("{}: setting records aside needs {} free bytes, and there are {}. "
                             "Enlarge the volume or free that space, and start the broker again",
-                            state.directory, bytes + kCopyBytes, free));
+                            log.directory(), bytes + kCopyBytes, free));
 }
 
 std::string stray_segment_path(const std::string& folder, std::int64_t base_offset) {
@@ -82,10 +82,10 @@ std::string stray_segment_path(const std::string& folder, std::int64_t base_offs
 
 // Creates `folder` with the pieces. Until it is complete it has the name `unfinished`, which the
 // next start removes.
-Status copy_pieces(LogState& state, Segment& segment, const std::vector<Piece>& pieces,
+Status copy_pieces(LogParts& log, Segment& segment, const std::vector<Piece>& pieces,
                    const std::string& unfinished, const std::string& folder) {
-    runtime::FileSystem& files = state.context.files;
-    TRY(check_room(state, segment.size() - pieces.front().begin));
+    runtime::FileSystem& files = log.context().files;
+    TRY(check_room(log, segment.size() - pieces.front().begin));
     const Status copied = [&]() -> Status {
         TRY(files.make_directories(unfinished));
         for (const Piece& piece : pieces) {
@@ -108,37 +108,37 @@ std::string swap_path(const Segment& segment) {
 // Copies the part of a segment that stays in the log to a .swap file, with one byte more. That byte
 // makes the file a damaged one, so after a crash tidy_folder discards it while the segment is still
 // there, and promotes it once the segment has been moved.
-Status copy_kept_part(LogState& state, Segment& segment, std::uint64_t position) {
-    runtime::FileSystem& files = state.context.files;
-    TRY(check_room(state, position + 1));
+Status copy_kept_part(LogParts& log, Segment& segment, std::uint64_t position) {
+    runtime::FileSystem& files = log.context().files;
+    TRY(check_room(log, position + 1));
     const std::string unfinished = segment.path(kLogSuffix) + std::string(kCleanedSuffix);
     if (Status copied = copy_piece(files, segment, {.end = position + 1}, unfinished); !copied) {
         (void)files.remove(unfinished);
         return copied;
     }
     TRY(files.rename(unfinished, swap_path(segment)));
-    return files.sync_directory(state.directory);
+    return files.sync_directory(log.directory());
 }
 
-Status move_segment(LogState& state, Segment& segment, const std::string& folder) {
-    runtime::FileSystem& files = state.context.files;
+Status move_segment(LogParts& log, Segment& segment, const std::string& folder) {
+    runtime::FileSystem& files = log.context().files;
     segment.log_file()->close();
     TRY(files.rename(segment.path(kLogSuffix), stray_segment_path(folder, segment.base_offset())));
     TRY(files.sync_directory(folder));
     TRY(files.rename(swap_path(segment), segment.path(kLogSuffix)));
-    return files.sync_directory(state.directory);
+    return files.sync_directory(log.directory());
 }
 
 // Saves a segment from a position on. Returns true if the whole file has yet to be moved: that is
 // chosen if it gives the same result as a copy, or if there is room only for the part that stays.
-Result<bool> copy_either_part(LogState& state, SegmentMap::iterator at, std::uint64_t position,
+Result<bool> copy_either_part(LogParts& log, SegmentSet::Iterator at, std::uint64_t position,
                               const std::string& unfinished, const std::string& folder) {
     Segment& segment = *at->second;
     const auto next = std::next(at);
-    const std::int64_t limit = next == state.segments.end() ? kNoLimit : next->first;
+    const std::int64_t limit = next == log.segments().end() ? kNoLimit : next->first;
     const auto pieces = TRY(split_at_damage(segment, position, limit));
     if (position > 0 || pieces.size() > 1) {
-        const Status copied = copy_pieces(state, segment, pieces, unfinished, folder);
+        const Status copied = copy_pieces(log, segment, pieces, unfinished, folder);
         if (copied || copied.error().code != Errc::disk_full ||
             position >= segment.size() - position) {
             TRY(Status(copied));
@@ -149,45 +149,44 @@ Result<bool> copy_either_part(LogState& state, SegmentMap::iterator at, std::uin
                     "position {}; the last part of it begins at position {}",
                     segment.path(kLogSuffix), position, pieces.back().begin);
     }
-    TRY(copy_kept_part(state, segment, position));
+    TRY(copy_kept_part(log, segment, position));
     return true;
 }
 
 }  // namespace
 
-Status mark_suspect(LogState& state) {
-    if (!std::exchange(state.is_suspect, true) && state.context.save_suspect) {
-        return state.context.save_suspect(state.partition);
+Status mark_suspect(LogParts& log) {
+    if (log.life().is_suspect()) {
+        return {};
     }
-    return {};
+    log.life().set_suspect(true);
+    return log.context().save_suspect ? log.context().save_suspect(log.partition()) : Status{};
 }
 
-Result<std::string> set_records_aside(LogState& state, SegmentMap::iterator first,
-                                      std::uint64_t position, SegmentMap::iterator last) {
-    runtime::FileSystem& files = state.context.files;
-    // Logs are opened on several threads, which cannot share the generator of the loop.
-    Random random(state.segment_jitter_seed);
-    state.segment_jitter_seed = random.next();
+Result<std::string> set_records_aside(LogParts& log, Random& random, SegmentSet::Iterator first,
+                                      std::uint64_t position, SegmentSet::Iterator last) {
+    runtime::FileSystem& files = log.context().files;
     const kafka::Uuid id = kafka::Uuid::make(random);
-    const std::string parent = runtime::parent_of(state.directory);
-    std::string folder = runtime::join_path(parent, stray_folder_name(state.partition, id));
+    const std::string parent = runtime::parent_of(log.directory());
+    std::string folder = runtime::join_path(parent, stray_folder_name(log.partition(), id));
     const std::string unfinished =
-        runtime::join_path(parent, deleted_folder_name(state.partition, id));
-    TRY(mark_suspect(state));
+        runtime::join_path(parent, deleted_folder_name(log.partition(), id));
+    TRY(mark_suspect(log));
     const bool moves_first = position < first->second->size() &&
-                             TRY(copy_either_part(state, first, position, unfinished, folder));
+                             TRY(copy_either_part(log, first, position, unfinished, folder));
     TRY(files.make_durable_directories(folder));
     for (auto at = std::next(first); at != last; ++at) {
         TRY(files.rename(at->second->path(kLogSuffix), stray_segment_path(folder, at->first)));
     }
     TRY(files.sync_directory(folder));
-    for (auto at = std::next(first); at != last; at = state.segments.erase(at)) {
+    for (auto at = std::next(first); at != last; ++at) {
         TRY(at->second->remove_files());  // its indexes
     }
-    TRY(files.sync_directory(state.directory));
+    log.segments().erase(std::next(first), last);
+    TRY(files.sync_directory(log.directory()));
     // This comes last, because the damage in it is what makes a repeated start end the log here.
     if (moves_first) {
-        TRY(move_segment(state, *first->second, folder));
+        TRY(move_segment(log, *first->second, folder));
     }
     return folder;
 }

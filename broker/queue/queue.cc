@@ -222,7 +222,7 @@ void Queue::search_start(replica::Partition& partition, std::int64_t timestamp) 
     const auto start = std::make_shared<std::int64_t>(partition.high_watermark());
     partition.log().look_up(
         {},
-        [start, timestamp](log::PartitionLog& view) -> Status {
+        [start, timestamp](log::LogView& view) -> Status {
             if (const auto found = TRY(view.offset_for_timestamp(timestamp, *start))) {
                 *start = found->offset;
             }

@@ -119,17 +119,17 @@ Partition* Fetcher::followed_partition(const Entry& entry) {
 // Only what the last response brought may still be on its way to the disk. A partition without a
 // backlog does not run ahead, because that would delay its acknowledgements.
 bool Fetcher::may_run_ahead(const Followed& followed, const Partition& partition) const {
-    return x_leader_has_more && followed.has_backlog && partition.log().is_settled() &&
+    return x_leader_has_more && followed.has_backlog && partition.log().durability().is_settled() &&
            partition.stored_end() >= followed.offset;
 }
 
 // Records can be durable in the journal while they still wait in memory for their segment.
 bool Fetcher::waits_for_room(const Followed& followed, log::PartitionLog& log) {
     const bool has_appended = followed.offset >= 0 && log.log_end_offset() > followed.offset;
-    if (!has_appended || log.is_paused() || !log.is_backlogged()) {
+    if (!has_appended || log.gate().is_paused() || !log.gate().is_backlogged()) {
         return false;
     }
-    log.when_writable(x_life.guard([this] { pump_at(x_reconnects.until()); }));
+    log.gate().when_open(x_life.guard([this] { pump_at(x_reconnects.until()); }));
     return true;
 }
 
@@ -173,13 +173,13 @@ bool Fetcher::review(Instant& next) {
 void Fetcher::want(Entry& entry, Partition& partition) {
     auto& [id, followed] = entry;
     const Instant now = x_runtime.loop.now();
-    if ((partition.log().is_truncating() || partition.log().is_paused()) &&
+    if ((partition.log().is_truncating() || partition.log().gate().is_paused()) &&
         followed.core.ready_at() <= now) {
         followed.core.failed(now);  // the other partitions go on, and this one pauses
     }
     // In sync with the leader nobody is throttled.
     const bool is_held = followed.is_behind && x_options.throttle.holds(id, now);
-    followed.awaits_log = followed.awaits_log && !partition.log().prepare_append();
+    followed.awaits_log = followed.awaits_log && !partition.log().gate().prepare();
     const Instant ready_at = is_held               ? now + kThrottledFor
                              : followed.awaits_log ? now + kPreparationPause
                                                    : followed.core.ready_at();
@@ -201,7 +201,7 @@ void Fetcher::want(Entry& entry, Partition& partition) {
     wanted.position.current_leader_epoch = followed.leader_epoch;
     wanted.position.fetch_offset = followed.offset;
     wanted.position.stored_offset = partition.is_stored() ? -1 : partition.stored_end();
-    wanted.position.last_fetched_epoch = log.latest_epoch();
+    wanted.position.last_fetched_epoch = log.epochs().latest();
     wanted.position.log_start_offset = log.log_start_offset();
     wanted.position.partition_max_bytes = x_options.limits.partition_max;
     x_session.want(id, wanted);
@@ -344,7 +344,7 @@ bool Fetcher::take(const std::string& topic, const kafka::FetchResponse::Topic::
         return true;
     }
     // Meant for an earlier leader epoch, or for a log that was something else then.
-    if (partition->log().is_paused() ||
+    if (partition->log().gate().is_paused() ||
         partition->leadership().leader_epoch != found->second.leader_epoch ||
         partition->log().log_end_offset() != found->second.offset) {
         return false;
@@ -369,11 +369,11 @@ bool Fetcher::take(const std::string& topic, const kafka::FetchResponse::Topic::
 void Fetcher::append(Entry& entry, Partition& partition,
                      const kafka::FetchResponse::Topic::Partition& answer) {
     const BytesView sent = answer.records.bytes;
-    if (!sent.empty() && !partition.log().prepare_append()) {
+    if (!sent.empty() && !partition.log().gate().prepare()) {
         entry.second.awaits_log = true;  // the records are fetched again
         return;
     }
-    const BytesView records = entry.second.core.trusted(sent, partition.log().latest_epoch());
+    const BytesView records = entry.second.core.trusted(sent, partition.log().epochs().latest());
     const kafka::ReceivedRecords received = x_client->received(records);
     const log::AppendResult result = partition.append_fetched(
         records, answer.high_watermark, received.owner, received.checked_bytes);

@@ -36,7 +36,7 @@ Result<bool> Partition::apply(const Leadership& leadership) {
     const bool is_new_epoch = leadership.leader_epoch > x_leadership.leader_epoch;
     const bool is_new_isr = leadership.partition_epoch > x_leadership.partition_epoch;
     x_leadership = leadership;
-    x_log.set_has_followers(leads() && leadership.replicas.size() > 1);
+    x_log.durability().set_has_followers(leads() && leadership.replicas.size() > 1);
     if (is_new_epoch) {
         x_log.cancel_truncation();  // it was ordered by the leader of an earlier epoch
     }
@@ -46,7 +46,7 @@ Result<bool> Partition::apply(const Leadership& leadership) {
             answer(x_leader.resign(ErrorCode::not_leader_or_follower));
         }
         // Nobody can say where records without any epoch part from the leader's.
-        if (follows() && is_new_epoch && x_log.latest_epoch() < 0) {
+        if (follows() && is_new_epoch && x_log.epochs().latest() < 0) {
             x_log.truncate_to(x_log.high_watermark(), [this, alive = x_alive](const Status& cut) {
                 if (*alive && !cut && cut.error().code != Errc::conflict) {
                     stop();
@@ -101,7 +101,7 @@ log::AppendResult Partition::append(const log::LeaderAppend& append, Acks acks,
         refused.message = "the leader has a damaged log and is handing over to another replica";
         return refused;
     }
-    if (!x_log.is_settled()) {
+    if (!x_log.durability().is_settled()) {
         log::AppendResult refused;
         refused.error = ErrorCode::not_leader_or_follower;
         refused.message = "the new leader has not finished the truncation of its log";
@@ -205,15 +205,15 @@ Leader::Limits Partition::limits() const {
 }
 
 std::int64_t Partition::stored_end() const {
-    return x_around.durability == Durability::synced ? x_log.durable_end_offset()
-                                                     : x_log.written_end_offset();
+    return x_around.durability == Durability::synced ? x_log.durability().durable_end()
+                                                     : x_log.durability().written_end();
 }
 
 void Partition::store_soon() {
     if (x_around.durability == Durability::synced && stored_end() < x_log.log_end_offset()) {
-        x_log.make_durable_soon();
+        x_log.durability().make_durable_soon();
     } else {
-        x_log.write_soon();
+        x_log.durability().write_soon();
     }
 }
 
@@ -227,8 +227,8 @@ void Partition::on_progress() {
     if (!x_leader.isr().empty()) {  // it leads, or has led alone and nobody has followed
         decide();
     }
-    if (*alive && x_told_end != x_log.readable_end_offset()) {
-        x_told_end = x_log.readable_end_offset();
+    if (*alive && x_told_end != x_log.durability().readable_end()) {
+        x_told_end = x_log.durability().readable_end();
         tell(x_watchers, News::log_end);
     }
     if (*alive && (std::exchange(x_told_stored, stored_end()) != stored_end() || is_stored())) {

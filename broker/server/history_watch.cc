@@ -67,8 +67,8 @@ Status HistoryWatch::open(const std::vector<log::LogDirectory*>& directories) {
     x_memory = TRY(x_files.open(directories));
     for (log::LogDirectory* directory : directories) {
         for (const log::PartitionLog* log : directory->all()) {
-            note_epoch(x_in_logs.leader_epoch, log->latest_epoch());
-            for (const log::ActiveProducer& producer : log->active_producers()) {
+            note_epoch(x_in_logs.leader_epoch, log->epochs().latest());
+            for (const auto& [id, producer] : log->producers().producers()) {
                 note_epoch(x_in_logs.leader_epoch, producer.coordinator_epoch);
                 if (producer.producer_id < controller::kPlausibleProducerIdMax / 2) {
                     x_in_logs.next_producer_id =
@@ -278,7 +278,7 @@ void HistoryWatch::end_round() {
 
 bool HistoryWatch::admits(const replica::Partition& partition, replica::EpochGate::Offer offer) {
     using enum replica::EpochGate::Verdict;
-    note_epoch(offer.log_epoch, partition.log().latest_epoch());
+    note_epoch(offer.log_epoch, partition.log().epochs().latest());
     const std::string name = partition.id().to_string();
     switch (x_gate.judge(partition.id(), offer)) {
         case admitted:

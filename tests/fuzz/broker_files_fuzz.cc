@@ -4,6 +4,7 @@
 #include "broker/log/checkpoints.h"
 #include "broker/log/file_names.h"
 #include "broker/log/file_writer.h"
+#include "broker/log/log_retention.h"
 #include "broker/log/partition_log.h"
 #include "broker/log/producer_state.h"
 #include "broker/log/read_queue.h"
@@ -15,6 +16,7 @@
 #include "lib/wire/writer.h"
 #include "tests/fuzz/fuzz_input.h"
 #include "tests/fuzz/memory_meter.h"
+#include "tests/support/log_reader.h"
 #include "tests/support/manual_loop.h"
 #include "tests/support/memory_file_system.h"
 
@@ -24,9 +26,9 @@ namespace {
 const std::string kFolder = "/logs/t-0";
 
 struct World {
-    testing::MemoryFileSystem files;
-    testing::ManualLoop loop;
-    testing::ManualDiskPool disk{loop};
+    millrace::testing::MemoryFileSystem files;
+    millrace::testing::ManualLoop loop;
+    millrace::testing::ManualDiskPool disk{loop};
     std::shared_ptr<ReadQueue> reads =
         std::make_shared<ReadQueue>(loop, disk, runtime::ThreadGroup::shared);
     std::shared_ptr<SyncQueue> syncs = std::make_shared<SyncQueue>(loop, files, disk, nullptr);
@@ -77,20 +79,20 @@ Bytes snapshot_with_checksum(BytesView bytes) {
 
 void read_everything(World& world, PartitionLog& log) {
     const LogConfig& config = log.config();
+    millrace::broker::log::testing::Reader reader(log);
     for (std::int64_t offset = log.log_start_offset(); offset < log.log_end_offset();) {
-        const auto read = log.read({offset, log.log_end_offset(), 1 << 20, true});
+        const auto read = reader.read({offset, log.log_end_offset(), 1 << 20, true});
         if (!read || read->size == 0) {
             break;
         }
         CHECK(read->end_offset > offset, "a read that does not move on");
         offset = read->end_offset;
     }
-    (void)log.aborted_transactions(log.log_start_offset(), log.log_end_offset());
-    (void)log.offset_for_timestamp(1000, log.log_end_offset());
-    (void)log.offset_of_max_timestamp();
-    (void)log.active_producers();
-    log.prepare_retention([&](const Result<MissingSegments>& missing) {
-        (void)log.apply_retention(missing.value_or(MissingSegments{}));
+    (void)reader.aborted_transactions(log.log_start_offset(), log.log_end_offset());
+    (void)reader.offset_for_timestamp(1000, log.log_end_offset());
+    (void)reader.offset_of_max_timestamp();
+    prepare_retention(log.parts(), [&](const Result<MissingSegments>& missing) {
+        (void)apply_retention(log.parts(), missing.value_or(MissingSegments{}));
     });
     CHECK(config.segment_bytes > 0);
     world.disk.run_until_idle();
@@ -107,9 +109,9 @@ void check_log(World& world, std::unique_ptr<PartitionLog> log) {
     log->invariants();
     read_everything(world, *log);
     log->invariants();
-    const AppendResult appended = log->append_as_leader({one_batch(2000), log->latest_epoch() + 1});
+    const AppendResult appended = log->append_as_leader({one_batch(2000), log->epochs().latest() + 1});
     log->invariants();
-    if (world.failed || !appended.ok() || !log->close()) {
+    if (world.failed || !appended.ok() || !log->parts().close()) {
         return;
     }
     const std::int64_t end = log->log_end_offset();

@@ -55,8 +55,8 @@ void BrokerChecks::look() {
         CHECK(
             now.log_start_offset <= now.high_watermark && now.high_watermark <= now.log_end_offset,
             "log start <= high watermark <= log end");
-        CHECK(log.recovery_point() <= log.durable_end_offset() &&
-                  log.durable_end_offset() <= now.log_end_offset,
+        CHECK(log.durability().synced_end() <= log.durability().durable_end() &&
+                  log.durability().durable_end() <= now.log_end_offset,
               "recovery point <= durable end <= log end");
         const auto topic_id = log.topic_id();
         const std::pair key(topic_id ? topic_id->to_string() : partition->id().topic,

@@ -44,10 +44,10 @@ void RemovalChecks::starts_at(const std::string& broker, std::int32_t partition,
     const std::vector<StoredSegment> segments =
         stored_segments(x_world.disk(broker), "/data", partition);
     const auto is_dropped = [&](const StoredSegment& segment) {
-        return segment.base_offset < log.first_segment_base_offset();
+        return segment.base_offset < log.ends().first_segment;
     };
     std::uint64_t unwritten =
-        log.written_end_offset() < log.log_end_offset() ? log.size_bytes() : 0;
+        log.durability().written_end() < log.log_end_offset() ? log.size_bytes() : 0;
     for (const StoredSegment& segment : segments) {
         if (!is_dropped(segment)) {
             unwritten -= std::min<std::uint64_t>(unwritten, segment.file->bytes.size());

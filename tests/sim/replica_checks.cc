@@ -5,6 +5,7 @@
 #include "lib/kafka/record_batch.h"
 #include "lib/kafka/topic_name.h"
 #include "lib/wire/crc32c.h"
+#include "tests/support/log_reader.h"
 
 namespace millrace::sim {
 
@@ -40,7 +41,7 @@ void ReplicaChecks::look(const std::string& machine, broker::server::Node& node)
         read(machine, key, *partition);
         x_removals.stored(
             machine, partition->id(),
-            std::min(partition->high_watermark(), partition->log().durable_end_offset()));
+            std::min(partition->high_watermark(), partition->log().durability().durable_end()));
     }
     (void)x_world.disk(machine).take_wait_time();  // these reads are not the broker's
 }
@@ -72,7 +73,7 @@ void ReplicaChecks::read(const std::string& machine, const Key& key, Partition& 
     std::int64_t& seen = x_seen[machine][key];
     seen = std::max(seen, partition.log().log_start_offset());
     while (seen < committed) {
-        const auto found = partition.log().read({seen, committed, kPiece, true});
+        const auto found = broker::log::testing::Reader(partition.log()).read({seen, committed, kPiece, true});
         if (!found || found->size == 0) {
             return;
         }

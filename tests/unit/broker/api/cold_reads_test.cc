@@ -174,7 +174,7 @@ TEST_CASE("A partition that is in sync does not wait for one that catches up", "
     world.hang();
     for (std::size_t i = 0; i < log::ReadQueue::kThreads; ++i) {  // other readers of old records
         world.replicas->find("t", 2)->log().look_up(
-            {}, [](log::PartitionLog&) { return Status(); }, [](const Status&) {});
+            {}, [](log::LogView&) { return Status(); }, [](const Status&) {});
     }
     world.loop.run_until_idle();
     kafka::FetchRequest request = World::fetch_of({0, 8});

@@ -4,6 +4,7 @@
 #include "broker/api/handlers.h"
 #include "lib/kafka/record.h"
 #include "tests/support/lone_broker.h"
+#include "tests/support/log_reader.h"
 
 namespace controller_requests_test {
 
@@ -338,7 +339,7 @@ TEST_CASE("a replica that the assignment names no more is deleted only by StopRe
 TEST_CASE("a log that a restored history contradicts is set aside") {
     LoneBroker broker;
     REQUIRE(broker.ask(leader_of("t", 2, 5), 7)->error_code == 0);
-    broker.replicas->find("t", 0)->log().sync_soon();
+    broker.replicas->find("t", 0)->log().durability().sync_soon();
     broker.disk.run_until_idle();
     broker.crash();
     if (GENERATE(false, true)) {
@@ -442,11 +443,11 @@ TEST_CASE("the appends of a coordinator wait in order while a move pauses their 
                     [&, at = offsets.size()](auto, auto offset) { offsets.at(at) = offset; });
         offsets.push_back(-2);
     };
-    log.set_paused(true);
+    log.parts().life().set_paused(true);
     append();
     broker.loop.advance(5s);
     append();
-    log.set_paused(false);
+    log.parts().life().set_paused(false);
     append();
     broker.disk.run_until_idle();
     REQUIRE(offsets == std::vector<std::int64_t>{-1, 0, 1});

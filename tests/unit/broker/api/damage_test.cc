@@ -6,6 +6,7 @@
 #include "lib/kafka/message_set.h"
 #include "lib/kafka/record.h"
 #include "tests/support/lone_broker.h"
+#include "tests/support/log_reader.h"
 
 namespace damage_test {
 
@@ -98,10 +99,10 @@ TEST_CASE("A replica in doubt serves read_committed only if there is no other on
         {kafka::ProducerId(9), kafka::ProducerEpoch(0), kafka::CoordinatorEpoch(0), true, 1000});
     log::PartitionLog& log = world.partition().log();
     for (int i = 0; i < 3; ++i) {
-        REQUIRE(log.append_as_leader({marker, log.latest_epoch(), log::AppendOrigin::coordinator})
+        REQUIRE(log.append_as_leader({marker, log.epochs().latest(), log::AppendOrigin::coordinator})
                     .ok());
     }
-    REQUIRE(log.drain());
+    REQUIRE(log.parts().queue()->drain());
     REQUIRE((*world.files.open("/logs/t-0/00000000000000000000.log", runtime::OpenMode::read_write))
                 ->write_at(10 * world.batch.size() + marker.size() - 1, as_bytes("!")));
     log.truncate_to(12, [](const Status& status) { REQUIRE(status); });

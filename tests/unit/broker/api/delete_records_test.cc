@@ -3,6 +3,7 @@
 
 #include "lib/kafka/record.h"
 #include "tests/support/lone_broker.h"
+#include "tests/support/log_reader.h"
 
 namespace delete_records_test {
 
@@ -26,7 +27,7 @@ struct World : LoneBroker {
         for (int i = 0; i < 10; ++i) {
             if (i % 4 == 0) {
                 loop.advance(60s);
-                REQUIRE(partition().log().roll());
+                REQUIRE(broker::log::testing::roll(partition().log()));
             }
             append();
             partition().fetched(kFollower, i + 1);

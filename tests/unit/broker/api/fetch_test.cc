@@ -3,6 +3,7 @@
 
 #include "lib/kafka/record.h"
 #include "tests/support/lone_broker.h"
+#include "tests/support/log_reader.h"
 
 namespace fetch_test {
 
@@ -114,7 +115,7 @@ TEST_CASE("a fetch waits until so many bytes are there, over all its partitions"
 TEST_CASE("a fetch that begins in an old segment is not held until fetch.min.bytes are there") {
     World world;
     world.append(0, 10);
-    REQUIRE(world.replicas->find("t", 0)->log().roll());
+    REQUIRE(broker::log::testing::roll(world.replicas->find("t", 0)->log()));
     world.append(0, 10);
     REQUIRE(world.begin(World::request_for(1, 1'000'000), 11)->answer);
 }
@@ -190,7 +191,7 @@ TEST_CASE("old clients get past batches that hold nothing from their offset on")
     World world;
     log::PartitionLog& log = world.replicas->find("t", 0)->log();
     REQUIRE(log.append_as_follower(builder.build(), 0).ok());
-    REQUIRE(log.roll());
+    REQUIRE(broker::log::testing::roll(log));
     world.append(0, 10);
     auto request = World::request_for(1, 1);
     request.topics[0].partitions[0].fetch_offset = 5;
@@ -213,7 +214,7 @@ TEST_CASE("consumers get the records behind segments that compaction has emptied
         options.base_offset = kafka::Offset(base);
         options.last_offset = kafka::Offset(base + 9);
         REQUIRE(log.append_as_follower(kafka::RecordBatchBuilder(options).build(), 0).ok());
-        REQUIRE(log.roll());
+        REQUIRE(broker::log::testing::roll(log));
     }
     world.append(0, 10);
     const auto fetch = world.begin(World::request_for(1, 1), 11);

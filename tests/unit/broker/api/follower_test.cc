@@ -163,15 +163,15 @@ TEST_CASE("a follower fetches no more while its log directory has too many unwri
     REQUIRE(busy.append_as_leader({.records = batch}).ok());
     world.disk.run_until_idle();
     world.disk.hold(busy.threads().writes);
-    while (!busy.is_backlogged()) {
+    while (!busy.gate().is_backlogged()) {
         REQUIRE(busy.append_as_leader({.records = batch}).ok());
     }
-    busy.write_soon();
+    busy.durability().write_soon();
     world.answers = {world.answer(0, batch)};
     world.follow();
     world.loop.advance(10ms);
     REQUIRE(world.replicas->find("t", 0)->stored_end() == 1);
-    REQUIRE(busy.is_backlogged());
+    REQUIRE(busy.gate().is_backlogged());
     REQUIRE(world.asked.size() == 1);
     world.disk.release(busy.threads().writes);
     world.disk.run_until_idle();

@@ -6,6 +6,7 @@
 #include "lib/kafka/record.h"
 #include "lib/wire/crc32c.h"
 #include "tests/support/lone_broker.h"
+#include "tests/support/log_reader.h"
 
 namespace produce_test {
 
@@ -94,7 +95,7 @@ struct World : LoneBroker {
     // The offsets and times of all records, as a consumer reads them.
     std::vector<std::pair<std::int64_t, std::int64_t>> stored() {
         log::PartitionLog& log = partition().log();
-        const auto read = log.read({0, log.log_end_offset(), 1 << 20, true});
+        const auto read = broker::log::testing::Reader(log).read({0, log.log_end_offset(), 1 << 20, true});
         REQUIRE(read);
         Bytes bytes(read->size);
         if (read->size > 0) {

@@ -212,7 +212,7 @@ TEST_CASE_METHOD(Transacting, "offsets count from their commit marker on, also a
     add_offsets();
     REQUIRE(commit_offset(5) == ErrorCode::none);
     REQUIRE(commit_offset(6) == ErrorCode::none);
-    REQUIRE(replicas->find(kOffsets, 0)->log().active_producers().at(0).last_sequence == 0);
+    REQUIRE(replicas->find(kOffsets, 0)->log().producers().producers().begin()->second.last_sequence() == 0);
     crash();
     elect();
     REQUIRE(stable_offset().error == ErrorCode::unstable_offset_commit);

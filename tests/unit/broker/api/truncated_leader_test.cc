@@ -27,7 +27,7 @@ struct TruncatedLeader : LoneBroker {
         for (loop.run_until_idle(); log().is_truncating(); loop.run_until_idle()) {
             REQUIRE(disk.run_unordered());
         }
-        REQUIRE_FALSE(log().is_settled());
+        REQUIRE_FALSE(log().durability().is_settled());
     }
 
     log::PartitionLog& log() { return replicas->find("t", 0)->log(); }

@@ -40,7 +40,7 @@ TEST_CASE_METHOD(Windowed, "The cuts of a window are the log, from its file and 
     for (int i = 0; i < 120; ++i) {
         REQUIRE(append(*log, make_batch({.records = 2, .value_bytes = 10'000})).ok());
         if (i == 117) {
-            REQUIRE(log->drain());
+            REQUIRE(log->parts().queue()->drain());
         }
     }
     Bytes all;

@@ -22,10 +22,10 @@ TEST_CASE("The cleaner leaves a log alone whose topic the cluster does not know"
     PartitionLog& log = **directory->create({"t", 0}, std::nullopt);
     for (int i = 0; i < 3; ++i) {
         REQUIRE(append(log, make_batch({.keyed = true})).ok());
-        REQUIRE(log.roll());
+        REQUIRE(roll(log));
     }
     log.set_high_watermark(log.log_end_offset());
-    log.sync_soon();
+    log.durability().sync_soon();
     Cleaner cleaner(world.runtime, {directory.get()});
     cleaner.set_config({.key_memory_bytes = 1 << 20,
                         .load_factor = 0.9,

@@ -10,14 +10,14 @@ using namespace millrace::broker::log::testing;
 namespace {
 
 void compact_all(World& world, PartitionLog& log, LogConfig config = {}) {
-    REQUIRE(log.roll());
-    log.sync_soon();
+    REQUIRE(roll(log));
+    log.durability().sync_soon();
     world.settle();
     log.set_high_watermark(log.log_end_offset());
     config.cleanup_delete = false;
     config.cleanup_compact = true;
     log.set_config(config);
-    log.compact(log.compaction_plan(), {.lane = runtime::DiskLane{7},
+    broker::log::compact(log.parts(), compaction_plan_of(log.parts()), {.lane = runtime::DiskLane{7},
                                         .key_memory_bytes = 1 << 20,
                                         .load_factor = 0.9,
                                         .piece_bytes = 700,
@@ -57,7 +57,7 @@ TEST_CASE("A compacted segment lists the aborted transactions whose markers it k
     compact_all(world, *log);
 
     REQUIRE(log->size_bytes() < bytes_before);
-    const auto aborted = log->aborted_transactions(0, log->log_end_offset());
+    const auto aborted = Reader(*log).aborted_transactions(0, log->log_end_offset());
     REQUIRE(aborted);
     REQUIRE(aborted->size() == 1);
     REQUIRE(aborted->front().producer_id == 9);
@@ -84,13 +84,13 @@ TEST_CASE("Recovery does not reopen a transaction whose marker has been compacte
     auto log = world.open();
     REQUIRE(append(*log, make_batch({}, {9, 0, 0, true})).ok());
     REQUIRE(append(*log, make_batch({.records = 50, .value_bytes = 100})).ok());
-    REQUIRE(log->roll());
+    REQUIRE(roll(*log));
     REQUIRE(append(*log, make_marker(9, 0, false), 0, AppendOrigin::coordinator).ok());
     const LogConfig keeps_first_apart{.segment_bytes = 2000};
     // The first run removes the records, the second dates the marker, and the third removes it.
     for (int run = 0; run < 3; ++run) {
         world.loop.advance(std::chrono::hours(48));
-        log->expire_producers(1);
+        log->parts().producers().expire(1);
         REQUIRE(append(*log, make_batch()).ok());
         compact_all(world, *log, keeps_first_apart);
     }
@@ -111,7 +111,7 @@ TEST_CASE("A truncation keeps a transaction open whose batch contains the log st
     const auto log = world.open();
     REQUIRE(append(*log, make_batch({.records = 10}, {9, 0, 0, true})).ok());
     REQUIRE(append(*log, make_batch({.records = 2})).ok());
-    log->sync_soon();
+    log->durability().sync_soon();
     world.settle();
     log->set_high_watermark(10);
     REQUIRE(log->advance_log_start_offset(5));
@@ -122,7 +122,7 @@ TEST_CASE("A truncation keeps a transaction open whose batch contains the log st
     REQUIRE(log->last_stable_offset() == 5);
     REQUIRE(append(*log, make_marker(9, 0, false), 0, AppendOrigin::coordinator).ok());
     world.settle();
-    REQUIRE(log->aborted_transactions(5, 11).value().size() == 1);
+    REQUIRE(Reader(*log).aborted_transactions(5, 11).value().size() == 1);
 }
 
 }  // namespace compacted_transactions_test

@@ -88,7 +88,7 @@ void fill(World& world, PartitionLog& log, Random& random, Model& model, int bat
     for (int i = 0; i < batches; ++i) {
         append_random(log, random, model);
     }
-    log.sync_soon();
+    log.durability().sync_soon();
     world.settle();
     log.set_high_watermark(log.log_end_offset());
 }
@@ -105,7 +105,7 @@ CompactionJob job(std::optional<Result<CompactionReport>>& outcome,
 
 Result<CompactionReport> compact(World& world, PartitionLog& log, std::uint64_t memory = 1 << 20) {
     std::optional<Result<CompactionReport>> outcome;
-    log.compact(log.compaction_plan(), job(outcome, memory));
+    broker::log::compact(log.parts(), compaction_plan_of(log.parts()), job(outcome, memory));
     world.settle();
     log.invariants();
     REQUIRE(outcome);
@@ -157,8 +157,8 @@ void fill_with_values(World& world, PartitionLog& log, int batches, BytesView va
         builder.add({.timestamp = 1000, .key = as_bytes(key), .value = value, .headers = {}});
         REQUIRE(append(log, builder.build()).ok());
     }
-    REQUIRE(log.roll());
-    log.sync_soon();
+    REQUIRE(roll(log));
+    log.durability().sync_soon();
     world.settle();
     log.set_high_watermark(log.log_end_offset());
 }
@@ -185,14 +185,14 @@ TEST_CASE("A compacted log holds the last record of each key, and every offset c
         REQUIRE((is_wide || log->size_bytes() < size));
         check(world, *log, model);
         for (std::int64_t offset = 0; offset < end; ++offset) {
-            const auto read = log->read({offset, end, 100, true});
+            const auto read = Reader(*log).read({offset, end, 100, true});
             REQUIRE(read);
             REQUIRE(read->size > 0);
             REQUIRE(read->end_offset > offset);
         }
     }
     // Below the active segment each key is there once.
-    const std::int64_t active = log->active_segment_base_offset();
+    const std::int64_t active = log->ends().active_segment;
     std::map<std::string, int> times;
     while (log->cleaned_to().value() < active) {
         REQUIRE(compact(world, *log, memory));
@@ -203,7 +203,7 @@ TEST_CASE("A compacted log holds the last record of each key, and every offset c
     for (const auto& [key, count] : times) {
         REQUIRE(count <= 1);
     }
-    REQUIRE(log->close());
+    REQUIRE(log->parts().close());
     world.writer->open_files()->close_all();
     auto again = world.open(compacted(), {.clean = true, .high_watermark = log->log_end_offset()});
     check(world, *again, model);
@@ -255,7 +255,7 @@ TEST_CASE("A compaction may end at any step, and the log is whole") {
                                      : std::optional(Error{Errc::io_error, "the process is dead"});
             });
             std::optional<Result<CompactionReport>> outcome;
-            log->compact(log->compaction_plan(), job(outcome));
+            broker::log::compact(log->parts(), compaction_plan_of(log->parts()), job(outcome));
             world.settle();
             steps = outcome && *outcome ? last : last + 2;
             world.files.set_fault(nullptr);
@@ -268,7 +268,7 @@ TEST_CASE("A compaction may end at any step, and the log is whole") {
                               {.recovery_point = last % 2 == 0 ? 0 : end, .high_watermark = end});
         REQUIRE(log->log_end_offset() == end);
         check(world, *log, model);
-        log->sync_soon();
+        log->durability().sync_soon();
         world.settle();
         REQUIRE(compact(world, *log));
         check(world, *log, model);
@@ -290,7 +290,7 @@ TEST_CASE("A log that is cut while it is compacted stays as the cut left it") {
         auto log = world.open(compacted());
         fill(world, *log, random, model, 40);
         std::optional<Result<CompactionReport>> outcome;
-        log->compact(log->compaction_plan(), job(outcome));
+        broker::log::compact(log->parts(), compaction_plan_of(log->parts()), job(outcome));
         for (int i = 0; i < pieces && !outcome; ++i) {
             REQUIRE((world.disk.run_one(runtime::DiskLane{7}) || world.disk.run_unordered()));
             world.loop.run_until_idle();
@@ -300,7 +300,7 @@ TEST_CASE("A log that is cut while it is compacted stays as the cut left it") {
             break;
         }
         const bool was_complete = log->cleaned_to().has_value();  // but for its retention
-        REQUIRE(world.truncate(*log, log->active_segment_base_offset() / 2));
+        REQUIRE(world.truncate(*log, log->ends().active_segment / 2));
         const std::int64_t end = log->log_end_offset();
         model.cut(end);
         world.settle();
@@ -323,7 +323,7 @@ TEST_CASE("Readers keep what they hold while segments are replaced") {
     Model model;
     auto log = world.open(compacted());
     fill(world, *log, random, model);
-    const auto held = *log->read({0, log->log_end_offset(), 1 << 20, true});
+    const auto held = *Reader(*log).read({0, log->log_end_offset(), 1 << 20, true});
     const auto bytes = [&] {
         Bytes all(held.size);
         REQUIRE(*held.file->read_at(held.position, all) == held.size);
@@ -348,7 +348,7 @@ TEST_CASE("A producer goes on with its sequence after its records were compacted
     for (int i = 0; i < 40; ++i) {
         REQUIRE(write(i, 2).ok());
     }
-    log->sync_soon();
+    log->durability().sync_soon();
     world.settle();
     log->set_high_watermark(log->log_end_offset());
     REQUIRE(compact(world, *log));
@@ -376,17 +376,17 @@ TEST_CASE("Deleted records of a compacted log stay deleted, and their segments g
     auto log = world.open(config);
     fill(world, *log, random, model);
     REQUIRE(compact(world, *log));
-    const std::int64_t start = log->active_segment_base_offset() / 2;
+    const std::int64_t start = log->ends().active_segment / 2;
     REQUIRE(log->advance_log_start_offset(start));
     fill(world, *log, random, model);
     REQUIRE(world.retain(*log));
     REQUIRE(compact(world, *log));
     REQUIRE(log->log_start_offset() == start);
-    REQUIRE_FALSE(log->read({start - 1, start, 100, true}));
+    REQUIRE_FALSE(Reader(*log).read({start - 1, start, 100, true}));
     check(world, *log, model);
-    REQUIRE(log->advance_log_start_offset(log->active_segment_base_offset()));
+    REQUIRE(log->advance_log_start_offset(log->ends().active_segment));
     REQUIRE(*world.retain(*log));
-    REQUIRE(log->first_segment_base_offset() == log->active_segment_base_offset());
+    REQUIRE(log->ends().first_segment == log->ends().active_segment);
     REQUIRE(compact(world, *log).error().code == Errc::conflict);  // nothing is left to do
 }
 
@@ -400,14 +400,14 @@ TEST_CASE("Retention waits until a log is compacted") {
     auto log = world.open(config);
     fill(world, *log, random, model);
     std::optional<Result<CompactionReport>> outcome;
-    log->compact(log->compaction_plan(), job(outcome));
+    broker::log::compact(log->parts(), compaction_plan_of(log->parts()), job(outcome));
     for (int i = 0; i < 5; ++i) {
         REQUIRE(world.disk.run_one(runtime::DiskLane{7}));
         world.loop.run_until_idle();
     }
     config.retention_ms = 1;
     log->set_config(config);
-    REQUIRE_FALSE(*log->apply_retention());
+    REQUIRE_FALSE(*apply_retention(log->parts()));
     REQUIRE_FALSE(outcome);
     world.settle();
     REQUIRE(outcome);
@@ -470,7 +470,7 @@ TEST_CASE("Records that inflate beyond all measure are not compacted") {
     std::optional<Result<CompactionReport>> outcome;
     CompactionJob bounded = job(outcome);
     bounded.inflated_bytes_max = 16 << 20;
-    log->compact(log->compaction_plan(), std::move(bounded));
+    broker::log::compact(log->parts(), compaction_plan_of(log->parts()), std::move(bounded));
     world.settle();
     REQUIRE(outcome);
     REQUIRE(outcome->error().code == Errc::too_large);

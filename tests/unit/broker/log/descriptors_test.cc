@@ -93,7 +93,7 @@ TEST_CASE("Descriptors may run out at any step of a creation, an append, a roll 
             world.scarce.opens_left.reset();
             REQUIRE(append(*log, batch, i, origin).first_offset == i);
         }
-        log->sync_soon();
+        log->durability().sync_soon();
         if (i % 5 == 0) {
             world.wait();
         }
@@ -102,15 +102,15 @@ TEST_CASE("Descriptors may run out at any step of a creation, an append, a roll 
     world.scarce.opens_left.reset();
     world.wait();
     REQUIRE(world.directory->online());
-    REQUIRE(log->recovery_point() == 12);
+    REQUIRE(log->durability().synced_end() == 12);
     world.directory.reset();
     world.scarce.crash();
     world.start();
     log = world.directory->find({"t", 0});
     REQUIRE(log->log_end_offset() == 12);
     REQUIRE(log->topic_id() == id);
-    REQUIRE(log->latest_epoch() == 11);
-    REQUIRE(log->aborted_transactions(0, 12)->size() == 6);
+    REQUIRE(log->epochs().latest() == 11);
+    REQUIRE(Reader(*log).aborted_transactions(0, 12)->size() == 6);
     REQUIRE(world.directory->space().stray_count == 0);
 }
 
@@ -119,16 +119,16 @@ TEST_CASE("A truncation is settled only when its checkpoint has found a descript
     PartitionLog& log = **world.directory->create({"t", 0}, std::nullopt);
     REQUIRE(append(log, make_batch()).ok());
     REQUIRE(append(log, make_batch()).ok());
-    log.sync_soon();
+    log.durability().sync_soon();
     world.settle();
     REQUIRE(world.truncate(log, 1));
     world.scarce.opens_left = 0;
     world.wait();
     REQUIRE(world.directory->online());
-    REQUIRE_FALSE(log.is_settled());
+    REQUIRE_FALSE(log.durability().is_settled());
     world.scarce.opens_left.reset();
     world.wait();
-    REQUIRE(log.is_settled());
+    REQUIRE(log.durability().is_settled());
     REQUIRE(to_text(world.scarce.contents("/logs/recovery-point-offset-checkpoint")) ==
             "0\n1\nt 0 1\n");
 }
@@ -142,7 +142,7 @@ TEST_CASE("Retention and truncation wait for descriptors, and fail no directory"
     log.set_high_watermark(10);
     world.settle();
     world.scarce.opens_left = 0;
-    REQUIRE(log.apply_retention().value());
+    REQUIRE(apply_retention(log.parts()).value());
     REQUIRE(log.truncate_fully_and_start_at(20));
     world.wait();
     REQUIRE(world.directory->online());

@@ -9,10 +9,14 @@
 
 #include "broker/log/file_writer.h"
 #include "broker/log/log_directory.h"
+#include "broker/log/compaction.h"
+#include "broker/log/log_parts.h"
+#include "broker/log/log_retention.h"
 #include "broker/log/partition_log.h"
 #include "broker/log/read_queue.h"
 #include "broker/log/sync_queue.h"
 #include "lib/kafka/record.h"
+#include "tests/support/log_reader.h"
 #include "tests/support/manual_loop.h"
 #include "tests/support/memory_file_system.h"
 #include "tests/support/source_directory.h"
@@ -67,17 +71,17 @@ struct World {
         for (loop.run_until_idle(); !outcome; loop.run_until_idle()) {
             REQUIRE(disk.run_unordered());
         }
-        (void)log.drain();
+        (void)log.parts().queue()->drain();
         return *outcome;
     }
     // Loads what retention needs, and applies it.
     Result<bool> retain(PartitionLog& log) {
         Result<MissingSegments> missing;
-        if (!log.is_ready_for_retention()) {
-            log.prepare_retention([&](const auto& found) { missing = found; });
+        if (!is_ready_for_retention(log.parts())) {
+            prepare_retention(log.parts(), [&](const auto& found) { missing = found; });
             settle();
         }
-        return log.apply_retention(missing.value());
+        return apply_retention(log.parts(), missing.value());
     }
     // As a power failure: what is open is of no use any more.
     void crash() {
@@ -147,7 +151,7 @@ inline Bytes read_all(World& world, PartitionLog& log, std::int64_t from) {
     Bytes all;
     std::int64_t offset = from;
     while (offset < log.log_end_offset()) {
-        const auto read = log.read({offset, log.log_end_offset(), 1 << 20, true});
+        const auto read = Reader(log).read({offset, log.log_end_offset(), 1 << 20, true});
         if (!read || read->size == 0) {
             break;
         }

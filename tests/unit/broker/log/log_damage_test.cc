@@ -1,7 +1,6 @@
 // Damaged segments: reads, searches, truncation, compaction and the repair from another replica.
 #include "broker/log/batch_header.h"
 #include "broker/log/file_names.h"
-#include "broker/log/stretch_check.h"
 #include "lib/kafka/message_set.h"
 #include "tests/unit/broker/log/fixture.h"
 
@@ -32,12 +31,12 @@ struct Replica : World {
         log = open(config);
         for (std::int64_t offset = 0; offset < kEnd; ++offset) {
             if (offset % kPerSegment == 0) {
-                REQUIRE(log->roll());
+                REQUIRE(roll(*log));
             }
             REQUIRE(append(*log, make_batch({.timestamp = 1000 + offset})).ok());
         }
         log->set_high_watermark(kEnd);
-        log->sync_soon();
+        log->durability().sync_soon();
         settle();
         original = read_all(*this, *log, 0);
         loop.advance(120s);  // the records are no longer trusted for being fresh
@@ -89,10 +88,10 @@ struct Replica : World {
     // Reads on as a consumer does, and returns the offset at which it gets an error or the end.
     std::int64_t consume(std::int64_t offset, std::uint32_t max_bytes = 1 << 20) {
         while (offset < log->log_end_offset()) {
-            auto read = log->read({offset, log->log_end_offset(), max_bytes, true});
-            if (read && read->check) {
-                read->check->run();
-                read = read->check->finish();
+            const ReadRequest request{offset, log->log_end_offset(), max_bytes, true};
+            auto read = Reader(*log).read(request);
+            if (read && read->needs_check) {
+                read = Reader(*log).read_verified(request);
             }
             if (!read) {
                 REQUIRE(read.error().code == Errc::malformed);
@@ -108,7 +107,7 @@ struct Replica : World {
 
     Result<Bytes> serve(std::int64_t offset) {
         const auto limit = static_cast<std::uint32_t>(2 * size);
-        const ReadResult read = TRY(read_verified(*log, {offset, log->high_watermark(), limit}));
+        const ReadResult read = TRY(Reader(*log).read_verified({offset, log->high_watermark(), limit}));
         return read.size == 0 ? Result<Bytes>(Bytes()) : bytes_of(read);
     }
 
@@ -125,7 +124,7 @@ struct Replica : World {
             }
         }
         log->invariants();
-        REQUIRE_FALSE(log->is_compacting());
+        REQUIRE_FALSE(log->parts().claims().is_rewriting());
         return *outcome;
     }
     Status repair_from(Replica& other) {
@@ -178,7 +177,7 @@ TEST_CASE("A closed segment that has lost whole batches is damaged", "[damage]")
     REQUIRE((*replica.files.open(Replica::path_of(20), runtime::OpenMode::read_write))
                 ->truncate(replica.position_of(end)));
     for (int restarts = 0; restarts < 2; ++restarts) {
-        REQUIRE(replica.log->close());
+        REQUIRE(replica.log->parts().close());
         replica.log = replica.open(replica.config, {.clean = true, .high_watermark = kEnd});
         REQUIRE(replica.consume(0) == end);
     }
@@ -190,7 +189,7 @@ TEST_CASE("A closed segment that has lost whole batches is damaged", "[damage]")
 TEST_CASE("Old records are checked although their segment has just been written to", "[damage]") {
     Replica replica;
     const std::uint32_t max_bytes = GENERATE(1U, 300U, 1U << 20);
-    REQUIRE(replica.log->roll());
+    REQUIRE(roll(*replica.log));
     constexpr std::int64_t kOld = 30;
     for (std::int64_t i = 0; i <= kOld; ++i) {
         replica.loop.advance(i == kOld ? 3600s : 0s);
@@ -207,7 +206,7 @@ TEST_CASE("Old records are checked although their segment has just been written 
 TEST_CASE("Damage in a segment that has just been closed is found", "[damage]") {
     Replica replica;
     REQUIRE(append(*replica.log, make_batch()).ok());
-    REQUIRE(replica.log->roll());
+    REQUIRE(roll(*replica.log));
     replica.harm(45, Harm::record);
     REQUIRE(replica.consume(40, 1) == 45);
 }
@@ -215,9 +214,9 @@ TEST_CASE("Damage in a segment that has just been closed is found", "[damage]") 
 TEST_CASE("A reader that keeps up with the writer is spared the check", "[damage]") {
     Replica replica;
     REQUIRE(append(*replica.log, make_batch()).ok());
-    const auto read = replica.log->read({kEnd, kEnd + 1, 1 << 20, true});
+    const auto read = Reader(*replica.log).read({kEnd, kEnd + 1, 1 << 20, true});
     REQUIRE(read->size == replica.size);
-    REQUIRE(read->check == nullptr);
+    REQUIRE_FALSE(read->needs_check);
 }
 
 TEST_CASE("A segment file that is removed from an open log is damaged", "[damage]") {
@@ -225,7 +224,7 @@ TEST_CASE("A segment file that is removed from an open log is damaged", "[damage
     REQUIRE(replica.files.remove(Replica::path_of(20)));
     replica.writer->open_files()->close_all();
     REQUIRE(replica.consume(0) == 20);
-    REQUIRE(replica.log->offset_for_timestamp(1030, kEnd).error().code == Errc::malformed);
+    REQUIRE(Reader(*replica.log).offset_for_timestamp(1030, kEnd).error().code == Errc::malformed);
     REQUIRE(replica.consume(40) == kEnd);
     Replica other;
     REQUIRE(replica.repair_from(other));
@@ -252,7 +251,7 @@ TEST_CASE("A damaged offset index is not taken for damaged records", "[damage]")
     REQUIRE(index->write_at(8, from_hex(entry)));
     for (std::int64_t offset = 20; offset < 40; ++offset) {
         REQUIRE(replica.consume(offset, 200) == kEnd);
-        REQUIRE(replica.log->offset_for_timestamp(1000 + offset, kEnd).value()->offset == offset);
+        REQUIRE(Reader(*replica.log).offset_for_timestamp(1000 + offset, kEnd).value()->offset == offset);
     }
     REQUIRE(replica.log->damage().empty());
 }
@@ -260,8 +259,8 @@ TEST_CASE("A damaged offset index is not taken for damaged records", "[damage]")
 TEST_CASE("A search by time does not pass over damage", "[damage]") {
     Replica replica;
     replica.harm(30, any_harm());
-    REQUIRE(replica.log->offset_for_timestamp(1030, kEnd).error().code == Errc::malformed);
-    REQUIRE(replica.log->offset_for_timestamp(1010, kEnd).value()->offset == 10);
+    REQUIRE(Reader(*replica.log).offset_for_timestamp(1030, kEnd).error().code == Errc::malformed);
+    REQUIRE(Reader(*replica.log).offset_for_timestamp(1010, kEnd).value()->offset == 10);
     REQUIRE(replica.failures.empty());
 }
 
@@ -271,25 +270,35 @@ TEST_CASE("Damage below the log start is forgotten", "[damage]") {
     REQUIRE(replica.consume(0) == 22);
     REQUIRE(replica.log->advance_log_start_offset(30));
     REQUIRE(replica.consume(30) == kEnd);
-    REQUIRE(replica.log->offset_for_timestamp(0, kEnd).value()->offset == 30);
+    REQUIRE(Reader(*replica.log).offset_for_timestamp(0, kEnd).value()->offset == 30);
     REQUIRE(replica.log->damage().empty());
+}
+
+// Returns the outcome of a read on a thread, between whose search and check something happens.
+static Status check_after(Replica& replica, std::int64_t offset, const std::function<void()>& event) {
+    std::optional<Status> outcome;
+    const auto work = [&](LogView& view) -> Status {
+        ReadResult read = TRY(view.read({offset, kEnd, 1 << 20, true}));
+        event();
+        TRY(view.verify(read, false));
+        return {};
+    };
+    replica.log->look_up({}, work, [&](const Status& status) { outcome = status; });
+    replica.settle();
+    return outcome.value();
 }
 
 TEST_CASE("A read error during the check takes the log offline", "[damage]") {
     Replica replica;
-    const auto read = replica.log->read({0, kEnd, 1 << 20, true});
-    replica.files.crash();  // open files fail with io_error from now on
-    read->check->run();
-    REQUIRE(read->check->finish().error().code == Errc::io_error);
+    // Open files fail with io_error after the crash.
+    REQUIRE(check_after(replica, 0, [&] { replica.files.crash(); }).error().code == Errc::io_error);
     REQUIRE(replica.log->failed());
 }
 
 TEST_CASE("A truncation during the check is not taken for damage", "[damage]") {
     Replica replica;
-    const auto read = replica.log->read({20, kEnd, 1 << 20, true});
-    REQUIRE(replica.truncate(*replica.log, 25));
-    read->check->run();
-    REQUIRE(read->check->finish().error().code == Errc::conflict);
+    const auto truncate = [&] { REQUIRE(replica.truncate(*replica.log, 25)); };
+    REQUIRE(check_after(replica, 20, truncate).error().code == Errc::conflict);
     REQUIRE(replica.log->damage().empty());
 }
 
@@ -301,12 +310,12 @@ TEST_CASE("Damage among messages of the old formats is found", "[damage]") {
     const std::size_t size = set.size() / 4;
     auto log = world.open();
     REQUIRE(log->append_as_follower(set, 0).ok());
-    REQUIRE(log->drain());
-    REQUIRE(read_verified(*log, {0, 4, 1 << 20})->size == set.size());
+    REQUIRE(log->parts().queue()->drain());
+    REQUIRE(Reader(*log).read_verified({0, 4, 1 << 20})->size == set.size());
     REQUIRE((*world.files.open(Replica::path_of(0), runtime::OpenMode::read_write))
                 ->write_at(3 * size - 1, as_bytes("!")));
-    REQUIRE(read_verified(*log, {0, 4, 1 << 20})->end_offset == 2);
-    REQUIRE(read_verified(*log, {2, 4, 1 << 20}).error().code == Errc::malformed);
+    REQUIRE(Reader(*log).read_verified({0, 4, 1 << 20})->end_offset == 2);
+    REQUIRE(Reader(*log).read_verified({2, 4, 1 << 20}).error().code == Errc::malformed);
 }
 
 TEST_CASE("A truncation at damage cuts it off", "[damage]") {
@@ -341,7 +350,7 @@ TEST_CASE("Compaction leaves a damaged segment as it is", "[damage]") {
     CAPTURE(how);
     const Bytes before = replica.file_of(20);
     std::optional<Errc> error;
-    replica.log->compact(replica.log->compaction_plan(),
+    broker::log::compact(replica.log->parts(), compaction_plan_of(replica.log->parts()),
                          {.lane = replica.disk.new_lane(),
                           .key_memory_bytes = 1 << 20,
                           .load_factor = 0.9,
@@ -428,7 +437,7 @@ TEST_CASE("A compacted log is repaired from a replica that has compacted more", 
     REQUIRE(replica.repair(
         [&](std::int64_t offset) { return other.serve(std::max<std::int64_t>(offset, 39)); }));
     REQUIRE(replica.file_of(20).size() == 19 * replica.size);
-    REQUIRE(read_verified(*replica.log, {30, kEnd, 1 << 20})->base_offset == 31);
+    REQUIRE(Reader(*replica.log).read_verified({30, kEnd, 1 << 20})->base_offset == 31);
 }
 
 TEST_CASE("A batch whose offset has risen into damaged offsets is replaced too", "[damage]") {

@@ -88,7 +88,7 @@ TEST_CASE(
     PartitionLog* log = *directory->create({"t", 0}, std::nullopt);
     REQUIRE(append(*log, make_batch({.records = 4})).ok());
     log->set_high_watermark(4);
-    log->sync_soon();
+    log->durability().sync_soon();
     world.settle();
     REQUIRE((is_closed ? directory->close() : directory->write_checkpoints()));
     directory.reset();
@@ -161,7 +161,7 @@ TEST_CASE("A deleted partition is renamed at once and removed later") {
     directory->start();
     PartitionLog* log = *directory->create({"t", 0}, std::nullopt);
     append(*log, make_batch());
-    log->sync_soon();
+    log->durability().sync_soon();
     REQUIRE(directory->remove({"t", 0}));
     REQUIRE(directory->find({"t", 0}) == nullptr);
     world.settle();
@@ -190,7 +190,7 @@ TEST_CASE(
     }
     PartitionLog* log = directory->find({"t", 0});
     append(*log, make_batch());
-    log->sync_soon();
+    log->durability().sync_soon();
     world.settle();
     REQUIRE(directory->write_checkpoints());
     const auto has_old_entry = [&] {
@@ -215,7 +215,7 @@ TEST_CASE("A deleted log stays in the checkpoints until its directory has been r
     PartitionLog* log = *directory->create({"t", 0}, std::nullopt);
     append(*log, make_batch());
     append(*log, make_batch());
-    log->sync_soon();
+    log->durability().sync_soon();
     world.settle();
     log->set_high_watermark(2);
     REQUIRE(log->advance_log_start_offset(1));
@@ -256,7 +256,7 @@ TEST_CASE("Checkpoints are written by the clock, and only when they changed") {
     directory->start();
     PartitionLog* log = *directory->create({"t", 0}, std::nullopt);
     append(*log, make_batch());
-    log->sync_soon();
+    log->durability().sync_soon();
     world.settle();
     log->set_high_watermark(1);
     world.loop.advance(6s);
@@ -292,7 +292,7 @@ TEST_CASE("After a truncation nothing may follow before the lower recovery point
     for (int i = 0; i < 3; ++i) {
         append(*log, make_batch());
     }
-    log->sync_soon();
+    log->durability().sync_soon();
     world.settle();
     REQUIRE(directory->write_checkpoints());
     REQUIRE(text_of(world, "recovery-point-offset-checkpoint") == "0\n1\nt 0 3\n");
@@ -300,9 +300,9 @@ TEST_CASE("After a truncation nothing may follow before the lower recovery point
     log->set_on_progress([&] { ++told; });
     REQUIRE(world.truncate(*log, 2));
     REQUIRE(world.truncate(*log, 1));
-    REQUIRE_FALSE(log->is_settled());
+    REQUIRE_FALSE(log->durability().is_settled());
     world.settle();
-    REQUIRE(log->is_settled());
+    REQUIRE(log->durability().is_settled());
     REQUIRE(told == 1);
     REQUIRE(text_of(world, "recovery-point-offset-checkpoint") == "0\n1\nt 0 1\n");
 }
@@ -315,10 +315,10 @@ TEST_CASE("How long idle producers are remembered can change") {
     append(*log, make_batch({.timestamp = world.loop.wall_now().millis},
                             {.id = 7, .epoch = 0, .sequence = 0}));
     world.loop.advance(400s);
-    REQUIRE(log->active_producers().size() == 1);
+    REQUIRE(log->producers().producers().size() == 1);
     directory->set_producer_id_expiration(1000);
     world.loop.advance(400s);
-    REQUIRE(log->active_producers().empty());
+    REQUIRE(log->producers().producers().empty());
 }
 
 TEST_CASE("A failed sync takes the directory offline, once") {
@@ -334,7 +334,7 @@ TEST_CASE("A failed sync takes the directory offline, once") {
     });
     for (PartitionLog* log : {first, second}) {
         append(*log, make_batch());
-        log->sync_soon();
+        log->durability().sync_soon();
     }
     world.settle();
     REQUIRE(offline.size() == 1);
@@ -350,7 +350,7 @@ TEST_CASE("Flushed records of many partitions are there after a crash") {
         for (std::int32_t i = 0; i < 20; ++i) {
             PartitionLog* log = *directory->create({"t", i}, std::nullopt);
             append(*log, make_batch({.records = i + 1}));
-            log->sync_soon();
+            log->durability().sync_soon();
         }
         world.settle();
     }
@@ -370,7 +370,7 @@ TEST_CASE("A log that is made again has nothing of the one before it") {
         directory->start();
         PartitionLog* log = *directory->create({"t", 0}, std::nullopt);
         append(*log, make_batch({.records = 9}));
-        log->sync_soon();
+        log->durability().sync_soon();
         world.settle();
         log->set_high_watermark(9);
         REQUIRE(log->advance_log_start_offset(9));
@@ -378,7 +378,7 @@ TEST_CASE("A log that is made again has nothing of the one before it") {
         REQUIRE(directory->remove({"t", 0}));
         log = *directory->create({"t", 0}, std::nullopt);
         append(*log, make_batch({.records = 4}));
-        log->sync_soon();
+        log->durability().sync_soon();
         world.settle();
     }
     world.files.crash();
@@ -410,10 +410,10 @@ TEST_CASE("How far a log was compacted is forgotten with its records") {
         } else if (way == "cut") {
             REQUIRE(world.truncate(*log, 0));
             world.settle();
-            REQUIRE(log->is_settled());
+            REQUIRE(log->durability().is_settled());
         }
         append(*log, make_batch({.records = 20}));
-        log->sync_soon();
+        log->durability().sync_soon();
         world.settle();
     }
     world.files.crash();
@@ -497,7 +497,7 @@ TEST_CASE("A lost directory takes all its partitions with it") {
         return operation == "sync" ? std::optional(Error{Errc::io_error, "broken"}) : std::nullopt;
     });
     append(*first, make_batch());
-    first->sync_soon();
+    first->durability().sync_soon();
     world.settle();
     REQUIRE(second->failed());
     REQUIRE(append(*second, make_batch()).error == kafka::ErrorCode::kafka_storage_error);
@@ -545,7 +545,7 @@ TEST_CASE("Closing waits for the checkpoints and syncs in flight") {
     REQUIRE(directory->create({"t", 1}, std::nullopt));
     REQUIRE(directory->remove({"t", 1}));
     append(*log, make_batch());
-    log->sync_soon();
+    log->durability().sync_soon();
     world.loop.run_until_idle();
     REQUIRE(world.disk.waiting() > 1);
     std::optional<std::size_t> in_flight;

@@ -43,8 +43,8 @@ struct LogWorld : World {
         std::optional<Status> outcome;
         log->look_up(
             {},
-            [offset](PartitionLog& view) -> Status {
-                TRY(view.read({offset, view.log_end_offset(), 1, true}));
+            [offset](LogView& view) -> Status {
+                TRY(view.read({offset, view.segments().end_offset(), 1, true}));
                 return {};
             },
             [&](const Status& status) { outcome = status; });
@@ -78,7 +78,7 @@ TEST_CASE("Only fresh records are read on the loop", "[look_up]") {
 TEST_CASE("A short, fresh stretch is verified on the loop if it is cached", "[look_up]") {
     LogWorld world;
     world.fill(2);
-    REQUIRE(world.log->drain());
+    REQUIRE(world.log->parts().queue()->drain());
     RecordRequest request = world.request_at(0);
     request.may_verify_on_loop = true;
     RecordReader reader(*world.log);
@@ -109,12 +109,12 @@ TEST_CASE("A view of a segment that is cut short under it reports no damage", "[
     std::optional<Status> outcome;
     world.log->look_up(
         {},
-        [&](PartitionLog& view) -> Status {
+        [&](LogView& view) -> Status {
             // The thread has its view, and stalls until the loop has cut the file.
             REQUIRE(world.truncate(*world.log, 10));
-            const auto read = view.read({15, view.log_end_offset(), 1, true});
+            const auto read = view.read({15, view.segments().end_offset(), 1, true});
             REQUIRE_FALSE(read);
-            REQUIRE_FALSE(view.damage().empty());
+            REQUIRE(view.segments().floor(15)->second->damage());
             return fail(read.error());
         },
         [&](const Status& status) { outcome = status; });
@@ -124,6 +124,23 @@ TEST_CASE("A view of a segment that is cut short under it reports no damage", "[
     REQUIRE(world.failures.empty());
     world.fill(10);
     REQUIRE(world.read(world.request_at(15))->end_offset == 16);
+}
+
+TEST_CASE("Offsets below the segments of a view are an error, and not a gap", "[look_up]") {
+    LogWorld world;
+    world.fill(10);
+    REQUIRE(roll(*world.log));
+    world.fill(10);
+    std::optional<Status> outcome;
+    const auto read = [](LogView& view) -> Status {
+        REQUIRE(view.segments().start_offset() == 0);
+        REQUIRE(view.segments().local_start_offset() == 10);
+        TRY(view.read({5, 20, 1 << 20, true}));
+        return {};
+    };
+    world.log->look_up({.first_offset = 10}, read, [&](const Status& status) { outcome = status; });
+    world.settle();
+    REQUIRE(outcome.value().error().code == Errc::not_found);
 }
 
 TEST_CASE("A thread rebuilds a damaged index while appends go on", "[look_up]") {
@@ -142,14 +159,14 @@ TEST_CASE("A thread rebuilds a damaged index while appends go on", "[look_up]") 
     for (const std::int64_t offset : {15, 599, 600, 602}) {
         REQUIRE(world.read(world.request_at(offset))->end_offset == offset + 1);
     }
-    REQUIRE((*world.log->offset_for_timestamp(1602, 604))->offset == 602);
+    REQUIRE((*Reader(*world.log).offset_for_timestamp(1602, 604))->offset == 602);
 }
 
 TEST_CASE("A view knows the transactions that were aborted behind its segments", "[look_up]") {
     LogWorld world;
     REQUIRE(append(*world.log, make_batch({}, {7, 0, 0, true})).ok());
     for (int i = 0; i < 4; ++i) {
-        REQUIRE(world.log->roll());
+        REQUIRE(roll(*world.log));
         world.fill(1);
     }
     REQUIRE(append(*world.log, make_marker(7, 0, false), 0, AppendOrigin::coordinator).ok());
@@ -164,7 +181,7 @@ TEST_CASE("Urgent reads do not wait behind the others", "[look_up]") {
     LogWorld world;
     const auto add = [&](bool is_urgent) {
         world.log->look_up(
-            {.is_urgent = is_urgent}, [](PartitionLog&) { return Status(); }, [](const Status&) {});
+            {.is_urgent = is_urgent}, [](LogView&) { return Status(); }, [](const Status&) {});
         world.loop.run_until_idle();
     };
     world.settle();
@@ -180,10 +197,10 @@ TEST_CASE("Large reads run one at a time while producers wait for syncs", "[look
     LogWorld world;
     const auto add = [&](bool is_large) {
         world.log->look_up(
-            {.is_large = is_large}, [](PartitionLog&) { return Status(); }, [](const Status&) {});
+            {.is_large = is_large}, [](LogView&) { return Status(); }, [](const Status&) {});
         world.loop.run_until_idle();
     };
-    world.log->make_durable_soon();
+    world.log->durability().make_durable_soon();
     world.settle();
     for (int i = 0; i < 20; ++i) {
         add(true);

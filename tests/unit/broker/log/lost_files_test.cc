@@ -30,7 +30,7 @@ std::vector<std::int64_t> write_transactions(PartitionLog& log) {
 
 std::vector<std::int64_t> aborted_in(PartitionLog& log) {
     std::vector<std::int64_t> offsets;
-    const auto aborted = log.aborted_transactions(0, log.log_end_offset());
+    const auto aborted = Reader(log).aborted_transactions(0, log.log_end_offset());
     REQUIRE(aborted);
     for (const AbortedTransaction& transaction : *aborted) {
         offsets.push_back(transaction.first_offset);
@@ -343,8 +343,8 @@ TEST_CASE("A recovery point at the base of a segment does not vouch for the inde
     Disk disk;
     const std::vector<std::int64_t> aborted = write_transactions(disk.log());
     disk.sync();
-    const std::int64_t base = disk.log().active_segment_base_offset();
-    REQUIRE(disk.log().roll());
+    const std::int64_t base = disk.log().ends().active_segment;
+    REQUIRE(roll(disk.log()));
     disk.stop(false);
     disk.files.put(file_of(base, kTxnIndexSuffix), {});
     disk.files.put("/logs/recovery-point-offset-checkpoint", as_bytes("0\n1\nt 0 48\n"));
@@ -385,7 +385,7 @@ TEST_CASE("Leader epochs that begin again after a restore survive a crash") {
     disk.stop(false);
     disk.start();
     REQUIRE(disk.log().log_end_offset() == 16);
-    REQUIRE(disk.log().latest_epoch() == 0);
+    REQUIRE(disk.log().epochs().latest() == 0);
 }
 
 TEST_CASE("A time index that ends early does not make retention delete its segment") {
@@ -444,7 +444,7 @@ TEST_CASE("One check of retention deletes all that is due, of assigned logs only
     disk.directory->start();
     disk.loop.advance(std::chrono::milliseconds(disk.options.initial_task_delay_ms));
     disk.settle();
-    REQUIRE(disk.log().segment_count() == (is_assigned ? 1 : 201));
+    REQUIRE(disk.log().segment_starts().size() == (is_assigned ? 1 : 201));
     REQUIRE(disk.directory->unassigned_count() == (is_assigned ? 0 : 1));
 }
 

@@ -52,9 +52,9 @@ struct TwoDisks : World {
         for (int i = 0; i < batches; ++i) {
             log().append_as_leader({make_batch({.records = 2, .timestamp = ++stamp}), epoch});
         }
-        log().sync_soon();
+        log().durability().sync_soon();
         settle();
-        log().set_high_watermark(log().recovery_point());
+        log().set_high_watermark(log().durability().synced_end());
     }
     void run(Duration time) {
         for (; time > 0ms; time -= 10ms) {
@@ -77,11 +77,11 @@ struct TwoDisks : World {
     void require_arrival() {
         const auto before = contents();
         const PartitionLog* object = &log();
-        const std::int32_t epoch = log().latest_epoch();
+        const std::int32_t epoch = log().epochs().latest();
         run(5s);
         REQUIRE(b->find(kId) == object);
         b->invariants();
-        REQUIRE(log().latest_epoch() == epoch);
+        REQUIRE(log().epochs().latest() == epoch);
         REQUIRE(contents() == before);
         files.crash();
         start();
@@ -147,7 +147,7 @@ TEST_CASE("A move follows what happens to the log") {
         world.store(2);
     }
     SECTION("a gap at the end") {
-        REQUIRE(world.log().skip_to(100));
+        REQUIRE(world.log().parts().roller().roll_to(100));
     }
     SECTION("a restart, which keeps what was copied") {
         const std::int64_t copied = world.b->find_future(kId)->log_end_offset();
@@ -181,21 +181,21 @@ TEST_CASE("A log pauses for the end of its move, and goes on if the destination 
     TwoDisks world;
     world.mover->set_rate(std::nullopt);
     REQUIRE(world.mover->move(kId, *world.b));
-    while (!world.log().is_paused()) {
+    while (!world.log().gate().is_paused()) {
         world.settle();
         world.loop.advance(1ms);
     }
     world.disk.hold(world.b->threads().syncs);
-    REQUIRE(world.log().is_backlogged());
+    REQUIRE(world.log().gate().is_backlogged());
     REQUIRE_FALSE(append(world.log(), make_batch()).ok());
     bool is_woken = false;
-    world.log().when_writable([&] { is_woken = true; });
+    world.log().gate().when_open([&] { is_woken = true; });
     world.run(900ms);
     REQUIRE_FALSE(is_woken);
     world.run(200ms);
     REQUIRE(is_woken);
     world.store(3);
-    REQUIRE(world.log().recovery_point() == 46);
+    REQUIRE(world.log().durability().synced_end() == 46);
     world.disk.release(world.b->threads().syncs);
     world.require_arrival();
 }
@@ -231,7 +231,7 @@ TEST_CASE(
     world.disk.release(world.b->threads().writes);
     world.run(100ms);
     world.store(1);
-    REQUIRE(world.a->find(kId)->recovery_point() == 42);
+    REQUIRE(world.a->find(kId)->durability().synced_end() == 42);
     REQUIRE(world.files.exists("/a/t-0"));
     REQUIRE_FALSE(world.files.exists("/b/t-0"));
 }
@@ -252,7 +252,7 @@ TEST_CASE("A move to the log's own directory cancels the move") {
     world.copy_a_part();
     world.loop.advance(200ms);  // a read is in flight
     REQUIRE(world.mover->move(kId, *world.a));
-    REQUIRE_FALSE(world.log().is_moving());
+    REQUIRE_FALSE(world.log().parts().claims().has(SegmentClaims::Purpose::move));
     world.run(2s);
     world.start();
     REQUIRE(world.b->log_count() == 0);
@@ -269,7 +269,7 @@ TEST_CASE("The log serves on when the destination fails, up to its last rename")
     world.run(5s);
     REQUIRE_FALSE(world.b->online());
     world.store(20);
-    REQUIRE(world.a->find(kId)->recovery_point() == 80);
+    REQUIRE(world.a->find(kId)->durability().synced_end() == 80);
     world.start();
     world.require_arrival();
 }
@@ -367,17 +367,17 @@ TEST_CASE("A new log waits until the checkpoints have forgotten the log that mov
     world.run(5s);
     REQUIRE(world.b->find(kId) != nullptr);
     const PartitionLog* again = *world.a->create(kId, std::nullopt);
-    REQUIRE_FALSE(again->is_settled());
+    REQUIRE_FALSE(again->durability().is_settled());
     world.disk.release(world.a->threads().background);
     world.settle();
-    REQUIRE(again->is_settled());
+    REQUIRE(again->durability().is_settled());
 }
 
 TEST_CASE("A future log is set aside if it has records that the current log has lost") {
     TwoDisks world;
     world.copy_a_part();
     world.mover->stop();
-    world.b->find_future(kId)->sync_soon();
+    world.b->find_future(kId)->durability().sync_soon();
     world.settle();
     const Bytes copied = read_all(world, *world.b->find_future(kId), 0);
     const Bytes metadata = world.files.contents("/a/t-0/partition.metadata");

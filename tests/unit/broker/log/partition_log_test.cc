@@ -39,7 +39,7 @@ TEST_CASE("The same batches give the same files as a Java broker wrote") {
         replay(*log, golden("idx.000000000000000000" + std::string(base) + ".log"));
     }
     world.settle();
-    REQUIRE(log->close());
+    REQUIRE(log->parts().close());
     const auto entries = world.files.list("/logs/t-0");
     REQUIRE(entries);
     std::size_t compared = 0;
@@ -58,7 +58,7 @@ TEST_CASE("Transactions give the same indexes and snapshot as a Java broker wrot
     replay(*log, golden("tx.00000000000000000000.log"));
     log->set_high_watermark(7);
     world.settle();
-    REQUIRE(log->close());
+    REQUIRE(log->parts().close());
     for (const char* suffix : {".log", ".index", ".timeindex", ".txnindex"}) {
         const std::string name = "00000000000000000000" + std::string(suffix);
         INFO(name);
@@ -82,7 +82,7 @@ TEST_CASE("A leader assigns offsets and its epoch and leaves the rest alone") {
     REQUIRE(header->base_offset == 3);
     REQUIRE(header->leader_epoch == 4);
     REQUIRE(batch_checksum_ok(BytesView(all).subspan(batch.size())));
-    REQUIRE(log->latest_epoch() == 4);
+    REQUIRE(log->epochs().latest() == 4);
 }
 
 TEST_CASE("Log append time replaces the time of the records") {
@@ -196,10 +196,10 @@ TEST_CASE("One sync covers all that waited while the sync before it ran") {
     // What the owner sees each time it is told: written and synced.
     std::vector<std::pair<std::int64_t, std::int64_t>> seen;
     log->set_on_progress(
-        [&] { seen.emplace_back(log->written_end_offset(), log->recovery_point()); });
+        [&] { seen.emplace_back(log->durability().written_end(), log->durability().synced_end()); });
     const auto store = [&] {
         append(*log, make_batch());
-        log->sync_soon();
+        log->durability().sync_soon();
     };
     store();
     world.loop.run_until_idle();
@@ -228,10 +228,10 @@ TEST_CASE("After a failed sync the owner is told and no append is taken") {
     append(*log, make_batch());
     int failed = 0;
     log->set_on_progress([&] { failed += log->failed() ? 1 : 0; });
-    log->sync_soon();
+    log->durability().sync_soon();
     world.settle();
     REQUIRE(failed == 1);
-    REQUIRE(log->recovery_point() == 0);
+    REQUIRE(log->durability().synced_end() == 0);
     REQUIRE(world.failures.size() == 1);
     REQUIRE(append(*log, make_batch()).error == ErrorCode::kafka_storage_error);
 }
@@ -245,21 +245,21 @@ TEST_CASE("A segment is rolled by size, by time and by the number of index entri
     SECTION("size") {
         append(*log, make_batch({.value_bytes = 500}));
         append(*log, make_batch({.value_bytes = 500}));
-        REQUIRE(log->segment_count() == 2);
-        REQUIRE(log->active_segment_base_offset() == 1);
+        REQUIRE(log->segment_starts().size() == 2);
+        REQUIRE(log->ends().active_segment == 1);
     }
     SECTION("time of the records") {
         append(*log, make_batch({.timestamp = 1000}));
         append(*log, make_batch({.timestamp = 1100}));
-        REQUIRE(log->segment_count() == 1);
+        REQUIRE(log->segment_starts().size() == 1);
         append(*log, make_batch({.timestamp = 1101}));
-        REQUIRE(log->segment_count() == 2);
+        REQUIRE(log->segment_starts().size() == 2);
     }
     SECTION("index") {
         for (std::int64_t i = 0; i < 6; ++i) {
             append(*log, make_batch({.timestamp = 1000 + i, .value_bytes = 80}));
         }
-        REQUIRE(log->segment_count() == 2);
+        REQUIRE(log->segment_starts().size() == 2);
     }
 }
 
@@ -272,7 +272,7 @@ TEST_CASE("A jitter above the age of segments does not give each batch a segment
     for (int i = 0; i < 20; ++i) {
         append(*log, make_batch({.timestamp = 1000}));
     }
-    REQUIRE(log->segment_count() == 1);
+    REQUIRE(log->segment_starts().size() == 1);
 }
 
 TEST_CASE("A read yields whole batches up to its limits") {
@@ -282,17 +282,17 @@ TEST_CASE("A read yields whole batches up to its limits") {
     for (int i = 0; i < 30; ++i) {
         append(*log, make_batch());
     }
-    const auto two = log->read({4, 30, size * 2 + 5, false});
+    const auto two = Reader(*log).read({4, 30, size * 2 + 5, false});
     REQUIRE(two);
     REQUIRE(two->size == size * 2);
     REQUIRE(two->base_offset == 4);
     REQUIRE(two->end_offset == 6);
-    const auto bounded = log->read({4, 5, 1 << 20, false});
+    const auto bounded = Reader(*log).read({4, 5, 1 << 20, false});
     REQUIRE(bounded->size == size);
-    REQUIRE(log->read({4, 30, size - 1, false})->size == 0);
-    REQUIRE(log->read({4, 30, size - 1, true})->size == size);
-    REQUIRE(log->read({30, 30, 100, true})->size == 0);
-    REQUIRE(log->read({31, 40, 100, true}).error().code == Errc::not_found);
+    REQUIRE(Reader(*log).read({4, 30, size - 1, false})->size == 0);
+    REQUIRE(Reader(*log).read({4, 30, size - 1, true})->size == size);
+    REQUIRE(Reader(*log).read({30, 30, 100, true})->size == 0);
+    REQUIRE(Reader(*log).read({31, 40, 100, true}).error().code == Errc::not_found);
 }
 
 TEST_CASE("Every offset of a log of many segments can be read from") {
@@ -301,9 +301,9 @@ TEST_CASE("Every offset of a log of many segments can be read from") {
     for (int i = 0; i < 50; ++i) {
         append(*log, make_batch({.records = 1 + i % 3}));
     }
-    REQUIRE(log->segment_count() > 3);
+    REQUIRE(log->segment_starts().size() > 3);
     for (std::int64_t offset = 0; offset < log->log_end_offset(); ++offset) {
-        const auto read = log->read({offset, log->log_end_offset(), 1, true});
+        const auto read = Reader(*log).read({offset, log->log_end_offset(), 1, true});
         REQUIRE(read);
         Bytes bytes(read->size);
         REQUIRE(*read->file->read_at(read->position, bytes) == bytes.size());
@@ -324,7 +324,7 @@ TEST_CASE("A file that was read stays readable after its segment was deleted") {
     for (int i = 0; i < 30; ++i) {
         append(*log, make_batch());
     }
-    const auto read = log->read({0, 30, 100, true});
+    const auto read = Reader(*log).read({0, 30, 100, true});
     log->set_high_watermark(30);
     REQUIRE(*world.retain(*log));
     log->invariants();
@@ -345,16 +345,16 @@ TEST_CASE("A timestamp finds the first record at or above it, inside of compress
                make_batch({.records = 5, .timestamp = 1000 + 10 * i, .codec = kafka::Codec::lz4}));
     }
     for (std::int64_t i = 0; i < 40; ++i) {
-        const auto found = log->offset_for_timestamp(1000 + 10 * i + 3, kNoLimit);
+        const auto found = Reader(*log).offset_for_timestamp(1000 + 10 * i + 3, kNoLimit);
         REQUIRE(found);
         REQUIRE(*found);
         REQUIRE((*found)->offset == 5 * i + 3);
         REQUIRE((*found)->timestamp == 1003 + 10 * i);
     }
-    REQUIRE((*log->offset_for_timestamp(1007, kNoLimit))->offset == 5);
-    REQUIRE_FALSE(log->offset_for_timestamp(9999, kNoLimit)->has_value());
-    REQUIRE_FALSE(log->offset_for_timestamp(1390, 195)->has_value());
-    REQUIRE((*log->offset_of_max_timestamp())->offset == 199);
+    REQUIRE((*Reader(*log).offset_for_timestamp(1007, kNoLimit))->offset == 5);
+    REQUIRE_FALSE(Reader(*log).offset_for_timestamp(9999, kNoLimit)->has_value());
+    REQUIRE_FALSE(Reader(*log).offset_for_timestamp(1390, 195)->has_value());
+    REQUIRE((*Reader(*log).offset_of_max_timestamp())->offset == 199);
 }
 
 TEST_CASE("The record with the largest timestamp is found where it lies, not at the end") {
@@ -363,7 +363,7 @@ TEST_CASE("The record with the largest timestamp is found where it lies, not at 
     append(*log, make_batch({.timestamp = 1000}));
     append(*log, make_batch({.records = 2, .timestamp = 5000}));
     append(*log, make_batch({.timestamp = 2000}));
-    const auto found = log->offset_of_max_timestamp();
+    const auto found = Reader(*log).offset_of_max_timestamp();
     REQUIRE((*found)->offset == 2);
     REQUIRE((*found)->timestamp == 5001);
 }
@@ -378,11 +378,11 @@ TEST_CASE("The stable offset stands at an open transaction, and an abort is list
     append(*log, make_marker(9, 0, false), 0, AppendOrigin::coordinator);
     log->set_high_watermark(4);
     REQUIRE(log->last_stable_offset() == 4);
-    const auto aborted = log->aborted_transactions(0, 4);
+    const auto aborted = Reader(*log).aborted_transactions(0, 4);
     REQUIRE(aborted->size() == 1);
     REQUIRE(aborted->front().producer_id == 9);
     REQUIRE(aborted->front().first_offset == 0);
-    REQUIRE(log->aborted_transactions(4, 5)->empty());
+    REQUIRE(Reader(*log).aborted_transactions(4, 5)->empty());
 }
 
 TEST_CASE("Of many aborts those are listed that reach into the range") {
@@ -398,7 +398,7 @@ TEST_CASE("Of many aborts those are listed that reach into the range") {
     append(*log, make_marker(8, 0, false), 0, AppendOrigin::coordinator);
     const auto first_offsets = [&](std::int64_t from, std::int64_t end) {
         std::vector<std::int64_t> offsets;
-        const auto listed = log->aborted_transactions(from, end);
+        const auto listed = Reader(*log).aborted_transactions(from, end);
         for (const auto& aborted : listed.value()) {
             offsets.push_back(aborted.first_offset);
         }
@@ -419,17 +419,17 @@ TEST_CASE("Truncation cuts at a batch and forgets what was above") {
     }
     world.settle();
     append(*log, make_batch({}, {5, 0, 30}), 2);
-    log->sync_soon();
+    log->durability().sync_soon();
     world.loop.run_until_idle();
     REQUIRE(world.truncate(*log, 15));
     log->invariants();
     REQUIRE(append(*log, make_batch({}, {5, 0, 15}), 3).first_offset == 15);
     // The sync that ran covers nothing of what came after the cut.
     world.settle();
-    REQUIRE(log->recovery_point() == 15);
+    REQUIRE(log->durability().synced_end() == 15);
     REQUIRE(world.truncate(*log, 15));
     REQUIRE(log->log_end_offset() == 15);
-    REQUIRE(log->latest_epoch() == 1);
+    REQUIRE(log->epochs().latest() == 1);
     REQUIRE(read_all(world, *log, 0).size() == 15 * make_batch().size());
     REQUIRE(append(*log, make_batch({}, {5, 0, 16}), 3).error ==
             ErrorCode::out_of_order_sequence_number);
@@ -460,8 +460,8 @@ TEST_CASE("A follower takes gaps, skips what it has and refuses overlaps") {
     REQUIRE(log->append_as_follower(make_batch({.records = 3}, {}, 6), 0).error ==
             ErrorCode::offset_out_of_range);
     REQUIRE(log->append_as_follower(make_batch({}, {}, 20), 0).ok());
-    REQUIRE(log->read({8, 21, 100, true})->base_offset <= 20);
-    REQUIRE(log->read({8, 21, 100, true})->size > 0);
+    REQUIRE(Reader(*log).read({8, 21, 100, true})->base_offset <= 20);
+    REQUIRE(Reader(*log).read({8, 21, 100, true})->size > 0);
 }
 
 TEST_CASE("A follower takes messages of old formats as they are") {
@@ -493,9 +493,9 @@ TEST_CASE("A follower begins a segment where offsets are too far away for the on
         REQUIRE(log->append_as_follower(make_batch({}, {}, offset), 0).ok());
         log->invariants();
     }
-    REQUIRE(log->active_segment_base_offset() == kFar);
-    REQUIRE(log->segment_count() == 2);
-    REQUIRE(log->read({1, kFar + 6, 1000, true})->base_offset <= kFar);
+    REQUIRE(log->ends().active_segment == kFar);
+    REQUIRE(log->segment_starts().size() == 2);
+    REQUIRE(Reader(*log).read({1, kFar + 6, 1000, true})->base_offset <= kFar);
     REQUIRE(read_all(world, *log, 1).size() == 2 * make_batch().size());
     // Two batches that no segment can hold come from no leader.
     Bytes apart = make_batch({}, {}, 2 * kFar);
@@ -519,7 +519,7 @@ TEST_CASE("A follower leaves out a batch that was cut short, and those of a late
     REQUIRE(log->append_as_follower(later, 3).duplicate);
     REQUIRE(log->log_end_offset() == 2);
     REQUIRE(log->append_as_follower(later, 4).last_offset == 3);
-    REQUIRE(log->latest_epoch() == 4);
+    REQUIRE(log->epochs().latest() == 4);
     world.settle();
 }
 
@@ -528,9 +528,9 @@ TEST_CASE("An epoch that began at the end of a log and wrote nothing is cut away
     auto log = world.open();
     append(*log, make_batch(), 1);
     log->begin_leader_epoch(2);
-    REQUIRE(log->latest_epoch() == 2);
+    REQUIRE(log->epochs().latest() == 2);
     REQUIRE(world.truncate(*log, 1));
-    REQUIRE(log->latest_epoch() == 1);
+    REQUIRE(log->epochs().latest() == 1);
     world.settle();
 }
 
@@ -546,11 +546,11 @@ TEST_CASE("Deleted records move the log start and their segments go") {
     log->set_high_watermark(30);
     REQUIRE(log->advance_log_start_offset(25));
     log->invariants();
-    REQUIRE(log->read({24, 30, 100, true}).error().code == Errc::not_found);
+    REQUIRE(Reader(*log).read({24, 30, 100, true}).error().code == Errc::not_found);
     REQUIRE(*world.retain(*log));
     log->invariants();
     REQUIRE(log->log_start_offset() == 25);
-    REQUIRE(log->first_segment_base_offset() > 0);
+    REQUIRE(log->ends().first_segment > 0);
     world.settle();
 }
 
@@ -562,10 +562,10 @@ TEST_CASE("flush.messages syncs without being asked") {
     append(*log, make_batch());
     append(*log, make_batch());
     world.settle();
-    REQUIRE(log->recovery_point() == 0);
+    REQUIRE(log->durability().synced_end() == 0);
     append(*log, make_batch());
     world.settle();
-    REQUIRE(log->recovery_point() == 3);
+    REQUIRE(log->durability().synced_end() == 3);
 }
 
 TEST_CASE("flush.ms syncs what waited so long") {
@@ -575,13 +575,13 @@ TEST_CASE("flush.ms syncs what waited so long") {
     auto log = world.open(config);
     append(*log, make_batch());
     world.loop.advance(500ms);
-    log->flush_when_due();
+    log->durability().flush_when_due();
     world.settle();
-    REQUIRE(log->recovery_point() == 0);
+    REQUIRE(log->durability().synced_end() == 0);
     world.loop.advance(600ms);
-    log->flush_when_due();
+    log->durability().flush_when_due();
     world.settle();
-    REQUIRE(log->recovery_point() == 1);
+    REQUIRE(log->durability().synced_end() == 1);
 }
 
 }  // namespace partition_log_test

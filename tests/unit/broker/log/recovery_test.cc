@@ -72,11 +72,11 @@ TEST_CASE("A folder that a Java broker closed is opened as it is") {
         world.open(small_segments(), {.clean = true, .recovery_point = 30, .high_watermark = 30});
     REQUIRE(log->log_end_offset() == 30);
     REQUIRE(log->high_watermark() == 30);
-    REQUIRE(log->segment_count() == 3);
-    REQUIRE(log->latest_epoch() == 0);
+    REQUIRE(log->segment_starts().size() == 3);
+    REQUIRE(log->epochs().latest() == 0);
     REQUIRE(log->topic_id());
-    REQUIRE(log->active_producers().size() == 1);
-    REQUIRE(log->active_producers().front().last_sequence == 29);
+    REQUIRE(log->producers().producers().size() == 1);
+    REQUIRE(log->producers().producers().begin()->second.last_sequence() == 29);
     REQUIRE(read_all(world, *log, 0).size() == 3 * 980);
 }
 
@@ -88,9 +88,9 @@ TEST_CASE("An untouched folder ends at its snapshot only where the checkpoint sa
         small_segments(),
         {.clean = true, .recovery_point = checkpoint, .high_watermark = 30, .is_untouched = true});
     REQUIRE(world.writer->open_files()->open_count() == (checkpoint == 30 ? 0 : 3));
-    REQUIRE(log->active_producers().front().last_sequence == 29);
+    REQUIRE(log->producers().producers().begin()->second.last_sequence() == 29);
     REQUIRE(append(*log, make_batch()).first_offset == 30);
-    REQUIRE(log->offset_of_max_timestamp().value().value().offset ==
+    REQUIRE(Reader(*log).offset_of_max_timestamp().value().value().offset ==
             25);  // later ones share its time
 }
 
@@ -104,9 +104,9 @@ TEST_CASE("A folder that a Java broker left at a crash is recovered from the rec
     auto log = world.open(small_segments(), {.recovery_point = 20, .high_watermark = 25});
     REQUIRE(log->log_end_offset() == 30);
     REQUIRE(log->high_watermark() == 25);
-    REQUIRE(log->recovery_point() == 30);
+    REQUIRE(log->durability().synced_end() == 30);
     world.settle();
-    REQUIRE(log->close());
+    REQUIRE(log->parts().close());
     for (const char* name : {"00000000000000000020.log", "00000000000000000020.index",
                              "00000000000000000020.timeindex", "00000000000000000030.snapshot"}) {
         INFO(name);
@@ -120,7 +120,7 @@ TEST_CASE("Zeros behind the entries of an index are noticed though the marker sa
     put_golden(world);
     append_bytes(world, "00000000000000000000.index", Bytes(800));
     auto log = world.open(small_segments(), {.clean = true, .recovery_point = 30});
-    REQUIRE(log->read({7, 30, 10, true})->base_offset <= 7);
+    REQUIRE(Reader(*log).read({7, 30, 10, true})->base_offset <= 7);
     log->set_high_watermark(30);
     world.settle();
     REQUIRE(to_hex(world.files.contents(kFolder + "00000000000000000000.index")) ==
@@ -136,9 +136,9 @@ TEST_CASE("A damaged batch in the middle cuts the log there and drops later segm
     auto log = world.open(small_segments(), {.recovery_point = 0});
     REQUIRE(log->log_end_offset() > 10);
     REQUIRE(log->log_end_offset() < 20);
-    REQUIRE(log->segment_count() == 2);
+    REQUIRE(log->segment_starts().size() == 2);
     REQUIRE_FALSE(world.files.exists(kFolder + "00000000000000000020.log"));
-    REQUIRE(log->active_producers().front().last_sequence == log->log_end_offset() - 1);
+    REQUIRE(log->producers().producers().begin()->second.last_sequence() == log->log_end_offset() - 1);
     REQUIRE(append(*log, make_batch()).first_offset == log->log_end_offset() - 1);
 }
 
@@ -161,7 +161,7 @@ TEST_CASE("A wrong checksum ends the log only at or above the recovery point") {
     world.files.put(kFolder + "00000000000000000020.log", bytes);
     auto log = world.open(small_segments(), {.recovery_point = 25});
     REQUIRE(log->log_end_offset() == end);
-    REQUIRE(log->active_producers().front().last_sequence == end - 1);
+    REQUIRE(log->producers().producers().begin()->second.last_sequence() == end - 1);
 }
 
 TEST_CASE("Damage that only batches with wrong offsets follow is set aside with them") {
@@ -208,7 +208,7 @@ TEST_CASE("Missing indexes are built again") {
     REQUIRE(world.files.remove(kFolder + "00000000000000000010.index"));
     REQUIRE(world.files.remove(kFolder + "00000000000000000010.timeindex"));
     auto log = world.open(small_segments(), {.clean = true, .recovery_point = 30});
-    REQUIRE(log->read({17, 30, 10, true})->size > 0);
+    REQUIRE(Reader(*log).read({17, 30, 10, true})->size > 0);
     REQUIRE(to_hex(world.files.contents(kFolder + "00000000000000000010.index")) ==
             to_hex(golden("idx.00000000000000000010.index")));
     REQUIRE(to_hex(world.files.contents(kFolder + "00000000000000000010.timeindex")) ==
@@ -241,7 +241,7 @@ TEST_CASE("A finished cleaning is put in the place of the segments it covers") {
     world.files.put(kFolder + "00000000000000000000.log.swap", merged);
     world.files.put(kFolder + "00000000000000000000.index.swap", Bytes{});
     auto log = world.open(small_segments(), {.clean = true, .recovery_point = 30});
-    REQUIRE(log->segment_count() == 2);
+    REQUIRE(log->segment_starts().size() == 2);
     REQUIRE(log->log_end_offset() == 30);
     REQUIRE(read_all(world, *log, 0).size() == merged.size() + 980);
 }
@@ -280,7 +280,7 @@ TEST_CASE("A broken producer snapshot is given up for the one before") {
     put_golden(world);
     world.files.put(kFolder + "00000000000000000030.snapshot", Bytes(56));
     auto log = world.open(small_segments(), {.clean = true, .recovery_point = 30});
-    REQUIRE(log->active_producers().front().last_sequence == 29);
+    REQUIRE(log->producers().producers().begin()->second.last_sequence() == 29);
 }
 
 TEST_CASE("A snapshot that knows of later batches is given up for the one before") {
@@ -291,7 +291,7 @@ TEST_CASE("A snapshot that knows of later batches is given up for the one before
     REQUIRE(world.files.remove(kFolder + "00000000000000000030.snapshot"));
     auto log = world.open(small_segments(), {.clean = true, .recovery_point = 30});
     log->invariants();
-    REQUIRE(log->active_producers().front().last_sequence == 29);
+    REQUIRE(log->producers().producers().begin()->second.last_sequence() == 29);
     REQUIRE_FALSE(world.files.exists(kFolder + "00000000000000000020.snapshot"));
 }
 
@@ -302,13 +302,13 @@ TEST_CASE("What was closed is the same when opened again") {
         fill(*log, 40);
         log->set_high_watermark(33);
         world.settle();
-        REQUIRE(log->close());
+        REQUIRE(log->parts().close());
     }
     auto log =
         world.open(small_segments(), {.clean = true, .recovery_point = 40, .high_watermark = 33});
     REQUIRE(log->log_end_offset() == 40);
     REQUIRE(log->high_watermark() == 33);
-    REQUIRE((*log->offset_for_timestamp(1025, kNoLimit))->offset == 25);
+    REQUIRE((*Reader(*log).offset_for_timestamp(1025, kNoLimit))->offset == 25);
     fill(*log, 1);
     REQUIRE(log->log_end_offset() == 41);
 }
@@ -318,8 +318,8 @@ TEST_CASE("What a process that died has written is on the disk before it is show
     {
         auto log = world.open(small_segments());
         fill(*log, 30);
-        REQUIRE(log->drain());
-        REQUIRE(log->recovery_point() == 0);
+        REQUIRE(log->parts().queue()->drain());
+        REQUIRE(log->durability().synced_end() == 0);
     }
     world.writer->open_files()->close_all();
     REQUIRE(world.open(small_segments())->log_end_offset() == 30);
@@ -371,7 +371,7 @@ TEST_CASE("A crash at any step of a cut through several segments leaves no gap")
         World world;
         auto log = world.open(small_segments());
         fill(*log, 50);
-        log->sync_soon();
+        log->durability().sync_soon();
         world.settle();
         const Bytes whole = read_all(world, *log, 0);
         taken = 0;
@@ -418,7 +418,7 @@ TEST_CASE("A follower of a compacted log is whole after a crash") {
             REQUIRE(log->append_as_follower(batch, 0).ok());
             log->invariants();
         }
-        REQUIRE(log->segment_count() == 2);
+        REQUIRE(log->segment_starts().size() == 2);
         world.settle();
     }
     world.writer->open_files()->close_all();
@@ -432,14 +432,14 @@ TEST_CASE("An aborted transaction is listed again after a crash") {
         auto log = world.open();
         append(*log, make_batch({.records = 2}, {9, 0, 0, true}));
         append(*log, make_marker(9, 0, false), 0, AppendOrigin::coordinator);
-        log->sync_soon();
+        log->durability().sync_soon();
         world.settle();
-        recovery_point = log->recovery_point();
+        recovery_point = log->durability().synced_end();
     }
     world.crash();
     auto log = world.open({}, {.recovery_point = recovery_point, .high_watermark = 3});
     REQUIRE(log->log_end_offset() == 3);
-    REQUIRE(log->aborted_transactions(0, 3)->size() == 1);
+    REQUIRE(Reader(*log).aborted_transactions(0, 3)->size() == 1);
     REQUIRE(log->last_stable_offset() == 3);
 }
 
@@ -453,7 +453,7 @@ TEST_CASE("After a clean start a producer may repeat its last five batches once 
             REQUIRE(append(*log, sent.back()).ok());
         }
         world.settle();
-        REQUIRE(log->close());
+        REQUIRE(log->parts().close());
     }
     auto log =
         world.open(small_segments(), {.clean = true, .recovery_point = 12, .high_watermark = 12});
@@ -475,9 +475,9 @@ TEST_CASE("After a crash a producer may repeat each of its last five batches") {
             sent.push_back(make_batch({.value_bytes = 300}, {5, 0, i}));
             REQUIRE(append(*log, sent.back()).first_offset == i);
         }
-        log->sync_soon();
+        log->durability().sync_soon();
         world.settle();
-        REQUIRE(log->segment_count() > 4);
+        REQUIRE(log->segment_starts().size() > 4);
     }
     world.crash();
     auto log = world.open(config, {.recovery_point = 12, .high_watermark = 12});
@@ -514,15 +514,15 @@ TEST_CASE("Whatever was flushed survives any crash") {
                                     .value_bytes = random.below(120)};
                     REQUIRE(append(*log, make_batch(content)).ok());
                 } else if (what < 9) {
-                    log->sync_soon();
+                    log->durability().sync_soon();
                     if (random.chance(0.7)) {
                         world.settle();
                         flushed = read_all(world, *log, 0);
                         flushed_end = log->log_end_offset();
-                        REQUIRE(log->recovery_point() == flushed_end);
+                        REQUIRE(log->durability().synced_end() == flushed_end);
                     }
                 } else {
-                    checkpoint = log->recovery_point();
+                    checkpoint = log->durability().synced_end();
                 }
                 log->invariants();
             }
@@ -545,7 +545,7 @@ TEST_CASE("Whatever was flushed survives any crash") {
             REQUIRE(std::equal(flushed.begin(), flushed.end(), all.begin()));
             checkpoint = std::min(checkpoint, log->log_end_offset());
             for (std::int64_t offset = 0; offset < log->log_end_offset(); offset += 3) {
-                const auto read = log->read({offset, log->log_end_offset(), 1, true});
+                const auto read = Reader(*log).read({offset, log->log_end_offset(), 1, true});
                 REQUIRE(read);
                 REQUIRE(read->base_offset <= offset);
                 REQUIRE(read->end_offset > offset);
@@ -560,12 +560,12 @@ TEST_CASE("After an orderly end a log remembers its newest time, whatever comes 
         auto log = world.open();
         REQUIRE(append(*log, make_batch({.timestamp = 9000})).ok());
         world.settle();
-        REQUIRE(log->close());
+        REQUIRE(log->parts().close());
     }
     world.writer->open_files()->close_all();
     auto log = world.open({}, {.clean = true, .recovery_point = 1, .high_watermark = 1});
     REQUIRE(append(*log, make_batch({.timestamp = 5000})).ok());
-    const auto found = log->offset_for_timestamp(8000, 2);
+    const auto found = Reader(*log).offset_for_timestamp(8000, 2);
     REQUIRE(found);
     REQUIRE(*found);
     REQUIRE((*found)->offset == 0);
@@ -584,9 +584,9 @@ TEST_CASE("a search by time looks into compressed messages of old formats") {
                         batch, {.magic = 1, .first_offset = 0, .inflated_bytes_max = 1 << 20}));
     const auto log = world.open(small_segments(), {});
     REQUIRE(log->log_end_offset() == 3);
-    REQUIRE((*log->offset_for_timestamp(0, kNoLimit))->offset == 0);
-    REQUIRE((*log->offset_for_timestamp(1500, kNoLimit))->offset == 1);
-    REQUIRE((*log->offset_of_max_timestamp())->offset == 2);
+    REQUIRE((*Reader(*log).offset_for_timestamp(0, kNoLimit))->offset == 0);
+    REQUIRE((*Reader(*log).offset_for_timestamp(1500, kNoLimit))->offset == 1);
+    REQUIRE((*Reader(*log).offset_of_max_timestamp())->offset == 2);
 }
 
 }  // namespace recovery_test

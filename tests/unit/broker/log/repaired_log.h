@@ -6,7 +6,6 @@
 
 #include "broker/log/batch_records.h"
 #include "broker/log/file_names.h"
-#include "broker/log/stretch_check.h"
 #include "tests/unit/broker/log/fixture.h"
 
 namespace millrace::broker::log::testing::repair {
@@ -28,7 +27,7 @@ struct RepairedLog : World {
 
     void sync() {
         log->set_high_watermark(log->log_end_offset());
-        log->sync_soon();
+        log->durability().sync_soon();
         settle();
     }
     // Removes what is superseded, and with more passes the tombstones and the spent markers too.
@@ -36,9 +35,9 @@ struct RepairedLog : World {
         for (int pass = 0; pass < passes; ++pass) {
             sync();
             loop.advance(1s);
-            CompactionPlan plan = log->compaction_plan();
+            CompactionPlan plan = compaction_plan_of(log->parts());
             plan.first_dirty = 0;
-            log->compact(plan, {.lane = runtime::DiskLane{7},
+            broker::log::compact(log->parts(), plan, {.lane = runtime::DiskLane{7},
                                 .key_memory_bytes = 1 << 20,
                                 .load_factor = 0.9,
                                 .piece_bytes = 700,
@@ -49,10 +48,10 @@ struct RepairedLog : World {
     }
     void restart(bool is_clean) {
         const LoadHints hints{.clean = is_clean,
-                              .recovery_point = log->recovery_point(),
+                              .recovery_point = log->durability().synced_end(),
                               .high_watermark = log->high_watermark(),
                               .cleaned_to = log->cleaned_to()};
-        REQUIRE((!is_clean || log->close()));
+        REQUIRE((!is_clean || log->parts().close()));
         log.reset();
         crash();
         files.set_fault(nullptr);
@@ -62,7 +61,7 @@ struct RepairedLog : World {
 
     Result<Bytes> serve(std::int64_t offset, std::uint32_t max_bytes = 200) {
         const ReadResult read =
-            TRY(read_verified(*log, {offset, log->log_end_offset(), max_bytes, true}));
+            TRY(Reader(*log).read_verified({offset, log->log_end_offset(), max_bytes, true}));
         Bytes bytes(read.size);
         if (read.size > 0) {
             TRY(read.file->read_at(read.position, bytes));
@@ -92,7 +91,7 @@ struct RepairedLog : World {
     }
     Offsets aborted() {
         Offsets first_offsets;
-        for (const auto& found : log->aborted_transactions(0, log->log_end_offset()).value()) {
+        for (const auto& found : Reader(*log).aborted_transactions(0, log->log_end_offset()).value()) {
             first_offsets.push_back(found.first_offset);
         }
         return first_offsets;
@@ -100,7 +99,7 @@ struct RepairedLog : World {
     // What a consumer with read_committed makes of the log, if it gets all of it in one response.
     Table table() {
         Table values;
-        auto pending = log->aborted_transactions(0, log->log_end_offset()).value();
+        auto pending = Reader(*log).aborted_transactions(0, log->log_end_offset()).value();
         std::set<std::int64_t> aborting;
         visit([&](const BatchHeader& header, BytesView batch) {
             std::erase_if(pending, [&](const AbortedTransaction& one) {

@@ -51,7 +51,7 @@ struct Pair {
     void roll() {
         put("padding", "");
         for (RepairedLog* replica : {&own, &other}) {
-            REQUIRE(replica->log->roll());
+            REQUIRE(broker::log::testing::roll(*replica->log));
             replica->sync();
         }
     }
@@ -218,8 +218,8 @@ TEST_CASE("The repair of a marker ends its transaction") {
     pair.own.repair_from(pair.other);
 
     REQUIRE_FALSE(pair.own.log->is_in_doubt());
-    REQUIRE(pair.own.log->segment_count() == 1);
-    REQUIRE(pair.own.log->latest_epoch() == pair.epoch);
+    REQUIRE(pair.own.log->segment_starts().size() == 1);
+    REQUIRE(pair.own.log->epochs().latest() == pair.epoch);
     if (GENERATE(false, true)) {
         pair.own.restart(false);
     }
@@ -346,7 +346,7 @@ TEST_CASE("A plausible epoch that the file of the epochs lacks stays readable") 
         pair.epoch = epoch;
         pair.put("a", "value");
     }
-    REQUIRE(pair.own.log->close());
+    REQUIRE(pair.own.log->parts().close());
     const std::string stored = GENERATE("0\n1\n0 0\n", "0\n2\n0 0\n4 2\n", "0\n2\n0 0\n6 3\n");
     pair.own.files.put(kFolder + "leader-epoch-checkpoint", as_bytes(stored));
     pair.own.restart(true);

@@ -53,7 +53,7 @@ struct Disk : World {
     }
     void sync() {
         log().set_high_watermark(log().log_end_offset());
-        log().sync_soon();
+        log().durability().sync_soon();
         settle();
     }
     void stop(bool is_clean) {
@@ -89,7 +89,7 @@ struct Disk : World {
         });
     }
     bool can_read(std::int64_t offset) {
-        const auto read = log().read({offset, log().log_end_offset(), 1, true});
+        const auto read = Reader(log()).read({offset, log().log_end_offset(), 1, true});
         return read && read->base_offset == offset;
     }
     std::uint64_t stray_bytes() {

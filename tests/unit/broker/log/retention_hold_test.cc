@@ -38,7 +38,7 @@ struct Held : World {
         REQUIRE(directory->create({"t", 0}, std::nullopt));
         for (std::int32_t i = 0; i < kSegments; ++i) {
             REQUIRE(append(log(), make_batch({}, {.id = 7, .epoch = 0, .sequence = i})).ok());
-            REQUIRE(log().roll());
+            REQUIRE(roll(log()));
         }
         log().set_high_watermark(kSegments);
         settle();
@@ -84,12 +84,12 @@ TEST_CASE("A hold keeps expired records and producers, counts them, and ends at 
     held.directory->set_producer_id_expiration(1);
     held.pass(40);
     REQUIRE(held.log().log_start_offset() == 0);
-    REQUIRE(held.log().active_producer(7));
+    REQUIRE(held.log().producers().find(7));
     held.hold(false);
     held.pass(0);
     REQUIRE(held.cleaner->held_bytes() == nullptr);
     REQUIRE(held.log().log_start_offset() == Held::kSegments);
-    REQUIRE_FALSE(held.log().active_producer(7));
+    REQUIRE_FALSE(held.log().producers().find(7));
 }
 
 TEST_CASE("DeleteRecords frees its segments during a hold, and the figure follows the settings") {
@@ -97,7 +97,7 @@ TEST_CASE("DeleteRecords frees its segments during a hold, and the figure follow
     held.hold(true);
     REQUIRE(held.log().advance_log_start_offset(30));
     held.pass(40);
-    REQUIRE(held.log().first_segment_base_offset() == 30);
+    REQUIRE(held.log().ends().first_segment == 30);
     REQUIRE(held.cleaner->held_bytes()->retention == 70 * held.batch_bytes);
     held.config.retention_ms = -1;
     held.hold(true);
@@ -112,11 +112,11 @@ TEST_CASE("A hold stops compaction, also one that has begun") {
     Held held(config);
     if (has_begun) {
         held.hold(false);
-        REQUIRE(held.log().is_compacting());
+        REQUIRE(held.log().parts().claims().is_rewriting());
     }
     held.hold(true);
     held.pass(5);
-    REQUIRE_FALSE(held.log().is_compacting());  // which would keep a repair waiting
+    REQUIRE_FALSE(held.log().parts().claims().is_rewriting());  // which would keep a repair waiting
     REQUIRE(held.log().size_bytes() == Held::kSegments * held.batch_bytes);
     REQUIRE(held.cleaner->held_bytes()->retention == 0);
     REQUIRE(held.cleaner->held_bytes()->compaction == Held::kSegments * held.batch_bytes);

@@ -76,7 +76,7 @@ struct Broker {
         const Content content{.timestamp = ++stamp, .value_bytes = value_bytes};
         Bytes batch = make_batch(content, {}, to.log_end_offset());
         REQUIRE(to.append_as_follower(batch, 0).ok());
-        to.make_durable_soon();
+        to.durability().make_durable_soon();
         return batch;
     }
     void round(std::size_t value_bytes = 100) {
@@ -85,7 +85,7 @@ struct Broker {
         }
         settle();
         for (std::int32_t partition = 0; partition < partitions; ++partition) {
-            REQUIRE(log(partition).durable_end_offset() == log(partition).log_end_offset());
+            REQUIRE(log(partition).durability().durable_end() == log(partition).log_end_offset());
         }
         directory().invariants();
     }
@@ -93,7 +93,7 @@ struct Broker {
     void fill_journal() {
         round();
         round();
-        REQUIRE(log(0).recovery_point() < log(0).durable_end_offset());
+        REQUIRE(log(0).durability().synced_end() < log(0).durability().durable_end());
     }
     std::string stored(std::int32_t partition) {
         const std::string folder = "/logs/t-" + std::to_string(partition);
@@ -127,9 +127,9 @@ struct History {
         if (log.log_end_offset() < std::ssize(batches)) {
             cut(log.log_end_offset());
         }
-        if (log.durable_end_offset() > durable_end) {
+        if (log.durability().durable_end() > durable_end) {
             before_cuts.clear();
-            durable_end = log.durable_end_offset();
+            durable_end = log.durability().durable_end();
         }
     }
     void cut(std::int64_t end) {
@@ -183,7 +183,7 @@ TEST_CASE("While few logs are busy, their segments are written at once", "[journ
     Broker broker(2, 8 << 20);
     broker.fill_journal();
     broker.round();
-    REQUIRE(broker.log(0).written_end_offset() == 3);
+    REQUIRE(broker.log(0).durability().written_end() == 3);
 }
 
 TEST_CASE("The appends of a coordinator are durable at once, and share a write to their segment",
@@ -194,14 +194,14 @@ TEST_CASE("The appends of a coordinator are durable at once, and share a write t
     PartitionLog& log = **broker.directory().create(id, kafka::Uuid{{std::byte{2}}});
     for (std::int64_t end = 1; end <= 4; ++end) {
         REQUIRE(append(log, make_batch()).ok());
-        log.make_durable_soon();
+        log.durability().make_durable_soon();
         broker.settle();
-        REQUIRE(log.durable_end_offset() == end);
+        REQUIRE(log.durability().durable_end() == end);
     }
-    REQUIRE(log.written_end_offset() == 1);
+    REQUIRE(log.durability().written_end() == 1);
     SECTION("within a second") {
         broker.run(1s);
-        REQUIRE(log.written_end_offset() == 4);
+        REQUIRE(log.durability().written_end() == 4);
     }
     SECTION("or at the replay after a crash") {
         broker.crash(Crash::process);
@@ -247,10 +247,10 @@ TEST_CASE("A full journal holds producers back until logs are synced", "[journal
         broker.settle();
     }
     REQUIRE(broker.figures().full > 0);
-    REQUIRE(broker.log(0).durable_end_offset() < 6);
+    REQUIRE(broker.log(0).durability().durable_end() < 6);
     broker.process->disk.release(broker.directory().threads().syncs);
     broker.settle();
-    REQUIRE(broker.log(0).durable_end_offset() == 10);
+    REQUIRE(broker.log(0).durability().durable_end() == 10);
     const std::uint64_t appends = broker.figures().appends;
     broker.round();
     REQUIRE(broker.figures().appends == appends + 1);
@@ -298,7 +298,7 @@ TEST_CASE("Without room for a journal the logs are synced one by one", "[journal
     broker.round();
     broker.round();
     REQUIRE(broker.directory().online());
-    REQUIRE(broker.log(0).recovery_point() == 2);
+    REQUIRE(broker.log(0).durability().synced_end() == 2);
     REQUIRE_FALSE(broker.has_journal());
     broker.files.free = 1 << 30;
     broker.files.set_fault(nullptr);
@@ -345,7 +345,7 @@ TEST_CASE("A failed journal write or checkpoint takes the directory offline", "[
     broker.produce(0);
     broker.run(31s);
     REQUIRE_FALSE(broker.directory().online());
-    const std::int64_t acknowledged = broker.log(0).durable_end_offset();
+    const std::int64_t acknowledged = broker.log(0).durability().durable_end();
     REQUIRE(acknowledged == (failing == ".log" ? 3 : 2));
     REQUIRE(broker.directory().close());
     REQUIRE(broker.has_journal());
@@ -397,7 +397,7 @@ TEST_CASE("A future log is never journaled", "[journal]") {
     for (std::int64_t offset = 0; offset < 3; ++offset) {
         REQUIRE(future.append_as_follower(make_batch({}, {}, offset), 0).ok());
         broker.settle();
-        REQUIRE(future.recovery_point() == offset + 1);
+        REQUIRE(future.durability().synced_end() == offset + 1);
     }
 }
 
@@ -406,15 +406,15 @@ TEST_CASE("A closed segment is compacted only when replay would not write to it"
     broker.fill_journal();
     PartitionLog& log = broker.log(0);
     log.set_high_watermark(2);
-    REQUIRE(log.roll());
-    while (log.recovery_point() < 2) {
+    REQUIRE(roll(log));
+    while (log.durability().synced_end() < 2) {
         broker.process->disk.run_one();
         broker.process->loop.run_until_idle();
     }
-    REQUIRE(log.compaction_plan().end == 0);
+    REQUIRE(compaction_plan_of(log.parts()).end == 0);
     broker.settle();
-    REQUIRE(log.compaction_plan().end == 2);
-    log.compact(log.compaction_plan(), {.lane = broker.process->disk.new_lane(),
+    REQUIRE(compaction_plan_of(log.parts()).end == 2);
+    broker::log::compact(log.parts(), compaction_plan_of(log.parts()), {.lane = broker.process->disk.new_lane(),
                                         .key_memory_bytes = 1 << 16,
                                         .load_factor = 0.9,
                                         .piece_bytes = 1 << 16,
@@ -452,7 +452,7 @@ TEST_CASE("A crash at any point keeps what was durable, and brings nothing back 
     broker.fill_journal();
     std::array<History, 2> histories;
     for (std::int32_t partition = 0; partition < 2; ++partition) {
-        broker.log(partition).sync_soon();
+        broker.log(partition).durability().sync_soon();
         broker.settle();
         const std::string first = broker.stored(partition);
         histories.at(static_cast<std::size_t>(partition)) = {
@@ -463,7 +463,7 @@ TEST_CASE("A crash at any point keeps what was durable, and brings nothing back 
         History& history = histories.at(static_cast<std::size_t>(partition));
         PartitionLog& log = broker.log(partition);
         const std::uint64_t choice = random.below(20);
-        if (choice < 5 && log.is_settled() && !log.is_truncating()) {
+        if (choice < 5 && log.durability().is_settled() && !log.is_truncating()) {
             history.batches.push_back(to_text(broker.produce(partition, choice == 0 ? 4500 : 100)));
         } else if (choice == 5 && log.log_end_offset() > 2) {
             log.truncate_to(log.log_end_offset() - random.between(1, 2), [](const Status&) {});

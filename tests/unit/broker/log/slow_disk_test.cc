@@ -74,7 +74,7 @@ TEST_CASE("A truncation changes nothing until a thread has planned it") {
     REQUIRE_FALSE(world.log().is_truncating());
     const int end = leads ? 20 : 13;
     REQUIRE(world.log().log_end_offset() == end);
-    REQUIRE(world.log().active_producer(7)->last_sequence == end - 1);
+    REQUIRE(world.log().producers().find(7)->last_sequence() == end - 1);
     if (!leads) {
         REQUIRE(append(world.log(), make_batch({}, {7, 0, 13})).first_offset == 13);
     }
@@ -108,17 +108,17 @@ TEST_CASE("A log is created only after an earlier one of its name has been renam
     REQUIRE(world.directory->remove(kId));
     REQUIRE(world.directory->create(kId, std::nullopt));
     REQUIRE(append(world.log(), make_batch()).ok());
-    world.log().sync_soon();
+    world.log().durability().sync_soon();
     world.settle();
     REQUIRE(world.directory->is_changing(kId));
-    REQUIRE(world.log().written_end_offset() == 0);
+    REQUIRE(world.log().durability().written_end() == 0);
     is_short = false;
     for (int i = 0; i < 5; ++i) {
         world.loop.advance(100ms);
         world.settle();
     }
     REQUIRE_FALSE(world.directory->is_changing(kId));
-    REQUIRE(world.log().recovery_point() == 1);
+    REQUIRE(world.log().durability().synced_end() == 1);
     world.restart();
     REQUIRE(world.log().log_end_offset() == 1);
     REQUIRE(world.directory->space().stray_count == 0);
@@ -148,7 +148,7 @@ TEST_CASE("Retention waits for the metadata, and for the indexes of old segments
     world.loop.advance(10s);
     world.settle();
     // By their file times the segments have expired, but those do not count.
-    REQUIRE_FALSE(world.log().apply_retention().value());
+    REQUIRE_FALSE(apply_retention(world.log().parts()).value());
     world.disk.release(world.directory->threads().reads);
     world.settle();
     REQUIRE(world.log().log_start_offset() > 0);

@@ -26,9 +26,9 @@ struct Disk : World {
             REQUIRE(append(*log, make_batch()).ok());
         }
         if (is_synced) {
-            log->sync_soon();
+            log->durability().sync_soon();
         }
-        log->write_soon();
+        log->durability().write_soon();
         settle();
         log->set_high_watermark(9);
         REQUIRE(log->advance_log_start_offset(6));
@@ -44,10 +44,10 @@ struct Disk : World {
     void require_wait_for_checkpoint() {
         settle();
         REQUIRE(has_old_start());
-        REQUIRE_FALSE(log->is_settled());
+        REQUIRE_FALSE(log->durability().is_settled());
         disk.release(directory->threads().background);
         settle();
-        REQUIRE(log->is_settled());
+        REQUIRE(log->durability().is_settled());
         REQUIRE_FALSE(has_old_start());
     }
 
@@ -71,7 +71,7 @@ TEST_CASE("A log with the name of a deleted one waits for the checkpoint") {
         disk.settle();
     }
     disk.log = *disk.directory->create(kPartition, std::nullopt);
-    REQUIRE((*disk.directory->create({"other", 0}, std::nullopt))->is_settled());
+    REQUIRE((*disk.directory->create({"other", 0}, std::nullopt))->durability().is_settled());
     disk.require_wait_for_checkpoint();
 }
 
@@ -80,7 +80,7 @@ TEST_CASE("A new log does not wait once the entries of the deleted one are gone"
     REQUIRE(disk.directory->remove(kPartition));
     disk.disk.release(disk.directory->threads().background);
     disk.settle();
-    REQUIRE((*disk.directory->create(kPartition, std::nullopt))->is_settled());
+    REQUIRE((*disk.directory->create(kPartition, std::nullopt))->durability().is_settled());
 }
 
 }  // namespace stale_checkpoints_test

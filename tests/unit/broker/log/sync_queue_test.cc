@@ -49,12 +49,12 @@ struct ManyLogs : World {
     void store(int logs) {
         for (int i = 0; i < logs; ++i) {
             append(*directory->find({"t", i}), make_batch());
-            directory->find({"t", i})->sync_soon();
+            directory->find({"t", i})->durability().sync_soon();
         }
         settle();
     }
     std::ptrdiff_t count_synced_to(std::int64_t offset) const {
-        return std::ranges::count(directory->all(), offset, &PartitionLog::recovery_point);
+        return std::ranges::count(directory->all(), offset, [](const auto* log) { return log->ends().synced; });
     }
     int take_volume_syncs() { return std::exchange(whole.volume_syncs, 0); }
 

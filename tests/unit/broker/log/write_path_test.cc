@@ -1,5 +1,5 @@
 // How the appends of logs reach their files without a file call on the loop.
-#include "broker/log/log_state.h"
+#include "broker/log/log_parts.h"
 #include "tests/unit/broker/log/fixture.h"
 
 namespace write_path_test {
@@ -61,18 +61,18 @@ TEST_CASE("Appends, rolls and aborts make no file call on the loop") {
     for (int i = 0; i < 10; ++i) {
         REQUIRE(append(log, make_batch({}, {9, 0, i, true}), i).ok());
         REQUIRE(append(log, make_marker(9, 0, false), i, AppendOrigin::coordinator).ok());
-        log.sync_soon();
+        log.durability().sync_soon();
         world.loop.run_until_idle();
     }
-    REQUIRE(log.segment_count() > 3);
+    REQUIRE(log.segment_starts().size() > 3);
     REQUIRE(world.calls() == 0);
-    REQUIRE(log.written_end_offset() == 1);
+    REQUIRE(log.durability().written_end() == 1);
     world.settle();
-    REQUIRE(log.written_end_offset() == 21);
+    REQUIRE(log.durability().written_end() == 21);
     world.files.crash();
     world.start();
     REQUIRE(world.log().log_end_offset() == 21);
-    REQUIRE(world.log().aborted_transactions(0, 21)->size() == 10);
+    REQUIRE(Reader(world.log()).aborted_transactions(0, 21)->size() == 10);
 }
 
 TEST_CASE("The appends of one turn take one job for all logs, and one write for each") {
@@ -94,42 +94,42 @@ TEST_CASE("A write and its sync are one job") {
     Directory world;
     PartitionLog& log = world.create();
     append(log, make_batch());
-    log.sync_soon();
+    log.durability().sync_soon();
     world.loop.run_until_idle();
     REQUIRE(world.disk.waiting() == 1);
     REQUIRE(world.disk.run_one());
     world.loop.run_until_idle();
-    REQUIRE(log.written_end_offset() == 2);
-    REQUIRE(log.recovery_point() == 2);
+    REQUIRE(log.durability().written_end() == 2);
+    REQUIRE(log.durability().synced_end() == 2);
 }
 
 TEST_CASE("A write that somebody waits for does not wait for a sync") {
     Directory world;
     PartitionLog& log = world.create();
     world.disk.hold(log.threads().syncs);
-    REQUIRE(log.roll());
+    REQUIRE(roll(log));
     append(log, make_batch());
-    log.write_soon();
+    log.durability().write_soon();
     world.settle();
-    REQUIRE(log.written_end_offset() == 2);
-    REQUIRE(log.recovery_point() == 0);
+    REQUIRE(log.durability().written_end() == 2);
+    REQUIRE(log.durability().synced_end() == 0);
 }
 
 TEST_CASE("Followers are woken for small appends at once, and for large ones after the write") {
     Directory world;
     PartitionLog& log = world.create();
-    log.set_has_followers(true);
+    log.durability().set_has_followers(true);
     append(log, make_batch());
     world.loop.run_until_idle();
-    REQUIRE(log.readable_end_offset() == 2);
+    REQUIRE(log.durability().readable_end() == 2);
     world.settle();
     append(log, make_batch({.value_bytes = 100'000}));
-    log.sync_soon();
+    log.durability().sync_soon();
     world.loop.run_until_idle();
-    REQUIRE(log.readable_end_offset() == 2);
+    REQUIRE(log.durability().readable_end() == 2);
     std::vector<std::pair<std::int64_t, std::int64_t>> seen;
     log.set_on_progress(
-        [&] { seen.emplace_back(log.readable_end_offset(), log.recovery_point()); });
+        [&] { seen.emplace_back(log.durability().readable_end(), log.durability().synced_end()); });
     world.settle();
     REQUIRE(seen == std::vector<std::pair<std::int64_t, std::int64_t>>{{3, 0}, {3, 3}});
 }
@@ -140,13 +140,13 @@ TEST_CASE("A directory with too many unwritten bytes holds its writers back") {
     PartitionLog& other = world.create(1);
     const Bytes batch = make_batch({.value_bytes = 400'000});
     for (int i = 0; i < 3; ++i) {
-        REQUIRE_FALSE(log.is_backlogged());
+        REQUIRE_FALSE(log.gate().is_backlogged());
         REQUIRE(append(log, batch).ok());
     }
-    REQUIRE(other.is_backlogged());
+    REQUIRE(other.gate().is_backlogged());
     std::vector<int> woken;
-    other.when_writable([&] { woken.push_back(1); });
-    log.when_writable([&] { woken.push_back(2); });
+    other.gate().when_open([&] { woken.push_back(1); });
+    log.gate().when_open([&] { woken.push_back(2); });
     world.loop.run_until_idle();
     REQUIRE(woken.empty());
     SECTION("until they are written") {
@@ -157,7 +157,7 @@ TEST_CASE("A directory with too many unwritten bytes holds its writers back") {
         world.loop.run_until_idle();
     }
     REQUIRE(woken == std::vector{1, 2});
-    REQUIRE_FALSE(other.is_backlogged());
+    REQUIRE_FALSE(other.gate().is_backlogged());
 }
 
 TEST_CASE("A failed write takes the directory offline, and moves no end") {
@@ -167,11 +167,11 @@ TEST_CASE("A failed write takes the directory offline, and moves no end") {
         return operation == "write" ? std::optional(Error{Errc::disk_full, "full"}) : std::nullopt;
     });
     REQUIRE(append(log, make_batch()).ok());
-    GENERATE(false, true) ? log.sync_soon() : log.write_soon();
+    GENERATE(false, true) ? log.durability().sync_soon() : log.durability().write_soon();
     world.settle();
     REQUIRE_FALSE(world.directory->online());
-    REQUIRE(log.written_end_offset() == 1);
-    REQUIRE(log.recovery_point() == 0);
+    REQUIRE(log.durability().written_end() == 1);
+    REQUIRE(log.durability().synced_end() == 0);
 }
 
 TEST_CASE("A sync does not count while its writes wait for a descriptor") {
@@ -181,13 +181,13 @@ TEST_CASE("A sync does not count while its writes wait for a descriptor") {
         return operation == "write" ? std::optional(Error{Errc::busy, "none"}) : std::nullopt;
     });
     append(log, make_batch());
-    log.sync_soon();
+    log.durability().sync_soon();
     world.settle();
-    REQUIRE(log.recovery_point() == 0);
+    REQUIRE(log.durability().synced_end() == 0);
     world.files.set_fault(nullptr);
     world.loop.advance(100ms);
     world.settle();
-    REQUIRE(log.recovery_point() == 2);
+    REQUIRE(log.durability().synced_end() == 2);
 }
 
 TEST_CASE("Records that are dropped before their write do not raise the written end") {
@@ -197,7 +197,7 @@ TEST_CASE("Records that are dropped before their write do not raise the written 
     world.loop.run_until_idle();
     REQUIRE(log->truncate_fully_and_start_at(2));
     world.settle();
-    REQUIRE(log->written_end_offset() == 2);
+    REQUIRE(log->durability().written_end() == 2);
 }
 
 TEST_CASE("The first append after a clean start reads nothing on the loop") {
@@ -205,35 +205,35 @@ TEST_CASE("The first append after a clean start reads nothing on the loop") {
     append(world.create(), make_batch({.timestamp = 2000}));
     world.restart();
     PartitionLog& log = world.log();
-    REQUIRE(log.is_backlogged());
+    REQUIRE(log.gate().is_backlogged());
     SECTION("a writer that waits goes on in the active segment, until that is old") {
         bool is_woken = false;
-        log.when_writable([&] { is_woken = !log.is_backlogged(); });
+        log.gate().when_open([&] { is_woken = !log.gate().is_backlogged(); });
         world.settle();
         REQUIRE(is_woken);
         world.count_calls();
         REQUIRE(append(log, make_batch({.timestamp = 3000})).ok());
-        REQUIRE(log.segment_count() == 1);
+        REQUIRE(log.segment_starts().size() == 1);
         REQUIRE(append(log, make_batch({.timestamp = 7000})).ok());
     }
     SECTION("a follower asks until the log is prepared") {
-        REQUIRE_FALSE(log.prepare_append());
+        REQUIRE_FALSE(log.gate().prepare());
         world.settle();
-        REQUIRE(log.prepare_append());
+        REQUIRE(log.gate().prepare());
         world.count_calls();
         REQUIRE(log.append_as_follower(make_batch({.timestamp = 3000}, {}, 2), 0).ok());
-        REQUIRE(log.segment_count() == 1);
-        REQUIRE(log.roll());
+        REQUIRE(log.segment_starts().size() == 1);
+        REQUIRE(roll(log));
     }
     SECTION("a writer that does not wait begins a segment") {
         world.count_calls();
         REQUIRE(append(log, make_batch({.timestamp = 3000})).ok());
     }
     REQUIRE(world.calls() == 0);
-    REQUIRE(log.segment_count() == 2);
+    REQUIRE(log.segment_starts().size() == 2);
     world.restart();
-    REQUIRE((*world.log().offset_for_timestamp(1500, kNoLimit))->offset == 1);
-    REQUIRE((*world.log().offset_for_timestamp(2500, kNoLimit))->offset == 2);
+    REQUIRE((*Reader(world.log()).offset_for_timestamp(1500, kNoLimit))->offset == 1);
+    REQUIRE((*Reader(world.log()).offset_for_timestamp(2500, kNoLimit))->offset == 2);
 }
 
 TEST_CASE("A follower verifies only the checksums that were not verified before") {
@@ -248,12 +248,11 @@ TEST_CASE("A follower verifies only the checksums that were not verified before"
 TEST_CASE("A roll does not replace a segment that has bytes but no offsets") {
     World world;
     world.files.put("/logs/t-0/00000000000000000007.log", to_bytes("damaged"));
-    LogState state(world.context(), {"t", 0}, "/logs/t-0", {});
+    const auto log = std::make_shared<LogParts>(LogHome(world.context(), {"t", 0}, "/logs/t-0", {}), 0);
     SegmentFiles files;
     files.log_bytes = 7;
-    state.segments[7] = Segment::adopt(*state.queue, 7, files);
-    state.log_end = 7;
-    REQUIRE_FALSE(roll_segment(state));
+    log->segments().roll(Segment::adopt(*log->queue(), 7, files));
+    REQUIRE_FALSE(log->roller().roll());
     REQUIRE(to_text(world.files.contents("/logs/t-0/00000000000000000007.log")) == "damaged");
 }
 

@@ -130,7 +130,7 @@ TEST_CASE("a producer is not read while its log directory has no room") {
     broker.disk.hold(broker.log().threads().writes);
     broker.disk.hold(broker.log().threads().syncs);
     Producer filler(broker);
-    while (!broker.log().is_backlogged()) {
+    while (!broker.log().gate().is_backlogged()) {
         filler.send(Codec::none, 1'000'000);
         REQUIRE(filler.wire->unread.empty());
     }

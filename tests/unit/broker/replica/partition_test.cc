@@ -63,10 +63,10 @@ TEST_CASE("a written record is acknowledged before its sync only with page cache
     world.disk.hold(syncs);
     append();
     append();
-    log->write_soon();
+    log->durability().write_soon();
     world.settle();
-    REQUIRE(log->written_end_offset() == 3);
-    REQUIRE(log->durable_end_offset() <= 1);
+    REQUIRE(log->durability().written_end() == 3);
+    REQUIRE(log->durability().durable_end() <= 1);
     const bool waits = durability == replica::Durability::synced;
     REQUIRE(answers.size() == (waits ? 1 : 3));
     REQUIRE(partition.high_watermark() == (waits ? 1 : 3));
