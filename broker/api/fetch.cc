@@ -3,6 +3,7 @@
 #include <list>
 #include <set>
 
+#include "broker/api/disk_wait.h"
 #include "broker/api/fetch_reader.h"
 #include "broker/api/message_sets.h"
 #include "broker/replica/replication.h"
@@ -19,12 +20,6 @@ using replica::TopicCounter;
 // follower caught up, and passes on what no watcher is told of: a new log start, a nearer replica.
 constexpr Duration kRestMax = 1s;
 constexpr int kTurnsWithinLag = 10;
-// How long other news wait for partitions that are being read from a disk. Producers wait for the
-// fresh records that a follower is to get, so those have a shorter limit.
-constexpr Duration kReadGrace = 250ms;
-constexpr Duration kReplicationReadGrace = 2ms;
-// How long a fetch with nothing else to tell waits for a disk after its own time-out.
-constexpr Duration kReadWaitMax = 10s;
 
 // Wakes a partition that rests in a session.
 struct Rest {
@@ -76,7 +71,7 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
     void start() {
         const Instant now = x_services.loop.now();
         x_deadline = now + std::chrono::milliseconds(std::max(x_request.max_wait_ms, 0));
-        x_read_deadline = x_deadline + kReadWaitMax;  // a read may begin at the deadline
+        x_first_deadline = x_deadline;
         answer_or_wait();
     }
 
@@ -102,12 +97,13 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
         if (!attempt.reading_since) {
             return due;
         }
+        DiskWait wait{x_first_deadline, *attempt.reading_since};
         if (!attempt.has_news) {
-            return x_read_deadline;
+            return wait.end();
         }
-        const bool is_replication = is_follower() && attempt.has_fresh_records;
-        return std::max(
-            due, *attempt.reading_since + (is_replication ? kReplicationReadGrace : kReadGrace));
+        wait.news = is_follower() && attempt.has_fresh_records ? ReadyNews::for_replication
+                                                               : ReadyNews::for_consumer;
+        return std::max(due, wait.end());
     }
 
     void answer_or_wait() {
@@ -324,7 +320,7 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
         is_follower() ? x_services.requests.follower_fetches : x_services.requests.consumer_fetches,
         x_call.version(), x_services.loop};
     Instant x_deadline{};       // of the wait for more records
-    Instant x_read_deadline{};  // of the wait for a disk
+    Instant x_first_deadline{};  // as the request has set it
     bool x_is_charged = false;  // to the quota, by an attempt that found only gaps
     bool x_holds_requests = false;
     std::vector<Waited> x_waited;

@@ -1,6 +1,7 @@
 // ShareFetch: the share session, the choice of partitions, and the wait for records.
 #include <algorithm>
 
+#include "broker/api/disk_wait.h"
 #include "broker/api/share_acknowledge.h"
 
 namespace millrace::broker::api {
@@ -12,10 +13,6 @@ using kafka::ShareFetchResponse;
 using queue::ShareSessions;
 
 constexpr std::int8_t kRecordLimitMode = 1;
-// How long records that are at hand wait for a partition that is being read or loaded.
-constexpr Duration kShareGrace = 100ms;
-// How long a fetch with nothing else to tell waits for a disk after its own time-out.
-constexpr Duration kShareReadWaitMax = 10s;
 
 // One request. Its session owns it while it waits for records, and its queues own it while its
 // acknowledgements are written. The response leaves when both have ended.
@@ -222,7 +219,7 @@ ShareFetch::Survey ShareFetch::survey(bool may_read) {
         found.lease_wait_end = std::max(found.lease_wait_end, offer.lease_wait_end);
         if (offer.busy_since) {
             found.is_reading |= offer.records > 0;
-            const Instant end = *offer.busy_since + kShareGrace;
+            const Instant end = DiskWait{x_deadline, *offer.busy_since, ReadyNews::for_queue}.end();
             if (end <= now) {
                 continue;
             }
@@ -295,7 +292,7 @@ void ShareFetch::wake() {
     if (x_bytes_min <= 0 && found.has_room) {
         x_deadline = std::min(x_deadline, now);
     }
-    const Instant end = found.is_reading ? x_deadline + kShareReadWaitMax : x_deadline;
+    const Instant end = found.is_reading ? DiskWait{x_deadline, now}.end() : x_deadline;
     const Instant next_look = std::min(end, found.grace_end.value_or(end));
     if (x_candidates.empty()) {
         finish();
@@ -305,7 +302,8 @@ void ShareFetch::wake() {
         wait_until(std::min(*found.lease_wait_end, end));
     } else if (found.has_records || x_has_new_error) {
         x_news_since = x_news_since.value_or(now);
-        if (const Instant latest = std::min(next_look, *x_news_since + kShareGrace);
+        const DiskWait wait{x_deadline, *x_news_since, ReadyNews::for_queue};
+        if (const Instant latest = std::min(next_look, wait.end());
             found.grace_end && now < latest) {
             wait_until(latest);
         } else if (acquire() || x_has_new_error || now >= x_deadline) {

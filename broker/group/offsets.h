@@ -46,7 +46,6 @@ class Offsets {
     void restore(const TopicPartition& at, CommittedOffset offset);
     void restore_transactional(std::int64_t producer_id, const TopicPartition& at,
                                CommittedOffset offset);
-    void restore_tombstone(const TopicPartition& at) { x_committed.erase(at); }
 
     FetchResponse fetch(const FetchRequest& request) const;
     // Forgets these offsets. Returns those that need tombstones: the committed ones, and also those

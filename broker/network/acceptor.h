@@ -46,7 +46,6 @@ class Acceptor {
     }
     const std::map<std::string, ListenerLogins>& logins() const { return x_logins; }
     const std::map<std::string, TrafficCounters>& counters() const { return x_counters; }
-    std::uint64_t refused_connections() const { return x_refused; }
 
  private:
     void close_listener(const std::string& name);

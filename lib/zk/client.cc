@@ -104,9 +104,6 @@ ErrorCode error_of(const MultiResults& results) {
 std::vector<Acl> open_acl() {
     return {{Permission::kAll, world_anyone()}};
 }
-std::vector<Acl> read_only_acl() {
-    return {{Permission::kRead, world_anyone()}};
-}
 
 Client::Client(runtime::Loop& loop, runtime::Network& network, ClientOptions options,
                std::function<void(SessionEvent)> on_session_event)

@@ -125,9 +125,8 @@ struct ClientOptions {
     bool aligns_pings = false;
 };
 
-// world:anyone may do everything; and the same list but reading only.
+// world:anyone may do everything.
 std::vector<Acl> open_acl();
-std::vector<Acl> read_only_acl();
 
 class ClientDriver;
 
