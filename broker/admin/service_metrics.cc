@@ -17,7 +17,7 @@ using replica::TopicCounter;
 
 // One partition, read once for all its series.
 struct Row {
-    log::TopicPartition id;
+    kafka::TopicPartition id;
     std::int64_t size, start, end, segments, high_watermark, stable_lag, follower_lag;
     std::int64_t leader, replicas, in_sync;
     std::int64_t leads, is_preferred, under_replicated, under_min, at_min, reassigning,
@@ -124,7 +124,7 @@ void write_damage(const std::vector<Row>& rows, runtime::MetricText& out) {
 void write_partitions(std::vector<Row>& rows, runtime::MetricText& out) {
     std::int64_t lag_max = 0;
     for (Row& row : rows) {
-        row.labels = runtime::partition_labels(row.id.topic, row.id.partition);
+        row.labels = runtime::partition_labels(row.id.topic, row.id.partition.value());
         lag_max = std::max(lag_max, row.follower_lag);
     }
     out.single("kafka_server_replicamanager_partitioncount", "Partitions that this broker holds.",
@@ -315,7 +315,8 @@ std::vector<Row> read_rows(const api::Services& services) {
     for (const replica::Partition* partition : services.replicas.all()) {
         Row& row = rows.emplace_back(row_of(*partition));
         row.is_late = row.leads != 0 && row.stable_lag > 0 &&
-                      std::ranges::any_of(partition->log().producers().producers() | std::views::values, is_late);
+                      std::ranges::any_of(
+                          partition->log().producers().producers() | std::views::values, is_late);
         row.damage = partition->log().damage();
     }
     return rows;

@@ -44,14 +44,14 @@ void follow_leadership(Services& services, replica::Partition& partition, bool b
         if (begins) {
             services.transactions.lead(partition);
         } else if (!partition.leads()) {
-            services.transactions.resign(partition.id().partition);
+            services.transactions.resign(partition.id().partition.value());
         }
     }
     if (partition.id().topic == kafka::kShareTopic) {
         if (begins) {
             services.share.coordinator().lead(partition);
         } else if (!partition.leads()) {
-            services.share.coordinator().resign(partition.id().partition);
+            services.share.coordinator().resign(partition.id().partition.value());
         }
     }
     if (partition.id().topic != kafka::kGroupTopic) {
@@ -60,20 +60,21 @@ void follow_leadership(Services& services, replica::Partition& partition, bool b
     if (begins) {
         services.groups.lead(partition);
     } else if (!partition.leads()) {
-        services.groups.resign(partition.id().partition, partition.leadership().leader_epoch);
+        services.groups.resign(partition.id().partition.value(),
+                               partition.leadership().leader_epoch);
     }
 }
 
-void resign_coordinators(Services& services, const log::TopicPartition& id,
+void resign_coordinators(Services& services, const kafka::TopicPartition& id,
                          std::optional<std::int32_t> leader_epoch) {
     if (id.topic == kafka::kTransactionTopic) {
-        services.transactions.resign(id.partition);
+        services.transactions.resign(id.partition.value());
     }
     if (id.topic == kafka::kShareTopic) {
-        services.share.coordinator().resign(id.partition);
+        services.share.coordinator().resign(id.partition.value());
     }
     if (id.topic == kafka::kGroupTopic) {
-        services.groups.resign(id.partition, leader_epoch);
+        services.groups.resign(id.partition.value(), leader_epoch);
     }
 }
 
@@ -87,7 +88,7 @@ ErrorCode code_of(const Error& error) {
 
 // A member of the ISR that has no log has lost it, as with a replaced disk. True: it gets none before a live broker leads, so that it
 // can tell the controller so, also after another restart (controller/log_comparison.h).
-bool stays_without_log(Services& services, const log::TopicPartition& id,
+bool stays_without_log(Services& services, const kafka::TopicPartition& id,
                        const LeaderAndIsrPartition& state) {
     if (state.is_new || state.replicas.size() < 2 ||
         std::ranges::count(state.isr, services.broker_id) == 0 || !services.replicas.lacks(id)) {
@@ -115,7 +116,7 @@ bool stays_without_log(Services& services, const log::TopicPartition& id,
 
 // Takes a replica out of service, and keeps its records in a -stray directory. Returns false if
 // that has to wait for the end of a move.
-bool set_aside(Services& services, const log::TopicPartition& id, std::string reason) {
+bool set_aside(Services& services, const kafka::TopicPartition& id, std::string reason) {
     const Status stopped = services.replicas.stop(id, true, std::move(reason));
     if (!stopped && stopped.error().code == Errc::busy) {
         return false;
@@ -129,9 +130,9 @@ bool set_aside(Services& services, const log::TopicPartition& id, std::string re
 // A log from before the start may be that of another topic of the same name, as after a restore of
 // the coordinators. It must not stay in place: the deletion of this topic would take it along.
 // Returns false if it has to wait.
-bool set_other_topic_aside(Services& services, const log::TopicPartition& id,
+bool set_other_topic_aside(Services& services, const kafka::TopicPartition& id,
                            const kafka::Uuid& topic_id) {
-    const replica::Partition* partition = services.replicas.find(id.topic, id.partition);
+    const replica::Partition* partition = services.replicas.find(id.topic, id.partition.value());
     if (partition == nullptr || partition->leadership().leader_epoch >= 0 || topic_id.is_zero()) {
         return true;
     }
@@ -146,7 +147,7 @@ bool set_other_topic_aside(Services& services, const log::TopicPartition& id,
 // log of a former topic. The log stays in place, because only an order deletes it.
 void stop_former_topic(Services& services, const replica::Partition& partition) {
     if (partition.leads() || partition.follows()) {
-        const log::TopicPartition id = partition.id();
+        const kafka::TopicPartition id = partition.id();
         log_warning(
             "replica",
             "{} is no longer served, because the topic with its id {} does not exist any more",
@@ -157,9 +158,9 @@ void stop_former_topic(Services& services, const replica::Partition& partition) 
 }
 
 // Only the first leadership of a log from before the start is in doubt (replica/epoch_gate.h).
-bool is_admitted(Services& services, const log::TopicPartition& id,
+bool is_admitted(Services& services, const kafka::TopicPartition& id,
                  const LeaderAndIsrPartition& state) {
-    const replica::Partition* held = services.replicas.find(id.topic, id.partition);
+    const replica::Partition* held = services.replicas.find(id.topic, id.partition.value());
     if (held == nullptr || held->leadership().leader_epoch >= 0 || held->log().failed()) {
         return true;
     }
@@ -177,20 +178,21 @@ std::optional<ErrorCode> apply(Services& services, const std::string& topic, con
     if (std::ranges::find(state.replicas, services.broker_id) == state.replicas.end()) {
         return ErrorCode::unknown_topic_or_partition;
     }
-    if (!set_other_topic_aside(services, {topic, state.partition_index}, id)) {
+    if (!set_other_topic_aside(services, {topic, kafka::PartitionId(state.partition_index)}, id)) {
         return std::nullopt;
     }
-    if (services.replicas.is_uncreated({topic, state.partition_index})) {
-        resign_coordinators(services, {topic, state.partition_index}, std::nullopt);
+    if (services.replicas.is_uncreated({topic, kafka::PartitionId(state.partition_index)})) {
+        resign_coordinators(services, {topic, kafka::PartitionId(state.partition_index)},
+                            std::nullopt);
     }
-    if (stays_without_log(services, {topic, state.partition_index}, state)) {
+    if (stays_without_log(services, {topic, kafka::PartitionId(state.partition_index)}, state)) {
         return ErrorCode::none;
     }
-    if (!is_admitted(services, {topic, state.partition_index}, state)) {
+    if (!is_admitted(services, {topic, kafka::PartitionId(state.partition_index)}, state)) {
         return ErrorCode::stale_controller_epoch;
     }
-    const auto partition =
-        services.replicas.obtain({topic, state.partition_index}, id, state.is_new);
+    const auto partition = services.replicas.obtain(
+        {topic, kafka::PartitionId(state.partition_index)}, id, state.is_new);
     if (!partition && partition.error().code == Errc::conflict) {
         // An old tool may have cost the same topic its id (KAFKA-14190). It is served as long as its role stays.
         const replica::Partition& held = *services.replicas.find(topic, state.partition_index);
@@ -253,12 +255,13 @@ void follow_controller(Services& services, LeaderAndIsrRequest request,
     std::vector<std::pair<const kafka::Uuid*, const LeaderAndIsrPartition*>> states;
     for (const auto& topic : kept->topic_states) {
         for (const LeaderAndIsrPartition& state : topic.partition_states) {
-            orders.partitions.push_back({topic.topic_name, state.partition_index});
+            orders.partitions.push_back(
+                {topic.topic_name, kafka::PartitionId(state.partition_index)});
             states.emplace_back(&topic.topic_id, &state);
         }
     }
     orders.check_epochs = [&services, kept] { return check_epochs(services, *kept); };
-    orders.perform = [&services, states = std::move(states)](const log::TopicPartition& id,
+    orders.perform = [&services, states = std::move(states)](const kafka::TopicPartition& id,
                                                              std::size_t index) {
         return apply(services, id.topic, *states[index].first, *states[index].second);
     };
@@ -322,7 +325,7 @@ std::optional<ErrorCode> stop(Services& services, const Stop& wanted) {
     if (is_stale) {
         return ErrorCode::fenced_leader_epoch;
     }
-    const log::TopicPartition id{wanted.topic, wanted.partition};
+    const kafka::TopicPartition id{wanted.topic, kafka::PartitionId(wanted.partition)};
     const bool has_epoch = !wanted.deletes && wanted.leader_epoch >= 0;
     resign_coordinators(services, id,
                         has_epoch ? std::optional(wanted.leader_epoch) : std::nullopt);
@@ -350,7 +353,7 @@ void set_aside_later(Services& services, const replica::Partition& partition, Du
                      const std::string& reason) {
     const auto retry = [&services, id = partition.id(), epoch = partition.leadership().leader_epoch,
                         topic_id = partition.log().topic_id(), reason] {
-        const replica::Partition* still = services.replicas.find(id.topic, id.partition);
+        const replica::Partition* still = services.replicas.find(id.topic, id.partition.value());
         if (still != nullptr && still->leadership().leader_epoch == epoch &&
             still->log().topic_id() == topic_id && !set_aside(services, id, reason)) {
             set_aside_later(services, *still, kMoveEndPause, reason);
@@ -360,8 +363,8 @@ void set_aside_later(Services& services, const replica::Partition& partition, Du
 }
 
 void retire(Services& services, const replica::Partition& partition, const std::string& reason) {
-    const log::TopicPartition id = partition.id();
-    (void)stop(services, {.topic = id.topic, .partition = id.partition});
+    const kafka::TopicPartition id = partition.id();
+    (void)stop(services, {.topic = id.topic, .partition = id.partition.value()});
     if (partition.leadership().leader_epoch >= 0) {
         set_aside_later(services, partition, kStopReplicaWait, reason);
     } else if (!set_aside(services, id, reason)) {
@@ -397,7 +400,7 @@ void stop_former_topics(Services& services, const kafka::UpdateMetadataRequest& 
             if (partition->log().topic_id().value_or(known->id) == known->id) {
                 continue;
             }
-            const auto state = known->partitions.find(partition->id().partition);
+            const auto state = known->partitions.find(partition->id().partition.value());
             if (state == known->partitions.end() ||
                 std::ranges::count(state->second.replicas, services.broker_id) == 0) {
                 stop_former_topic(services, *partition);
@@ -470,12 +473,12 @@ void handle_stop_replica(Services& services, kafka::StopReplicaRequest request,
         if (wanted.deletes) {
             orders.deletions.push_back(orders.partitions.size());
         }
-        orders.partitions.push_back({wanted.topic, wanted.partition});
+        orders.partitions.push_back({wanted.topic, kafka::PartitionId(wanted.partition)});
     }
     orders.check_epochs = [&services, request = std::move(request)] {
         return check_epochs(services, request);
     };
-    orders.perform = [&services, stops](const log::TopicPartition& /*id*/, std::size_t index) {
+    orders.perform = [&services, stops](const kafka::TopicPartition& /*id*/, std::size_t index) {
         return stop(services, (*stops)[index]);
     };
     orders.respond = [stops, call](ErrorCode fenced, std::span<const ErrorCode> errors) {

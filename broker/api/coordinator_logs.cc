@@ -33,9 +33,9 @@ bool is_part_of_transaction(BytesView batch) {
 
 }  // namespace
 
-void CoordinatorLogs::append(const log::TopicPartition& to, BytesView batch, Duration timeout,
+void CoordinatorLogs::append(const kafka::TopicPartition& to, BytesView batch, Duration timeout,
                              Appended then, CoordinatorAppend how) {
-    replica::Partition* partition = x_replicas.find(to.topic, to.partition);
+    replica::Partition* partition = x_replicas.find(to.topic, to.partition.value());
     if (partition != nullptr && partition->leads() &&
         (partition->log().gate().is_blocked() || x_paused.contains(to))) {
         // The marker of its transaction could overtake a batch that waits. A retry is verified again.
@@ -91,13 +91,13 @@ void CoordinatorLogs::postpone(replica::Partition& partition, Postponed append) 
     at->second.appends.push_back(std::move(append));
 }
 
-void CoordinatorLogs::resume(const log::TopicPartition& id, bool is_too_late) {
+void CoordinatorLogs::resume(const kafka::TopicPartition& id, bool is_too_late) {
     auto paused = x_paused.extract(id);
     if (paused.empty()) {
         return;
     }
     x_loop.cancel(paused.mapped().timer);
-    const replica::Partition* partition = x_replicas.find(id.topic, id.partition);
+    const replica::Partition* partition = x_replicas.find(id.topic, id.partition.value());
     const std::int32_t epoch = partition == nullptr ? -1 : partition->leadership().leader_epoch;
     for (Postponed& waiting : paused.mapped().appends) {
         if (!is_too_late && waiting.leader_epoch == epoch) {
@@ -111,7 +111,7 @@ void CoordinatorLogs::resume(const log::TopicPartition& id, bool is_too_late) {
 }
 
 struct CoordinatorLogs::Load {
-    log::TopicPartition id;
+    kafka::TopicPartition id;
     Replay replay;
     std::int64_t offset = 0;
     std::int64_t end = 0;
@@ -166,7 +166,7 @@ void CoordinatorLogs::replay(const replica::Partition& partition, Replay replay)
 }
 
 replica::Partition* CoordinatorLogs::partition_of(const Load& load) {
-    replica::Partition* partition = x_replicas.find(load.id.topic, load.id.partition);
+    replica::Partition* partition = x_replicas.find(load.id.topic, load.id.partition.value());
     const bool goes_on = partition != nullptr && partition->leads() && !partition->log().failed() &&
                          load.replay.is_wanted();
     return goes_on ? partition : nullptr;

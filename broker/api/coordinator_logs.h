@@ -31,7 +31,7 @@ class CoordinatorLogs {
     using Appended = std::function<void(kafka::ErrorCode, std::int64_t base_offset)>;
     // then runs once, after this call has returned. Errors: not_leader_or_follower, request_timed_out, those of Partition::append,
     // and coordinator_load_in_progress for records of a transaction while the log is blocked.
-    void append(const log::TopicPartition& to, BytesView batch, Duration timeout, Appended then,
+    void append(const kafka::TopicPartition& to, BytesView batch, Duration timeout, Appended then,
                 CoordinatorAppend how = {});
 
     struct Replay {
@@ -62,7 +62,7 @@ class CoordinatorLogs {
     struct Load;
 
     void postpone(replica::Partition& partition, Postponed append);
-    void resume(const log::TopicPartition& id, bool is_too_late);
+    void resume(const kafka::TopicPartition& id, bool is_too_late);
     // Null if the load is to be given up.
     replica::Partition* partition_of(const Load& load);
     void continue_load(const std::shared_ptr<Load>& load);
@@ -72,7 +72,7 @@ class CoordinatorLogs {
     runtime::Loop& x_loop;
     replica::ReplicaSet& x_replicas;
     std::deque<std::shared_ptr<Load>> x_to_replay;  // loads that have a slice in memory
-    std::map<log::TopicPartition, Paused> x_paused;
+    std::map<kafka::TopicPartition, Paused> x_paused;
     runtime::Life x_life;
 };
 

@@ -124,7 +124,7 @@ class FetchReader {
     std::uint64_t x_limit = 0;
     bool x_is_noted = false;  // the leader knows what the follower has
     int x_attempts = 0;       // since the fetch last waited for more records
-    std::map<log::TopicPartition, Read> x_reads;
+    std::map<kafka::TopicPartition, Read> x_reads;
     std::map<Line, std::size_t> x_unfinished;  // the number of reads in each line
 };
 

@@ -128,7 +128,8 @@ void GroupService::append(const group::Append& append) {
              .value = record.value ? std::optional(BytesView(*record.value)) : std::nullopt});
     }
     x_logs.append(
-        {std::string(kafka::kGroupTopic), append.partition}, builder.build(), x_commit_timeout,
+        {std::string(kafka::kGroupTopic), kafka::PartitionId(append.partition)}, builder.build(),
+        x_commit_timeout,
         [this, ticket = append.ticket](ErrorCode error, std::int64_t offset) {
             perform(x_core.appended(ticket, error, offset, moment()));
         },
@@ -136,7 +137,7 @@ void GroupService::append(const group::Append& append) {
 }
 
 void GroupService::lead(replica::Partition& partition) {
-    const std::int32_t number = partition.id().partition;
+    const std::int32_t number = partition.id().partition.value();
     const std::int32_t epoch = partition.leadership().leader_epoch;
     if (!x_core.begin_load(number, epoch)) {
         return;

@@ -270,8 +270,9 @@ void OffsetListing::fill(Answer& answer, const Found& found) const {
 }
 
 // Whether this broker is in the ISR of a partition without a leader, and has no log of it.
-bool has_lost_log(const Services& services, const log::TopicPartition& id) {
-    const controller::CachedPartition* known = services.metadata.partition(id.topic, id.partition);
+bool has_lost_log(const Services& services, const kafka::TopicPartition& id) {
+    const controller::CachedPartition* known =
+        services.metadata.partition(id.topic, id.partition.value());
     return known != nullptr && known->leader < 0 &&
            std::ranges::count(known->isr, services.broker_id) > 0 && services.replicas.lacks(id);
 }
@@ -281,7 +282,7 @@ bool has_lost_log(const Services& services, const log::TopicPartition& id) {
 // lost. False unless the partition is in the named leader epoch and has no leader.
 bool tell_end_without_leader(Services& services, const std::string& topic, const auto& asked,
                              auto& answer) {
-    if (has_lost_log(services, {topic, asked.partition})) {
+    if (has_lost_log(services, {topic, kafka::PartitionId(asked.partition)})) {
         answer.error_code = wire_code(ErrorCode::replica_not_available);
         return true;
     }

@@ -19,7 +19,7 @@ using kafka::ErrorCode;
 constexpr Duration kMoveStoredWaitMax = 5s;
 
 // Which partitions a request names; nothing stands for all.
-using Asked = std::optional<std::set<log::TopicPartition>>;
+using Asked = std::optional<std::set<kafka::TopicPartition>>;
 
 Asked read_asked(const DescribeLogDirsRequest& request) {
     if (!request.topics) {
@@ -28,7 +28,7 @@ Asked read_asked(const DescribeLogDirsRequest& request) {
     Asked asked(std::in_place);
     for (const auto& topic : *request.topics) {
         for (const std::int32_t partition : topic.partitions) {
-            asked->insert({topic.topic, partition});
+            asked->insert({topic.topic, kafka::PartitionId(partition)});
         }
     }
     return asked;
@@ -37,7 +37,7 @@ Asked read_asked(const DescribeLogDirsRequest& request) {
 // How many offsets a future log is behind the current log; -1 when that is offline.
 std::int64_t lag_of(replica::ReplicaSet& replicas, const log::PartitionLog& future) {
     const replica::Partition* current =
-        replicas.find(future.partition().topic, future.partition().partition);
+        replicas.find(future.partition().topic, future.partition().partition.value());
     return current == nullptr || current->log().failed()
                ? -1
                : std::max<std::int64_t>(current->log().log_end_offset() - future.log_end_offset(),
@@ -62,7 +62,7 @@ DescribeLogDirsResponse::LogDir describe_log_dir(replica::ReplicaSet& replicas,
     std::ranges::merge(directory.all(), directory.futures(), std::back_inserter(logs), {},
                        &log::PartitionLog::partition, &log::PartitionLog::partition);
     for (const log::PartitionLog* log : logs) {
-        const log::TopicPartition& id = log->partition();
+        const kafka::TopicPartition& id = log->partition();
         if (asked && !asked->contains(id)) {
             continue;
         }
@@ -71,7 +71,7 @@ DescribeLogDirsResponse::LogDir describe_log_dir(replica::ReplicaSet& replicas,
         }
         const bool is_future = directory.find_future(id) == log;
         answer.topics.back().partitions.push_back(
-            {.partition_index = id.partition,
+            {.partition_index = id.partition.value(),
              .partition_size = static_cast<std::int64_t>(log->size_bytes()),
              .offset_lag = is_future ? lag_of(replicas, *log) : 0,
              .is_future_key = is_future});
@@ -90,7 +90,7 @@ log::LogDirectory* find_directory(const Services& services, const std::string& p
 }
 
 // Kafka's ReplicaManager.alterReplicaLogDirs.
-ErrorCode move_replica(Services& services, const log::TopicPartition& id,
+ErrorCode move_replica(Services& services, const kafka::TopicPartition& id,
                        log::LogDirectory* destination) {
     if (destination == nullptr) {
         return ErrorCode::log_dir_not_found;
@@ -103,7 +103,7 @@ ErrorCode move_replica(Services& services, const log::TopicPartition& id,
     if (status.error().code != Errc::not_found && status.error().code != Errc::busy) {
         return ErrorCode::kafka_storage_error;
     }
-    return services.metadata.partition(id.topic, id.partition) == nullptr
+    return services.metadata.partition(id.topic, id.partition.value()) == nullptr
                ? ErrorCode::unknown_topic_or_partition
                : ErrorCode::replica_not_available;
 }
@@ -120,7 +120,8 @@ class MoveAnswer : public std::enable_shared_from_this<MoveAnswer> {
         for (auto& topic : x_response.results) {
             for (auto& partition : topic.partitions) {
                 if (partition.error_code == wire_code(ErrorCode::none)) {
-                    wait_for(directories, {topic.topic_name, partition.partition_index},
+                    wait_for(directories,
+                             {topic.topic_name, kafka::PartitionId(partition.partition_index)},
                              partition.error_code);
                 }
             }
@@ -135,7 +136,7 @@ class MoveAnswer : public std::enable_shared_from_this<MoveAnswer> {
     }
 
  private:
-    void wait_for(std::span<log::LogDirectory* const> directories, const log::TopicPartition& id,
+    void wait_for(std::span<log::LogDirectory* const> directories, const kafka::TopicPartition& id,
                   std::int16_t& error_code) {
         for (log::LogDirectory* directory : directories) {
             if (directory->is_changing(id)) {
@@ -197,11 +198,14 @@ void handle_alter_replica_log_dirs(Services& services, kafka::AlterReplicaLogDir
         }
         auto& answers = response.results.emplace_back();
         answers.topic_name = topic;
-        const bool may_fit = log::has_future_folder_name({topic, 0});  // a huge name is copied once
+        const bool may_fit = log::has_future_folder_name(
+            {topic, kafka::PartitionId(0)});  // a huge name is copied once
         for (const auto& [partition, destination] : partitions) {
-            const bool fits = may_fit && log::has_future_folder_name({topic, partition});
-            const ErrorCode error = fits ? move_replica(services, {topic, partition}, destination)
-                                         : ErrorCode::invalid_topic_exception;
+            const bool fits =
+                may_fit && log::has_future_folder_name({topic, kafka::PartitionId(partition)});
+            const ErrorCode error =
+                fits ? move_replica(services, {topic, kafka::PartitionId(partition)}, destination)
+                     : ErrorCode::invalid_topic_exception;
             answers.partitions.push_back(
                 {.partition_index = partition, .error_code = wire_code(error)});
         }

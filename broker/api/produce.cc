@@ -63,7 +63,7 @@ ProduceError take_records(const ProduceRequest& request, std::int16_t version, B
             return {ErrorCode::transactional_id_authorization_failed,
                     "a transactional batch without a transactional id"};
         }
-        produced.transactional = {{produced.id.topic, kafka::PartitionId(produced.id.partition)},
+        produced.transactional = {produced.id,
                                   {batch->producer_id().value(), batch->producer_epoch().value()},
                                   batch->base_sequence(),
                                   version >= kAddsPartitionFrom};
@@ -142,8 +142,9 @@ void handle_produce(Services& services, ProduceRequest request, Call<ProduceRequ
                                      : ErrorCode::transactional_id_authorization_failed;
         for (std::size_t p = 0; p < topic.partitions.size(); ++p) {
             const auto& partition = topic.partitions[p];
-            ProducedBatch batch{
-                .index = {t, p}, .id = {topic.name, partition.index}, .topic_id = topic.topic_id};
+            ProducedBatch batch{.index = {t, p},
+                                .id = {topic.name, kafka::PartitionId(partition.index)},
+                                .topic_id = topic.topic_id};
             ProduceError error = denied == ErrorCode::none
                                      ? check_partition(services, request, call.version(),
                                                        partition.records.bytes, batch)

@@ -23,7 +23,7 @@ bool omits_log_start(ErrorCode error) {
 }  // namespace
 
 ErrorCode find_destination(Services& services, ProducedBatch& batch) {
-    const ServedPartition led = find_led(services, batch.id.topic, batch.id.partition, -1);
+    const ServedPartition led = find_led(services, batch.id.topic, batch.id.partition.value(), -1);
     const bool is_other_topic =
         led.partition != nullptr && !batch.topic_id.is_zero() &&
         led.partition->log().topic_id().value_or(batch.topic_id) != batch.topic_id;

@@ -20,7 +20,7 @@ using ResponseIndex = std::pair<std::size_t, std::size_t>;
 // One partition's records from a Produce request.
 struct ProducedBatch {
     ResponseIndex index;
-    log::TopicPartition id;
+    kafka::TopicPartition id;
     kafka::Uuid topic_id;  // zero unless the request has topic ids
     // Valid only in the turn in which it was looked up. Null once the batch is refused.
     replica::Partition* partition = nullptr;

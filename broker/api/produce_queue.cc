@@ -23,7 +23,7 @@ constexpr Duration kRoomWaitMax = 60s;
 struct ValidationJob {
     ProducedBatch* batch = nullptr;  // for the loop only
     SharedBytes records;
-    log::TopicPartition id;
+    kafka::TopicPartition id;
     log::LogConfig config;
     log::ValidBatch valid = {};
 

@@ -34,7 +34,7 @@ class OrderRun : public std::enable_shared_from_this<OrderRun> {
             x_orders.respond(fenced, {});
             return;
         }
-        std::vector<log::TopicPartition> performed;
+        std::vector<kafka::TopicPartition> performed;
         for (; performed.size() < kOrdersPerTurn && !x_due.empty(); x_due.pop_front()) {
             const std::size_t index = x_due.front();
             performed.push_back(x_orders.partitions[index]);
@@ -84,7 +84,7 @@ class OrderRun : public std::enable_shared_from_this<OrderRun> {
 
     // Whether a deletion waits for changes to the partition's directories, on disks that are online.
     bool is_deleting(std::size_t index) const {
-        const log::TopicPartition& id = x_orders.partitions[index];
+        const kafka::TopicPartition& id = x_orders.partitions[index];
         const auto has_failed = [&](const log::LogDirectory* directory) {
             return !directory->online() && directory->is_changing(id);
         };

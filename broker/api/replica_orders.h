@@ -20,7 +20,7 @@ struct ReplicaOrders {
     // Becomes true when the connection closes. What is left is then dropped, because the controller
     // sends the request again.
     std::shared_ptr<const bool> is_gone;
-    std::vector<log::TopicPartition> partitions = {};
+    std::vector<kafka::TopicPartition> partitions = {};
     // The indexes of those that are deleted, in ascending order. After a success the controller
     // forgets a replica, so none is reported while its directory still has its name.
     std::vector<std::size_t> deletions = {};
@@ -29,7 +29,7 @@ struct ReplicaOrders {
     // Performs the order with this index. If it returns nothing, it is called again a little
     // later, and after ten seconds the partition gets a storage error, unless its deletion is under way.
     // It is also called again if a log directory fails before the response is sent.
-    std::function<std::optional<kafka::ErrorCode>(const log::TopicPartition&, std::size_t)>
+    std::function<std::optional<kafka::ErrorCode>(const kafka::TopicPartition&, std::size_t)>
         perform = nullptr;
     // Gets the error of check_epochs, or else one for each partition.
     std::function<void(kafka::ErrorCode, std::span<const kafka::ErrorCode>)> respond = nullptr;

@@ -85,7 +85,7 @@ void ShareStateService::append(std::int32_t partition, Led& led) {
              .key = BytesView(record.key),
              .value = record.value ? std::optional(BytesView(*record.value)) : std::nullopt});
     }
-    x_logs.append({std::string(kafka::kShareTopic), partition}, builder.build(),
+    x_logs.append({std::string(kafka::kShareTopic), kafka::PartitionId(partition)}, builder.build(),
                   x_settings.share_write_timeout,
                   [this, partition, serial = led.serial](ErrorCode error, std::int64_t offset) {
                       if (Led* same = find(partition, serial)) {
@@ -102,7 +102,7 @@ void ShareStateService::deliver(std::vector<share_state::Answer> answers) {
 }
 
 void ShareStateService::lead(const replica::Partition& partition) {
-    const std::int32_t number = partition.id().partition;
+    const std::int32_t number = partition.id().partition.value();
     if (const auto led = x_led.find(number); led != x_led.end() && led->second.is_loaded &&
                                              led->second.topic_id == partition.log().topic_id()) {
         return;  // only the leader epoch has changed

@@ -112,8 +112,8 @@ void TransactionService::append(const txn::Append& append) {
         perform(x_core.appended(ticket, error));
         resume(id);
     };
-    x_logs.append({std::string(kafka::kTransactionTopic), append.partition}, builder.build(),
-                  kAppendTimeout, std::move(appended));
+    x_logs.append({std::string(kafka::kTransactionTopic), kafka::PartitionId(append.partition)},
+                  builder.build(), kAppendTimeout, std::move(appended));
     if (completes) {
         // The record of the next transaction shares this one's sync.
         resume(append.transactional_id);
@@ -177,7 +177,7 @@ void TransactionService::lead(const replica::Partition& partition) {
         abort_timed_out();
         expire_ids();
     }
-    const std::int32_t number = partition.id().partition;
+    const std::int32_t number = partition.id().partition.value();
     const std::uint64_t load = x_led[number] = ++x_last_load;
     x_markers.on_election();
     perform(x_core.begin_load(number, partition.leadership().leader_epoch));
@@ -263,7 +263,7 @@ void TransactionService::write_marker(const kafka::TopicPartition& to, const txn
          .commit = marker.commit,
          .timestamp = x_loop.wall_now().millis});
     x_logs.append(
-        {to.topic, number}, batch, kAppendTimeout,
+        {to.topic, kafka::PartitionId(number)}, batch, kAppendTimeout,
         [this, has_offsets, number, marker, then = std::move(then)](ErrorCode error, std::int64_t) {
             if (has_offsets && error == ErrorCode::none) {
                 x_groups.core().end_transaction(number, marker.producer.id, marker.commit);

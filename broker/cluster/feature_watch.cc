@@ -19,7 +19,7 @@ std::vector<std::int32_t> led_partitions_of(replica::ReplicaSet& replicas, std::
     std::vector<std::int32_t> led;
     for (const replica::Partition* partition : replicas.of_topic(std::string(topic))) {
         if (partition->leads()) {
-            led.push_back(partition->id().partition);
+            led.push_back(partition->id().partition.value());
         }
     }
     return led;

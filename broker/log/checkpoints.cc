@@ -70,7 +70,7 @@ Result<std::vector<std::vector<std::string>>> checkpoint_lines(std::string_view 
 void OffsetCheckpointText::add(const TopicPartition& partition, std::int64_t offset) {
     x_count += 1;
     x_lines.append(partition.topic).append(1, ' ');
-    x_lines.append(std::to_string(partition.partition)).append(1, ' ');
+    x_lines.append(std::to_string(partition.partition.value())).append(1, ' ');
     x_lines.append(std::to_string(offset)).append(1, '\n');
 }
 
@@ -95,7 +95,7 @@ Result<OffsetCheckpoint> decode_offset_checkpoint(std::string_view text) {
             *partition > std::numeric_limits<std::int32_t>::max()) {
             return fail(Errc::malformed, "a checkpoint line that is not: topic partition offset");
         }
-        offsets[{line[0], static_cast<std::int32_t>(*partition)}] = *offset;
+        offsets[{line[0], kafka::PartitionId(static_cast<std::int32_t>(*partition))}] = *offset;
     }
     return offsets;
 }

@@ -31,15 +31,11 @@ std::optional<Integer> parse_number(std::string_view text) {
 std::string unique_folder_name(const TopicPartition& partition, const kafka::Uuid& unique,
                                std::string_view suffix) {
     const std::string tail =
-        fmt::format("-{}.{}{}", partition.partition, to_hex(unique.bytes), suffix);
+        fmt::format("-{}.{}{}", partition.partition.value(), to_hex(unique.bytes), suffix);
     return partition.topic.substr(0, kNameBytesMax - tail.size()) + tail;
 }
 
 }  // namespace
-
-std::string TopicPartition::to_string() const {
-    return fmt::format("{}-{}", topic, partition);
-}
 
 std::string segment_file_name(std::int64_t base_offset, std::string_view suffix) {
     return fmt::format("{:020}{}", base_offset, suffix);
@@ -90,7 +86,7 @@ std::optional<TopicPartition> parse_partition_folder(std::string_view name) {
     if (!partition) {
         return std::nullopt;
     }
-    TopicPartition named{std::string(name.substr(0, dash)), *partition};
+    TopicPartition named{std::string(name.substr(0, dash)), kafka::PartitionId(*partition)};
     // "t-06" is no folder of ours: that of t-6 is found by its own name.
     return named.to_string() == name ? std::optional(std::move(named)) : std::nullopt;
 }

@@ -9,9 +9,10 @@ bool JournalLink::is_linked() {
     const TopicPartition& partition = x_home.partition();
     if (x_home.context().journal && !x_log &&
         x_home.directory().ends_with("/" + partition.to_string())) {
-        x_log = std::make_shared<journal::Journal::Log>(journal::Journal::LogHooks{
-            partition.topic, partition.partition, x_home.while_alive([this] { x_want_sync(); }),
-            x_home.while_alive([this] { x_on_progress(); })});
+        x_log = std::make_shared<journal::Journal::Log>(
+            journal::Journal::LogHooks{partition.topic, partition.partition.value(),
+                                       x_home.while_alive([this] { x_want_sync(); }),
+                                       x_home.while_alive([this] { x_on_progress(); })});
     }
     return x_log != nullptr;
 }

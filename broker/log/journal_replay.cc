@@ -231,7 +231,7 @@ Result<std::vector<TopicPartition>> restore_logs(journal::JournalReader& reader,
     std::map<TopicPartition, std::uint64_t> forgets_ahead;
     TRY(reader.for_each([&](const journal::Entry& entry) {
         if (entry.kind == journal::EntryKind::forget) {
-            ++forgets_ahead[{std::string(entry.topic), entry.partition}];
+            ++forgets_ahead[{std::string(entry.topic), kafka::PartitionId(entry.partition)}];
         }
         return Status{};
     }));
@@ -245,7 +245,8 @@ Result<std::vector<TopicPartition>> restore_logs(journal::JournalReader& reader,
         return {};
     };
     TRY(reader.for_each([&](const journal::Entry& entry) -> Status {
-        const TopicPartition partition{std::string(entry.topic), entry.partition};
+        const TopicPartition partition{std::string(entry.topic),
+                                       kafka::PartitionId(entry.partition)};
         if (std::uint64_t& ahead = forgets_ahead[partition]; ahead > 0) {
             ahead -= entry.kind == journal::EntryKind::forget ? 1 : 0;
             return {};

@@ -9,19 +9,13 @@
 #include <string>
 
 #include "lib/kafka/compression.h"
+#include "lib/kafka/ids.h"
 
 namespace millrace::broker::log {
 
 inline constexpr std::int64_t kNoLimit = std::numeric_limits<std::int64_t>::max();
 
-struct TopicPartition {
-    std::string topic;
-    std::int32_t partition = 0;
-
-    auto operator<=>(const TopicPartition&) const = default;
-    // "topic-partition", also the name of its folder.
-    std::string to_string() const;
-};
+using kafka::TopicPartition;
 
 enum class TimestampType : std::int8_t { create_time = 0, log_append_time = 1 };
 

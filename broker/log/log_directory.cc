@@ -236,9 +236,9 @@ Status LogDirectory::set_meta(std::int32_t broker_id, const std::string& cluster
 Result<PartitionLog*> LogDirectory::create(const TopicPartition& partition,
                                            std::optional<kafka::Uuid> topic_id) {
     TRY(kafka::check_topic_name(partition.topic));
-    if (partition.partition < 0) {
+    if (partition.partition.value() < 0) {
         return fail(Errc::invalid_argument,
-                    fmt::format("{} is not a valid partition number", partition.partition));
+                    fmt::format("{} is not a valid partition number", partition.partition.value()));
     }
     if (find(partition) != nullptr) {
         return fail(Errc::already_exists, partition.to_string() + " is there already");
@@ -313,9 +313,9 @@ void LogDirectory::start() {
     state.every(options.initial_task_delay_ms, options.checkpoint_ms, [&state] {
         state.checkpoints().save(std::array{kRecoveryPointFile, kLogStartFile});
     });
-    state.every(options.high_watermark_checkpoint_ms, options.high_watermark_checkpoint_ms, [&state] {
-        state.checkpoints().save(std::array{kSuspectFile, kHighWatermarkFile});
-    });
+    state.every(
+        options.high_watermark_checkpoint_ms, options.high_watermark_checkpoint_ms,
+        [&state] { state.checkpoints().save(std::array{kSuspectFile, kHighWatermarkFile}); });
     state.every(kFlushCheckMs, kFlushCheckMs, [&state] { state.check_every_second(); });
     const std::int64_t idle_ms = to_millis(FileWriter::kIdleTime);
     state.every(idle_ms, idle_ms, [&state] { state.writer().close_idle_files(); });

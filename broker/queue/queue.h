@@ -173,7 +173,7 @@ class Queue : public std::enable_shared_from_this<Queue> {
     QueueContext& x_context;
     std::shared_ptr<const std::string> x_group;
     PartitionId x_id;
-    log::TopicPartition x_name;
+    kafka::TopicPartition x_name;
     std::int32_t x_leader_epoch;
     std::int32_t x_state_epoch = -1;
     std::optional<SharePartition> x_state;

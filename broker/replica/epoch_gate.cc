@@ -2,7 +2,7 @@
 
 namespace millrace::broker::replica {
 
-EpochGate::Verdict EpochGate::judge(const log::TopicPartition& id, const Offer& offer) {
+EpochGate::Verdict EpochGate::judge(const kafka::TopicPartition& id, const Offer& offer) {
     const bool is_behind = offer.leader_epoch < offer.log_epoch;
     if (is_behind && (offer.log_epoch >= x_floor || offer.controller_epoch <= x_controller_epoch)) {
         return Verdict::behind;

@@ -30,12 +30,12 @@ class EpochGate {
         admitted_behind
     };
 
-    Verdict judge(const log::TopicPartition& id, const Offer& offer);
+    Verdict judge(const kafka::TopicPartition& id, const Offer& offer);
     // Controllers after this epoch have read the floor.
     void floor_raised(std::int32_t floor, std::int32_t controller_epoch);
 
  private:
-    std::map<log::TopicPartition, std::int32_t> x_spent;
+    std::map<kafka::TopicPartition, std::int32_t> x_spent;
     std::int32_t x_floor = 0;
     std::int32_t x_controller_epoch = 0;
 };

@@ -35,7 +35,7 @@ Fetcher::~Fetcher() {
     x_runtime.loop.cancel(x_timer);
 }
 
-void Fetcher::follow(const log::TopicPartition& id) {
+void Fetcher::follow(const kafka::TopicPartition& id) {
     Partition* partition = followed_partition(id);
     if (partition == nullptr) {
         return;
@@ -64,7 +64,7 @@ void Fetcher::follow(const log::TopicPartition& id) {
     }
 }
 
-void Fetcher::release(const log::TopicPartition& id) {
+void Fetcher::release(const kafka::TopicPartition& id) {
     if (const auto found = x_followed.find(id); found != x_followed.end()) {
         found->second.is_released = true;
         list(*found);
@@ -105,8 +105,8 @@ void Fetcher::pump_at(Instant when) {
     });
 }
 
-Partition* Fetcher::followed_partition(const log::TopicPartition& id) {
-    Partition* partition = x_replicas.find(id.topic, id.partition);
+Partition* Fetcher::followed_partition(const kafka::TopicPartition& id) {
+    Partition* partition = x_replicas.find(id.topic, id.partition.value());
     const bool is_followed = partition != nullptr && !partition->log().failed() &&
                              partition->leadership().leader == x_options.leader_id;
     return is_followed ? partition : nullptr;
@@ -197,7 +197,7 @@ void Fetcher::want(Entry& entry, Partition& partition) {
     followed.leader_epoch = partition.leadership().leader_epoch;
     LeaderSession::Wanted wanted;
     wanted.topic_id = log.topic_id().value_or(kafka::Uuid{});
-    wanted.position.partition = id.partition;
+    wanted.position.partition = id.partition.value();
     wanted.position.current_leader_epoch = followed.leader_epoch;
     wanted.position.fetch_offset = followed.offset;
     wanted.position.stored_offset = partition.is_stored() ? -1 : partition.stored_end();
@@ -334,7 +334,8 @@ void Fetcher::lost(const std::string& why) {
 }
 
 bool Fetcher::take(const std::string& topic, const kafka::FetchResponse::Topic::Partition& answer) {
-    const auto found = x_followed.find(log::TopicPartition{topic, answer.partition_index});
+    const auto found =
+        x_followed.find(kafka::TopicPartition{topic, kafka::PartitionId(answer.partition_index)});
     if (found == x_followed.end()) {
         return true;
     }
@@ -463,7 +464,7 @@ void Fetcher::ask_range(Entry& entry) {
         auto& topic = request.topics.emplace_back();
         topic.name = entry.first.topic;
         auto& asked = topic.partitions.emplace_back();
-        asked.partition_index = entry.first.partition;
+        asked.partition_index = entry.first.partition.value();
         asked.current_leader_epoch = entry.second.leader_epoch;
         asked.timestamp = which;
         x_client->send<kafka::ListOffsetsRequest>(
@@ -486,7 +487,7 @@ void Fetcher::ask_range(Entry& entry) {
     }
 }
 
-void Fetcher::range_answered(const log::TopicPartition& id, std::int32_t leader_epoch,
+void Fetcher::range_answered(const kafka::TopicPartition& id, std::int32_t leader_epoch,
                              const std::optional<Follower::Range>& range) {
     const auto found = x_followed.find(id);
     Partition* partition = found == x_followed.end() ? nullptr : followed_partition(*found);

@@ -51,9 +51,9 @@ class Fetcher {
     Fetcher& operator=(const Fetcher&) = delete;
 
     // From now on, or anew: what kept it waiting is forgotten. It ends when the partition is led by another broker or is gone.
-    void follow(const log::TopicPartition& id);
+    void follow(const kafka::TopicPartition& id);
     // Stops fetching a partition that another fetcher takes over.
-    void release(const log::TopicPartition& id);
+    void release(const kafka::TopicPartition& id);
 
  private:
     struct Followed {
@@ -70,7 +70,7 @@ class Fetcher {
         Instant postponed_until = {};  // its valid entry in x_postponed
         std::unique_ptr<Partition::Watcher> watcher = nullptr;
     };
-    using Entry = std::pair<const log::TopicPartition, Followed>;
+    using Entry = std::pair<const kafka::TopicPartition, Followed>;
 
     void pump();
     void pump_at(Instant when);
@@ -86,7 +86,7 @@ class Fetcher {
     void greet();
     std::int16_t version_for(kafka::ApiKey key, std::int16_t dictated) const;
     void ask(Instant next);
-    Partition* followed_partition(const log::TopicPartition& id);
+    Partition* followed_partition(const kafka::TopicPartition& id);
     Partition* followed_partition(const Entry& entry);
     void answered(const Result<kafka::FetchResponse>& response);
     // Returns false if the answer for a partition that is still followed had to be dropped.
@@ -96,18 +96,18 @@ class Fetcher {
     void perform(const Follower::Step& step, Entry& entry, Partition& partition);
     void truncate(const Entry& entry, log::PartitionLog& log, std::int64_t new_end);
     void ask_range(Entry& entry);
-    void range_answered(const log::TopicPartition& id, std::int32_t leader_epoch,
+    void range_answered(const kafka::TopicPartition& id, std::int32_t leader_epoch,
                         const std::optional<Follower::Range>& range);
     void lost(const std::string& why);
 
     runtime::Runtime x_runtime;
     ReplicaSet& x_replicas;
     Options x_options;
-    std::map<log::TopicPartition, Followed> x_followed;
+    std::map<kafka::TopicPartition, Followed> x_followed;
     // Partitions that may have changed since the last request. A request costs nothing for others.
     std::deque<Entry*> x_listed;
     // Partitions outside the session: new ones, and those that pause.
-    std::set<std::pair<Instant, log::TopicPartition>> x_postponed;
+    std::set<std::pair<Instant, kafka::TopicPartition>> x_postponed;
     LeaderSession x_session;
     std::unique_ptr<kafka::Client> x_client;
     bool x_busy = false;

@@ -38,7 +38,7 @@ class HandOver {
     runtime::Loop& x_loop;
     ReplicaSet& x_replicas;
     std::function<void()> x_notify_controller;
-    std::map<log::TopicPartition, Pending> x_pending;
+    std::map<kafka::TopicPartition, Pending> x_pending;
     runtime::TimerId x_timer = runtime::TimerId::none;
 };
 

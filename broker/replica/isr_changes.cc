@@ -86,7 +86,7 @@ void IsrChanges::send() {
             request.topics.emplace_back().topic_id = waiting.topic_id;
         }
         auto& partition = request.topics.back().partitions.emplace_back();
-        partition.partition_index = id.partition;
+        partition.partition_index = id.partition.value();
         partition.leader_epoch = waiting.proposal.leader_epoch;
         partition.partition_epoch = waiting.proposal.partition_epoch;
         for (const std::int32_t member : waiting.proposal.isr) {
@@ -119,8 +119,8 @@ void IsrChanges::answered(const Proposals& asked,
         }
     }
     for (const auto& [id, waiting] : asked) {
-        const auto found = answers.find({waiting.topic_id, id.partition});
-        Partition* partition = x_replicas.find(id.topic, id.partition);
+        const auto found = answers.find({waiting.topic_id, id.partition.value()});
+        Partition* partition = x_replicas.find(id.topic, id.partition.value());
         // The epochs of a topic that was created again meanwhile can be the same.
         if (partition != nullptr &&
             partition->log().topic_id().value_or(kafka::Uuid{}) == waiting.topic_id) {

@@ -37,7 +37,7 @@ class IsrChanges {
         kafka::Uuid topic_id;
         IsrProposal proposal;
     };
-    using Proposals = std::map<log::TopicPartition, Waiting>;
+    using Proposals = std::map<kafka::TopicPartition, Waiting>;
 
     void send_at(Instant when);
     void send();

@@ -11,7 +11,7 @@ namespace millrace::broker::replica {
 using kafka::ErrorCode;
 using kafka::FetchRequest;
 
-void LeaderSession::want(const log::TopicPartition& id, const std::optional<Wanted>& wanted) {
+void LeaderSession::want(const kafka::TopicPartition& id, const std::optional<Wanted>& wanted) {
     const auto found = x_wanted.find(id);
     const auto before = found == x_wanted.end() ? std::nullopt : std::optional(found->second);
     if (before == wanted) {
@@ -34,7 +34,7 @@ const std::string* LeaderSession::name_of(const kafka::Uuid& topic_id) const {
     return found == x_topics.end() || topic_id.is_zero() ? nullptr : &found->second.name;
 }
 
-void LeaderSession::name(const log::TopicPartition& id, const Wanted& wanted,
+void LeaderSession::name(const kafka::TopicPartition& id, const Wanted& wanted,
                          FetchRequest& request) const {
     const kafka::Uuid topic_id = x_by_id ? wanted.topic_id : kafka::Uuid{};
     auto& all = request.topics;
@@ -44,14 +44,14 @@ void LeaderSession::name(const log::TopicPartition& id, const Wanted& wanted,
     all.back().partitions.push_back(wanted.position);
 }
 
-void LeaderSession::forget(const log::TopicPartition& id, const Wanted& known,
+void LeaderSession::forget(const kafka::TopicPartition& id, const Wanted& known,
                            FetchRequest& request) const {
     const kafka::Uuid topic_id = x_by_id ? known.topic_id : kafka::Uuid{};
     auto& all = request.forgotten_topics_data;
     if (all.empty() || all.back().topic_id != topic_id || all.back().topic != id.topic) {
         all.push_back({.topic = id.topic, .topic_id = topic_id, .partitions = {}});
     }
-    all.back().partitions.push_back(id.partition);
+    all.back().partitions.push_back(id.partition.value());
 }
 
 void LeaderSession::ask(bool by_id, FetchRequest& request) {

@@ -23,7 +23,7 @@ class LeaderSession {
     };
 
     // What is asked of a partition from the next request on; nullopt: nothing.
-    void want(const log::TopicPartition& id, const std::optional<Wanted>& wanted);
+    void want(const kafka::TopicPartition& id, const std::optional<Wanted>& wanted);
     bool wants_nothing() const { return x_wanted.empty(); }
     // Whether every wanted topic has an id.
     bool has_ids() const { return !x_topics.contains(kafka::Uuid{}); }
@@ -43,18 +43,18 @@ class LeaderSession {
         std::size_t partitions = 0;
     };
 
-    void name(const log::TopicPartition& id, const Wanted& wanted,
+    void name(const kafka::TopicPartition& id, const Wanted& wanted,
               kafka::FetchRequest& request) const;
-    void forget(const log::TopicPartition& id, const Wanted& known,
+    void forget(const kafka::TopicPartition& id, const Wanted& known,
                 kafka::FetchRequest& request) const;
 
     std::int32_t x_id = 0;
     std::int32_t x_epoch = 0;  // of the next request; 0 asks for a new session, and ends x_id
     bool x_by_id = false;      // in this session
-    std::map<log::TopicPartition, Wanted> x_wanted;
+    std::map<kafka::TopicPartition, Wanted> x_wanted;
     std::map<kafka::Uuid, Topic> x_topics;  // of x_wanted
     // What the leader knows of the partitions whose wish has changed since the last request.
-    std::map<log::TopicPartition, std::optional<Wanted>> x_changed;
+    std::map<kafka::TopicPartition, std::optional<Wanted>> x_changed;
     std::size_t x_turn = 0;  // who is first in the next request that names all
 };
 

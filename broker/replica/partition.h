@@ -55,7 +55,7 @@ class Partition {
 
     log::PartitionLog& log() { return x_log; }
     const log::PartitionLog& log() const { return x_log; }
-    const log::TopicPartition& id() const { return x_log.partition(); }
+    const kafka::TopicPartition& id() const { return x_log.partition(); }
     const Leadership& leadership() const { return x_leadership; }
     bool leads() const { return x_leadership.leader == x_around.broker_id; }
     bool follows() const { return x_leadership.leader >= 0 && !leads(); }
@@ -104,7 +104,9 @@ class Partition {
     // Records below this offset are stored as the broker's durability requires.
     std::int64_t stored_end() const;
     // Everything that came from the leader is stored, and the log may be fetched on.
-    bool is_stored() const { return x_log.durability().is_settled() && stored_end() >= x_log.log_end_offset(); }
+    bool is_stored() const {
+        return x_log.durability().is_settled() && stored_end() >= x_log.log_end_offset();
+    }
     // Asks for that; News::stored tells when it is so.
     void store_soon();
     // What the leader sent, with its high watermark. The error is that of the append.

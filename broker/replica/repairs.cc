@@ -120,8 +120,9 @@ void Repairs::begin(const Partition& partition, const log::SegmentDamage& damage
 }
 
 Partition* Repairs::repaired_partition() {
-    return x_attempt ? x_replicas.find(x_attempt->partition.topic, x_attempt->partition.partition)
-                     : nullptr;
+    return x_attempt
+               ? x_replicas.find(x_attempt->partition.topic, x_attempt->partition.partition.value())
+               : nullptr;
 }
 
 // A fetch of this kind gets committed records only, and does not count as a follower's progress.
@@ -137,7 +138,7 @@ void Repairs::fetch(std::int64_t offset, log::RepairJob::Fetched then) {
     auto& topic = request.topics.emplace_back();
     topic.topic = x_attempt->partition.topic;
     auto& asked = topic.partitions.emplace_back();
-    asked.partition = x_attempt->partition.partition;
+    asked.partition = x_attempt->partition.partition.value();
     asked.fetch_offset = offset;
     asked.partition_max_bytes = kFetchBytes;
     x_attempt->client->send<kafka::FetchRequest>(
@@ -202,7 +203,7 @@ void Repairs::end(const Status& status) {
                  attempt.source);
         x_replicas.count_repair();
         // A coordinator that was elected meanwhile may have loaded records that the repair left out.
-        if (Partition* partition = x_replicas.find(id.first.topic, id.first.partition);
+        if (Partition* partition = x_replicas.find(id.first.topic, id.first.partition.value());
             partition != nullptr && kafka::is_internal_topic(id.first.topic) &&
             !x_damaged[id].has_handed_over) {
             x_hand_over.begin(*partition);

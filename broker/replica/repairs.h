@@ -31,7 +31,7 @@ class Repairs {
     Repairs& operator=(const Repairs&) = delete;
 
  private:
-    using SegmentId = std::pair<log::TopicPartition, std::int64_t>;  // with the base offset
+    using SegmentId = std::pair<kafka::TopicPartition, std::int64_t>;  // with the base offset
     struct Tries {
         Instant next{};
         std::size_t count = 0;  // chooses the other replica
@@ -40,7 +40,7 @@ class Repairs {
         bool has_handed_over = false;
     };
     struct Attempt {
-        log::TopicPartition partition;
+        kafka::TopicPartition partition;
         log::SegmentDamage damage;
         std::int32_t source = -1;
         std::unique_ptr<kafka::Client> client;

@@ -38,11 +38,11 @@ Partition* ReplicaSet::add(log::PartitionLog& log) {
     const auto& [id, partition] =
         *x_partitions.insert_or_assign(log.partition(), std::make_unique<Partition>(log, x_around))
              .first;
-    return x_by_name[{id.topic, id.partition}] = partition.get();
+    return x_by_name[{id.topic, id.partition.value()}] = partition.get();
 }
 
-void ReplicaSet::remove(const log::TopicPartition& id) {
-    x_by_name.erase({id.topic, id.partition});
+void ReplicaSet::remove(const kafka::TopicPartition& id) {
+    x_by_name.erase({id.topic, id.partition.value()});
     x_partitions.erase(id);
 }
 
@@ -62,17 +62,17 @@ std::vector<Partition*> ReplicaSet::all() {
 
 std::vector<Partition*> ReplicaSet::of_topic(const std::string& topic) {
     std::vector<Partition*> partitions;
-    for (auto at = x_partitions.lower_bound(log::TopicPartition{topic, 0});
+    for (auto at = x_partitions.lower_bound(kafka::TopicPartition{topic, kafka::PartitionId(0)});
          at != x_partitions.end() && at->first.topic == topic; ++at) {
         partitions.push_back(at->second.get());
     }
     return partitions;
 }
 
-Result<Partition*> ReplicaSet::obtain(const log::TopicPartition& id, const kafka::Uuid& topic_id,
+Result<Partition*> ReplicaSet::obtain(const kafka::TopicPartition& id, const kafka::Uuid& topic_id,
                                       bool is_new) {
     is_new = drop_uncreated(id) || is_new;
-    if (Partition* present = find(id.topic, id.partition)) {
+    if (Partition* present = find(id.topic, id.partition.value())) {
         if (present->log().failed()) {
             return fail(Errc::io_error, "its log directory is offline");
         }
@@ -102,7 +102,7 @@ Result<Partition*> ReplicaSet::obtain(const log::TopicPartition& id, const kafka
 }
 
 // Forgets a replica whose directory has failed before it was created there. Returns whether it did.
-bool ReplicaSet::drop_uncreated(const log::TopicPartition& id) {
+bool ReplicaSet::drop_uncreated(const kafka::TopicPartition& id) {
     if (!is_uncreated(id)) {
         return false;
     }
@@ -113,23 +113,23 @@ bool ReplicaSet::drop_uncreated(const log::TopicPartition& id) {
     return true;
 }
 
-bool ReplicaSet::is_uncreated(const log::TopicPartition& id) const {
+bool ReplicaSet::is_uncreated(const kafka::TopicPartition& id) const {
     return std::ranges::any_of(x_directories, [&](const log::LogDirectory* directory) {
         return directory->is_uncreated(id);
     });
 }
 
-bool ReplicaSet::is_changing(const log::TopicPartition& id) const {
+bool ReplicaSet::is_changing(const kafka::TopicPartition& id) const {
     return std::ranges::any_of(x_directories, [&](const log::LogDirectory* directory) {
         return directory->is_changing(id);
     });
 }
 
-void ReplicaSet::after_changes(std::span<const log::TopicPartition> partitions,
+void ReplicaSet::after_changes(std::span<const kafka::TopicPartition> partitions,
                                runtime::Task then) {
     runtime::CountDown changes;
     for (log::LogDirectory* directory : x_directories) {
-        for (const log::TopicPartition& id : partitions) {
+        for (const kafka::TopicPartition& id : partitions) {
             if (directory->is_changing(id)) {
                 directory->after_changes(id, changes.add());
             }
@@ -138,7 +138,7 @@ void ReplicaSet::after_changes(std::span<const log::TopicPartition> partitions,
     std::move(changes).wait(std::move(then));
 }
 
-Status ReplicaSet::stop(const log::TopicPartition& id, bool delete_files,
+Status ReplicaSet::stop(const kafka::TopicPartition& id, bool delete_files,
                         std::optional<std::string> stray_reason) {
     const auto found = x_partitions.find(id);
     if (found == x_partitions.end()) {
@@ -160,8 +160,8 @@ Status ReplicaSet::stop(const log::TopicPartition& id, bool delete_files,
     return directory->remove(id, std::move(stray_reason));
 }
 
-Status ReplicaSet::move(const log::TopicPartition& id, log::LogDirectory& destination) {
-    const Partition* partition = find(id.topic, id.partition);
+Status ReplicaSet::move(const kafka::TopicPartition& id, log::LogDirectory& destination) {
+    const Partition* partition = find(id.topic, id.partition.value());
     if (!destination.online() || (partition != nullptr && partition->log().failed())) {
         return fail(Errc::io_error, "the log directory is offline");
     }
@@ -183,7 +183,7 @@ std::size_t ReplicaSet::count_led() const {
         x_partitions, [](const auto& entry) { return entry.second->leads(); }));
 }
 
-bool ReplicaSet::lacks(const log::TopicPartition& id) const {
+bool ReplicaSet::lacks(const kafka::TopicPartition& id) const {
     return !x_partitions.contains(id) && !some_offline();
 }
 
@@ -191,7 +191,7 @@ bool ReplicaSet::some_offline() const {
     return !std::ranges::all_of(x_directories, &log::LogDirectory::online);
 }
 
-log::LogDirectory* ReplicaSet::directory_for(const log::TopicPartition& id) {
+log::LogDirectory* ReplicaSet::directory_for(const kafka::TopicPartition& id) {
     // In another directory a crash could leave the old log beside the new one.
     for (log::LogDirectory* directory : x_directories) {
         if (directory->online() && directory->is_changing(id)) {

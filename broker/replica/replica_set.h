@@ -34,23 +34,23 @@ class ReplicaSet {
     // the one with the fewest partitions. One that is not new is not created while a directory is
     // offline, because its records may be there. Errors: invalid_argument (not a topic name),
     // conflict (another topic of the same name is here), io_error.
-    Result<Partition*> obtain(const log::TopicPartition& id, const kafka::Uuid& topic_id,
+    Result<Partition*> obtain(const kafka::TopicPartition& id, const kafka::Uuid& topic_id,
                               bool is_new);
     // Stops serving and, when asked to, deletes the files. Nothing happens when it is not here. Errors: io_error, also when the files
     // lie, or may lie, in a directory that is offline; busy (a move has to end first; call again soon).
     // With a reason, the files are not deleted but set aside (LogDirectory::remove).
-    Status stop(const log::TopicPartition& id, bool delete_files,
+    Status stop(const kafka::TopicPartition& id, bool delete_files,
                 std::optional<std::string> stray_reason = std::nullopt);
     // obtain and stop only queue their changes to the files. This calls then, which may be at once,
     // when those of the partitions have been made or have failed.
-    void after_changes(std::span<const log::TopicPartition> partitions, runtime::Task then);
-    bool is_changing(const log::TopicPartition& id) const;
+    void after_changes(std::span<const kafka::TopicPartition> partitions, runtime::Task then);
+    bool is_changing(const kafka::TopicPartition& id) const;
     // Whether the replica's directory has failed before it was created. obtain then tries another.
-    bool is_uncreated(const log::TopicPartition& id) const;
+    bool is_uncreated(const kafka::TopicPartition& id) const;
 
     // Moves a replica to a directory. One that is not here will be made there. Errors: not_found (it is not here), io_error (either
     // directory is offline), busy (an earlier move is being completed).
-    Status move(const log::TopicPartition& id, log::LogDirectory& destination);
+    Status move(const kafka::TopicPartition& id, log::LogDirectory& destination);
     log::Mover& mover() { return x_mover; }
 
     const Statistics& statistics() const { return *x_around.statistics; }
@@ -58,7 +58,7 @@ class ReplicaSet {
     std::size_t count_led() const;
     const std::vector<log::LogDirectory*>& directories() const { return x_directories; }
     // Whether the partition is not here, and cannot lie in a directory that is offline either.
-    bool lacks(const log::TopicPartition& id) const;
+    bool lacks(const kafka::TopicPartition& id) const;
 
  private:
     struct Name {
@@ -72,17 +72,17 @@ class ReplicaSet {
     };
 
     Partition* add(log::PartitionLog& log);
-    void remove(const log::TopicPartition& id);
-    bool drop_uncreated(const log::TopicPartition& id);
+    void remove(const kafka::TopicPartition& id);
+    bool drop_uncreated(const kafka::TopicPartition& id);
     bool some_offline() const;
     // Of those online; nullptr: none is.
-    log::LogDirectory* directory_for(const log::TopicPartition& id);
+    log::LogDirectory* directory_for(const kafka::TopicPartition& id);
 
     std::vector<log::LogDirectory*> x_directories;
     const Surroundings x_around;
     log::Mover x_mover;
-    std::map<log::TopicPartition, log::LogDirectory*> x_preferred;  // at most kPreferredMax
-    std::map<log::TopicPartition, std::unique_ptr<Partition>> x_partitions;
+    std::map<kafka::TopicPartition, log::LogDirectory*> x_preferred;  // at most kPreferredMax
+    std::map<kafka::TopicPartition, std::unique_ptr<Partition>> x_partitions;
     // Every request looks its partitions up. The names point into the keys of x_partitions.
     std::unordered_map<Name, Partition*, NameHash> x_by_name;
 };

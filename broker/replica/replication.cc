@@ -10,9 +10,9 @@ namespace {
 constexpr Duration kFollowerCheckInterval = 1s;
 
 // The partitions that one broker leads have numbers at regular distances, so their remainders alone would not spread them.
-std::int32_t fetcher_number(const log::TopicPartition& id, std::int32_t fetchers) {
-    const std::uint32_t mixed =
-        wire::crc32c(as_bytes(id.topic)) + static_cast<std::uint32_t>(id.partition) * 0x9E3779B9U;
+std::int32_t fetcher_number(const kafka::TopicPartition& id, std::int32_t fetchers) {
+    const std::uint32_t mixed = wire::crc32c(as_bytes(id.topic)) +
+                                static_cast<std::uint32_t>(id.partition.value()) * 0x9E3779B9U;
     return static_cast<std::int32_t>(std::int64_t{mixed} * std::max(fetchers, 1) >> 32);
 }
 

@@ -28,13 +28,13 @@ void Throttle::set_replicas(const std::string& topic, std::string_view replicas,
     }
 }
 
-bool Throttle::is_throttled(const log::TopicPartition& replica) const {
+bool Throttle::is_throttled(const kafka::TopicPartition& replica) const {
     const auto found = x_replicas.find(replica.topic);
     return found != x_replicas.end() &&
-           (!found->second || found->second->contains(replica.partition));
+           (!found->second || found->second->contains(replica.partition.value()));
 }
 
-bool Throttle::holds(const log::TopicPartition& replica, Instant now) const {
+bool Throttle::holds(const kafka::TopicPartition& replica, Instant now) const {
     if (!x_rate || !is_throttled(replica)) {
         return false;
     }
@@ -51,7 +51,7 @@ bool Throttle::holds(const log::TopicPartition& replica, Instant now) const {
     return static_cast<double>(bytes) > static_cast<double>(*x_rate) * seconds;
 }
 
-void Throttle::record(const log::TopicPartition& replica, std::uint64_t bytes, Instant now) {
+void Throttle::record(const kafka::TopicPartition& replica, std::uint64_t bytes, Instant now) {
     if (bytes == 0 || !is_throttled(replica)) {
         return;
     }

@@ -30,9 +30,9 @@ class Throttle {
     void set_replicas(const std::string& topic, std::string_view replicas, std::int32_t broker_id);
 
     // Whether this replica has to wait: it is throttled, and the rate is above the limit.
-    bool holds(const log::TopicPartition& replica, Instant now) const;
+    bool holds(const kafka::TopicPartition& replica, Instant now) const;
     // Bytes that were sent or fetched for a replica; those of others do not count.
-    void record(const log::TopicPartition& replica, std::uint64_t bytes, Instant now);
+    void record(const kafka::TopicPartition& replica, std::uint64_t bytes, Instant now);
 
  private:
     struct Sample {
@@ -40,7 +40,7 @@ class Throttle {
         std::uint64_t bytes = 0;
     };
 
-    bool is_throttled(const log::TopicPartition& replica) const;
+    bool is_throttled(const kafka::TopicPartition& replica) const;
 
     Window x_window;
     std::optional<std::int64_t> x_rate;

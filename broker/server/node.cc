@@ -50,7 +50,7 @@ LogDirectories::Hooks Node::directory_hooks() {
     hooks.config_of = [this](const std::string& topic) { return topic_settings(topic).log; };
     hooks.is_assigned = [this](const log::PartitionLog& log) {
         const controller::CachedTopic* topic = x_metadata.topic(log.partition().topic);
-        return topic != nullptr && topic->partitions.contains(log.partition().partition) &&
+        return topic != nullptr && topic->partitions.contains(log.partition().partition.value()) &&
                (topic->id.is_zero() || log.topic_id().value_or(topic->id) == topic->id);
     };
     hooks.knows_assignment = [this] { return x_metadata_epochs.first >= 0; };
@@ -447,11 +447,11 @@ void Node::directory_failed() {
         }
         partition->stop();
         if (partition->id().topic == kafka::kGroupTopic) {
-            x_groups->resign(partition->id().partition, std::nullopt);
+            x_groups->resign(partition->id().partition.value(), std::nullopt);
         } else if (partition->id().topic == kafka::kTransactionTopic) {
-            x_transactions->resign(partition->id().partition);
+            x_transactions->resign(partition->id().partition.value());
         } else if (partition->id().topic == kafka::kShareTopic) {
-            x_share->coordinator().resign(partition->id().partition);
+            x_share->coordinator().resign(partition->id().partition.value());
         }
     }
     x_session.notify_directory_failure();

@@ -17,8 +17,8 @@ namespace log = broker::log;
 constexpr std::uint64_t kMetaBytesMax = 64 << 10;
 
 // Returns the partitions for which the directory's journal has records.
-std::set<log::TopicPartition> check_journal(runtime::FileSystem& files,
-                                            const std::string& directory, VerifyReport& report) {
+std::set<kafka::TopicPartition> check_journal(runtime::FileSystem& files,
+                                              const std::string& directory, VerifyReport& report) {
     auto replay = log::replay_journal(files, directory, log::ReplayMode::dry_run);
     if (!replay) {
         report.add_unreadable(replay.error());
@@ -103,7 +103,7 @@ class Checkpoints {
     log::OffsetCheckpoint x_high_watermarks;
     log::OffsetCheckpoint x_log_starts;
     log::OffsetCheckpoint x_cleaned;
-    std::set<log::TopicPartition> x_awaiting_replay;
+    std::set<kafka::TopicPartition> x_awaiting_replay;
 };
 
 void check_meta_properties(runtime::FileSystem& files, const std::string& directory,

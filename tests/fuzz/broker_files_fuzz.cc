@@ -42,7 +42,7 @@ struct World {
         config.index_interval_bytes = 128;
         return PartitionLog::open({loop, files, disk, runtime::DiskLane{0}, *syncs, *writer, *reads,
                                    [this](const Error&) { failed = true; }},
-                                  {"t", 0}, kFolder, config, hints);
+                                  {"t", kafka::PartitionId(0)}, kFolder, config, hints);
     }
 };
 
@@ -109,7 +109,8 @@ void check_log(World& world, std::unique_ptr<PartitionLog> log) {
     log->invariants();
     read_everything(world, *log);
     log->invariants();
-    const AppendResult appended = log->append_as_leader({one_batch(2000), log->epochs().latest() + 1});
+    const AppendResult appended =
+        log->append_as_leader({one_batch(2000), log->epochs().latest() + 1});
     log->invariants();
     if (world.failed || !appended.ok() || !log->parts().close()) {
         return;

@@ -60,7 +60,7 @@ void BrokerChecks::look() {
               "recovery point <= durable end <= log end");
         const auto topic_id = log.topic_id();
         const std::pair key(topic_id ? topic_id->to_string() : partition->id().topic,
-                            partition->id().partition);
+                            partition->id().partition.value());
         if (const auto before = x_seen.find(key); before != x_seen.end()) {
             compare(*partition, before->second, now);
         }

@@ -16,20 +16,20 @@ void RemovalChecks::watch(const std::string& broker) {
         [this, broker](const Removal& removal) { before_removal(broker, removal); });
 }
 
-void RemovalChecks::committed(const broker::log::TopicPartition& partition,
+void RemovalChecks::committed(const kafka::TopicPartition& partition,
                               const kafka::BatchView& batch) {
     // Compaction removes aborted transactions, and only their history knows which ones these are.
     const bool may_be_compacted = x_workload.is_compacted && batch.is_transactional();
     if (!x_brokers.empty() && partition.topic == kTopic && !may_be_compacted) {
-        x_committed[partition.partition].try_emplace(
+        x_committed[partition.partition.value()].try_emplace(
             batch.base_offset().value(), Batch{batch.next_offset().value(), batch.checksum()});
     }
 }
 
-void RemovalChecks::stored(const std::string& broker, const broker::log::TopicPartition& partition,
+void RemovalChecks::stored(const std::string& broker, const kafka::TopicPartition& partition,
                            std::int64_t end) {
     if (partition.topic == kTopic) {
-        std::int64_t& known = x_stored_ends[broker][partition.partition];
+        std::int64_t& known = x_stored_ends[broker][partition.partition.value()];
         known = std::max(known, end);
     }
 }

@@ -35,9 +35,9 @@ class RemovalChecks {
     void expect_damage(const std::string& broker) { x_damaged.insert(broker); }
 
     // The batch was seen below a high watermark, which is when acks=all is answered.
-    void committed(const broker::log::TopicPartition& partition, const kafka::BatchView& batch);
+    void committed(const kafka::TopicPartition& partition, const kafka::BatchView& batch);
     // The broker has made durable the offsets below the end and knows that they are committed.
-    void stored(const std::string& broker, const broker::log::TopicPartition& partition,
+    void stored(const std::string& broker, const kafka::TopicPartition& partition,
                 std::int64_t end);
     // The broker serves no offsets below the log's start. Its disk renames their segments only later.
     void starts_at(const std::string& broker, std::int32_t partition,

@@ -341,7 +341,8 @@ class ZeroedPagesScenario : public WatchedScenario {
             return 0;
         }
         auto points = broker::log::decode_offset_checkpoint(to_text(file->durable));
-        std::int64_t end = points ? (*points)[{std::string(kTopic), partition}] : 0;
+        std::int64_t end =
+            points ? (*points)[{std::string(kTopic), kafka::PartitionId(partition)}] : 0;
         for (const std::string broker : kStorageBrokers) {
             end = std::min(end, x_removals.stored_end(broker, partition));
         }

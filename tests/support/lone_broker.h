@@ -63,7 +63,7 @@ struct LoneBroker {
         auto& told = known.topic_states.emplace_back();
         told.topic_name = topic;
         for (std::int32_t i = 0; i < partitions; ++i) {
-            CHECK((*replicas->obtain({topic, i}, {}, true))
+            CHECK((*replicas->obtain({topic, kafka::PartitionId(i)}, {}, true))
                       ->apply({.leader = kLoneBrokerId,
                                .leader_epoch = 0,
                                .partition_epoch = 0,

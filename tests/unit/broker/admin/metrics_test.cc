@@ -95,10 +95,10 @@ TEST_CASE("a topic's counters go with its last partition, and the totals stay") 
     Measured broker;
     broker.lead("t", 2);
     const double bytes = broker.produce("t", 0) + broker.produce("t", 1);
-    REQUIRE(broker.replicas->stop({"t", 0}, true));
+    REQUIRE(broker.replicas->stop({"t", kafka::PartitionId(0)}, true));
     REQUIRE(broker.value(R"(_bytesin_total{topic="t"})") == bytes);
     REQUIRE(broker.value(R"(_messagesin_total{topic="t"})") == 4);
-    REQUIRE(broker.replicas->stop({"t", 1}, true));
+    REQUIRE(broker.replicas->stop({"t", kafka::PartitionId(1)}, true));
     REQUIRE(broker.value(R"(_bytesin_total{topic="t"})") == kAbsent);
     REQUIRE(broker.value("_bytesin_total") == bytes);
 }

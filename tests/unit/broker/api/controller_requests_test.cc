@@ -3,8 +3,8 @@
 
 #include "broker/api/handlers.h"
 #include "lib/kafka/record.h"
-#include "tests/support/lone_broker.h"
 #include "tests/support/log_reader.h"
+#include "tests/support/lone_broker.h"
 
 namespace controller_requests_test {
 
@@ -211,9 +211,10 @@ TEST_CASE("while a log directory is offline, only new partitions are made") {
     auto lost = log::LogDirectory::offline_entry(broker.runtime, {.path = "/lost"});
     replica::ReplicaSet replicas({broker.directory.get(), lost.get()},
                                  {.loop = broker.loop, .broker_id = kLoneBrokerId});
-    REQUIRE(replicas.obtain({"old", 0}, {}, false).error().code == Errc::io_error);
-    REQUIRE(replicas.obtain({"new", 0}, {}, true));
-    REQUIRE(replicas.obtain({"new", 0}, {}, false));
+    REQUIRE(replicas.obtain({"old", kafka::PartitionId(0)}, {}, false).error().code ==
+            Errc::io_error);
+    REQUIRE(replicas.obtain({"new", kafka::PartitionId(0)}, {}, true));
+    REQUIRE(replicas.obtain({"new", kafka::PartitionId(0)}, {}, false));
     REQUIRE_FALSE(lost->online());
     REQUIRE(lost->set_meta(1, "cluster"));
     REQUIRE(lost->close());
@@ -226,26 +227,26 @@ TEST_CASE("a new partition goes to the next directory when the disk of the first
         {.path = "/second", .config_of = [](const auto&) { return log::LogConfig{}; }});
     replica::ReplicaSet replicas({second.get(), broker.directory.get()},
                                  {.loop = broker.loop, .broker_id = kLoneBrokerId});
-    REQUIRE(replicas.obtain({"old", 0}, {}, true));
+    REQUIRE(replicas.obtain({"old", kafka::PartitionId(0)}, {}, true));
     REQUIRE(second->all().size() == 1);
-    REQUIRE(replicas.obtain({"older", 0}, {}, true));
+    REQUIRE(replicas.obtain({"older", kafka::PartitionId(0)}, {}, true));
     broker.disk.run_until_idle();
     broker.files.set_fault([](std::string_view, const std::string& path) {
         return path.starts_with("/second") ? std::optional(Error{Errc::disk_full, "full"})
                                            : std::nullopt;
     });
-    REQUIRE(replicas.obtain({"new", 0}, {}, true));
+    REQUIRE(replicas.obtain({"new", kafka::PartitionId(0)}, {}, true));
     broker.disk.run_until_idle();
-    REQUIRE_FALSE(replicas.is_uncreated({"old", 0}));
-    REQUIRE(replicas.obtain({"new", 0}, {}, false));  // LeaderAndIsr asks again
-    REQUIRE(broker.directory->find({"new", 0}) != nullptr);
-    REQUIRE(second->find({"new", 0}) == nullptr);
+    REQUIRE_FALSE(replicas.is_uncreated({"old", kafka::PartitionId(0)}));
+    REQUIRE(replicas.obtain({"new", kafka::PartitionId(0)}, {}, false));  // LeaderAndIsr asks again
+    REQUIRE(broker.directory->find({"new", kafka::PartitionId(0)}) != nullptr);
+    REQUIRE(second->find({"new", kafka::PartitionId(0)}) == nullptr);
     REQUIRE_FALSE(second->online());
     // Deleted topics would come back with the disk.
-    REQUIRE(replicas.stop({"old", 0}, true).error().code == Errc::io_error);
-    REQUIRE(replicas.stop({"unknown", 0}, true).error().code == Errc::io_error);
-    REQUIRE(replicas.stop({"unknown", 0}, false));
-    REQUIRE(replicas.stop({"new", 0}, true));
+    REQUIRE(replicas.stop({"old", kafka::PartitionId(0)}, true).error().code == Errc::io_error);
+    REQUIRE(replicas.stop({"unknown", kafka::PartitionId(0)}, true).error().code == Errc::io_error);
+    REQUIRE(replicas.stop({"unknown", kafka::PartitionId(0)}, false));
+    REQUIRE(replicas.stop({"new", kafka::PartitionId(0)}, true));
 }
 
 TEST_CASE("a new leader epoch shows no record that is not on the disk") {
@@ -439,7 +440,7 @@ TEST_CASE("the appends of a coordinator wait in order while a move pauses their 
     const auto append = [&] {
         kafka::RecordBatchBuilder builder(kafka::BatchOptions{});
         builder.add({.timestamp = broker.loop.wall_now().millis, .key = as_bytes("k")});
-        logs.append({"t", 0}, builder.build(), 5s,
+        logs.append({"t", kafka::PartitionId(0)}, builder.build(), 5s,
                     [&, at = offsets.size()](auto, auto offset) { offsets.at(at) = offset; });
         offsets.push_back(-2);
     };

@@ -2,8 +2,8 @@
 #include <catch2/catch.hpp>
 
 #include "lib/kafka/record.h"
-#include "tests/support/lone_broker.h"
 #include "tests/support/log_reader.h"
+#include "tests/support/lone_broker.h"
 
 namespace fetch_test {
 
@@ -281,7 +281,7 @@ TEST_CASE("a fetch in a session reads no idle partition, and is woken by each") 
         REQUIRE(reads() - before == 2);
     }
     SECTION("that is gone") {
-        REQUIRE(world.replicas->stop({"t", 9}, true));
+        REQUIRE(world.replicas->stop({"t", kafka::PartitionId(9)}, true));
         world.disk.run_until_idle();
         const auto answer = World::answer_of<kafka::FetchRequest>(*waits);
         REQUIRE(answer->topics.at(0).partitions.back().partition_index == 9);

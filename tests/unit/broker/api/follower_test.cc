@@ -22,7 +22,7 @@ constexpr std::int32_t kSession = 7;
 struct World : LoneBroker {
     explicit World(std::int16_t version) {
         id.bytes[0] = std::byte{1};
-        replica::Partition& partition = **replicas->obtain({"t", 0}, id, true);
+        replica::Partition& partition = **replicas->obtain({"t", kafka::PartitionId(0)}, id, true);
         CHECK(partition.apply({.leader = kLeader,
                                .leader_epoch = 3,
                                .partition_epoch = 4,
@@ -60,7 +60,7 @@ struct World : LoneBroker {
         return response;
     }
     void follow() {
-        fetcher->follow({"t", 0});
+        fetcher->follow({"t", kafka::PartitionId(0)});
         loop.advance(1ms);
         disk.run_until_idle();
     }
@@ -110,7 +110,8 @@ TEST_CASE("a follower that had to drop an answer begins a new session") {
                                              const auto&) -> std::optional<kafka::FetchResponse> {
         world.asked.push_back(request);
         if (world.asked.size() == 2) {
-            world.fetcher->follow({"t", 0});  // a new controller repeats LeaderAndIsr
+            world.fetcher->follow(
+                {"t", kafka::PartitionId(0)});  // a new controller repeats LeaderAndIsr
         }
         return world.asked.size() <= 2 ? std::optional(world.answer(0)) : std::nullopt;
     });
@@ -135,7 +136,7 @@ TEST_CASE("a follower runs ahead of its disk by one response, and only if the le
     }
     const auto last_asked = [&] { return world.asked.back().topics.at(0).partitions.at(0); };
     world.disk.run_until_idle();
-    world.fetcher->follow({"t", 0});
+    world.fetcher->follow({"t", kafka::PartitionId(0)});
     world.loop.advance(1ms);
     REQUIRE(world.asked.size() == (has_more ? 2 : 1));
     if (has_more) {
@@ -182,8 +183,8 @@ TEST_CASE("a follower fetches no more while its log directory has too many unwri
 TEST_CASE("a fetcher drops a partition that it has released") {
     World world(17);
     world.answers = {world.answer(0)};
-    world.fetcher->follow({"t", 0});
-    world.fetcher->release({"t", 0});
+    world.fetcher->follow({"t", kafka::PartitionId(0)});
+    world.fetcher->release({"t", kafka::PartitionId(0)});
     world.loop.advance(1s);
     REQUIRE(world.asked.empty());
 }
@@ -260,9 +261,10 @@ TEST_CASE("many partitions join a fetch session with several requests") {
     nothing_new.session_id = kSession;
     world.answers = {nothing_new};
     for (std::int32_t number = 1; number < kPartitions; ++number) {
-        replica::Partition& partition = **world.replicas->obtain({"t", number}, world.id, true);
+        replica::Partition& partition =
+            **world.replicas->obtain({"t", kafka::PartitionId(number)}, world.id, true);
         REQUIRE(partition.apply(world.replicas->find("t", 0)->leadership()));
-        world.fetcher->follow({"t", number});
+        world.fetcher->follow({"t", kafka::PartitionId(number)});
     }
     world.follow();
     world.loop.advance(10ms);

@@ -19,7 +19,8 @@ namespace {
 replica::Partition& lead_and_propose(LoneBroker& broker, std::uint8_t topic_id) {
     kafka::Uuid id;
     id.bytes[0] = std::byte{topic_id};
-    replica::Partition& partition = **broker.replicas->obtain({"t", 0}, id, true);
+    replica::Partition& partition =
+        **broker.replicas->obtain({"t", kafka::PartitionId(0)}, id, true);
     REQUIRE(partition.apply({.leader = kLoneBrokerId,
                              .leader_epoch = 0,
                              .partition_epoch = 0,
@@ -46,7 +47,7 @@ TEST_CASE("the answer to a proposal is not applied to a new topic of the same na
         [&](const kafka::AlterPartitionRequest& request,
             const auto& /*from*/) -> std::optional<kafka::AlterPartitionResponse> {
             if (is_created_again) {
-                REQUIRE(broker.replicas->stop({"t", 0}, true));
+                REQUIRE(broker.replicas->stop({"t", kafka::PartitionId(0)}, true));
                 lead_and_propose(broker, 2);
             }
             kafka::AlterPartitionResponse response;

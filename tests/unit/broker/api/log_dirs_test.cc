@@ -20,9 +20,9 @@ TEST_CASE("AlterReplicaLogDirs has Kafka's errors") {
     REQUIRE(move("t", 0, "/other") == ErrorCode::log_dir_not_found);
     REQUIRE(move("t", 2, "/logs") == ErrorCode::unknown_topic_or_partition);
     REQUIRE(move(std::string(214, 't'), 0, "/logs") == ErrorCode::invalid_topic_exception);
-    REQUIRE(broker.replicas->stop({"t", 1}, true));
+    REQUIRE(broker.replicas->stop({"t", kafka::PartitionId(1)}, true));
     REQUIRE(move("t", 1, "/logs") == ErrorCode::replica_not_available);
-    broker.directory->find({"t", 0})->take_offline({Errc::io_error, "broken"});
+    broker.directory->find({"t", kafka::PartitionId(0)})->take_offline({Errc::io_error, "broken"});
     REQUIRE(move("t", 0, "/logs") == ErrorCode::kafka_storage_error);
 }
 
@@ -32,7 +32,7 @@ struct MovingBroker : LoneBroker {
 
     MovingBroker() : LoneBroker({}, Disks::two) {
         lead("t");
-        REQUIRE(directory->find({"t", 0}) != nullptr);
+        REQUIRE(directory->find({"t", kafka::PartitionId(0)}) != nullptr);
     }
 
     std::shared_ptr<KeptExchange> move_to(const char* destination) {
@@ -57,7 +57,9 @@ struct MovingBroker : LoneBroker {
         });
     }
 
-    bool is_moving() { return second_directory->find_future({"t", 0}) != nullptr; }
+    bool is_moving() {
+        return second_directory->find_future({"t", kafka::PartitionId(0)}) != nullptr;
+    }
 };
 
 TEST_CASE_METHOD(MovingBroker, "a move that was acknowledged resumes after a loss of power") {
@@ -107,7 +109,8 @@ TEST_CASE_METHOD(MovingBroker, "a cancellation fails if the copy cannot be remov
 
 TEST_CASE_METHOD(MovingBroker, "a slow disk does not fail the moves that are stored already") {
     lead("u");
-    const char* const present = directory->find({"u", 0}) != nullptr ? kLogs : kSecondLogs;
+    const char* const present =
+        directory->find({"u", kafka::PartitionId(0)}) != nullptr ? kLogs : kSecondLogs;
     Request request;
     request.dirs = {{kSecondLogs, {{"t", {0}}}}, {present, {{"u", {0}}}}};
     const auto exchange = offer(request, 2);

@@ -92,7 +92,7 @@ TEST_CASE("Produce refuses the id of a topic whose name a newer topic has taken"
     const auto old_id = kafka::Uuid::parse("lMt-darETGKkGf4HgNLXcg").value();
     const auto new_id = kafka::Uuid::parse("mMt-darETGKkGf4HgNLXcg").value();
     // The replica is already that of the new topic, while the metadata still shows the old one.
-    REQUIRE(broker.replicas->obtain({"t", 0}, new_id, true));
+    REQUIRE(broker.replicas->obtain({"t", kafka::PartitionId(0)}, new_id, true));
     broker.lead("t");
     const auto produce = [&](const kafka::Uuid& known, const kafka::Uuid& sent) {
         kafka::UpdateMetadataRequest update;

@@ -62,7 +62,7 @@ struct Following : LoneBroker {
         return answer->topics.at(0).partitions.at(0);
     }
 
-    replica::Partition& partition = **replicas->obtain({"t", 0}, {}, true);
+    replica::Partition& partition = **replicas->obtain({"t", kafka::PartitionId(0)}, {}, true);
 };
 
 // Leads for followers in other racks: broker 1 is in rack a, 2 in b, 3 in c.

@@ -177,7 +177,7 @@ TEST_CASE_METHOD(Transacting, "nothing is kept of a made-up producer") {
 TEST_CASE_METHOD(Transacting, "a producer goes on in a log that has forgotten it") {
     add();
     REQUIRE(produce(0) == ErrorCode::none);
-    REQUIRE(replicas->stop({"orders", 0}, true));
+    REQUIRE(replicas->stop({"orders", kafka::PartitionId(0)}, true));
     lead("orders");
     REQUIRE(produce(1) == ErrorCode::none);
 }
@@ -212,7 +212,12 @@ TEST_CASE_METHOD(Transacting, "offsets count from their commit marker on, also a
     add_offsets();
     REQUIRE(commit_offset(5) == ErrorCode::none);
     REQUIRE(commit_offset(6) == ErrorCode::none);
-    REQUIRE(replicas->find(kOffsets, 0)->log().producers().producers().begin()->second.last_sequence() == 0);
+    REQUIRE(replicas->find(kOffsets, 0)
+                ->log()
+                .producers()
+                .producers()
+                .begin()
+                ->second.last_sequence() == 0);
     crash();
     elect();
     REQUIRE(stable_offset().error == ErrorCode::unstable_offset_commit);

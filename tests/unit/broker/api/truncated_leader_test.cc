@@ -71,7 +71,8 @@ TEST_CASE("a coordinator waits for the checkpoint of a truncation") {
     TruncatedLeader broker;
     api::CoordinatorLogs logs(broker.loop, *broker.replicas);
     std::optional<std::int64_t> offset;
-    logs.append({"t", 0}, broker.batch, 5s, [&](ErrorCode /*error*/, auto at) { offset = at; });
+    logs.append({"t", kafka::PartitionId(0)}, broker.batch, 5s,
+                [&](ErrorCode /*error*/, auto at) { offset = at; });
     broker.write_checkpoint();
     REQUIRE(offset == 1);
 }
@@ -95,8 +96,9 @@ TEST_CASE("offsets of a transaction do not land behind a marker that waited befo
                                       .timestamp = broker.loop.wall_now().millis});
     std::optional<ErrorCode> of_marker;
     std::optional<ErrorCode> of_offsets;
-    markers.append({"t", 0}, abort, 5s, [&](ErrorCode error, auto) { of_marker = error; });
-    groups.append({"t", 0}, offsets.build(), 5s,
+    markers.append({"t", kafka::PartitionId(0)}, abort, 5s,
+                   [&](ErrorCode error, auto) { of_marker = error; });
+    groups.append({"t", kafka::PartitionId(0)}, offsets.build(), 5s,
                   [&](ErrorCode error, auto) { of_offsets = error; });
     broker.write_checkpoint();
     REQUIRE(of_marker == ErrorCode::none);

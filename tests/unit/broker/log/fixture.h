@@ -7,9 +7,9 @@
 #include <string>
 #include <vector>
 
+#include "broker/log/compaction.h"
 #include "broker/log/file_writer.h"
 #include "broker/log/log_directory.h"
-#include "broker/log/compaction.h"
 #include "broker/log/log_parts.h"
 #include "broker/log/log_retention.h"
 #include "broker/log/partition_log.h"
@@ -56,7 +56,8 @@ struct World {
     }
     // A log in /logs/t-0. Fails the test when it does not open.
     std::unique_ptr<PartitionLog> open(const LogConfig& config = {}, const LoadHints& hints = {}) {
-        auto log = PartitionLog::open(context(), {"t", 0}, "/logs/t-0", config, hints);
+        auto log =
+            PartitionLog::open(context(), {"t", kafka::PartitionId(0)}, "/logs/t-0", config, hints);
         if (!log) {
             FAIL(log.error().to_string());
         }

@@ -156,7 +156,8 @@ TEST_CASE("meta.properties of version 1 is refused") {
 }
 
 TEST_CASE("Offset checkpoints are text with version, count and a line each") {
-    const OffsetCheckpoint offsets{{{"a", 0}, 5}, {{"b", 12}, 7}};
+    const OffsetCheckpoint offsets{{{"a", kafka::PartitionId(0)}, 5},
+                                   {{"b", kafka::PartitionId(12)}, 7}};
     const std::string text = encode_offset_checkpoint(offsets);
     REQUIRE(text == "0\n2\na 0 5\nb 12 7\n");
     REQUIRE(*decode_offset_checkpoint(text) == offsets);
@@ -177,11 +178,12 @@ TEST_CASE("File and folder names are read as they are written") {
     REQUIRE(name->suffix == ".timeindex");
     REQUIRE(name->state == ".deleted");
     REQUIRE_FALSE(parse_segment_file_name("leader-epoch-checkpoint"));
-    REQUIRE(parse_partition_folder("a-b-3") == TopicPartition{"a-b", 3});
+    REQUIRE(parse_partition_folder("a-b-3") == TopicPartition{"a-b", kafka::PartitionId(3)});
     for (const char* other : {"a-3.0123-delete", "a-03", "a-+3", "a-", "-3"}) {
         REQUIRE_FALSE(parse_partition_folder(other));
     }
-    const std::string deleted = deleted_folder_name({std::string(249, 'x'), 3}, {});
+    const std::string deleted =
+        deleted_folder_name({std::string(249, 'x'), kafka::PartitionId(3)}, {});
     REQUIRE(deleted.size() == 255);
     REQUIRE(is_deleted_folder(deleted));
 }

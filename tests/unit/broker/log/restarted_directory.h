@@ -9,7 +9,7 @@
 namespace millrace::broker::log::testing::restarted {
 
 inline const std::string kFolder = "/logs/t-0/";
-inline const TopicPartition kPartition{"t", 0};
+inline const TopicPartition kPartition{"t", kafka::PartitionId(0)};
 
 inline std::string file_of(std::int64_t base_offset, std::string_view suffix = kLogSuffix) {
     return kFolder + segment_file_name(base_offset, suffix);

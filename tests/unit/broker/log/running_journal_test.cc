@@ -41,7 +41,8 @@ struct Broker {
         options.journal = {.is_enabled = true, .bytes_max = journal_bytes, .activation = 0ms};
         start();
         for (std::int32_t partition = 0; partition < count; ++partition) {
-            REQUIRE(directory().create({"t", partition}, kafka::Uuid{{std::byte{1}}}));
+            REQUIRE(directory().create({"t", kafka::PartitionId(partition)},
+                                       kafka::Uuid{{std::byte{1}}}));
         }
         settle();
     }
@@ -59,7 +60,9 @@ struct Broker {
         start();
     }
     LogDirectory& directory() const { return *process->directory; }
-    PartitionLog& log(std::int32_t partition) const { return *directory().find({"t", partition}); }
+    PartitionLog& log(std::int32_t partition) const {
+        return *directory().find({"t", kafka::PartitionId(partition)});
+    }
     journal::Figures figures() const { return directory().journal_figures(); }
     bool has_journal() { return journal::find_journal(files, "/logs")->any(); }
     void settle() const { process->disk.run_until_idle(); }
@@ -190,7 +193,7 @@ TEST_CASE("The appends of a coordinator are durable at once, and share a write t
           "[journal]") {
     Broker broker(1, 8 << 20);
     broker.fill_journal();
-    const TopicPartition id{"__consumer_offsets", 0};
+    const TopicPartition id{"__consumer_offsets", kafka::PartitionId(0)};
     PartitionLog& log = **broker.directory().create(id, kafka::Uuid{{std::byte{2}}});
     for (std::int64_t end = 1; end <= 4; ++end) {
         REQUIRE(append(log, make_batch()).ok());
@@ -357,8 +360,8 @@ TEST_CASE("Replay does not write into a log that was created again", "[journal]"
     Broker broker(2);
     broker.fill_journal();
     broker.round();
-    REQUIRE(broker.directory().remove({"t", 0}));
-    REQUIRE(broker.directory().create({"t", 0}, kafka::Uuid{{std::byte{1}}}));
+    REQUIRE(broker.directory().remove({"t", kafka::PartitionId(0)}));
+    REQUIRE(broker.directory().create({"t", kafka::PartitionId(0)}, kafka::Uuid{{std::byte{1}}}));
     const Bytes batch = broker.produce(0);
     broker.settle();
     broker.crash(GENERATE(Crash::process, Crash::power));
@@ -370,7 +373,8 @@ TEST_CASE("Replay does not write into a log that was created again", "[journal]"
 TEST_CASE("A log that is set aside keeps the records that were in the journal only", "[journal]") {
     Broker broker(1);
     broker.fill_journal();
-    REQUIRE(broker.directory().remove({"t", 0}, "it belongs to another broker"));
+    REQUIRE(
+        broker.directory().remove({"t", kafka::PartitionId(0)}, "it belongs to another broker"));
     broker.settle();
     REQUIRE(broker.directory().online());
     broker.crash(Crash::process);
@@ -390,10 +394,11 @@ TEST_CASE("A future log is never journaled", "[journal]") {
     Broker broker(1, 256 << 10, {.flush_messages = 1});
     broker.fill_journal();
     World elsewhere;
-    const auto current = PartitionLog::open(elsewhere.context(), {"t", 1}, "/logs/t-1", {}, {});
+    const auto current =
+        PartitionLog::open(elsewhere.context(), {"t", kafka::PartitionId(1)}, "/logs/t-1", {}, {});
     REQUIRE(broker.directory().create_future(**current));
     broker.settle();
-    PartitionLog& future = *broker.directory().find_future({"t", 1});
+    PartitionLog& future = *broker.directory().find_future({"t", kafka::PartitionId(1)});
     for (std::int64_t offset = 0; offset < 3; ++offset) {
         REQUIRE(future.append_as_follower(make_batch({}, {}, offset), 0).ok());
         broker.settle();
@@ -414,12 +419,13 @@ TEST_CASE("A closed segment is compacted only when replay would not write to it"
     REQUIRE(compaction_plan_of(log.parts()).end == 0);
     broker.settle();
     REQUIRE(compaction_plan_of(log.parts()).end == 2);
-    broker::log::compact(log.parts(), compaction_plan_of(log.parts()), {.lane = broker.process->disk.new_lane(),
-                                        .key_memory_bytes = 1 << 16,
-                                        .load_factor = 0.9,
-                                        .piece_bytes = 1 << 16,
-                                        .pause = [](std::uint64_t) { return Duration{}; },
-                                        .then = [](const auto& report) { REQUIRE(report); }});
+    broker::log::compact(log.parts(), compaction_plan_of(log.parts()),
+                         {.lane = broker.process->disk.new_lane(),
+                          .key_memory_bytes = 1 << 16,
+                          .load_factor = 0.9,
+                          .piece_bytes = 1 << 16,
+                          .pause = [](std::uint64_t) { return Duration{}; },
+                          .then = [](const auto& report) { REQUIRE(report); }});
     broker.settle();
     const std::string compacted = broker.stored(0);
     broker.crash(Crash::process);

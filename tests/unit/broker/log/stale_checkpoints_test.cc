@@ -11,7 +11,7 @@ using namespace millrace::broker::log::testing;
 
 namespace {
 
-const TopicPartition kPartition{"t", 0};
+const TopicPartition kPartition{"t", kafka::PartitionId(0)};
 
 // Its log has nine records in one segment, and its checkpoint says that the log starts at 6.
 struct Disk : World {
@@ -71,7 +71,9 @@ TEST_CASE("A log with the name of a deleted one waits for the checkpoint") {
         disk.settle();
     }
     disk.log = *disk.directory->create(kPartition, std::nullopt);
-    REQUIRE((*disk.directory->create({"other", 0}, std::nullopt))->durability().is_settled());
+    REQUIRE((*disk.directory->create({"other", kafka::PartitionId(0)}, std::nullopt))
+                ->durability()
+                .is_settled());
     disk.require_wait_for_checkpoint();
 }
 

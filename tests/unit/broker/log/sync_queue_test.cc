@@ -33,7 +33,7 @@ struct ManyLogs : World {
     ManyLogs() {
         reopen();
         for (int i = 0; i < kLogs; ++i) {
-            (*directory->create({"t", i}, std::nullopt))->begin_leader_epoch(0);
+            (*directory->create({"t", kafka::PartitionId(i)}, std::nullopt))->begin_leader_epoch(0);
         }
         settle();
         REQUIRE(whole.volume_syncs == 0);  // an election writes nothing
@@ -48,13 +48,14 @@ struct ManyLogs : World {
     }
     void store(int logs) {
         for (int i = 0; i < logs; ++i) {
-            append(*directory->find({"t", i}), make_batch());
-            directory->find({"t", i})->durability().sync_soon();
+            append(*directory->find({"t", kafka::PartitionId(i)}), make_batch());
+            directory->find({"t", kafka::PartitionId(i)})->durability().sync_soon();
         }
         settle();
     }
     std::ptrdiff_t count_synced_to(std::int64_t offset) const {
-        return std::ranges::count(directory->all(), offset, [](const auto* log) { return log->ends().synced; });
+        return std::ranges::count(directory->all(), offset,
+                                  [](const auto* log) { return log->ends().synced; });
     }
     int take_volume_syncs() { return std::exchange(whole.volume_syncs, 0); }
 

@@ -27,13 +27,13 @@ struct Directory : World {
     }
     // A log with one batch, so that its epoch is stored.
     PartitionLog& create(std::int32_t partition = 0) {
-        REQUIRE(directory->create({"t", partition}, std::nullopt));
+        REQUIRE(directory->create({"t", kafka::PartitionId(partition)}, std::nullopt));
         append(log(partition), make_batch());
         settle();
         return log(partition);
     }
     PartitionLog& log(std::int32_t partition = 0) const {
-        return *directory->find({"t", partition});
+        return *directory->find({"t", kafka::PartitionId(partition)});
     }
     // Counts the reads of files and the changes to them from now on.
     void count_calls() {
@@ -248,7 +248,8 @@ TEST_CASE("A follower verifies only the checksums that were not verified before"
 TEST_CASE("A roll does not replace a segment that has bytes but no offsets") {
     World world;
     world.files.put("/logs/t-0/00000000000000000007.log", to_bytes("damaged"));
-    const auto log = std::make_shared<LogParts>(LogHome(world.context(), {"t", 0}, "/logs/t-0", {}), 0);
+    const auto log = std::make_shared<LogParts>(
+        LogHome(world.context(), {"t", kafka::PartitionId(0)}, "/logs/t-0", {}), 0);
     SegmentFiles files;
     files.log_bytes = 7;
     log->segments().roll(Segment::adopt(*log->queue(), 7, files));

@@ -304,7 +304,8 @@ TEST_CASE("a follower and its leader agree on what is asked, whatever is lost be
         for (int i = 0; i < 60; ++i) {
             std::set<std::tuple<kafka::Uuid, std::int32_t, std::int64_t>> expected;
             for (std::int32_t partition = 0; partition < 6; ++partition) {
-                const log::TopicPartition id{partition < 3 ? "a" : "b", partition};
+                const kafka::TopicPartition id{partition < 3 ? "a" : "b",
+                                               kafka::PartitionId(partition)};
                 if (random.chance(0.3)) {
                     session.want(id, std::nullopt);
                     continue;
@@ -368,7 +369,7 @@ TEST_CASE(
     "a leader that knows the session no more is asked for all again at once, but not for ever") {
     LeaderSession session;
     LeaderSession::Wanted wanted;
-    session.want({"t", 0}, wanted);
+    session.want({"t", kafka::PartitionId(0)}, wanted);
     FetchRequest first;
     session.ask(false, first);
     REQUIRE(first.session_epoch == 0);

@@ -11,8 +11,8 @@ using namespace millrace::broker::replica;
 namespace {
 
 constexpr std::int32_t kBroker = 2;
-const broker::log::TopicPartition kThrottled{"t", 3};
-const broker::log::TopicPartition kOther{"t", 4};
+const kafka::TopicPartition kThrottled{"t", kafka::PartitionId(3)};
+const kafka::TopicPartition kOther{"t", kafka::PartitionId(4)};
 
 struct World {
     World() {
