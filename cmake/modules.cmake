@@ -2,12 +2,17 @@
 # (lib/base -> lib_base). Every *.cc directly in the folder belongs to it. LINK is the list of modules whose headers it may
 # include. It is the only declaration of the layers: tests/tidy reads it and checks the #include lines against it. PRIVATE_LINK is for
 # third-party libraries used in .cc only. ALONE names files that stay out of the unity build, because they have flags of their own.
+# LAYERS names subdirectories that belong to the module, lowest first. Each may include only itself and those before it.
 # A product may set MILLRACE_OPTIMISATION to a library of options from toolchain.cmake.
 function(millrace_module)
-  cmake_parse_arguments(ARG "" "" "LINK;PRIVATE_LINK;ALONE" ${ARGN})
+  cmake_parse_arguments(ARG "" "" "LINK;PRIVATE_LINK;ALONE;LAYERS" ${ARGN})
   file(RELATIVE_PATH path ${CMAKE_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR})
   string(REPLACE "/" "_" target ${path})
   file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cc)
+  foreach(layer ${ARG_LAYERS})
+    file(GLOB more CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/${layer}/*.cc)
+    list(APPEND sources ${more})
+  endforeach()
   list(FILTER sources EXCLUDE REGEX "/main\\.cc$")
   list(TRANSFORM ARG_ALONE PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/)
   list(REMOVE_ITEM sources "" ${ARG_ALONE})

@@ -98,8 +98,13 @@ void apply_heartbeat(Services& services, const group::ConsumerHeartbeat& heartbe
     group::Coordinator::HeartbeatOutcome outcome =
         groups.core().consumer_heartbeat(token, heartbeat, groups.moment());
     if (outcome.regex_job) {
-        groups.regex_resolver().resolve(services, std::move(*outcome.regex_job), call.principal(),
-                                        call.client_host());
+        const auto may_describe = [&services, principal = call.principal(),
+                                   host = call.client_host()](const std::string& topic) {
+            return Access(services, principal, host, kafka::ApiKey::consumer_group_heartbeat)
+                .has(AclOperation::describe, ResourceType::topic, topic);
+        };
+        groups.regex_resolver().resolve(services.offload, std::move(*outcome.regex_job),
+                                        may_describe);
     }
     groups.perform(std::move(outcome.effects));
 }

@@ -73,7 +73,7 @@ class GroupService final : public group::ClusterView {
     const Features& x_features;
     CoordinatorLogs x_logs;
     group::Coordinator x_core;
-    RegexResolver x_regex_resolver;
+    RegexResolver x_regex_resolver{x_loop, x_metadata, *this};
     Duration x_commit_timeout;
     std::uint64_t x_next_token = 1;
     std::map<std::uint64_t, Reply> x_waiting;

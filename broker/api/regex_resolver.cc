@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <span>
 
-#include "broker/api/access.h"
 #include "broker/api/group_service.h"
 #include "lib/base/log.h"
 #include "lib/kafka/re2_pattern.h"
@@ -36,30 +35,29 @@ std::vector<std::string> names_matching(const std::string& regex,
 
 }  // namespace
 
-void RegexResolver::resolve(Services& services, group::RegexJob job, kafka::Principal principal,
-                            std::string client_host) {
+void RegexResolver::resolve(Offload& threads, group::RegexJob job, MayDescribe may_describe) {
     std::shared_ptr<const Names> names = x_names.lock();
-    if (names == nullptr || x_names_version != services.metadata.topics_version()) {
+    if (names == nullptr || x_names_version != x_metadata.topics_version()) {
         Names all;
-        for (const auto& [name, topic] : services.metadata.topics()) {
+        for (const auto& [name, topic] : x_metadata.topics()) {
             all.push_back(name);
         }
         x_names = names = std::make_shared<const Names>(std::move(all));
-        x_names_version = services.metadata.topics_version();
+        x_names_version = x_metadata.topics_version();
     }
     std::shared_ptr<Job>& entry = x_jobs[job.group_id];
     if (entry != nullptr) {
         x_waiting.erase({entry->used, job.group_id});
     }
     const bool is_simple = std::ranges::all_of(job.regexes, kafka::Re2Pattern::is_simple);
-    entry = std::make_shared<Job>(Job{std::move(job.regexes), std::move(principal),
-                                      std::move(client_host), std::move(names),
-                                      is_simple ? Duration() : kComplexRegexHandicap});
+    entry =
+        std::make_shared<Job>(Job{std::move(job.regexes), std::move(may_describe), std::move(names),
+                                  is_simple ? Duration() : kComplexRegexHandicap});
     x_waiting.emplace(entry->used, std::move(job.group_id));
-    run_next(services);
+    run_next(threads);
 }
 
-void RegexResolver::run_next(Services& services) {
+void RegexResolver::run_next(Offload& threads) {
     if (x_is_running || x_waiting.empty()) {
         return;
     }
@@ -67,7 +65,7 @@ void RegexResolver::run_next(Services& services) {
     x_is_running = true;
     const std::shared_ptr<Job> job = x_jobs.at(group_id);
     // An expression that no member uses any more gets an empty last turn, and has no result.
-    if (!services.groups.uses_regex(group_id, job->regexes.back())) {
+    if (!x_groups.uses_regex(group_id, job->regexes.back())) {
         job->next_name = job->names->size();
         job->is_dropped = true;
     }
@@ -76,30 +74,26 @@ void RegexResolver::run_next(Services& services) {
         bytes += (*job->names)[job->next_name++].size();
     }
     const auto topics = std::make_shared<Names>();
-    services.offload.run_resolution(
+    threads.run_resolution(
         [regex = job->is_dropped ? "" : job->regexes.back(), topics, names = job->names, first,
          end = job->next_name] {
             *topics = names_matching(regex, std::span(*names).subspan(first, end - first));
         },
-        x_life.guard([this, &services, group_id, job, topics, begun = services.loop.now()] {
+        x_life.guard([this, &threads, group_id, job, topics, begun = x_loop.now()] {
             if (const auto entry = x_jobs.find(group_id);
                 entry != x_jobs.end() && entry->second == job) {
-                job->used += services.loop.now() - begun;
-                end_turn(services, group_id, *job, std::move(*topics));
+                job->used += x_loop.now() - begun;
+                end_turn(group_id, *job, std::move(*topics));
             }
             x_is_running = false;
-            run_next(services);
+            run_next(threads);
         }));
 }
 
-void RegexResolver::end_turn(Services& services, const std::string& group_id, Job& job,
-                             Names topics) {
-    const Access access(services, job.principal, job.client_host,
-                        static_cast<kafka::ApiKey>(kafka::ConsumerGroupHeartbeatRequest::kApiKey));
+void RegexResolver::end_turn(const std::string& group_id, Job& job, Names topics) {
     Names& matches = job.matches[job.regexes.back()];
     for (std::string& topic : topics) {
-        if (access.has(AclOperation::describe, ResourceType::topic, topic) &&
-            ++job.match_count <= kRegexMatchesMax) {
+        if (job.may_describe(topic) && ++job.match_count <= kRegexMatchesMax) {
             matches.push_back(std::move(topic));
         }
     }
@@ -121,9 +115,8 @@ void RegexResolver::end_turn(Services& services, const std::string& group_id, Jo
                     group_id, job.match_count, kRegexMatchesMax);
     }
     x_jobs.erase(group_id);
-    GroupService& groups = services.groups;
-    groups.perform(
-        groups.core().regexes_resolved(group_id, std::move(job.matches), groups.moment()));
+    x_groups.perform(
+        x_groups.core().regexes_resolved(group_id, std::move(job.matches), x_groups.moment()));
 }
 
 }  // namespace millrace::broker::api

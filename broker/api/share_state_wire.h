@@ -1,4 +1,4 @@
-// The APIs 83 to 87 as a broker sends them. share_state_wire.cc also has their handlers.
+// The APIs 83 to 87 as a broker sends them.
 #pragma once
 
 #include <functional>
@@ -9,6 +9,28 @@
 #include "lib/kafka/client/client.h"
 
 namespace millrace::broker::api {
+
+// Copies the fields that both sides have. The partitions of all five APIs name them as State does.
+void copy_state(const auto& from, auto& to) {
+    if constexpr (requires { to.state_epoch = from.state_epoch; }) {
+        to.state_epoch = from.state_epoch;
+    }
+    if constexpr (requires { to.leader_epoch = from.leader_epoch; }) {
+        to.leader_epoch = from.leader_epoch;
+    }
+    if constexpr (requires { to.start_offset = from.start_offset; }) {
+        to.start_offset = from.start_offset;
+    }
+    if constexpr (requires { to.delivery_complete_count = from.delivery_complete_count; }) {
+        to.delivery_complete_count = from.delivery_complete_count;
+    }
+    if constexpr (requires { to.state_batches = from.batches; }) {
+        to.state_batches = from.batches;
+    }
+    if constexpr (requires { to.batches = from.state_batches; }) {
+        to.batches = from.state_batches;
+    }
+}
 
 // Sends requests of one group and one operation as one API request. `then` gets their outcomes in
 // the same order. It gets fewer if the request fails or the response does not match it.

@@ -10,7 +10,6 @@
 #include <unordered_map>
 #include <vector>
 
-#include "broker/log/append.h"
 #include "broker/log/batch_header.h"
 #include "lib/base/bytes.h"
 #include "lib/base/result.h"

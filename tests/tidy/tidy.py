@@ -4,6 +4,7 @@
 Usage: tidy.py [--root DIR]. Prints one line per fault, "file:line: rule: what to do instead", and exits with 1 when there is any.
 """
 import argparse
+import collections
 import pathlib
 import re
 import subprocess
@@ -13,6 +14,7 @@ LINES_MAX = {".cc": 600, ".h": 250}
 COLUMNS_MAX = 100
 FUNCTION_LINES_MAX = 70
 README_LINES_MAX = 60
+FILES_MAX = 70  # in one directory of the product
 
 # A module is a folder whose CMakeLists.txt declares one, and it may include the modules that the declaration links.
 DECLARATION = re.compile(r"^millrace_(?:module|binary)\(([^)]*)\)", re.MULTILINE)
@@ -34,6 +36,7 @@ BANNED = [
     ("json", re.compile(r"[jJ]son::(parse|sax_parse|accept)\("), ("lib/base/json.cc", "tests/"), "use read_json of lib/base/json.h"),
     ("yaml", re.compile(r"#include <yaml-cpp/"), ("operator/kube/yaml.cc",), "use parse_yaml of operator/kube/yaml.h"),
     ("throw", re.compile(r"\bthrow\b [A-Za-z:]+[({]"), ("tests/",), "return a Result"),
+    ("log parts", re.compile(r'#include "broker/log/.*log_parts\.h"'), ("broker/log/", "tests/"), "use PartitionLog, and a view to read"),
     # The servers' modules are compiled without unwinding (cmake/toolchain.cmake), so a handler there would never run.
     ("catch", re.compile(r"\bcatch \("), ("lib/", "operator/", "cli/", "tests/", "broker/main.cc", "coordinator/main.cc"),
      "catch the exception in a module of lib/ and return a Result"),
@@ -45,6 +48,7 @@ class Tree:
         self.root = pathlib.Path(root)
         self.faults = []
         self.layers = {}
+        self.inner_layers = {}  # by module: its subdirectories, lowest first
 
     def files(self):
         listed = subprocess.run(["git", "ls-files", "--cached", "--others", "--exclude-standard"], cwd=self.root,
@@ -64,12 +68,17 @@ class Tree:
                     self.fault(path, 1, "module", "declare its folder with millrace_module in a CMakeLists.txt")
                 self.check_source(path, (self.root / path).read_text(encoding="utf-8").split("\n"))
         self.check_modules(paths)
+        for directory, count in collections.Counter(path.rpartition("/")[0] for path in paths if self.module_of(path)).items():
+            if count > FILES_MAX:
+                self.fault(directory, 1, "files", f"{count} files, at most {FILES_MAX}: give the module LAYERS")
         return self.faults
 
     def read_layers(self, paths):
         for path in paths:
             if path.endswith("/CMakeLists.txt") and (found := DECLARATION.findall((self.root / path).read_text(encoding="utf-8"))):
                 self.layers[path.rsplit("/", 1)[0]] = set(" ".join(found).split()) - {path.rsplit("/", 1)[0]}
+                inner = re.search(r"\bLAYERS([a-z_\s]+)", " ".join(found))
+                self.inner_layers[path.rsplit("/", 1)[0]] = inner[1].split() if inner else []
 
     def module_of(self, path):
         """The innermost module that contains the path, or None."""
@@ -106,8 +115,16 @@ class Tree:
         if include and not path.startswith("tests/"):
             self.check_edge(path, number, include.group(1))
 
-    def check_edge(self, path, number, target):
-        source, target = self.module_of(path), self.module_of(target + "/x")
+    def check_inner_edge(self, path, number, module, directory):
+        order = [f"{module}/{layer}" for layer in self.inner_layers[module]]
+        own = path.rsplit("/", 1)[0]
+        if own in order and directory in order[order.index(own) + 1:]:
+            self.fault(path, number, "layer", f"{own} may not include {directory}, which comes after it in LAYERS")
+
+    def check_edge(self, path, number, directory):
+        source, target = self.module_of(path), self.module_of(directory + "/x")
+        if source is not None and source == target:
+            self.check_inner_edge(path, number, source, directory)
         if source is None or target is None or source == target:
             return
         if target.replace("/", "_") not in self.layers[source]:
