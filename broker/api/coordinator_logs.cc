@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "broker/log/batch_records.h"
+#include "broker/log/format/batch_records.h"
 #include "lib/base/log.h"
 
 namespace millrace::broker::api {

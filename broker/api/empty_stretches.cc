@@ -1,6 +1,6 @@
 #include "broker/api/empty_stretches.h"
 
-#include "broker/log/batch_header.h"
+#include "broker/log/format/batch_header.h"
 #include "lib/kafka/record_batch.h"
 
 namespace millrace::broker::api {

@@ -10,7 +10,7 @@
 
 #include "broker/api/empty_stretches.h"
 #include "broker/api/handlers.h"
-#include "broker/log/record_reader.h"
+#include "broker/log/partition/record_reader.h"
 
 namespace millrace::broker::api {
 

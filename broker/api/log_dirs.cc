@@ -6,7 +6,7 @@
 #include "broker/api/access.h"
 #include "broker/api/distinct.h"
 #include "broker/api/handlers.h"
-#include "broker/log/file_names.h"
+#include "broker/log/format/file_names.h"
 #include "broker/settings/cordon.h"
 
 namespace millrace::broker::api {

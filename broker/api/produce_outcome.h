@@ -10,7 +10,7 @@
 #include "broker/api/exchange.h"
 #include "broker/api/services.h"
 #include "broker/api/transaction_verifier.h"
-#include "broker/log/validation.h"
+#include "broker/log/format/validation.h"
 
 namespace millrace::broker::api {
 

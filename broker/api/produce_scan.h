@@ -4,7 +4,7 @@
 #include <memory>
 #include <vector>
 
-#include "broker/log/validation.h"
+#include "broker/log/format/validation.h"
 #include "lib/runtime/network.h"
 
 namespace millrace::broker::api {

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "broker/group/group_config.h"
-#include "broker/log/batch_window.h"
+#include "broker/log/partition/batch_window.h"
 #include "broker/queue/lease.h"
 #include "broker/queue/share_partition.h"
 #include "broker/replica/replica_set.h"

@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "broker/log/read.h"
+#include "broker/log/format/read.h"
 #include "broker/queue/acknowledgements.h"
 #include "broker/share_state/state.h"
 #include "lib/base/time.h"

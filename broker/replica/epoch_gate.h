@@ -6,7 +6,7 @@
 #include <cstdint>
 #include <map>
 
-#include "broker/log/log_config.h"
+#include "broker/log/format/log_config.h"
 
 namespace millrace::broker::replica {
 

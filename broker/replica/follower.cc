@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "broker/log/batch_header.h"
+#include "broker/log/format/batch_header.h"
 
 namespace millrace::broker::replica {
 

@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <variant>
 
-#include "broker/log/leader_epochs.h"
+#include "broker/log/format/leader_epochs.h"
 #include "broker/replica/backoff.h"
 #include "lib/base/bytes.h"
 #include "lib/base/time.h"

@@ -7,7 +7,7 @@
 #include <optional>
 #include <string>
 
-#include "broker/log/log_config.h"
+#include "broker/log/format/log_config.h"
 #include "lib/kafka/produce_fetch.h"
 #include "lib/kafka/uuid.h"
 

@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "broker/log/batch_header.h"
+#include "broker/log/format/batch_header.h"
 
 namespace millrace::broker::replica {
 

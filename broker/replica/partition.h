@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "broker/log/partition_log.h"
+#include "broker/log/partition/partition_log.h"
 #include "broker/replica/leader.h"
 #include "broker/replica/statistics.h"
 #include "lib/kafka/error_code.h"

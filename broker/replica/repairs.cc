@@ -4,8 +4,8 @@
 
 #include <algorithm>
 
-#include "broker/log/batch_header.h"
-#include "broker/log/survivors.h"
+#include "broker/log/format/batch_header.h"
+#include "broker/log/segment/survivors.h"
 #include "lib/base/log.h"
 #include "lib/kafka/topic_name.h"
 

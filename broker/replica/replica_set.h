@@ -9,8 +9,8 @@
 #include <unordered_map>
 #include <vector>
 
-#include "broker/log/log_directory.h"
-#include "broker/log/mover.h"
+#include "broker/log/directory/log_directory.h"
+#include "broker/log/directory/mover.h"
 #include "broker/replica/partition.h"
 
 namespace millrace::broker::replica {

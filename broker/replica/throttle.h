@@ -10,7 +10,7 @@
 #include <string>
 #include <string_view>
 
-#include "broker/log/log_config.h"
+#include "broker/log/format/log_config.h"
 #include "lib/base/time.h"
 
 namespace millrace::broker::replica {

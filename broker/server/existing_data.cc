@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "broker/log/checkpoints.h"
+#include "broker/log/format/checkpoints.h"
 
 namespace millrace::broker::server {
 

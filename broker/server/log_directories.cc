@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "broker/log/empty_copies.h"
+#include "broker/log/directory/empty_copies.h"
 #include "lib/base/log.h"
 
 namespace millrace::broker::server {

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "broker/log/cleaner.h"
+#include "broker/log/directory/cleaner.h"
 #include "broker/settings/broker_config.h"
 #include "lib/metrics/recent_latency.h"
 #include "lib/runtime/life.h"

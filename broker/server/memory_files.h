@@ -7,7 +7,7 @@
 #include <optional>
 #include <vector>
 
-#include "broker/log/log_directory.h"
+#include "broker/log/directory/log_directory.h"
 #include "broker/metadata/history_records.h"
 #include "lib/runtime/life.h"
 

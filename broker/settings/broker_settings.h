@@ -10,7 +10,7 @@
 
 #include "broker/group/coordinator.h"
 #include "broker/journal/options.h"
-#include "broker/log/log_config.h"
+#include "broker/log/format/log_config.h"
 #include "lib/base/time.h"
 
 namespace millrace::broker::settings {

@@ -4,8 +4,8 @@
 #include <array>
 
 #include "broker/journal/journal_directory.h"
-#include "broker/log/checkpoints.h"
-#include "broker/log/journal_replay.h"
+#include "broker/log/directory/journal_replay.h"
+#include "broker/log/format/checkpoints.h"
 #include "lib/runtime/posix/posix_file_system.h"
 
 namespace millrace::cli {

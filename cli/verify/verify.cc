@@ -8,8 +8,8 @@
 #include <cstdio>
 #include <filesystem>
 
-#include "broker/log/checkpoints.h"
-#include "broker/log/file_names.h"
+#include "broker/log/format/checkpoints.h"
+#include "broker/log/format/file_names.h"
 #include "coordinator/storage/data_directory.h"
 #include "lib/runtime/posix/posix_file_system.h"
 

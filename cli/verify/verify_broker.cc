@@ -3,9 +3,9 @@
 #include <set>
 
 #include "broker/journal/journal_directory.h"
-#include "broker/log/checkpoints.h"
-#include "broker/log/file_names.h"
-#include "broker/log/journal_replay.h"
+#include "broker/log/directory/journal_replay.h"
+#include "broker/log/format/checkpoints.h"
+#include "broker/log/format/file_names.h"
 #include "cli/verify/verify.h"
 #include "cli/verify/verify_partition.h"
 

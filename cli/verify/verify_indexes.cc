@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "broker/log/file_names.h"
+#include "broker/log/format/file_names.h"
 #include "lib/wire/reader.h"
 
 namespace millrace::cli {

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "broker/log/batch_header.h"
+#include "broker/log/format/batch_header.h"
 #include "cli/verify/verify_segment.h"
 
 namespace millrace::cli {

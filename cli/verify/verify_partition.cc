@@ -5,11 +5,11 @@
 #include <map>
 #include <set>
 
-#include "broker/log/checkpoints.h"
-#include "broker/log/epoch_check.h"
-#include "broker/log/file_names.h"
-#include "broker/log/leader_epochs.h"
-#include "broker/log/producer_state.h"
+#include "broker/log/format/checkpoints.h"
+#include "broker/log/format/epoch_check.h"
+#include "broker/log/format/file_names.h"
+#include "broker/log/format/leader_epochs.h"
+#include "broker/log/format/producer_state.h"
 #include "cli/verify/verify_indexes.h"
 #include "cli/verify/verify_segment.h"
 #include "lib/kafka/record.h"

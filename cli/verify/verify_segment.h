@@ -7,7 +7,7 @@
 #include <optional>
 #include <string>
 
-#include "broker/log/batch_header.h"
+#include "broker/log/format/batch_header.h"
 #include "lib/runtime/file_system.h"
 
 namespace millrace::cli {

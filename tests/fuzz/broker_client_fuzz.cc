@@ -6,7 +6,7 @@
 #include <ctime>
 
 #include "broker/api/produce_scan.h"
-#include "broker/log/file_names.h"
+#include "broker/log/format/file_names.h"
 #include "broker/network/connection.h"
 #include "lib/base/check.h"
 #include "lib/base/log.h"

@@ -1,14 +1,14 @@
 // Bytes of a log directory. The first byte chooses: the folder of a partition, what a client or a leader appends, a checkpoint,
 // leader epochs, partition.metadata, meta.properties, a producer snapshot, names of files.
 // Checksums are set right before the bytes are read, so that inputs get behind them.
-#include "broker/log/checkpoints.h"
-#include "broker/log/file_names.h"
-#include "broker/log/file_writer.h"
-#include "broker/log/log_retention.h"
-#include "broker/log/partition_log.h"
-#include "broker/log/producer_state.h"
-#include "broker/log/read_queue.h"
-#include "broker/log/sync_queue.h"
+#include "broker/log/files/file_writer.h"
+#include "broker/log/files/read_queue.h"
+#include "broker/log/files/sync_queue.h"
+#include "broker/log/format/checkpoints.h"
+#include "broker/log/format/file_names.h"
+#include "broker/log/format/producer_state.h"
+#include "broker/log/partition/log_retention.h"
+#include "broker/log/partition/partition_log.h"
 #include "lib/base/check.h"
 #include "lib/base/log.h"
 #include "lib/kafka/record.h"

@@ -1,9 +1,9 @@
 // The journal that a crash has left in a log directory. The input is a series of steps, each of which
 // writes a frame, gives a frame an arbitrary body, damages the journal, or changes a segment.
 #include "broker/journal/format.h"
-#include "broker/log/checkpoints.h"
-#include "broker/log/file_names.h"
-#include "broker/log/journal_replay.h"
+#include "broker/log/directory/journal_replay.h"
+#include "broker/log/format/checkpoints.h"
+#include "broker/log/format/file_names.h"
 #include "lib/base/check.h"
 #include "lib/wire/crc32c.h"
 #include "tests/fuzz/fuzz_input.h"

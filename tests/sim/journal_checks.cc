@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "broker/journal/journal_directory.h"
-#include "broker/log/journal_replay.h"
+#include "broker/log/directory/journal_replay.h"
 #include "tests/sim/sim_inode.h"
 #include "tests/sim/stored_journal.h"
 

@@ -11,8 +11,8 @@
 #include <set>
 #include <string>
 
-#include "broker/log/log_config.h"
-#include "broker/log/partition_log.h"
+#include "broker/log/format/log_config.h"
+#include "broker/log/partition/partition_log.h"
 #include "tests/sim/kafka_workload.h"
 #include "tests/sim/stored_segments.h"
 

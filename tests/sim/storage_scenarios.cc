@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "broker/log/checkpoints.h"
+#include "broker/log/format/checkpoints.h"
 #include "lib/base/check.h"
 #include "tests/sim/damaged_batch.h"
 #include "tests/sim/rollback_scenario.h"

@@ -1,8 +1,8 @@
 // Reads and rolls a log in tests.
 #pragma once
 
-#include "broker/log/log_parts.h"
-#include "broker/log/partition_log.h"
+#include "broker/log/partition/log_parts.h"
+#include "broker/log/partition/partition_log.h"
 
 namespace millrace::broker::log::testing {
 

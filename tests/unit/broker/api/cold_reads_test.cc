@@ -2,7 +2,7 @@
 #include <catch2/catch.hpp>
 
 #include "broker/api/coordinator_logs.h"
-#include "broker/log/read_queue.h"
+#include "broker/log/files/read_queue.h"
 #include "lib/kafka/record.h"
 #include "tests/support/lone_broker.h"
 

@@ -1,7 +1,7 @@
 // ShareFetch and ShareAcknowledge on a real log, with a share coordinator that the test controls.
 #include <catch2/catch.hpp>
 
-#include "broker/log/batch_header.h"
+#include "broker/log/format/batch_header.h"
 #include "lib/kafka/record.h"
 #include "tests/support/lone_broker.h"
 

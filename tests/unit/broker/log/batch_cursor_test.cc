@@ -1,4 +1,4 @@
-#include "broker/log/batch_header.h"
+#include "broker/log/format/batch_header.h"
 #include "tests/unit/broker/log/fixture.h"
 
 namespace millrace::broker::log::testing::batch_cursor_test {

@@ -1,5 +1,5 @@
 // The listed stretch of a log from which the fetches of a queue are cut.
-#include "broker/log/batch_window.h"
+#include "broker/log/partition/batch_window.h"
 
 #include "lib/kafka/message_set.h"
 #include "tests/unit/broker/log/fixture.h"

@@ -1,5 +1,5 @@
 // Which logs the cleaner may compact.
-#include "broker/log/cleaner.h"
+#include "broker/log/directory/cleaner.h"
 
 #include "tests/unit/broker/log/fixture.h"
 

@@ -1,10 +1,10 @@
 // The compaction of a whole log: against a model of its records, through crashes at every step, beside cuts and readers.
-#include "broker/log/compaction.h"
+#include "broker/log/partition/compaction.h"
 
 #include <map>
 #include <set>
 
-#include "broker/log/cleaner.h"
+#include "broker/log/directory/cleaner.h"
 #include "tests/unit/broker/log/fixture.h"
 
 namespace compaction_test {

@@ -4,7 +4,7 @@
 #include <filesystem>
 #include <thread>
 
-#include "broker/log/log_file.h"
+#include "broker/log/files/log_file.h"
 #include "lib/runtime/posix/posix_file_system.h"
 #include "tests/unit/broker/log/fixture.h"
 

@@ -7,14 +7,14 @@
 #include <string>
 #include <vector>
 
-#include "broker/log/compaction.h"
-#include "broker/log/file_writer.h"
-#include "broker/log/log_directory.h"
-#include "broker/log/log_parts.h"
-#include "broker/log/log_retention.h"
-#include "broker/log/partition_log.h"
-#include "broker/log/read_queue.h"
-#include "broker/log/sync_queue.h"
+#include "broker/log/directory/log_directory.h"
+#include "broker/log/files/file_writer.h"
+#include "broker/log/files/read_queue.h"
+#include "broker/log/files/sync_queue.h"
+#include "broker/log/partition/compaction.h"
+#include "broker/log/partition/log_parts.h"
+#include "broker/log/partition/log_retention.h"
+#include "broker/log/partition/partition_log.h"
 #include "lib/kafka/record.h"
 #include "tests/support/log_reader.h"
 #include "tests/support/manual_loop.h"

@@ -1,9 +1,9 @@
 // Files captured from a Java broker, decoded and encoded again.
-#include "broker/log/batch_header.h"
-#include "broker/log/checkpoints.h"
-#include "broker/log/file_names.h"
-#include "broker/log/leader_epochs.h"
-#include "broker/log/producer_state.h"
+#include "broker/log/format/batch_header.h"
+#include "broker/log/format/checkpoints.h"
+#include "broker/log/format/file_names.h"
+#include "broker/log/format/leader_epochs.h"
+#include "broker/log/format/producer_state.h"
 #include "tests/unit/broker/log/fixture.h"
 
 namespace formats_test {

@@ -1,13 +1,13 @@
-#include "broker/log/journal_replay.h"
+#include "broker/log/directory/journal_replay.h"
 
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include <filesystem>
 
-#include "broker/log/batch_header.h"
-#include "broker/log/checkpoints.h"
-#include "broker/log/file_names.h"
+#include "broker/log/format/batch_header.h"
+#include "broker/log/format/checkpoints.h"
+#include "broker/log/format/file_names.h"
 #include "lib/base/properties.h"
 #include "lib/runtime/posix/posix_file_system.h"
 #include "lib/wire/crc32c.h"

@@ -1,5 +1,5 @@
 // KIP-101: where leader epochs begin and end.
-#include "broker/log/leader_epochs.h"
+#include "broker/log/format/leader_epochs.h"
 
 namespace leader_epochs_test {
 

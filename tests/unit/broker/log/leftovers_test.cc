@@ -1,9 +1,9 @@
 // What a start removes first when the disk is short of space.
-#include "broker/log/leftovers.h"
+#include "broker/log/directory/leftovers.h"
 
 #include <catch2/catch.hpp>
 
-#include "broker/log/file_names.h"
+#include "broker/log/format/file_names.h"
 #include "tests/unit/broker/log/fixture.h"
 
 namespace leftovers_test {

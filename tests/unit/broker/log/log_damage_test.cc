@@ -1,6 +1,6 @@
 // Damaged segments: reads, searches, truncation, compaction and the repair from another replica.
-#include "broker/log/batch_header.h"
-#include "broker/log/file_names.h"
+#include "broker/log/format/batch_header.h"
+#include "broker/log/format/file_names.h"
 #include "lib/kafka/message_set.h"
 #include "tests/unit/broker/log/fixture.h"
 

@@ -1,7 +1,7 @@
 // One entry of log.dirs.
-#include "broker/log/log_directory.h"
+#include "broker/log/directory/log_directory.h"
 
-#include "broker/log/empty_copies.h"
+#include "broker/log/directory/empty_copies.h"
 #include "tests/unit/broker/log/fixture.h"
 
 namespace log_directory_test {

@@ -2,9 +2,9 @@
 #include <catch2/catch.hpp>
 #include <cstring>
 
-#include "broker/log/index_file.h"
-#include "broker/log/recent_places.h"
-#include "broker/log/record_reader.h"
+#include "broker/log/partition/record_reader.h"
+#include "broker/log/segment/index_file.h"
+#include "broker/log/segment/recent_places.h"
 #include "lib/runtime/lent_file.h"
 #include "tests/unit/broker/log/fixture.h"
 

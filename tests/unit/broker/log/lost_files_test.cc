@@ -1,6 +1,6 @@
 // Records are deleted only on an order: what a start does about lost and damaged files.
-#include "broker/log/checkpoints.h"
-#include "broker/log/file_names.h"
+#include "broker/log/format/checkpoints.h"
+#include "broker/log/format/file_names.h"
 #include "tests/support/captured_log.h"
 #include "tests/unit/broker/log/restarted_directory.h"
 

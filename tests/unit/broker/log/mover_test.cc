@@ -1,10 +1,10 @@
 // A log moves from the directory /a to /b.
-#include "broker/log/mover.h"
+#include "broker/log/directory/mover.h"
 
-#include "broker/log/checkpoints.h"
-#include "broker/log/cleaner.h"
-#include "broker/log/empty_copies.h"
-#include "broker/log/file_names.h"
+#include "broker/log/directory/cleaner.h"
+#include "broker/log/directory/empty_copies.h"
+#include "broker/log/format/checkpoints.h"
+#include "broker/log/format/file_names.h"
 #include "tests/unit/broker/log/fixture.h"
 
 namespace mover_test {

@@ -1,5 +1,5 @@
 // Appending to a partition and reading from it.
-#include "broker/log/batch_header.h"
+#include "broker/log/format/batch_header.h"
 #include "lib/kafka/message_set.h"
 #include "tests/unit/broker/log/fixture.h"
 

@@ -1,5 +1,5 @@
 // Idempotent and transactional producers (KIP-98, KIP-360).
-#include "broker/log/producer_state.h"
+#include "broker/log/format/producer_state.h"
 
 #include <limits>
 

@@ -1,6 +1,6 @@
 // What a log makes of its folder after an orderly end, a crash, and damage.
-#include "broker/log/batch_header.h"
-#include "broker/log/file_names.h"
+#include "broker/log/format/batch_header.h"
+#include "broker/log/format/file_names.h"
 #include "lib/kafka/message_set.h"
 #include "lib/kafka/record_batch.h"
 #include "tests/unit/broker/log/fixture.h"

@@ -4,8 +4,8 @@
 #include <map>
 #include <set>
 
-#include "broker/log/batch_records.h"
-#include "broker/log/file_names.h"
+#include "broker/log/format/batch_records.h"
+#include "broker/log/format/file_names.h"
 #include "tests/unit/broker/log/fixture.h"
 
 namespace millrace::broker::log::testing::repair {

@@ -1,5 +1,5 @@
 // Repairs of logs with transactions, and of replicas that are compacted differently.
-#include "broker/log/file_names.h"
+#include "broker/log/format/file_names.h"
 #include "lib/base/random.h"
 #include "lib/kafka/message_set.h"
 #include "tests/unit/broker/log/repaired_log.h"

@@ -3,7 +3,7 @@
 
 #include <catch2/catch.hpp>
 
-#include "broker/log/file_names.h"
+#include "broker/log/format/file_names.h"
 #include "tests/unit/broker/log/fixture.h"
 
 namespace millrace::broker::log::testing::restarted {

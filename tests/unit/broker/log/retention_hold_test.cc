@@ -1,9 +1,9 @@
 // millrace.retention.hold: what stays while it lasts, what it reports, and what follows its end.
-#include "broker/log/retention_hold.h"
+#include "broker/log/directory/retention_hold.h"
 
 #include <catch2/catch.hpp>
 
-#include "broker/log/cleaner.h"
+#include "broker/log/directory/cleaner.h"
 #include "tests/unit/broker/log/fixture.h"
 
 namespace retention_hold_test {

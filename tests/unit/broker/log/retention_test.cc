@@ -1,4 +1,4 @@
-#include "broker/log/retention.h"
+#include "broker/log/format/retention.h"
 
 #include <vector>
 

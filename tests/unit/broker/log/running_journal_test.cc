@@ -2,7 +2,7 @@
 #include <numeric>
 
 #include "broker/journal/journal_directory.h"
-#include "broker/log/log_directory.h"
+#include "broker/log/directory/log_directory.h"
 #include "tests/unit/broker/log/fixture.h"
 
 namespace running_journal_test {

@@ -1,6 +1,6 @@
 // A log start offset in the checkpoint that is above that of the log would hide records after a
 // crash. The log is not settled, and so acknowledges nothing, until the checkpoint has fallen.
-#include "broker/log/checkpoints.h"
+#include "broker/log/format/checkpoints.h"
 #include "tests/unit/broker/log/fixture.h"
 
 namespace stale_checkpoints_test {

@@ -1,7 +1,7 @@
 // The pure parts of compaction: which log is due, the last offset of each key, what survives.
-#include "broker/log/survivors.h"
+#include "broker/log/segment/survivors.h"
 
-#include "broker/log/compaction_plan.h"
+#include "broker/log/format/compaction_plan.h"
 #include "lib/kafka/message_set.h"
 #include "tests/unit/broker/log/fixture.h"
 

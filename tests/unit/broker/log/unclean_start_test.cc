@@ -1,5 +1,5 @@
 // A start after a crash: on a full disk, and with what the last run has left in its small files.
-#include "broker/log/checkpoints.h"
+#include "broker/log/format/checkpoints.h"
 #include "tests/unit/broker/log/restarted_directory.h"
 
 namespace unclean_start_test {

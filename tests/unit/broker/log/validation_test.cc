@@ -1,4 +1,4 @@
-#include "broker/log/validation.h"
+#include "broker/log/format/validation.h"
 
 #include <array>
 #include <catch2/catch.hpp>

@@ -1,5 +1,5 @@
 // How the appends of logs reach their files without a file call on the loop.
-#include "broker/log/log_parts.h"
+#include "broker/log/partition/log_parts.h"
 #include "tests/unit/broker/log/fixture.h"
 
 namespace write_path_test {

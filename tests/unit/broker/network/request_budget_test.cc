@@ -3,7 +3,7 @@
 
 #include "broker/api/authorization.h"
 #include "broker/group/records.h"
-#include "broker/log/validation.h"
+#include "broker/log/format/validation.h"
 #include "lib/kafka/record.h"
 #include "tests/support/lone_broker.h"
 

@@ -1,0 +1,104 @@
+#include "broker/log/directory/log_copy.h"
+
+#include <fmt/format.h>
+
+#include "broker/log/format/batch_header.h"
+#include "broker/log/partition/log_parts.h"
+#include "lib/base/check.h"
+
+namespace millrace::broker::log {
+
+namespace {
+
+Status read_into(LogView& view, std::int64_t offset, std::uint32_t max_bytes,
+                 CopiedPiece& into) {
+    into.log_end = view.segments().end_offset();
+    if (offset < view.segments().start_offset() || offset > into.log_end) {
+        return fail(Errc::conflict, "the records were deleted meanwhile");
+    }
+    const ReadResult piece = TRY(view.read_verified({.offset = offset,
+                                                      .upper_bound = into.log_end,
+                                                      .max_bytes = max_bytes,
+                                                      .whole_batch_min = true,
+                                                      .always_check = true}));
+    into.batches.resize(piece.size);
+    if (piece.size > 0 && TRY(piece.file->read_at(piece.position, into.batches)) != piece.size) {
+        return fail(Errc::io_error,
+                    fmt::format("the segment at offset {} ends early", piece.segment_base_offset));
+    }
+    return {};
+}
+
+}  // namespace
+
+void read_piece(PartitionLog& log, std::int64_t offset, std::uint32_t max_bytes,
+                std::function<void(Result<CopiedPiece>)> then) {
+    const auto piece = std::make_shared<CopiedPiece>();
+    log.look_up(
+        {.first_offset = offset},
+        [=](LogView& view) { return read_into(view, offset, max_bytes, *piece); },
+        [piece, then = std::move(then)](const Status& status) {
+            then(status ? Result<CopiedPiece>(std::move(*piece)) : fail(status.error()));
+        });
+}
+
+Status clear_copy(const PartitionLog& current, PartitionLog& copy) {
+    if (copy.size_bytes() == 0 && copy.log_start_offset() == current.log_start_offset() &&
+        copy.log_end_offset() == current.log_start_offset()) {
+        return {};
+    }
+    return copy.truncate_fully_and_start_at(current.log_start_offset());
+}
+
+std::int64_t common_end(const PartitionLog& current, const PartitionLog& copy) {
+    const std::int64_t epoch_end = current.end_of_epoch(copy.epochs().latest()).end_offset;
+    return epoch_end < 0 ? current.log_end_offset() : epoch_end;
+}
+
+Status follow_bounds(const PartitionLog& current, PartitionLog& copy) {
+    if (copy.log_end_offset() < current.log_start_offset()) {
+        TRY(clear_copy(current, copy));
+    }
+    if (current.is_suspect()) {  // the checkpoint before the renames must have the mark
+        copy.set_suspect(true);
+    }
+    copy.set_high_watermark(current.high_watermark());
+    return copy.advance_log_start_offset(current.log_start_offset());
+}
+
+Status append_to_copy(PartitionLog& copy, BytesView batches) {
+    const std::int64_t end = copy.log_end_offset();
+    // The log start offset may lie inside the first batch.
+    const auto first = parse_batch_header(batches);
+    if (first && first->base_offset < end && copy.log_start_offset() == end) {
+        TRY(copy.truncate_fully_and_start_at(first->base_offset));
+    }
+    const AppendResult result = copy.append_as_follower(batches, INT32_MAX);
+    if (!result.ok() || copy.log_end_offset() <= end) {
+        return fail(Errc::malformed, fmt::format("offset {} cannot be copied: {}", end,
+                                                 result.ok() ? "no whole batch" : result.message));
+    }
+    return {};
+}
+
+Status complete_copy(const PartitionLog& current, PartitionLog& copy) {
+    const LogParts& from = current.parts();
+    LogParts& log = copy.parts();
+    CHECK(copy.log_end_offset() == current.log_end_offset());
+    if (from.topic_id()) {
+        TRY(copy.set_topic_id(*from.topic_id()));
+    }
+    log.segments().set_start(current.log_start_offset());
+    log.segments().set_high_watermark(current.high_watermark());
+    log.segments().set_cleaned_to(current.cleaned_to());
+    copy.set_suspect(current.is_suspect());
+    // The records tell nothing of an epoch without appends, or of a producer whose batches are deleted.
+    log.producers().copy_from(from.producers());
+    if (log.epochs().entries() != from.epochs().entries()) {
+        log.epochs() = from.epochs();
+        log.durability().save_epochs();
+    }
+    return {};
+}
+
+}  // namespace millrace::broker::log

@@ -1,0 +1,221 @@
+#include "broker/log/directory/mover.h"
+
+#include <algorithm>
+#include <map>
+
+#include "broker/log/directory/log_move.h"
+#include "lib/base/check.h"
+#include "lib/base/log.h"
+
+namespace millrace::broker::log {
+
+namespace {
+
+constexpr std::int64_t kPieceBytesMax = 1 << 20;
+constexpr std::int64_t kPiecesPerSecond = 10;  // under a throttle
+constexpr Duration kPollInterval = 5ms;        // while a move waits for a sync or a compaction
+constexpr Duration kFinishingPollInterval = 1ms;
+constexpr Duration kBurst = 10ms;  // how far the copy may be ahead of the throttle
+
+}  // namespace
+
+struct Mover::State {
+    using Moves = std::map<TopicPartition, LogMove>;
+
+    explicit State(std::vector<LogDirectory*> all)
+        : directories(std::move(all)), loop(directories.front()->runtime().loop) {}
+
+    std::vector<LogDirectory*> directories;
+    runtime::Loop& loop;
+    Moves moves;
+    std::optional<TopicPartition> finishing;  // its log takes no appends, so it goes first
+    std::optional<std::int64_t> rate;
+    Instant free_at{};  // when what was copied so far is within the rate
+    runtime::TimerId timer = runtime::TimerId::none;
+    bool is_running = false;
+
+    void add(LogDirectory& source, LogDirectory& destination, const TopicPartition& partition);
+    Status cancel(const TopicPartition& partition);
+    void abandon(Moves::iterator move, const Error& why);
+    void schedule(Duration delay = {});
+    void pump();
+    void step(Moves::iterator move);
+};
+
+void Mover::State::add(LogDirectory& source, LogDirectory& destination,
+                       const TopicPartition& partition) {
+    moves.try_emplace(partition, source, destination, partition, [this, partition] {
+        const std::uint64_t bytes = moves.at(partition).take_copied_bytes();
+        if (rate) {
+            free_at = std::max(free_at, loop.now()) + Duration(1s) *
+                                                          static_cast<std::int64_t>(bytes) /
+                                                          std::max<std::int64_t>(*rate, 1);
+        }
+        schedule();
+    });
+}
+
+Status Mover::State::cancel(const TopicPartition& partition) {
+    if (const auto move = moves.find(partition); move != moves.end()) {
+        if (move->second.is_renaming()) {
+            return fail(Errc::busy, "its move to another log directory is being completed");
+        }
+        moves.erase(move);
+    }
+    Status status;
+    for (LogDirectory* directory : directories) {
+        const Status removed = directory->remove_future(partition);
+        if (!removed && (status || status.error().code == Errc::busy)) {
+            status = removed;
+        }
+    }
+    return status;
+}
+
+// After a disk has failed the future log stays: it may be all that is left.
+void Mover::State::abandon(Moves::iterator move, const Error& why) {
+    const TopicPartition partition = move->first;
+    log_error("log", "{} is not moved to {}: {}", partition.to_string(),
+              move->second.destination().path(), why.message);
+    if (move->second.has_failed()) {
+        moves.erase(move);
+    } else {
+        (void)cancel(partition);  // a failure takes the directory offline
+    }
+}
+
+void Mover::State::schedule(Duration delay) {
+    loop.cancel(timer);
+    if (is_running && !moves.empty()) {
+        const Duration wait = finishing ? std::min(delay, kFinishingPollInterval)
+                                        : std::max(delay, free_at - loop.now() - kBurst);
+        timer = loop.run_after(wait, [this] { pump(); });
+    }
+}
+
+void Mover::State::pump() {
+    auto next = finishing ? moves.find(*finishing) : moves.end();
+    finishing.reset();
+    if (next == moves.end()) {
+        next =
+            std::ranges::find_if(moves, [](const auto& move) { return !move.second.must_wait(); });
+    }
+    if (next != moves.end()) {
+        step(next);
+    }
+    schedule(kPollInterval);
+}
+
+void Mover::State::step(Moves::iterator move) {
+    const std::int64_t piece_bytes =
+        rate ? std::clamp<std::int64_t>(*rate / kPiecesPerSecond, 1, kPieceBytesMax)
+             : kPieceBytesMax;
+    const Result<bool> has_moved = move->second.step(static_cast<std::uint32_t>(piece_bytes));
+    if (!has_moved) {
+        abandon(move, has_moved.error());
+    } else if (*has_moved) {
+        log_info("log", "{} has moved to {}", move->first.to_string(),
+                 move->second.destination().path());
+        moves.erase(move);
+    } else if (move->second.is_finishing()) {
+        finishing = move->first;
+    }
+}
+
+Mover::Mover(std::vector<LogDirectory*> directories) {
+    CHECK(!directories.empty());
+    x_state = std::make_unique<State>(std::move(directories));
+    // Of several future logs of a partition the longest counts.
+    std::multimap<std::int64_t, std::pair<LogDirectory*, PartitionLog*>, std::greater<>> found;
+    for (LogDirectory* directory : x_state->directories) {
+        for (PartitionLog* future : directory->futures()) {
+            found.emplace(future->log_end_offset(), std::pair(directory, future));
+        }
+    }
+    std::map<TopicPartition, int> seen;
+    // A failure in here takes its directory offline.
+    for (const auto& [end, place] : found) {
+        const auto [directory, future] = place;
+        const TopicPartition partition = future->partition();
+        LogDirectory* source = directory_of(partition);
+        const bool is_first = ++seen[partition] == 1;
+        if (source == nullptr) {
+            if (std::ranges::all_of(x_state->directories, &LogDirectory::online)) {
+                log_warning("log", "{} is the only log of {} and becomes the current one",
+                            future->directory(), partition.to_string());
+                directory->promote_future(partition);
+            }
+            continue;
+        }
+        const PartitionLog& current = *source->find(partition);
+        const bool is_of_topic = !future->topic_id() || future->topic_id() == current.topic_id();
+        // A move would cut the future log to the end of the current one.
+        const bool is_rescued = current.is_suspect() && end > current.log_end_offset() &&
+                                (is_of_topic || !current.topic_id());
+        if (is_rescued) {
+            (void)directory->remove_future(
+                partition, "an unfinished move has copied records that the current log has lost");
+        }
+        if (!is_first || source == directory || !is_of_topic) {
+            (void)directory->remove_future(partition);
+        } else if (!is_rescued || directory->create_future(current)) {
+            x_state->add(*source, *directory, partition);
+        }
+    }
+}
+
+Mover::~Mover() {
+    stop();
+}
+
+void Mover::resume() {
+    x_state->is_running = true;
+    x_state->schedule();
+}
+
+void Mover::stop() {
+    x_state->is_running = false;
+    for (auto& [partition, move] : x_state->moves) {
+        move.end_pause();
+    }
+    x_state->schedule();
+}
+
+void Mover::set_rate(std::optional<std::int64_t> rate) {
+    if (std::exchange(x_state->rate, rate) != rate) {
+        x_state->free_at = x_state->loop.now();
+        x_state->schedule();
+    }
+}
+
+LogDirectory* Mover::directory_of(const TopicPartition& partition) const {
+    const auto found = std::ranges::find_if(x_state->directories, [&](LogDirectory* directory) {
+        return directory->find(partition) != nullptr;
+    });
+    return found == x_state->directories.end() ? nullptr : *found;
+}
+
+Status Mover::move(const TopicPartition& partition, LogDirectory& destination) {
+    const auto present = x_state->moves.find(partition);
+    if (present != x_state->moves.end() && &present->second.destination() == &destination) {
+        return {};
+    }
+    if (present != x_state->moves.end() && present->second.is_renaming()) {
+        return cancel(partition);  // which says why that is not possible now
+    }
+    (void)cancel(partition);  // a copy in a failed directory is no obstacle
+    LogDirectory* source = directory_of(partition);
+    CHECK(source != nullptr);
+    if (source != &destination) {
+        TRY(destination.create_future(*source->find(partition)));
+        x_state->add(*source, destination, partition);
+        x_state->schedule();
+    }
+    return {};
+}
+
+Status Mover::cancel(const TopicPartition& partition) {
+    return x_state->cancel(partition);
+}
+
+}  // namespace millrace::broker::log

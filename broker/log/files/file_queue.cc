@@ -1,0 +1,240 @@
+#include "broker/log/files/file_queue.h"
+
+#include <algorithm>
+
+#include "broker/log/files/file_writer.h"
+#include "broker/log/files/log_file.h"
+#include "lib/base/check.h"
+
+namespace millrace::broker::log {
+
+Status ignore_missing(Status status) {
+    return status || status.error().code == Errc::not_found ? Status{} : status;
+}
+
+FileQueue::FileQueue(std::shared_ptr<OpenFiles> open_files, std::string folder)
+    : x_open_files(std::move(open_files)), x_folder(folder), x_disk_folder(std::move(folder)) {}
+
+void FileQueue::start_queueing(FileWriter& writer, Callback on_progress) {
+    CHECK(is_idle());
+    x_writer = writer.weak_from_this();
+    x_budget = writer.budget();
+    x_on_progress = std::move(on_progress);
+}
+
+void FileQueue::detach(bool completes) {
+    if (completes && x_budget && !x_writer.expired()) {
+        (void)start();  // gathered appends have no log any more that would start them
+        return;
+    }
+    x_waiters.clear();
+    give_up({}, {Errc::shutting_down, "the log was closed"});
+}
+
+std::string FileQueue::folder() const {
+    const std::lock_guard lock(x_mutex);
+    return x_folder;
+}
+
+std::string FileQueue::disk_path(std::string_view name) const {
+    return runtime::join_path(x_disk_folder, name);
+}
+
+std::shared_ptr<LogFile> FileQueue::adopt(std::string name, std::uint64_t size) {
+    return std::make_shared<LogFile>(shared_from_this(), std::move(name), size);
+}
+
+Status FileQueue::write_file(std::string name, Bytes bytes) {
+    return run([this, name = std::move(name),
+                bytes = std::move(bytes)](runtime::FileSystem& files) -> Status {
+        return TRY(files.open(disk_path(name), runtime::OpenMode::truncate))->write_at(0, bytes);
+    });
+}
+
+Status FileQueue::rename(std::string from, std::string to) {
+    return run([this, from = std::move(from), to = std::move(to)](runtime::FileSystem& files) {
+        return ignore_missing(files.rename(disk_path(from), disk_path(to)));
+    });
+}
+
+Status FileQueue::remove(std::string name) {
+    return run([this, name = std::move(name)](runtime::FileSystem& files) {
+        return ignore_missing(files.remove(disk_path(name)));
+    });
+}
+
+Status FileQueue::rename_folder(std::string path) {
+    {
+        const std::lock_guard lock(x_mutex);
+        x_folder = path;
+    }
+    return run([this, path = std::move(path)](runtime::FileSystem& files) -> Status {
+        const std::lock_guard moving(x_moving);
+        const std::lock_guard naming(x_naming);
+        TRY(files.rename(x_disk_folder, path));
+        x_disk_folder = path;
+        return {};
+    });
+}
+
+Status FileQueue::sync_folder() {
+    return run([this](runtime::FileSystem& files) { return files.sync_directory(x_disk_folder); });
+}
+
+Status FileQueue::in_folder(const std::function<Status(const std::string&)>& work) {
+    const std::lock_guard moving(x_moving);
+    return work(x_disk_folder);
+}
+
+Status FileQueue::run(Operation operation) {
+    if (const std::lock_guard lock(x_mutex); x_status) {
+        x_entries.push_back({.operation = std::move(operation), .number = ++x_progress.queued});
+    }
+    return start();
+}
+
+void FileQueue::push_write(LogFile& file, std::uint64_t cuts, std::uint64_t position,
+                           const SharedBytes& piece, std::size_t added_bytes, bool is_copy) {
+    const std::lock_guard lock(x_mutex);
+    if (!x_status) {
+        return;
+    }
+    // Every cut is an operation, so two writes to one file in a row are contiguous.
+    if (x_entries.empty() || x_entries.back().file.get() != &file) {
+        x_entries.push_back({.file = file.shared_from_this(), .cuts = cuts, .position = position});
+    }
+    Entry& entry = x_entries.back();
+    std::size_t size = added_bytes;
+    if (added_bytes < piece.size() && !entry.pieces.empty()) {
+        size += entry.pieces.back().size();  // the same buffer has grown
+        entry.pieces.pop_back();
+    }
+    entry.pieces.push_back(piece.slice(piece.size() - size, size));
+    entry.bytes += added_bytes;
+    entry.number = ++x_progress.queued;
+    x_progress.last_shared = is_copy ? x_progress.last_shared : entry.number;
+    x_progress.unwritten_bytes += added_bytes;
+    if (x_budget) {
+        x_budget->unwritten += added_bytes;
+    }
+}
+
+Status FileQueue::start() {
+    if (!x_budget) {
+        return drain();
+    }
+    if (const auto writer = x_writer.lock()) {
+        writer->write_soon(*this);
+    }
+    return {};
+}
+
+Status FileQueue::start_if_gathered() {
+    return !x_budget && progress().unwritten_bytes >= kGatheredBytesMax ? drain() : Status{};
+}
+
+void FileQueue::after(Callback then) {
+    CHECK(x_budget, "a queue that does not wait needs no callbacks");
+    x_waiters.push_back({progress().queued, std::move(then)});
+    (void)start();
+}
+
+FileQueue::Callback FileQueue::hold() {
+    CHECK(x_budget, "a queue that does not wait cannot be held");
+    const auto outcome = std::make_shared<Status>(fail(Errc::busy, "the log's writes are held"));
+    ++x_holds;
+    (void)run([this, outcome](runtime::FileSystem&) {
+        const std::lock_guard lock(x_mutex);
+        return *outcome;
+    });
+    return [self = shared_from_this(), outcome](const Status& status) {
+        if (const std::lock_guard lock(self->x_mutex); status) {
+            *outcome = {};
+        } else {
+            const Error& error = status.error();  // busy would be tried again for ever
+            *outcome = fail(error.code == Errc::busy ? Errc::io_error : error.code, error.message);
+        }
+        --self->x_holds;
+        (void)self->start();
+    };
+}
+
+FileQueue::Progress FileQueue::progress() const {
+    const std::lock_guard lock(x_mutex);
+    return x_progress;
+}
+
+Status FileQueue::drain() {
+    const std::lock_guard draining(x_draining);
+    std::vector<Entry> entries;
+    std::unique_lock lock(x_mutex);
+    entries.swap(x_entries);
+    auto next = entries.begin();
+    Status status = x_status;
+    for (; status && next != entries.end(); ++next) {
+        lock.unlock();
+        status = next->operation
+                     ? next->operation(x_open_files->files())
+                     : next->file->write(next->cuts, next->position, next->pieces, next->bytes);
+        lock.lock();
+        if (!status) {
+            break;
+        }
+        x_progress.done = std::max(x_progress.done, next->number);
+        x_progress.unwritten_bytes -= next->bytes;
+        if (x_budget) {
+            x_budget->unwritten -= next->bytes;
+        }
+        status = x_status;  // the queue may have been detached meanwhile
+    }
+    if (!status && status.error().code == Errc::busy && x_budget && x_status) {
+        x_entries.insert(x_entries.begin(), std::move_iterator(next),
+                         std::move_iterator(entries.end()));
+        return status;
+    }
+    lock.unlock();
+    if (!status) {
+        entries.erase(entries.begin(), next);
+        give_up(std::move(entries), status.error());
+    }
+    return status;
+}
+
+// The caller of a queue that does not wait has the error, and may go on to remove its files.
+void FileQueue::give_up(std::vector<Entry> entries, const Error& error) {
+    const std::lock_guard lock(x_mutex);
+    std::ranges::move(x_entries, std::back_inserter(entries));
+    x_entries.clear();
+    for (const Entry& entry : entries) {
+        x_progress.unwritten_bytes -= entry.bytes;
+        if (x_budget) {
+            x_budget->unwritten -= entry.bytes;
+        }
+    }
+    if (!x_budget) {
+        x_progress.done = x_progress.queued;
+    } else if (x_status) {
+        x_status = fail(error);
+    }
+}
+
+void FileQueue::collect() {
+    const std::shared_ptr<FileQueue> keep = shared_from_this();
+    std::unique_lock lock(x_mutex);
+    const Status status = x_status;
+    const std::uint64_t done = x_progress.done;
+    lock.unlock();
+    if (const auto writer = x_writer.lock()) {
+        writer->note_room();
+    }
+    x_on_progress(status);
+    // A callback may add others, which wait for the next call, or detach the queue.
+    for (std::size_t left = x_waiters.size();
+         left > 0 && !x_waiters.empty() && (!status || x_waiters.front().number <= done); --left) {
+        Callback then = std::move(x_waiters.front().then);
+        x_waiters.erase(x_waiters.begin());
+        then(status);
+    }
+}
+
+}  // namespace millrace::broker::log

@@ -1,0 +1,140 @@
+// The changes to the files of one log, in order. The loop queues them, and a thread of the log
+// directory performs them (FileWriter, or SyncQueue before a sync). Names are relative to the
+// log's directory.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "broker/log/files/memory_budget.h"
+#include "broker/log/files/open_files.h"
+#include "lib/base/shared_bytes.h"
+#include "lib/runtime/locks.h"
+
+namespace millrace::broker::log {
+
+class FileWriter;
+class LogFile;
+
+// Turns the error not_found into success.
+Status ignore_missing(Status status);
+
+class FileQueue : public std::enable_shared_from_this<FileQueue> {
+ public:
+    // An operation that fails with busy (no descriptor is free) is run again later.
+    using Operation = std::move_only_function<Status(runtime::FileSystem&)>;
+    using Callback = std::move_only_function<void(const Status&)>;
+    // A log that has gathered this many bytes writes them.
+    static constexpr std::size_t kGatheredBytesMax = 32 << 10;
+
+    // At first each call performs its operation and returns its error; only small appends are
+    // gathered until the next call. One thread at a time uses such a queue.
+    FileQueue(std::shared_ptr<OpenFiles> open_files, std::string folder);
+    // From now on calls only queue their operation, and belong to the loop. The first failure
+    // drops all later operations. on_progress is called when operations have run or failed.
+    void start_queueing(FileWriter& writer, Callback on_progress);
+    // From now on only drain performs operations, so that any one thread may close the log.
+    void stop_starting() { x_writer.reset(); }
+    // The log is gone. What is queued is dropped, unless it is to be completed.
+    void detach(bool completes);
+
+    // The directory after all queued operations. Any thread may ask.
+    std::string folder() const;
+    // Stands for a file that may exist. Nothing is opened.
+    std::shared_ptr<LogFile> adopt(std::string name, std::uint64_t size);
+    // Creates or overwrites a small file, without a sync.
+    Status write_file(std::string name, Bytes bytes);
+    // For files without a LogFile. A missing file is not an error.
+    Status rename(std::string from, std::string to);
+    Status remove(std::string name);
+    Status rename_folder(std::string path);
+    // Makes the names that the earlier operations have changed durable.
+    Status sync_folder();
+    // Other logs may wait behind the operation, so it must be short.
+    Status run(Operation operation);
+    // Calls then in a later turn, when all that is queued now has been performed or has failed.
+    void after(Callback then);
+    // Later operations and syncs wait until the result is called. An error fails the queue.
+    Callback hold();
+    bool is_held() const { return x_holds > 0; }
+
+    // Operations are numbered from 1.
+    struct Progress {
+        std::uint64_t queued = 0;
+        std::uint64_t done = 0;
+        std::uint64_t last_shared = 0;  // the last write that holds a buffer of somebody else
+        std::size_t unwritten_bytes = 0;
+        bool is_idle() const { return done == queued; }
+        // Only copies may wait for more appends: a slice keeps its whole buffer in memory.
+        bool may_gather() const {
+            return last_shared <= done && unwritten_bytes < kGatheredBytesMax;
+        }
+    };
+    Progress progress() const;
+    bool is_idle() const { return progress().is_idle(); }
+
+    // Performs what is queued now. Blocks, and any thread may call it. Errors: busy (it has stopped
+    // at a hold or for lack of a descriptor), and the queue's failure.
+    Status drain();
+    // Calls work with the present path of the directory, which is not renamed meanwhile. Blocks.
+    Status in_folder(const std::function<Status(const std::string&)>& work);
+    // Calls the callbacks that are due. The loop calls it after a thread has drained the queue.
+    void collect();
+
+ private:
+    friend class FileWriter;
+    friend class LogFile;
+
+    // An operation, or else a write.
+    struct Entry {
+        Operation operation = nullptr;
+        std::shared_ptr<LogFile> file = nullptr;
+        std::uint64_t cuts = 0;  // of the file when the write was queued
+        std::uint64_t position = 0;
+        std::vector<SharedBytes> pieces = {};
+        std::size_t bytes = 0;
+        std::uint64_t number = 0;
+    };
+    struct Waiter {
+        std::uint64_t number;
+        Callback then;
+    };
+
+    // piece is all that the file holds of one buffer, and its last added_bytes are new.
+    void push_write(LogFile& file, std::uint64_t cuts, std::uint64_t position,
+                    const SharedBytes& piece, std::size_t added_bytes, bool is_copy);
+    Status start();
+    Status start_if_gathered();
+    void give_up(std::vector<Entry> entries, const Error& error);
+    std::string disk_path(std::string_view name) const;
+
+    std::shared_ptr<OpenFiles> x_open_files;
+    std::shared_ptr<MemoryBudget> x_budget;  // null until start_queueing
+
+    // The loop's own.
+    std::weak_ptr<FileWriter> x_writer;
+    Callback x_on_progress;
+    std::vector<Waiter> x_waiters;
+    std::size_t x_holds = 0;
+    bool x_is_due = false;       // FileWriter is to start a job
+    bool x_is_in_job = false;    // a job of FileWriter has it
+    bool x_is_gathered = false;  // FileWriter's timer has it
+    bool x_is_stalled = false;   // FileWriter will try again
+
+    // This is the only lock that the loop takes, and it is never held during a call to the disk.
+    mutable runtime::Mutex x_mutex;
+    std::string x_folder;
+    std::vector<Entry> x_entries;
+    Progress x_progress;
+    Status x_status;
+
+    // These are held during calls to the disk, and taken in this order.
+    runtime::Mutex x_draining;
+    runtime::Mutex x_moving;  // the directory keeps its name
+    runtime::Mutex x_naming;  // all files keep their names
+    std::string x_disk_folder;
+};
+
+}  // namespace millrace::broker::log

@@ -1,0 +1,207 @@
+#include "broker/log/files/file_writer.h"
+
+#include "broker/log/files/log_file.h"
+#include "lib/base/limited_log.h"
+#include "lib/runtime/write_back.h"
+
+namespace millrace::broker::log {
+
+namespace {
+
+// Another thread is woken only for this much work. A queue counts as some bytes for its calls.
+constexpr std::size_t kJobBytes = 512 << 10;
+constexpr std::size_t kQueueCostBytes = 8 << 10;
+constexpr std::size_t kWriteBacksMax = 2;
+constexpr Duration kStallTime = 50ms;
+
+}  // namespace
+
+// Only the pool touches it while it runs.
+struct FileWriter::Job {
+    std::vector<std::pair<QueuePointer, Status>> queues;
+};
+
+FileWriter::FileWriter(runtime::Loop& loop, runtime::FileSystem& files, runtime::DiskPool& disk,
+                       const Options& options)
+    : x_loop(loop),
+      x_disk(disk),
+      x_threads(options.threads),
+      x_closer(std::make_shared<runtime::FileCloser>(disk, options.threads.background)),
+      x_open_files(std::make_shared<OpenFiles>(files, options.open_files_max, x_closer)),
+      x_budget(std::make_shared<MemoryBudget>(options.directories)) {}
+
+// Queued operations hold their files, and the files hold their queue.
+FileWriter::~FileWriter() {
+    x_stalled.insert(x_stalled.end(), x_due.begin(), x_due.end());
+    for (const QueuePointer& queue : x_stalled) {
+        queue->detach(false);
+    }
+}
+
+void FileWriter::write_soon(FileQueue& queue) {
+    if (!std::exchange(queue.x_is_due, true) && !queue.x_is_in_job) {
+        x_due.push_back(queue.shared_from_this());
+        pump_soon();
+    }
+}
+
+void FileWriter::write_later(FileQueue& queue) {
+    if (std::exchange(queue.x_is_gathered, true)) {
+        return;
+    }
+    x_gathered.push_back(queue.shared_from_this());
+    if (x_gathered.size() > 1) {
+        return;
+    }
+    x_loop.run_after(kGatherTime, [weak = weak_from_this()] {
+        if (const auto self = weak.lock()) {
+            for (const QueuePointer& gathered : std::exchange(self->x_gathered, {})) {
+                gathered->x_is_gathered = false;
+                self->write_soon(*gathered);
+            }
+        }
+    });
+}
+
+void FileWriter::pump_soon() {
+    if (std::exchange(x_is_pump_scheduled, true)) {
+        return;
+    }
+    x_loop.at_turn_end([weak = weak_from_this()] {
+        if (const auto self = weak.lock()) {
+            self->x_is_pump_scheduled = false;
+            self->pump();
+        }
+    });
+}
+
+void FileWriter::pump() {
+    while (!x_due.empty() && x_jobs < kJobsMax) {
+        auto job = std::make_shared<Job>();
+        bool has_work = false;
+        for (std::size_t cost = 0; !x_due.empty() && cost < kJobBytes; x_due.pop_front()) {
+            FileQueue& queue = *x_due.front();
+            const FileQueue::Progress progress = queue.progress();
+            cost += progress.unwritten_bytes + kQueueCostBytes;
+            has_work |= !progress.is_idle();
+            queue.x_is_due = false;
+            queue.x_is_in_job = true;
+            job->queues.emplace_back(std::move(x_due.front()), Status{});
+        }
+        submit(std::move(job), has_work);
+    }
+    if (x_jobs == 0 && x_on_idle) {
+        std::exchange(x_on_idle, nullptr)();
+    }
+}
+
+void FileWriter::submit(std::shared_ptr<Job> job, bool has_work) {
+    ++x_jobs;
+    runtime::Task then = [job, weak = weak_from_this()] {
+        if (const auto self = weak.lock()) {
+            self->finish(*job);
+        }
+    };
+    if (!has_work) {  // only callbacks are due
+        x_loop.post(std::move(then));
+        return;
+    }
+    x_disk.submit_to(
+        x_threads.writes,
+        [job = std::move(job)] {
+            for (auto& [queue, status] : job->queues) {
+                status = queue->drain();
+            }
+        },
+        std::move(then));
+}
+
+void FileWriter::finish(const Job& job) {
+    --x_jobs;
+    for (const auto& [queue, status] : job.queues) {
+        queue->x_is_in_job = false;
+        if (queue->x_is_due) {
+            x_due.push_back(queue);
+        } else if (!status && status.error().code == Errc::busy) {
+            retry_later(queue, status.error());
+        }
+        queue->collect();
+    }
+    if (!x_due.empty() || x_on_idle) {
+        pump_soon();
+    }
+}
+
+void FileWriter::retry_later(const QueuePointer& queue, const Error& error) {
+    if (!queue->is_held()) {
+        log_limited(LogLevel::warning, "log", x_loop.now(),
+                    "a write waits for a file descriptor; raise ulimit -n: {}", error.message);
+    }
+    if (std::exchange(queue->x_is_stalled, true)) {
+        return;
+    }
+    x_stalled.push_back(queue);
+    if (x_stalled.size() > 1) {
+        return;
+    }
+    x_loop.run_after(kStallTime, [weak = weak_from_this()] {
+        if (const auto self = weak.lock()) {
+            for (const QueuePointer& stalled : std::exchange(self->x_stalled, {})) {
+                stalled->x_is_stalled = false;
+                self->write_soon(*stalled);
+            }
+        }
+    });
+}
+
+void FileWriter::write_back(std::shared_ptr<LogFile> file, bool is_journaled) {
+    const auto due =
+        x_write_backs < kWriteBacksMax ? file->take_write_back(is_journaled) : std::nullopt;
+    if (!due) {
+        return;
+    }
+    ++x_write_backs;
+    x_disk.submit_to(
+        x_threads.background,
+        [file = std::move(file), range = *due] {
+            if (const auto opened = file->opened()) {
+                runtime::start_write_back(*opened, range.begin, range.end - range.begin);
+            }
+        },
+        [weak = weak_from_this()] {
+            if (const auto self = weak.lock()) {
+                --self->x_write_backs;
+            }
+        });
+}
+
+void FileWriter::close_idle_files() {
+    if (x_open_files->open_count() > 0) {
+        x_disk.submit_to(
+            x_threads.background, [files = x_open_files] { files->close_idle(); }, nullptr);
+    }
+}
+
+void FileWriter::when_room(runtime::Task then) {
+    x_waiters.push_back(std::move(then));
+    note_room();
+}
+
+void FileWriter::note_room() {
+    if (!x_waiters.empty() && !x_budget->is_backlogged()) {
+        wake_waiters();
+    }
+}
+
+void FileWriter::wake_waiters() {
+    for (runtime::Task& then : std::exchange(x_waiters, {})) {
+        x_loop.post(std::move(then));
+    }
+}
+
+void FileWriter::when_idle(runtime::Task then) {
+    x_on_idle = std::move(then);
+    pump();
+}
+
+}  // namespace millrace::broker::log

@@ -1,0 +1,83 @@
+// Runs the file queues of one log directory on its threads. The queues that become due in one turn
+// of the loop share a job, unless they have enough work for several threads.
+#pragma once
+
+#include <deque>
+#include <memory>
+#include <vector>
+
+#include "broker/log/files/disk_threads.h"
+#include "broker/log/files/file_queue.h"
+#include "lib/runtime/file_closer.h"
+
+namespace millrace::broker::log {
+
+class FileWriter : public std::enable_shared_from_this<FileWriter> {
+ public:
+    static constexpr std::size_t kJobsMax = 4;
+    // Gathered appends are written after this time at the latest.
+    static constexpr Duration kGatherTime = 1s;
+    // A descriptor is closed when it has not been used for one to two of these.
+    static constexpr Duration kIdleTime = 30s;
+
+    struct Options {
+        DiskThreads threads = {};
+        std::size_t open_files_max = 4096;
+        std::size_t directories = 1;  // of the broker, which share its memory
+    };
+
+    FileWriter(runtime::Loop& loop, runtime::FileSystem& files, runtime::DiskPool& disk,
+               const Options& options);
+    ~FileWriter();
+    FileWriter(const FileWriter&) = delete;
+    FileWriter& operator=(const FileWriter&) = delete;
+
+    const std::shared_ptr<OpenFiles>& open_files() const { return x_open_files; }
+    const std::shared_ptr<MemoryBudget>& budget() const { return x_budget; }
+
+    // Drains the queue from the end of this turn on.
+    void write_soon(FileQueue& queue);
+    // Drains the queue within kGatherTime.
+    void write_later(FileQueue& queue);
+    // Starts the write-back that is due in the background. On a busy disk it is left to a later call.
+    void write_back(std::shared_ptr<LogFile> file, bool is_journaled);
+    // Closes idle descriptors in the background. To be called every kIdleTime.
+    void close_idle_files();
+
+    // Calls then in a later turn, when the directory is not backlogged or wake_waiters is called.
+    // Each connection and each copy of a log has at most one task here.
+    void when_room(runtime::Task then);
+    void wake_waiters();
+    // Wakes the waiters if enough has been written.
+    void note_room();
+    // Calls then as soon as no job runs or is due, which may be at once. One caller at a time.
+    void when_idle(runtime::Task then);
+
+ private:
+    using QueuePointer = std::shared_ptr<FileQueue>;
+    struct Job;
+
+    void pump_soon();
+    void pump();
+    void submit(std::shared_ptr<Job> job, bool has_work);
+    void finish(const Job& job);
+    void retry_later(const QueuePointer& queue, const Error& error);
+
+    runtime::Loop& x_loop;
+    runtime::DiskPool& x_disk;
+    DiskThreads x_threads;
+    std::shared_ptr<runtime::FileCloser> x_closer;
+    std::shared_ptr<OpenFiles> x_open_files;
+    std::shared_ptr<MemoryBudget> x_budget;
+    // Each of these three holds a queue at most once.
+    std::deque<QueuePointer> x_due;
+    std::vector<QueuePointer> x_gathered;
+    std::vector<QueuePointer> x_stalled;  // they wait for a descriptor
+    std::vector<runtime::Task> x_waiters;
+    std::size_t x_jobs = 0;
+    std::size_t x_write_backs = 0;
+    bool x_is_pump_scheduled = false;
+    runtime::Task x_on_idle;
+};
+
+}  // namespace millrace::broker::log

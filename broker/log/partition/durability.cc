@@ -1,0 +1,406 @@
+#include "broker/log/partition/durability.h"
+
+#include <algorithm>
+
+#include "broker/log/files/file_queue.h"
+#include "broker/log/files/file_writer.h"
+#include "broker/log/files/read_queue.h"
+#include "broker/log/format/checkpoints.h"
+#include "broker/log/format/file_names.h"
+#include "lib/base/limited_log.h"
+
+namespace millrace::broker::log {
+
+namespace {
+
+constexpr std::int64_t kDescriptorPauseMinMs = 10;
+constexpr std::int64_t kDescriptorPauseMaxMs = 100;
+// Followers get this many unwritten bytes from memory. For more they wait for the write, so that
+// sendfile saves the copy.
+constexpr std::size_t kReadableUnwrittenBytesMax = 48 << 10;
+constexpr Duration kUnreadTime = 600s;
+
+}  // namespace
+
+// What one sync covers.
+struct Durability::Job {
+    std::vector<std::shared_ptr<Segment>> closed = {};
+    std::set<std::int64_t> snapshots;
+    std::int64_t end_offset = 0;
+    std::uint64_t generation = 0;
+};
+
+Durability::Durability(LogHome& home, LogLife& life, const SegmentSet& segments,
+                       const LeaderEpochs& epochs)
+    : x_home(home),
+      x_life(life),
+      x_segments(segments),
+      x_epochs(epochs),
+      x_journal(home, segments, [this] { sync_soon(); }, [this] { x_life.tell_progress(); }),
+      x_unsynced_since(home.loop().now()) {}
+
+std::int64_t Durability::replaceable_end() const {
+    return std::min(x_synced_end, x_journal.first_replayed_segment());
+}
+
+std::int64_t Durability::checkpoint_limit() const {
+    return x_queued_restarts > 0 && !x_life.is_closed() ? x_end_before_restarts : kNoLimit;
+}
+
+Durability::Job Durability::make_job() const {
+    Job job{.snapshots = x_snapshots,
+            .end_offset = x_segments.end_offset(),
+            .generation = x_segments.generation()};
+    auto first = x_segments.floor(x_synced_end);
+    // A segment that was truncated at its very end lies below the synced end. The truncation must
+    // be durable before records follow it.
+    if (first != x_segments.begin() && !std::prev(first)->second->synced()) {
+        --first;
+    }
+    for (auto at = first; std::next(at) != x_segments.end(); ++at) {
+        if (!at->second->synced()) {
+            job.closed.push_back(at->second);
+        }
+    }
+    return job;
+}
+
+// The records of a follower that nobody reads would push those of the leaders out of the page
+// cache. Compaction reads a log again, and so does a coordinator when it becomes the leader.
+bool Durability::is_unread() const {
+    return x_is_following && !x_home.config().cleanup_compact &&
+           (!x_fetched_at || x_home.loop().now() - *x_fetched_at >= kUnreadTime);
+}
+
+// Without a job only the leader epochs are written.
+SyncWork Durability::make_work(const Job* job) const {
+    SyncWork work;
+    work.queue = x_home.queue();
+    work.last_operation = work.queue->progress().queued;
+    if (x_unsynced.epochs) {
+        work.replacement = {std::string(kLeaderEpochFile), encode_leader_epochs(x_epochs)};
+    }
+    if (job == nullptr) {
+        return work;
+    }
+    for (const auto& segment : job->closed) {
+        std::ranges::move(segment->files_to_sync(true), std::back_inserter(work.files));
+    }
+    std::ranges::move(x_segments.active().files_to_sync(x_life.is_closed()),
+                      std::back_inserter(work.files));
+    for (const std::int64_t offset : job->snapshots) {
+        work.small_files.push_back(segment_file_name(offset, kSnapshotSuffix));
+    }
+    if (x_unsynced.topic_id) {
+        work.small_files.emplace_back(kPartitionMetadataFile);
+    }
+    work.releases_pages = is_unread();
+    work.syncs_folder = x_unsynced.directory;
+    work.syncs_parent = x_unsynced.parent;
+    return work;
+}
+
+// Moves the written end and the readable end. Returns whether one of them has moved.
+bool Durability::note_written() {
+    const FileQueue::Progress progress = x_home.queue()->progress();
+    const std::pair before{x_written_end, x_readable_end};
+    const std::int64_t end = x_segments.end_offset();
+    if (end > (x_marks.empty() ? x_written_end : x_marks.back().end_offset)) {
+        x_marks.push_back({progress.queued, end});
+    }
+    const auto waiting = std::ranges::upper_bound(x_marks, progress.done, {}, &Mark::operation);
+    if (waiting != x_marks.begin()) {
+        x_written_end = std::prev(waiting)->end_offset;
+        x_marks.erase(x_marks.begin(), waiting);
+    }
+    x_readable_end = progress.unwritten_bytes <= kReadableUnwrittenBytesMax
+                         ? end
+                         : std::max(x_readable_end, x_written_end);
+    return before != std::pair{x_written_end, x_readable_end};
+}
+
+void Durability::note_synced(const Job& job) {
+    for (const std::int64_t offset : job.snapshots) {
+        x_snapshots.erase(offset);
+    }
+    if (job.generation != x_segments.generation()) {
+        return;  // what was appended since the truncation is not covered
+    }
+    for (const auto& segment : job.closed) {
+        segment->set_synced(true);
+    }
+    if (job.end_offset > x_synced_end) {
+        x_synced_end = job.end_offset;
+        x_unsynced_since = x_home.loop().now();
+    }
+}
+
+bool Durability::can_submit() const {
+    return !x_is_sync_running && x_life.is_working() && !x_life.is_loading() &&
+           !x_home.queue()->is_held();
+}
+
+// A sync takes the leader epochs along.
+void Durability::start_next() {
+    if (x_is_sync_wanted && can_submit()) {
+        x_is_sync_wanted = false;
+        submit(std::make_shared<const Job>(make_job()));
+    } else if (!x_is_sync_wanted && x_unsynced.epochs) {
+        save_epochs();
+    }
+}
+
+void Durability::submit(const std::shared_ptr<const Job>& job) {
+    SyncWork work = make_work(job.get());
+    const UnsyncedFiles taken =
+        job ? std::exchange(x_unsynced, {})
+            : UnsyncedFiles{.epochs = std::exchange(x_unsynced.epochs, false)};
+    if (job) {
+        x_journal.note_sync_begin();
+    }
+    x_is_sync_running = true;
+    SyncQueue::Request request{std::move(work), x_home.weak_from_this(),
+                               [this, taken, job](const Status& status) {
+                                   finish_sync(job.get(), taken, status);
+                                   x_home.queue()->collect();
+                               }};
+    if (x_has_followers && x_readable_end < x_segments.end_offset()) {
+        request.on_written = [queue = x_home.queue()] { queue->collect(); };
+    }
+    x_home.context().syncs.submit(std::move(request));
+}
+
+void Durability::finish_sync(const Job* job, const UnsyncedFiles& taken, const Status& status) {
+    x_is_sync_running = false;
+    if (!status && status.error().code == Errc::busy) {
+        x_is_sync_wanted |= job != nullptr;
+        note_unsynced(taken);
+        wait_for_descriptors(status.error());
+        return;
+    }
+    if (!status) {
+        (void)x_life.take_offline(status.error());
+        return;
+    }
+    if (job != nullptr) {
+        note_synced(*job);
+        x_journal.note_sync_end();
+        if (!job->closed.empty() && x_home.context().save_recovery_points) {
+            // Recovery can tell damage from a torn write only below the checkpoint.
+            x_home.context().save_recovery_points(nullptr);
+        }
+    }
+    if (note_written() || job != nullptr) {
+        x_life.tell_progress();
+    }
+    start_next();
+}
+
+// Only opening a file has failed, and no sync, so trying again is safe. The pause is random so that
+// the logs do not take the descriptors from each other for ever.
+void Durability::wait_for_descriptors(const Error& error) {
+    runtime::Loop& loop = x_home.loop();
+    log_limited(LogLevel::warning, "log", loop.now(),
+                "{}: the sync waits for a file descriptor; raise ulimit -n: {}",
+                x_home.partition().to_string(), error.message);
+    x_is_sync_running = true;
+    const std::chrono::milliseconds pause(
+        loop.random().between(kDescriptorPauseMinMs, kDescriptorPauseMaxMs));
+    loop.run_after(pause, x_home.while_alive([this] {
+        x_is_sync_running = false;
+        start_next();
+    }));
+}
+
+// A sync that is wanted writes too, so the queue gets a job of its own only if somebody waits for
+// the write alone.
+void Durability::start_write() {
+    const bool is_awaited = std::exchange(x_is_write_wanted, false);
+    FileQueue& queue = *x_home.queue();
+    const FileQueue::Progress progress = queue.progress();
+    FileWriter& writer = x_home.context().writer;
+    if ((!is_awaited && x_is_sync_wanted) || progress.is_idle()) {
+        return;
+    }
+    if (!is_awaited && x_may_gather && writer.budget()->may_gather() && progress.may_gather()) {
+        writer.write_later(queue);
+    } else {
+        writer.write_soon(queue);
+    }
+}
+
+void Durability::end_turn() {
+    x_is_turn_scheduled = false;
+    if (!x_life.is_working()) {
+        return;
+    }
+    start_write();
+    note_written();
+    x_life.tell_progress();
+    start_next();
+}
+
+// Runs when a thread has drained the queue.
+void Durability::on_queue_progress(const Status& status) {
+    if (!x_life.is_working()) {
+        return;
+    }
+    if (!status) {
+        (void)x_life.take_offline(status.error());
+        return;
+    }
+    if (note_written()) {
+        if (!is_syncing()) {
+            x_home.context().writer.write_back(x_segments.active().log_file(),
+                                               durable_end() > x_synced_end);
+        }
+        x_life.tell_progress();
+    }
+    start_next();  // a sync may have waited for the end of a hold
+}
+
+void Durability::start_queueing() {
+    x_written_end = x_readable_end = x_segments.end_offset();
+    x_home.queue()->start_queueing(
+        x_home.context().writer,
+        x_home.while_alive([this](const Status& status) { on_queue_progress(status); }));
+}
+
+void Durability::tell_soon() {
+    if (!std::exchange(x_is_turn_scheduled, true)) {
+        x_home.loop().at_turn_end(x_home.while_alive([this] { end_turn(); }));
+    }
+}
+
+void Durability::write_soon() {
+    x_is_write_wanted = true;
+    tell_soon();
+}
+
+void Durability::sync_soon() {
+    x_is_sync_wanted = true;
+    tell_soon();
+}
+
+void Durability::make_durable_soon() {
+    x_home.context().reads.note_durable_write();
+    if (x_journal.is_linked()) {
+        x_may_gather = x_journal.make_durable();
+        tell_soon();
+    } else {
+        sync_soon();
+    }
+}
+
+void Durability::flush_when_due() {
+    const bool is_busy = std::exchange(x_has_appended, false);
+    if (std::exchange(x_has_cache, is_busy) && !is_busy) {
+        x_segments.active().log_file()->drop_cache();
+    }
+    if (durable_end() < x_segments.end_offset() &&
+        to_millis(x_home.loop().now() - x_unsynced_since) >= x_home.config().flush_ms) {
+        sync_soon();
+    }
+}
+
+void Durability::save_epochs() {
+    x_unsynced.epochs = true;
+    if (can_submit()) {
+        submit(nullptr);
+    }
+}
+
+Status Durability::write_epochs() {
+    const std::string name(kLeaderEpochFile);
+    TRY(x_home.queue()->write_file(name + ".tmp", to_bytes(encode_leader_epochs(x_epochs))));
+    x_unsynced.directory = true;
+    return x_home.queue()->rename(name + ".tmp", name);
+}
+
+void Durability::await_checkpoints() {
+    const auto& save = x_home.context().save_recovery_points;
+    if (!save || std::exchange(x_awaits_checkpoints, true)) {
+        return;
+    }
+    save(x_home.while_alive([this, generation = x_segments.generation()] {
+        x_awaits_checkpoints = false;
+        if (x_segments.generation() == generation) {
+            x_life.wake_appends();
+            x_life.tell_progress();
+        } else {  // the file may have been written before the next truncation
+            await_checkpoints();
+        }
+    }));
+}
+
+Status Durability::sync_all(SyncBy sync_by) {
+    const Job job = make_job();
+    const SyncWork work = make_work(sync_by == SyncBy::log ? &job : nullptr);
+    TRY(work.write());
+    TRY(work.sync_each(x_home.context().files));
+    x_unsynced = {};
+    note_synced(job);
+    note_written();
+    return {};
+}
+
+void Durability::note_unsynced(const UnsyncedFiles& files) {
+    x_unsynced.directory |= files.directory;
+    x_unsynced.parent |= files.parent;
+    x_unsynced.epochs |= files.epochs;
+    x_unsynced.topic_id |= files.topic_id;
+}
+
+void Durability::note_snapshot(std::int64_t offset, bool needs_sync) {
+    if (needs_sync) {
+        x_snapshots.insert(offset);
+    } else {
+        x_snapshots.erase(offset);
+    }
+}
+
+void Durability::note_append(std::vector<SharedBytes> pieces, std::uint64_t position,
+                             std::int64_t first_offset, bool is_follower) {
+    x_journal.note_append(std::move(pieces), position, first_offset);
+    x_has_appended = true;
+    x_is_following = is_follower;
+    if (durable_end() >= first_offset) {
+        x_unsynced_since = x_home.loop().now();
+    }
+    tell_soon();
+    if (x_segments.end_offset() - durable_end() >= x_home.config().flush_messages) {
+        make_durable_soon();
+    }
+}
+
+void Durability::note_truncation(bool has_lowered_start) {
+    const std::int64_t end_offset = x_segments.end_offset();
+    x_marks.clear();
+    x_written_end = std::min(x_written_end, end_offset);
+    x_readable_end = std::min(x_readable_end, end_offset);
+    // A higher start in the checkpoint would hide the records that follow after a crash, and a
+    // higher recovery point would leave them unverified.
+    const bool has_lowered_end = end_offset < x_synced_end;
+    x_synced_end = std::min(x_synced_end, end_offset);
+    if (has_lowered_start || has_lowered_end) {
+        await_checkpoints();
+    }
+}
+
+// A log that restarts has its synced end at once, but its new segment only later.
+Status Durability::note_restart(bool has_lowered_start) {
+    const std::int64_t before = x_synced_end;
+    note_truncation(has_lowered_start);
+    x_synced_end = x_segments.end_offset();
+    if (x_synced_end <= before || x_life.is_loading()) {
+        return {};
+    }
+    x_end_before_restarts =
+        x_queued_restarts++ == 0 ? before : std::min(x_end_before_restarts, before);
+    TRY(x_home.queue()->sync_folder());
+    x_home.queue()->after(
+        x_home.while_alive([this](const Status& synced) { x_queued_restarts -= synced ? 1 : 0; }));
+    return {};
+}
+
+}  // namespace millrace::broker::log

@@ -1,0 +1,276 @@
+#include "broker/log/partition/load.h"
+
+#include <fmt/format.h>
+
+#include "broker/log/format/checkpoints.h"
+#include "broker/log/format/file_names.h"
+#include "broker/log/partition/cut.h"
+#include "broker/log/partition/index_repair.h"
+#include "broker/log/partition/recovery.h"
+#include "broker/log/partition/replay.h"
+#include "broker/log/partition/stray.h"
+#include "broker/log/segment/segment_walk.h"
+#include "lib/base/check.h"
+#include "lib/base/log.h"
+
+namespace millrace::broker::log {
+
+namespace {
+
+constexpr std::uint64_t kSmallFileBytesMax = 16 << 20;
+constexpr std::uint64_t kEmptySnapshotBytes = 10;  // version, checksum, count
+
+// Returns false when the file is empty or damaged.
+Result<bool> load_epochs(LogParts& log) {
+    const std::string path = log.path_of(kLeaderEpochFile);
+    const auto bytes = log.context().files.read_file(path, kSmallFileBytesMax);
+    if (!bytes && bytes.error().code == Errc::busy) {
+        return fail(bytes.error());
+    }
+    if (bytes && bytes->empty()) {
+        return false;
+    }
+    auto epochs =
+        bytes ? decode_leader_epochs(as_text(*bytes)) : Result<LeaderEpochs>(fail(bytes.error()));
+    if (!epochs) {
+        log_warning("log", "{}: {}", path, epochs.error().to_string());
+        return false;
+    }
+    log.epochs() = std::move(*epochs);
+    return true;
+}
+
+bool has_records(const LogParts& log) {
+    return std::ranges::any_of(log.segments(),
+                               [](const auto& segment) { return segment.second->size() > 0; });
+}
+
+Status load_topic_id(LogParts& log) {
+    const std::string path = log.path_of(kPartitionMetadataFile);
+    const Bytes bytes = TRY(log.context().files.read_file(path, kSmallFileBytesMax));
+    const auto id = decode_partition_metadata(as_text(bytes));
+    if (id && !id->is_zero()) {
+        log.note_topic_id(*id);
+    } else {
+        log_warning("log", "{} holds no topic id; it is written again", path);
+    }
+    return {};
+}
+
+Status start_segment(LogParts& log, std::int64_t base_offset) {
+    log.segments().roll(TRY(Segment::create(*log.queue(), base_offset, log.now_millis())));
+    log.durability().note_unsynced({.directory = true});
+    return {};
+}
+
+// The offset behind the last batch, from the last index entry on. False: the end is not in order.
+Result<bool> find_end(LogParts& log) {
+    Segment& active = log.segments().active();
+    TRY(active.ensure_indexes(log.config().index_interval_bytes));
+    log.segments().set_end(active.base_offset());
+    if (active.size() == 0) {
+        return true;
+    }
+    const std::uint64_t start = TRY(active.last_indexed_position());
+    BatchCursor walk = TRY(active.cursor(start));
+    walk.expect_offsets(active.base_offset(), offset_limit_of(active.base_offset()));
+    while (const auto header = TRY(walk.next_intact())) {
+        log.segments().set_end(header->next_offset());
+    }
+    return walk.at_end();
+}
+
+Status set_bounds(LogParts& log, const LoadHints& hints, Random& random) {
+    SegmentSet& segments = log.segments();
+    const std::int64_t start = std::max(hints.log_start_offset, segments.begin()->first);
+    segments.set_start(start);
+    if (segments.end_offset() < start) {
+        log_warning("log",
+                    "{}: the log ends at {}, below its start {}; it restarts empty at that offset",
+                    log.partition().to_string(), segments.end_offset(), start);
+        // The checkpoint may be that of another log, whose folder was replaced by hand.
+        if (has_records(log)) {
+            const std::string stray =
+                TRY(set_records_aside(log, random, segments.begin(), 0, segments.end()));
+            log_warning("log", "{}: its records are set aside in {}", log.partition().to_string(),
+                        stray);
+        }
+        TRY(restart_log_at(log, start));
+    }
+    segments.set_high_watermark(hints.high_watermark);
+    bool changed = log.epochs().truncate_end(segments.end_offset());
+    changed |= log.epochs().truncate_start(start);
+    return changed || log.durability().unsynced().epochs ? log.durability().write_epochs() : Status{};
+}
+
+// An orderly end leaves a snapshot at the log end, after the last write. Where the checkpoint agrees and nobody has touched the folder
+// since, the segment and its indexes need not be opened.
+// A copy can have any modification times, so a folder that needed tidying or repair is not trusted.
+bool ends_at_snapshot(const LogParts& log, const Snapshots& snapshots, const LoadHints& hints,
+ const FolderContent& content) {
+    const std::int64_t lowest_end = log.segments().active().base_offset() + (log.segments().active().size() > 0);
+    return hints.is_untouched && !log.durability().unsynced().directory && !snapshots.empty() &&
+ *snapshots.rbegin() == hints.recovery_point &&
+           lowest_end <= hints.recovery_point &&
+           log.segments().active().modified_millis() <= content.newest_snapshot.modified_millis;
+}
+
+// After a clean shutdown everything was synced, and only the last segment can be in doubt.
+RecoveryBounds bounds_of(const LogParts& log, const LoadHints& hints) {
+    if (hints.clean) {
+        return {.checked_from = log.segments().active().base_offset(), .synced_end = kNoLimit};
+    }
+    if (hints.recovery_point == kUnknownRecoveryPoint) {
+        return {.checked_from = 0, .synced_end = kNoLimit};
+    }
+    return {.checked_from = hints.recovery_point, .synced_end = hints.recovery_point};
+}
+
+// Sets the log end and the epochs. Returns whether the log was in order, and needed no scan.
+Result<bool> find_or_recover_end(LogParts& log, ProducerReplay& producers, const LoadHints& hints,
+                                 const FolderContent& content, Random& random) {
+    const Snapshots& snapshots = producers.snapshots();
+    if (ends_at_snapshot(log, snapshots, hints, content)) {
+        log.segments().set_end(hints.recovery_point);
+        return true;
+    }
+    if (hints.clean) {
+        // A log that has grown behind its last snapshot may end in a batch with a damaged offset.
+        const bool has_last_snapshot =
+            !snapshots.empty() && *snapshots.rbegin() == hints.recovery_point;
+        if (TRY(find_end(log)) && !(has_last_snapshot && log.segments().end_offset() > hints.recovery_point)) {
+            return true;
+        }
+        log_warning("log",
+                    "{}: the last segment is damaged despite a clean shutdown; recovering it",
+                    log.partition().to_string());
+    }
+    TRY(recover_segments(log, producers, bounds_of(log, hints), content, random));
+    return false;
+}
+
+Status remove_snapshots_behind_end(LogParts& log) {
+    return log.producers().remove_snapshots([&](std::int64_t offset) { return offset > log.segments().end_offset(); });
+}
+
+void take_producers(LogParts& log, ProducerReplay& producers) {
+    log.producers().set_snapshots(producers.snapshots());
+    log.producers().replace(producers.take_state());
+}
+
+// For a log that needed no scan.
+Status load_producers(LogParts& log, LogView& view) {
+    ProducerReplay producers(view, log.producers().snapshots(), true);
+    if (log.segments().high_watermark() < log.segments().end_offset()) {  // producers may wait for an answer
+        TRY(producers.rebuild_with_recent(log.segments().end_offset()));
+    } else {
+        TRY(producers.rebuild(log.segments().end_offset()));
+        log.producers().set_unloaded_end(log.segments().end_offset());
+    }
+    take_producers(log, producers);
+    return {};
+}
+
+Status load_segments(LogParts& log, const LoadHints& hints, const FolderContent& content,
+                     Random& random) {
+    const std::vector<EpochStart> stored_epochs = log.epochs().entries();
+    LogView view = log.view_while_loading();
+    ProducerReplay producers(view, content.snapshots, true);
+    const std::int64_t last_unread = TRY(repair_indexes(
+        log, producers, content,
+        hints.clean ? log.segments().end() : first_to_recover(log, bounds_of(log, hints)),
+        hints.is_untouched));
+    (void)producers.take_state();
+    const bool clean = TRY(find_or_recover_end(log, producers, hints, content, random));
+    take_producers(log, producers);
+    // Without its epochs a follower would cut its log back to the high watermark.
+    if (!content.has_epochs && has_records(log)) {
+        log_warning("log", "{} is missing or damaged, and is built again from the batches",
+                    log.path_of(kLeaderEpochFile));
+        log.epochs() = TRY(read_epochs(view));
+    }
+    if (!content.has_epochs || log.epochs().entries() != stored_epochs) {
+        TRY(log.durability().write_epochs());
+        log.durability().note_unsynced({.epochs = clean || hints.sync_by == SyncBy::log});
+    }
+    const bool has_no_producers = ends_at_snapshot(log, producers.snapshots(), hints, content) &&
+                                  content.newest_snapshot.size == kEmptySnapshotBytes;
+    TRY(set_bounds(log, hints, random));
+    TRY(remove_snapshots_behind_end(log));
+    if (clean && !has_no_producers) {
+        TRY(load_producers(log, view));
+    }
+    log.producers().note_unread(last_unread);
+    log.producers().forget_deleted_damage();
+    log.producers().note_high_watermark();
+    log.durability().set_loaded_end(
+        clean ? log.segments().end_offset() : std::clamp<std::int64_t>(hints.recovery_point, 0, log.segments().end_offset()));
+    if (clean) {
+        return {};
+    }
+    // A process that died may have left all this in the page cache only, and the entries of its files too. Nobody may be shown
+    // what a loss of power would take away.
+    log.durability().note_unsynced({.directory = true, .topic_id = log.topic_id().has_value()});
+    return log.durability().sync_all(hints.sync_by);
+}
+
+Status load_files(LogParts& log, const LoadHints& hints) {
+    // Logs are opened on several threads, which cannot share the generator of the loop.
+    Random random(hints.jitter_seed);
+    if (!hints.is_untouched && !TRY(log.context().files.is_present(log.directory()))) {
+        TRY(log.context().files.make_directories(log.directory()));
+        log.durability().note_unsynced({.parent = true});
+    }
+    FolderContent content = TRY(tidy_folder(log, hints.clean ? kNoLimit : hints.recovery_point));
+    for (const auto& [base_offset, files] : content.segments) {
+        log.segments().put(Segment::adopt(*log.queue(), base_offset, files));
+    }
+    log.producers().set_snapshots(content.snapshots);
+    content.has_epochs = content.has_epochs && TRY(load_epochs(log));
+    if (content.has_metadata) {
+        TRY(load_topic_id(log));
+    }
+    // An earlier try to create the log may have run out of descriptors.
+    log.durability().note_unsynced({.parent = !hints.clean && !log.topic_id() && !has_records(log)});
+    if (!log.segments().all().empty()) {
+        return load_segments(log, hints, content, random);
+    }
+    TRY(start_segment(log, hints.log_start_offset));
+    log.segments().set_start(hints.log_start_offset);
+    log.durability().set_loaded_end(hints.log_start_offset);
+    TRY(remove_snapshots_behind_end(log));
+    return content.has_epochs ? set_bounds(log, hints, random) : log.durability().write_epochs();
+}
+
+// The transaction and group coordinators append without waiting for AppendGate::load_active_end.
+Status load_end_if_needed(LogParts& log) {
+    Segment& active = log.segments().active();
+    if (!active.is_appendable() && !log.producers().state().has_transactions() &&
+        !log.partition().topic.starts_with("__")) {
+        return {};
+    }
+    const Status loaded = active.load_end();
+    return loaded || loaded.error().code == Errc::io_error ? loaded : Status{};
+}
+
+}  // namespace
+
+Status create_log(LogParts& log) {
+    log.durability().note_unsynced({.parent = true});
+    TRY(start_segment(log, 0));
+    if (log.context().has_stale_checkpoints) {
+        log.durability().await_checkpoints();
+    }
+    return log.durability().write_epochs();
+}
+
+Status load_log(LogParts& log, const LoadHints& hints) {
+    log.segments().set_cleaned_to(hints.cleaned_to);
+    TRY(load_files(log, hints));
+    if (log.segments().cleaned_to().value_or(0) > log.segments().end_offset()) {
+        log.segments().set_cleaned_to(std::nullopt);  // later records there were never compacted
+    }
+    return load_end_if_needed(log);
+}
+
+}  // namespace millrace::broker::log

@@ -1,0 +1,146 @@
+#include "broker/log/partition/log_retention.h"
+
+#include <algorithm>
+
+#include "broker/log/partition/cut.h"
+#include "broker/log/partition/log_parts.h"
+#include "broker/log/partition/look_up.h"
+#include "lib/base/check.h"
+#include "lib/base/log.h"
+
+namespace millrace::broker::log {
+
+namespace {
+
+constexpr std::size_t kIndexesLoadedAtOnce = 16;
+
+// The end of the segments that one run of retention looks at.
+SegmentSet::Iterator end_of_retention(const SegmentSet& segments) {
+    const std::size_t count = std::min(segments.all().size(), kRetentionLooksAhead + 1);
+    return std::next(segments.begin(), static_cast<std::ptrdiff_t>(count));
+}
+
+Status load_for_retention(LogView& view, Segment& segment, MissingSegments& missing) {
+    Status indexed = view.load_indexes(segment);
+    if (!indexed && indexed.error().code == Errc::not_found) {
+        missing.insert(segment.base_offset());  // somebody has removed it; the disk is not at fault
+        return {};
+    }
+    return indexed;
+}
+
+// A segment whose indexes are not loaded counts as new, unless its file is missing.
+std::vector<SegmentFacts> retention_facts(const SegmentSet& segments,
+                                          const MissingSegments& missing, std::int64_t now_millis) {
+    std::vector<SegmentFacts> facts;
+    for (auto at = segments.begin(); at != segments.end(); ++at) {
+        SegmentFacts& fact = facts.emplace_back(segments.facts_of(at));
+        if (at->second->has_indexes()) {
+            fact.largest_timestamp = at->second->largest_timestamp().timestamp;
+        } else if (!missing.contains(at->first)) {
+            fact.largest_timestamp = now_millis;
+        }
+    }
+    return facts;
+}
+
+Result<bool> retain(LogParts& log, const MissingSegments& missing) {
+    const SegmentSet& segments = log.segments();
+    const std::vector<SegmentFacts> facts = retention_facts(segments, missing, log.now_millis());
+    const RetentionPlan plan = plan_retention(
+        facts, log.config(), {segments.start_offset(), segments.high_watermark(), log.now_millis()});
+    if (plan.drop == 0) {
+        return false;
+    }
+    if (plan.drop == facts.size()) {
+        TRY(log.roller().roll());
+    }
+    const auto last = std::next(segments.begin(), static_cast<std::ptrdiff_t>(plan.drop));
+    CHECK(last != segments.end());
+    const std::int64_t start = last->first;
+    log_info("log", "{}: {} segments below offset {} are deleted: {}", log.partition().to_string(),
+             plan.drop, start, plan.reason);
+    TRY(drop_segments(log, segments.begin(), last,
+                      std::chrono::milliseconds(log.config().file_delete_delay_ms)));
+    log.raise_start(start);
+    TRY(log.producers().remove_snapshots([&](std::int64_t offset) { return offset < start; }));
+    log.durability().write_soon();  // tells the owner: a follower names its log start to its leader
+    return true;
+}
+
+struct Expired {
+    std::uint64_t bytes = 0;
+    // The first segment that stays, if it stays only because its indexes are not loaded.
+    std::optional<std::int64_t> undecided_offset;
+};
+
+// The high watermark may still be behind after a start, so the log end takes its place.
+Expired find_expired(const SegmentSet& segments, LogConfig config, const MissingSegments& missing,
+                     std::int64_t now_millis) {
+    config.is_retention_held = false;
+    const std::vector<SegmentFacts> facts = retention_facts(segments, missing, now_millis);
+    const RetentionPlan plan = plan_retention(
+        facts, config, {segments.start_offset(), segments.end_offset(), now_millis, facts.size()});
+    Expired expired;
+    for (const SegmentFacts& segment : std::span(facts).first(plan.drop)) {
+        expired.bytes += segment.end_offset > segments.start_offset() ? segment.size : 0;
+    }
+    if (plan.drop < facts.size() && config.cleanup_delete && config.retention_ms >= 0) {
+        const std::int64_t next = facts[plan.drop].base_offset;
+        if (!segments.at(next).has_indexes() && !missing.contains(next)) {
+            expired.undecided_offset = next;
+        }
+    }
+    return expired;
+}
+
+}  // namespace
+
+bool is_ready_for_retention(const LogParts& log) {
+    return std::all_of(log.segments().begin(), end_of_retention(log.segments()),
+                       [](const auto& segment) { return segment.second->has_indexes(); });
+}
+
+void prepare_retention(LogParts& log, std::function<void(const Result<MissingSegments>&)> then) {
+    const auto missing = std::make_shared<MissingSegments>();
+    const auto load = [missing](LogView& view) -> Status {
+        for (const auto& [base_offset, segment] : view.segments()) {
+            TRY(load_for_retention(view, *segment, *missing));
+        }
+        return {};
+    };
+    look_up(log, {.last_offset = std::prev(end_of_retention(log.segments()))->first}, load,
+            [missing, then = std::move(then)](const Status& status) {
+                then(status ? Result<MissingSegments>(*missing) : fail(status.error()));
+            });
+}
+
+Result<bool> apply_retention(LogParts& log, const MissingSegments& missing) {
+    if (!log.life().is_working() || log.claims().is_rewriting() || log.life().is_paused()) {
+        return false;
+    }
+    const Result<bool> dropped = retain(log, missing);
+    return dropped ? dropped : log.life().take_offline_unless_busy(dropped.error());
+}
+
+std::optional<std::uint64_t> expired_bytes(const LogParts& log) {
+    const Expired expired = find_expired(log.segments(), log.config(), {}, log.now_millis());
+    return expired.undecided_offset ? std::nullopt : std::optional(expired.bytes);
+}
+
+Result<std::uint64_t> read_expired_bytes(LogView& view) {
+    const SegmentSet& segments = view.segments();
+    for (MissingSegments missing;;) {
+        const Expired expired =
+            find_expired(segments, view.config(), missing, view.source().now_millis);
+        if (!expired.undecided_offset) {
+            return expired.bytes;
+        }
+        auto at = segments.all().find(*expired.undecided_offset);
+        for (std::size_t i = 0; i < kIndexesLoadedAtOnce && at != segments.end(); ++i, ++at) {
+            TRY(load_for_retention(view, *at->second, missing));
+        }
+    }
+}
+
+}  // namespace millrace::broker::log

@@ -1,0 +1,28 @@
+// Applies retention to one log. It never reads, so segments expire only after prepare_retention has
+// loaded their indexes.
+#pragma once
+
+#include <functional>
+#include <optional>
+
+#include "broker/log/format/retention.h"
+#include "lib/base/result.h"
+
+namespace millrace::broker::log {
+
+class LogParts;
+class LogView;
+
+bool is_ready_for_retention(const LogParts& log);
+// Errors: those of look_up.
+void prepare_retention(LogParts& log, std::function<void(const Result<MissingSegments>&)> then);
+// Returns whether it has deleted a segment. It waits while the log is rewritten or paused. An error
+// other than busy takes the log offline.
+Result<bool> apply_retention(LogParts& log, const MissingSegments& missing = {});
+
+// The bytes that retention would delete without the hold. The first returns nothing if it lacks
+// indexes, which the second loads.
+std::optional<std::uint64_t> expired_bytes(const LogParts& log);
+Result<std::uint64_t> read_expired_bytes(LogView& view);
+
+}  // namespace millrace::broker::log

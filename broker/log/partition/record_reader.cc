@@ -1,0 +1,311 @@
+#include "broker/log/partition/record_reader.h"
+
+#include <algorithm>
+#include <set>
+
+#include "broker/log/partition/log_parts.h"
+#include "broker/log/partition/look_up.h"
+#include "lib/runtime/lent_file.h"
+
+namespace millrace::broker::log {
+
+namespace {
+
+constexpr int kEmptySegmentsMax = 1000;  // that one read passes
+constexpr std::size_t kEmptyHeadersWindow = 4096;
+constexpr std::uint32_t kVerifiedOnLoopMax = 16 << 10;  // bytes of one read
+constexpr Duration kParkedFor = 5s;
+constexpr std::size_t kListedBatchesMax = 8192;
+constexpr std::size_t kListingWindow = 4096;
+constexpr std::uint64_t kLargeReadBytes = 256 << 10;
+
+// A batch without records is only a header, so nearly all other stretches are told by their size.
+bool may_have_no_records(std::uint64_t bytes) {
+    return bytes % kBatchHeaderBytes == 0;
+}
+
+Result<bool> has_no_records(const ReadResult& read) {
+    if (read.size == 0 || !may_have_no_records(read.size)) {
+        return false;
+    }
+    BatchCursor walk(read.file, read.position, read.position + read.size, kEmptyHeadersWindow);
+    while (const auto header = TRY(walk.next_intact())) {
+        if (header->magic < 2 || header->record_count > 0 || header->size > kBatchHeaderBytes) {
+            return false;
+        }
+    }
+    return walk.at_end();
+}
+
+Result<ReadResult> find_stretch(LogView& view, const RecordRequest& request) {
+    ReadRequest range = request.range;
+    ReadResult read = TRY(view.read(range));
+    for (int passed = 0; request.skips_empty_batches && passed < kEmptySegmentsMax &&
+                         read.end_offset < range.upper_bound && TRY(has_no_records(read));
+         ++passed) {
+        range.offset = read.end_offset;
+        ReadResult next = TRY(view.read(range));
+        if (next.size == 0) {
+            break;
+        }
+        read = std::move(next);
+    }
+    return read;
+}
+
+// A read from this offset on may pass gaps and empty batches, but ends in the returned segment.
+std::int64_t last_segment_needed(LogParts& log, std::int64_t offset) {
+    auto at = log.segments().floor(offset);
+    for (int passed = 0; passed < kEmptySegmentsMax && std::next(at) != log.segments().end();
+         ++passed) {
+        if (!may_have_no_records((++at)->second->size())) {
+            break;
+        }
+    }
+    return at->first;
+}
+
+// The first batches of a stretch that no check has passed through.
+Result<std::vector<BatchPlace>> find_places(const ReadResult& read) {
+    BatchCursor walk(read.file, read.position, read.position + read.size, kListingWindow);
+    std::vector<BatchPlace> places;
+    while (!walk.at_end() && places.size() < kListedBatchesMax) {
+        const auto found = walk.next();
+        if (!found && places.empty()) {
+            return fail(found.error());
+        }
+        if (!found) {
+            break;  // the next read begins here, and meets the error if it lasts
+        }
+        places.push_back({**found, walk.batch_position()});
+    }
+    return places;
+}
+
+// Lists the batches, and shortens the records to them.
+void list_batches(std::span<const BatchPlace> places, std::int64_t offset, Records& records) {
+    std::ranges::sort(records.aborted, {}, &AbortedTransaction::first_offset);
+    auto next_aborted = records.aborted.begin();
+    std::set<std::int64_t> aborting;  // producers whose open transaction will be aborted
+    std::vector<ListedBatch>& batches = records.batches;
+    batches.reserve(places.size());
+    for (const auto& [header, position] : places) {
+        for (; next_aborted != records.aborted.end() &&
+               next_aborted->first_offset <= header.last_offset();
+             ++next_aborted) {
+            aborting.insert(next_aborted->producer_id);
+        }
+        if (header.control()) {
+            aborting.erase(header.producer_id);
+        }
+        // A compressed message set of the old formats names only its last offset.
+        const bool has_base = header.magic >= 2 || !header.compressed();
+        batches.push_back(
+            {has_base ? header.base_offset : offset, header.next_offset(),
+             static_cast<std::uint32_t>(position - records.position), header.size,
+             header.transactional() && aborting.contains(header.producer_id),
+             header.control() || (header.magic >= 2 && header.size == kBatchHeaderBytes)});
+        offset = header.next_offset();
+    }
+    records.size = batches.back().position + batches.back().size;
+    records.end_offset = offset;
+}
+
+// A view that may not block also refuses to verify much.
+Result<Records> collect_records(LogView& view, const RecordRequest& request) {
+    ReadResult read = TRY(find_stretch(view, request));
+    if (read.size == 0) {
+        return Records{.end_offset = read.end_offset};
+    }
+    std::vector<BatchPlace> places;
+    if (read.needs_check) {
+        if (!view.may_block() && (!request.may_verify_on_loop || read.size > kVerifiedOnLoopMax)) {
+            return would_block();
+        }
+        places = TRY(view.verify(read, request.is_for_follower,
+                                 request.lists_batches ? kListedBatchesMax : 0));
+    }
+    Records records{.size = read.size, .end_offset = read.end_offset, .position = read.position};
+    if (request.with_aborted) {
+        auto aborted = view.aborted_transactions(request.range.offset, read.end_offset);
+        if (!aborted && aborted.error().code == Errc::malformed) {
+            aborted.error().code = Errc::not_found;  // the records themselves are not corrupt
+        }
+        records.aborted = TRY(std::move(aborted));
+    }
+    if (request.lists_batches) {
+        if (places.empty()) {
+            places = TRY(find_places(read));
+        }
+        list_batches(places, request.range.offset, records);
+    }
+    LogFile& file = *view.segments().at(read.segment_base_offset).log_file();
+    LogFile::Parts parts =
+        file.parts(read.position, records.size, request.prefers_memory && !view.may_block());
+    records.file_bytes = static_cast<std::uint32_t>(parts.file_bytes);
+    records.memory = std::move(parts.memory);
+    if (records.file_bytes > 0) {
+        records.file = TRY(file.open());
+    }
+    return records;
+}
+
+}  // namespace
+
+BackgroundRead::BackgroundRead(LogParts& log, const RecordRequest& request)
+    : x_log(log.weak()),
+      x_generation(log.segments().generation()),
+      x_request(request),
+      x_started_at(log.loop().now()) {}
+
+void BackgroundRead::park() {
+    x_then = nullptr;
+    const auto log = x_log.lock();
+    if (!log || (x_outcome && (!*x_outcome || (*x_outcome)->size == 0))) {
+        return;
+    }
+    log->parked_reads().add(shared_from_this());
+    expire_later(*log);
+}
+
+void BackgroundRead::expire_later(LogParts& log) {
+    x_expiry = log.loop().run_after(kParkedFor, [weak = weak_from_this()] {
+        const auto read = weak.lock();
+        const auto alive = read ? read->x_log.lock() : nullptr;
+        if (alive && read->is_done()) {
+            alive->parked_reads().take([&](const auto& parked) { return &parked == read.get(); });
+        } else if (alive) {
+            read->expire_later(*alive);
+        }
+    });
+}
+
+RecordReader::RecordReader(PartitionLog& log) : x_log(log.parts()) {
+    x_log.durability().note_fetch();
+}
+
+Result<Records> RecordReader::read_fresh(const RecordRequest& request) {
+    return lend(find_fresh(request), x_log.loop().now());
+}
+
+// Even RWF_NOWAIT starts a read-ahead, which can wait for metadata, so old records are not tried.
+Result<Records> RecordReader::find_fresh(const RecordRequest& request) {
+    const ReadRequest& range = request.range;
+    const Instant now = x_log.loop().now();
+    if (range.offset < std::min(range.upper_bound, x_log.segments().end_offset()) &&
+        !x_log.fresh().contains(range.offset, now)) {
+        return would_block();
+    }
+    LogView view = x_log.view_of_memory();
+    return collect_records(view, request);
+}
+
+Result<Records> RecordReader::measure(const RecordRequest& request) {
+    LogView view = x_log.view_of_memory();
+    const ReadResult read = TRY(find_stretch(view, request));
+    return Records{.size = read.size, .end_offset = read.end_offset};
+}
+
+std::uint64_t RecordReader::estimate(const ReadRequest& range) const {
+    const auto at = x_log.segments().floor(range.offset);
+    const std::uint64_t size = at->second->size();
+    std::uint64_t rest = 0;
+    if (const auto position = x_log.segments().positions().find(at->first, range.offset)) {
+        rest = size - std::min(size, *position);
+    } else if (const std::int64_t end = x_log.segments().end_of(at);
+               range.offset >= at->first && range.offset < end) {
+        rest = static_cast<std::uint64_t>(static_cast<double>(size) *
+                                          static_cast<double>(end - range.offset) /
+                                          static_cast<double>(end - at->first));
+    }
+    return std::max<std::uint64_t>(1, std::min<std::uint64_t>(rest, range.max_bytes));
+}
+
+std::shared_ptr<BackgroundRead> RecordReader::start(const RecordRequest& request) {
+    runtime::Loop& loop = x_log.loop();
+    const auto is_suitable = [&](const BackgroundRead& read) { return suits(read, request); };
+    if (std::shared_ptr<BackgroundRead> read = x_log.parked_reads().take(is_suitable)) {
+        loop.cancel(read->x_expiry);
+        return read;
+    }
+    auto read = std::make_shared<BackgroundRead>(x_log, request);
+    const std::weak_ptr<BackgroundRead> weak = read;
+    const auto found = std::make_shared<Records>();
+    const std::int64_t offset = request.range.offset;
+    const bool is_fresh = x_log.fresh().contains(offset, loop.now());
+    RecordRequest loading = request;
+    loading.range.always_check = !is_fresh;  // the check brings the bytes into the page cache
+    look_up(
+        x_log,
+        {.first_offset = offset,
+         .last_offset = last_segment_needed(x_log, offset),
+         .is_urgent = request.is_urgent || is_fresh,
+         .is_large = !request.is_for_follower && estimate(request.range) >= kLargeReadBytes,
+         .with_aborted = request.with_aborted,
+         .is_wanted = [weak] { return !weak.expired(); }},
+        [loading, found](LogView& view) -> Status {
+            *found = TRY(collect_records(view, loading));
+            return {};
+        },
+        [weak, found, &loop](const Status& status) {
+            if (const auto done = weak.lock()) {
+                done->x_outcome =
+                    status ? Result<Records>(std::move(*found)) : fail(status.error());
+                done->x_done_at = loop.now();
+                if (const auto then = std::exchange(done->x_then, nullptr)) {
+                    then();
+                }
+            }
+        });
+    return read;
+}
+
+bool RecordReader::suits(const BackgroundRead& read, const RecordRequest& request) const {
+    const ReadRequest& had = read.x_request.range;
+    const ReadRequest& wanted = request.range;
+    if (read.x_log.lock().get() != &x_log || read.x_generation != x_log.segments().generation() ||
+        had.offset != wanted.offset || had.upper_bound > wanted.upper_bound ||
+        read.x_request.with_aborted != request.with_aborted ||
+        read.x_request.lists_batches != request.lists_batches ||
+        read.x_request.skips_empty_batches != request.skips_empty_batches) {
+        return false;
+    }
+    if (!read.x_outcome) {
+        return true;
+    }
+    if (!*read.x_outcome) {
+        return read.x_outcome->error().code != Errc::conflict;
+    }
+    const std::uint32_t size = (*read.x_outcome)->size;
+    if (size == 0) {
+        return is_current(read, request) && had.max_bytes >= wanted.max_bytes &&
+               (had.whole_batch_min || !wanted.whole_batch_min);
+    }
+    // More than was asked for is a single batch, and take knows what to do with that.
+    return size <= wanted.max_bytes || size > had.max_bytes;
+}
+
+bool RecordReader::is_current(const BackgroundRead& read, const RecordRequest& request) {
+    return read.x_request.range.upper_bound == request.range.upper_bound;
+}
+
+Result<Records> RecordReader::take(const BackgroundRead& read, const RecordRequest& request) const {
+    const Result<Records>& outcome = *read.x_outcome;
+    if (outcome && outcome->size > request.range.max_bytes && !request.range.whole_batch_min) {
+        return Records{.end_offset = request.range.offset};
+    }
+    return lend(outcome, read.x_done_at);
+}
+
+Result<Records> RecordReader::lend(Result<Records> records, Instant cached_at) const {
+    if (records && records->file) {
+        records->file =
+            runtime::lend_file(x_log.context().disk, {.file = std::move(records->file),
+                                                    .end = records->position + records->file_bytes,
+                                                    .cached_at = cached_at,
+                                                    .threads = x_log.context().threads.reads});
+    }
+    return records;
+}
+
+}  // namespace millrace::broker::log

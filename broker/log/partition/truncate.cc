@@ -1,0 +1,118 @@
+// Taking records away: segments of any part of the log, its end, or all.
+#include "broker/log/format/file_names.h"
+#include "broker/log/partition/cut.h"
+#include "broker/log/partition/log_parts.h"
+
+namespace millrace::broker::log {
+
+namespace {
+
+// Removes files on the disk pool; readers that hold them keep them.
+void remove_later(LogParts& log, const std::vector<std::shared_ptr<Segment>>& segments,
+                  Duration delay) {
+    std::vector<std::string> paths;
+    for (const auto& segment : segments) {
+        for (const std::string_view suffix :
+             {kLogSuffix, kOffsetIndexSuffix, kTimeIndexSuffix, kTxnIndexSuffix}) {
+            paths.push_back(segment->path(suffix));
+        }
+    }
+    log.loop().run_after(delay, [weak = log.weak(), paths = std::move(paths)] {
+        const auto alive = weak.lock();
+        if (!alive) {
+            return;  // the folder is gone, or was closed: what is left goes at the next load
+        }
+        // The files have these names only when the queue has renamed them.
+        alive->queue()->after([context = alive->context(), paths](const Status&) {
+            context.disk.submit(
+                context.lane,
+                [files = &context.files, paths] {
+                    for (const std::string& path : paths) {
+                        (void)files->remove(path);  // absent indexes are fine
+                    }
+                },
+                nullptr);
+        });
+    });
+}
+
+// The output of a compaction may hold what is dropped now, and a crash would bring that back.
+Status give_up_replacement(LogParts& log) {
+    const auto replacement = log.segments().withdraw_offer();
+    return replacement ? replacement->remove_files() : Status{};
+}
+
+// The last segment goes first, and each is gone from the disk before the one before it changes.
+// Otherwise a crash could leave a gap below the recovery point, where recovery does not look.
+Status drop_segments_behind(LogParts& log, std::int64_t base_offset) {
+    TRY(give_up_replacement(log));
+    while (!log.segments().all().empty() && log.segments().active().base_offset() > base_offset) {
+        TRY(drop_segments(log, std::prev(log.segments().end()), log.segments().end()));
+        TRY(log.queue()->sync_folder());
+    }
+    return {};
+}
+
+Status cut_files(LogParts& log, CutPlan plan) {
+    const std::int64_t new_end = plan.end_offset;
+    log.durability().leave_journal(new_end);
+    TRY(drop_segments_behind(log, plan.active->base_offset()));
+    TRY(log.segments().active().take_cut(*plan.active));
+    const bool lowers_start = new_end < log.segments().start_offset();
+    log.segments().note_truncation(std::min(log.segments().start_offset(), new_end), new_end);
+    if (log.epochs().truncate_end(new_end)) {
+        log.durability().save_epochs();
+    }
+    log.durability().note_truncation(lowers_start);
+    log.producers().replace(std::move(plan.producers));
+    log.producers().forget_deleted_damage();
+    return log.producers().remove_snapshots(
+                            [&](std::int64_t offset) { return !plan.snapshots.contains(offset); });
+}
+
+}  // namespace
+
+Status drop_segments(LogParts& log, SegmentSet::Iterator first, SegmentSet::Iterator last,
+                     Duration delay) {
+    TRY(give_up_replacement(log));
+    std::vector<std::shared_ptr<Segment>> dropped;
+    for (auto at = first; at != last; ++at) {
+        TRY(at->second->change_suffix(std::string(kDeletedSuffix)));
+        dropped.push_back(at->second);
+    }
+    log.segments().erase(first, last);
+    log.durability().note_unsynced({.directory = true});
+    if (!log.life().is_loading()) {
+        remove_later(log, dropped, delay);
+        return {};
+    }
+    for (const auto& segment : dropped) {
+        TRY(segment->remove_files());
+    }
+    return {};
+}
+
+Status apply_cut(LogParts& log, CutPlan plan) {
+    log.truncations().forget_pending();
+    const Status cut =
+        plan.active ? cut_files(log, std::move(plan)) : restart_log_at(log, plan.end_offset);
+    return cut ? cut : log.life().take_offline(cut.error());
+}
+
+Status restart_log_at(LogParts& log, std::int64_t offset) {
+    log.durability().leave_journal(offset);
+    if (!log.segments().all().empty() && offset <= log.segments().begin()->first) {
+        TRY(drop_segments_behind(log, offset - 1));
+    }
+    TRY(drop_segments(log, log.segments().begin(), log.segments().end()));
+    TRY(log.producers().remove_snapshots([](std::int64_t) { return true; }));
+    log.segments().put(TRY(Segment::create(*log.queue(), offset, log.now_millis())));
+    const bool lowers_start = offset < log.segments().start_offset();
+    log.segments().note_truncation(offset, offset);
+    log.producers().replace({});
+    log.epochs().clear();
+    log.durability().save_epochs();
+    return log.durability().note_restart(lowers_start);
+}
+
+}  // namespace millrace::broker::log

@@ -1,0 +1,65 @@
+// Entries of one fixed size in a file, in ascending order. The last ones stay in memory until a block is full or the file is
+// sealed: an index is rebuilt after a crash, so it need not reach the disk early.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string>
+
+#include "broker/log/files/log_file.h"
+#include "lib/base/bytes.h"
+#include "lib/base/result.h"
+
+namespace millrace::broker::log {
+
+class IndexFile {
+ public:
+    IndexFile(std::shared_ptr<LogFile> file, std::size_t entry_bytes);
+
+    // Takes over a file of file_bytes bytes. Errors: malformed when that is not a multiple of an entry.
+    Status adopt(std::uint64_t file_bytes);
+    // Starts empty; the file is made, or emptied. Errors: io_error, disk_full.
+    Status reset();
+
+    std::size_t count() const { return x_stored + x_tail.size() / x_entry_bytes; }
+    std::size_t bytes_in_memory() const { return x_tail.size(); }
+    // Errors: io_error, disk_full.
+    Status append(BytesView entry);
+    // Copies entry number `at`. Errors: io_error, malformed when the file is shorter than it was.
+    Result<Bytes> entry(std::size_t at) const;
+    // How many entries at the front satisfy the predicate, which holds for a first part and then no more.
+    Result<std::size_t> count_while(const std::function<bool(BytesView)>& holds) const;
+    // Whether an entry and the two next to it are in order. One that is not is damaged.
+    Result<bool> is_in_order(std::size_t at,
+                             const std::function<bool(BytesView, BytesView)>& precedes) const;
+    // A search has found the file damaged, and it is to be built again.
+    bool is_damaged() const { return x_is_damaged; }
+    void set_damaged() { x_is_damaged = true; }
+    // A detached index reads its file but never changes it: new entries stay in memory.
+    void set_detached(bool is_detached) { x_is_detached = is_detached; }
+    // Replaces the file by the entries of a detached index that was reset and filled.
+    Status take_entries(const IndexFile& rebuilt);
+    // Keeps the first `count` entries.
+    Status truncate(std::size_t count);
+    // Keeps as many entries as a detached copy that was truncated, and learns the last one from it.
+    Status take_cut(const IndexFile& cut);
+    // Writes what is in memory; the file then has exactly count() entries. Errors: io_error, disk_full.
+    Status write_tail();
+
+    std::string path() const { return x_file->path(); }
+    const std::shared_ptr<LogFile>& file() const { return x_file; }
+
+ private:
+    // Copies the entries [first, end). Errors: those of entry.
+    Result<Bytes> entries(std::size_t first, std::size_t end) const;
+
+    std::shared_ptr<LogFile> x_file;
+    std::size_t x_entry_bytes;
+    std::size_t x_stored = 0;  // entries in the file
+    Bytes x_tail;              // at most kTailBytesMax, unless the index is detached
+    mutable Bytes x_last;      // the last entry, once known: an append compares with it
+    mutable bool x_is_damaged = false;
+    bool x_is_detached = false;
+};
+
+}  // namespace millrace::broker::log
