@@ -13,6 +13,7 @@ add_subdirectory(acl)
 add_subdirectory(settings)
 add_subdirectory(metadata)
 add_subdirectory(controller)
+add_subdirectory(drivers)
 add_subdirectory(api)
 add_subdirectory(network)
 add_subdirectory(cluster)
@@ -24,4 +25,5 @@ millrace_binary(millrace-broker
     broker_server broker_admin
   PRIVATE_LINK CLI11::CLI11
   FIRST lib_base lib_wire lib_runtime lib_kafka lib_kafka_client lib_tls lib_zk broker_journal broker_log broker_replica broker_group
-    broker_txn broker_share_state broker_queue broker_quota broker_acl broker_metadata broker_controller broker_api broker_network)
+    broker_txn broker_share_state broker_queue broker_quota broker_acl broker_metadata broker_controller broker_drivers broker_api
+    broker_network)

@@ -8,7 +8,7 @@
 #include "broker/admin/admin.h"
 #include "broker/admin/metrics.h"
 #include "broker/admin/restart_risk_route.h"
-#include "broker/api/loggers.h"
+#include "broker/api/call/loggers.h"
 #include "broker/cluster/coordinator_security.h"
 #include "broker/network/network_threads.h"
 #include "broker/network/sasl_setup.h"

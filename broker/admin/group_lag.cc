@@ -1,6 +1,6 @@
 #include "broker/admin/group_lag.h"
 
-#include "broker/api/share_service.h"
+#include "broker/drivers/share_service.h"
 #include "lib/base/unicode.h"
 
 namespace millrace::broker::server {

@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "broker/api/services.h"
+#include "broker/api/call/services.h"
 #include "broker/group/coordinator.h"
 #include "lib/kafka/client/client.h"
 #include "lib/metrics/metric_text.h"

@@ -6,8 +6,8 @@
 
 #include "broker/admin/group_metrics.h"
 #include "broker/admin/queue_metrics.h"
-#include "broker/api/group_service.h"
-#include "broker/api/transaction_service.h"
+#include "broker/drivers/group_service.h"
+#include "broker/drivers/transaction_service.h"
 #include "lib/kafka/api_table.h"
 
 namespace millrace::broker::server {

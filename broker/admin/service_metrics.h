@@ -3,7 +3,7 @@
 
 #include <functional>
 
-#include "broker/api/services.h"
+#include "broker/api/call/services.h"
 #include "lib/metrics/metric_text.h"
 
 namespace millrace::broker::server {

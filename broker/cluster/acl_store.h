@@ -9,7 +9,7 @@
 #include <optional>
 
 #include "broker/acl/notices.h"
-#include "broker/api/authorization.h"
+#include "broker/api/call/authorization.h"
 #include "broker/cluster/coordinator_reads.h"
 #include "broker/settings/broker_settings.h"
 

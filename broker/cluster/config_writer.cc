@@ -4,7 +4,7 @@
 
 #include <fmt/format.h>
 
-#include "broker/api/config_entries.h"
+#include "broker/api/call/config_entries.h"
 #include "broker/cluster/coordinator_errors.h"
 #include "broker/metadata/zk_paths.h"
 

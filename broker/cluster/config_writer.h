@@ -5,7 +5,7 @@
 #include <memory>
 #include <string>
 
-#include "broker/api/services.h"
+#include "broker/api/call/services.h"
 #include "broker/metadata/topic_writes.h"
 #include "lib/zk/client.h"
 

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <set>
 
-#include "broker/api/config_entries.h"
+#include "broker/api/call/config_entries.h"
 #include "broker/metadata/zk_paths.h"
 #include "broker/settings/keep_records.h"
 #include "broker/settings/topic_values.h"

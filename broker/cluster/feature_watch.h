@@ -5,8 +5,8 @@
 #include <functional>
 #include <utility>
 
-#include "broker/api/features.h"
 #include "broker/cluster/coordinator_reads.h"
+#include "broker/drivers/features.h"
 #include "broker/metadata/feature_records.h"
 #include "broker/replica/replica_set.h"
 

@@ -3,7 +3,7 @@
 
 #include <cstdint>
 
-#include "broker/api/services.h"
+#include "broker/api/call/services.h"
 
 namespace millrace::broker::server {
 

@@ -3,7 +3,7 @@
 
 #include <string_view>
 
-#include "broker/api/delegation_tokens.h"
+#include "broker/api/call/delegation_tokens.h"
 #include "lib/base/bytes.h"
 #include "lib/base/result.h"
 

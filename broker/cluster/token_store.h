@@ -5,7 +5,7 @@
 #include <memory>
 #include <optional>
 
-#include "broker/api/delegation_tokens.h"
+#include "broker/api/call/delegation_tokens.h"
 #include "broker/cluster/coordinator_reads.h"
 #include "lib/base/config.h"
 #include "lib/runtime/life.h"

@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "broker/api/services.h"
+#include "broker/api/call/services.h"
 #include "broker/cluster/awaited_changes.h"
 #include "broker/cluster/controller_driver.h"
 #include "broker/metadata/topic_writes.h"

@@ -6,8 +6,8 @@
 #include <array>
 #include <limits>
 
-#include "broker/api/produce_queue.h"
-#include "broker/api/produce_scan.h"
+#include "broker/api/records/produce_queue.h"
+#include "broker/api/records/produce_scan.h"
 #include "broker/network/authenticator.h"
 #include "lib/base/check.h"
 #include "lib/base/ip_address.h"

@@ -9,7 +9,7 @@
 #include <optional>
 #include <string>
 
-#include "broker/api/api_dispatch.h"
+#include "broker/api/dispatch/api_dispatch.h"
 #include "lib/runtime/half_close.h"
 
 namespace millrace::broker::server {

@@ -3,8 +3,8 @@
 #include <map>
 #include <set>
 
-#include "broker/api/config_entries.h"
-#include "broker/api/handlers.h"
+#include "broker/api/call/config_entries.h"
+#include "broker/api/call/handlers.h"
 #include "broker/cluster/acl_store.h"
 #include "broker/cluster/stored_passwords.h"
 #include "broker/metadata/zk_paths.h"

@@ -7,15 +7,15 @@
 #include <string>
 #include <vector>
 
-#include "broker/api/group_service.h"
-#include "broker/api/share_service.h"
-#include "broker/api/transaction_service.h"
 #include "broker/cluster/cluster_service.h"
 #include "broker/cluster/controlled_shutdown.h"
 #include "broker/cluster/controller_driver.h"
 #include "broker/cluster/dynamic_configs.h"
 #include "broker/cluster/feature_watch.h"
 #include "broker/cluster/scram_users.h"
+#include "broker/drivers/group_service.h"
+#include "broker/drivers/share_service.h"
+#include "broker/drivers/transaction_service.h"
 #include "broker/queue/queues.h"
 #include "broker/replica/replication.h"
 #include "broker/server/deleted_topics.h"

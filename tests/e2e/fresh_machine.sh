@@ -67,7 +67,7 @@ done
 
 echo "Changing one line of a handler"
 began=$SECONDS
-echo '[[maybe_unused]] static const int kChangedLine = 1;' >>"$root/root/millrace/broker/api/list_offsets.cc"
+echo '[[maybe_unused]] static const int kChangedLine = 1;' >>"$root/root/millrace/broker/api/records/list_offsets.cc"
 inside sh -ec 'cd millrace; scripts/build.sh release "$(nproc)" broker_api_test; build/release/tests/broker_api_test'
 one_line=$((SECONDS - began))
 

@@ -5,7 +5,7 @@
 // must open again.
 #include <ctime>
 
-#include "broker/api/produce_scan.h"
+#include "broker/api/records/produce_scan.h"
 #include "broker/log/format/file_names.h"
 #include "broker/network/connection.h"
 #include "lib/base/check.h"

@@ -1,6 +1,6 @@
 #include "tests/sim/broker_checks.h"
 
-#include "broker/api/transaction_service.h"
+#include "broker/drivers/transaction_service.h"
 #include "lib/base/check.h"
 
 namespace millrace::sim {

@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "broker/api/transaction_service.h"
+#include "broker/drivers/transaction_service.h"
 #include "broker/server/node.h"
 #include "coordinator/admin/four_letter.h"
 #include "coordinator/server/node.h"

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "broker/api/services.h"
+#include "broker/api/call/services.h"
 #include "lib/runtime/loop.h"
 
 namespace millrace::broker::testing {

@@ -5,7 +5,7 @@
 #include <optional>
 #include <vector>
 
-#include "broker/api/exchange.h"
+#include "broker/api/call/exchange.h"
 #include "lib/base/check.h"
 
 namespace millrace::broker::testing {

@@ -8,10 +8,10 @@
 #include <string>
 #include <vector>
 
-#include "broker/api/api_dispatch.h"
-#include "broker/api/group_service.h"
-#include "broker/api/share_service.h"
-#include "broker/api/transaction_service.h"
+#include "broker/api/dispatch/api_dispatch.h"
+#include "broker/drivers/group_service.h"
+#include "broker/drivers/share_service.h"
+#include "broker/drivers/transaction_service.h"
 #include "broker/queue/queues.h"
 #include "broker/replica/replication.h"
 #include "lib/base/check.h"

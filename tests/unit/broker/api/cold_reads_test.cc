@@ -1,7 +1,7 @@
 // Requests for records that have to be read from a disk.
 #include <catch2/catch.hpp>
 
-#include "broker/api/coordinator_logs.h"
+#include "broker/drivers/coordinator_logs.h"
 #include "broker/log/files/read_queue.h"
 #include "lib/kafka/record.h"
 #include "tests/support/lone_broker.h"

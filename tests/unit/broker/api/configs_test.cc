@@ -3,7 +3,7 @@
 
 #include <catch2/catch.hpp>
 
-#include "broker/api/config_entries.h"
+#include "broker/api/call/config_entries.h"
 #include "tests/support/lone_broker.h"
 
 namespace configs_test {

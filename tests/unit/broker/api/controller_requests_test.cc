@@ -1,7 +1,7 @@
 // Whose requests a broker takes for those of its controller.
 #include <catch2/catch.hpp>
 
-#include "broker/api/handlers.h"
+#include "broker/api/call/handlers.h"
 #include "lib/kafka/record.h"
 #include "tests/support/log_reader.h"
 #include "tests/support/lone_broker.h"

@@ -1,12 +1,12 @@
 // What clients and coordinators get from a damaged log, and how its leader hands over.
 #include <catch2/catch.hpp>
 
-#include "broker/api/coordinator_logs.h"
+#include "broker/drivers/coordinator_logs.h"
 #include "broker/replica/hand_over.h"
 #include "lib/kafka/message_set.h"
 #include "lib/kafka/record.h"
-#include "tests/support/lone_broker.h"
 #include "tests/support/log_reader.h"
+#include "tests/support/lone_broker.h"
 
 namespace damage_test {
 

@@ -1,7 +1,7 @@
 // Metadata of a broker that has not heard from a controller yet, pages of partitions, and topic ids.
 #include <catch2/catch.hpp>
 
-#include "broker/api/api_dispatch.h"
+#include "broker/api/dispatch/api_dispatch.h"
 #include "tests/support/lone_broker.h"
 
 namespace metadata_test {

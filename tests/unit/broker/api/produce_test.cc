@@ -1,12 +1,12 @@
 // What producers of many ages send, and what Apache Kafka 3.9.2 answered to the same bytes.
 #include <catch2/catch.hpp>
 
-#include "broker/api/produce_queue.h"
+#include "broker/api/records/produce_queue.h"
 #include "lib/kafka/compression.h"
 #include "lib/kafka/record.h"
 #include "lib/wire/crc32c.h"
-#include "tests/support/lone_broker.h"
 #include "tests/support/log_reader.h"
+#include "tests/support/lone_broker.h"
 
 namespace produce_test {
 

@@ -1,5 +1,5 @@
 // The limits of the requests that wait for a share coordinator.
-#include "broker/api/share_state_client.h"
+#include "broker/drivers/share_state_client.h"
 
 #include <catch2/catch.hpp>
 

@@ -2,7 +2,7 @@
 // what lies below the checkpoint, so nothing may be appended until the checkpoint has fallen.
 #include <catch2/catch.hpp>
 
-#include "broker/api/coordinator_logs.h"
+#include "broker/drivers/coordinator_logs.h"
 #include "lib/kafka/record.h"
 #include "tests/support/lone_broker.h"
 

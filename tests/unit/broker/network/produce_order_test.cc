@@ -1,7 +1,7 @@
 // The order of one connection's Produce requests while some of them wait.
 #include <catch2/catch.hpp>
 
-#include "broker/api/produce_scan.h"
+#include "broker/api/records/produce_scan.h"
 #include "broker/network/connection.h"
 #include "lib/kafka/record.h"
 #include "tests/support/lone_broker.h"

@@ -1,7 +1,7 @@
 // Small requests that would become large in memory, and large ones that are honest.
-#include "broker/api/request_budget.h"
+#include "broker/api/call/request_budget.h"
 
-#include "broker/api/authorization.h"
+#include "broker/api/call/authorization.h"
 #include "broker/group/records.h"
 #include "broker/log/format/validation.h"
 #include "lib/kafka/record.h"
