@@ -6,7 +6,7 @@
 #include <memory>
 
 #include "operator/clients/topic_link.h"
-#include "operator/reconcile/broker_requests.h"
+#include "operator/reconcile/model/broker_requests.h"
 
 namespace millrace::kube_operator::server {
 

@@ -5,7 +5,7 @@
 
 #include "lib/runtime/runtime.h"
 #include "operator/clients/topic_link.h"
-#include "operator/reconcile/plan.h"
+#include "operator/reconcile/model/plan.h"
 
 namespace millrace::kube_operator::server {
 

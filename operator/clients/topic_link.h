@@ -12,7 +12,7 @@
 #include "lib/runtime/runtime.h"
 #include "operator/kube/client.h"
 #include "operator/pki/certificates.h"
-#include "operator/reconcile/plan_topic.h"
+#include "operator/reconcile/topics/plan_topic.h"
 
 namespace millrace::kube_operator::server {
 

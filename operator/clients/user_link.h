@@ -3,7 +3,7 @@
 #pragma once
 
 #include "lib/kafka/client/cluster_client.h"
-#include "operator/reconcile/plan_user.h"
+#include "operator/reconcile/topics/plan_user.h"
 
 namespace millrace::kube_operator::server {
 

@@ -4,9 +4,9 @@
 
 #include "operator/api/take_over.h"
 #include "operator/kube/json_text.h"
-#include "operator/reconcile/conditions.h"
-#include "operator/reconcile/key_rotation.h"
-#include "operator/reconcile/listeners.h"
+#include "operator/reconcile/cluster/listeners.h"
+#include "operator/reconcile/model/conditions.h"
+#include "operator/reconcile/model/key_rotation.h"
 #include "operator/state/resource_reader.h"
 
 namespace millrace::kube_operator::server {

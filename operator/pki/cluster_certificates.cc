@@ -4,9 +4,9 @@
 
 #include "operator/kube/json_text.h"
 #include "operator/pki/authority.h"
-#include "operator/reconcile/conditions.h"
-#include "operator/reconcile/inner_tls.h"
-#include "operator/reconcile/listeners.h"
+#include "operator/reconcile/cluster/inner_tls.h"
+#include "operator/reconcile/cluster/listeners.h"
+#include "operator/reconcile/model/conditions.h"
 
 namespace millrace::kube_operator::server {
 namespace {

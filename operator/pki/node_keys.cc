@@ -4,7 +4,7 @@
 
 #include "operator/kube/json_text.h"
 #include "operator/pki/node_stores.h"
-#include "operator/reconcile/listeners.h"
+#include "operator/reconcile/cluster/listeners.h"
 
 namespace millrace::kube_operator::server {
 namespace {

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "operator/pki/cluster_certificates.h"
-#include "operator/reconcile/key_algorithm.h"
+#include "operator/reconcile/model/key_algorithm.h"
 
 namespace millrace::kube_operator::server {
 

@@ -1,1 +1,3 @@
-millrace_module(LINK lib_base lib_kafka lib_rebalance operator_api operator_resources)
+millrace_module(
+  LAYERS model nodes cluster topics
+  LINK lib_base lib_kafka lib_rebalance operator_api operator_resources)

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "operator/pki/own_key.h"
-#include "operator/reconcile/team_access.h"
+#include "operator/reconcile/topics/team_access.h"
 #include "operator/state/caches.h"
 
 namespace millrace::kube_operator::server {

@@ -4,9 +4,9 @@
 
 #include "operator/kube/json_text.h"
 #include "operator/pki/cluster_certificates.h"
-#include "operator/reconcile/listeners.h"
-#include "operator/reconcile/nodes.h"
-#include "operator/reconcile/state_owner.h"
+#include "operator/reconcile/cluster/listeners.h"
+#include "operator/reconcile/cluster/state_owner.h"
+#include "operator/reconcile/nodes/nodes.h"
 #include "operator/state/network_reader.h"
 #include "operator/state/origin_reader.h"
 #include "operator/state/resource_types.h"

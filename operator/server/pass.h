@@ -9,7 +9,7 @@
 #include "operator/clients/topic_watches.h"
 #include "operator/pki/context.h"
 #include "operator/pki/own_key.h"
-#include "operator/reconcile/requeue.h"
+#include "operator/reconcile/nodes/requeue.h"
 #include "operator/server/idle_checks.h"
 #include "operator/server/roll_slots.h"
 #include "operator/state/applier.h"

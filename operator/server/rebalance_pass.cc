@@ -2,7 +2,7 @@
 
 #include "lib/rebalance/admin.h"
 #include "operator/kube/json_text.h"
-#include "operator/reconcile/plan_rebalance.h"
+#include "operator/reconcile/topics/plan_rebalance.h"
 #include "operator/server/pass.h"
 #include "operator/state/resource_types.h"
 

@@ -7,7 +7,7 @@
 #include "operator/api/kinds.h"
 #include "operator/kube/json_text.h"
 #include "operator/pki/secrets.h"
-#include "operator/reconcile/nodes.h"
+#include "operator/reconcile/nodes/nodes.h"
 #include "operator/state/resource_reader.h"
 
 namespace millrace::kube_operator::server {

@@ -1,7 +1,7 @@
 // The step of a pass that takes over claims, and finds out whether pods may be created on them.
 #pragma once
 
-#include "operator/reconcile/take_over.h"
+#include "operator/reconcile/nodes/take_over.h"
 #include "operator/server/pass.h"
 
 namespace millrace::kube_operator::server {

@@ -1,8 +1,8 @@
 #include <nlohmann/json.hpp>
 
 #include "operator/kube/json_text.h"
-#include "operator/reconcile/conditions.h"
-#include "operator/reconcile/progress.h"
+#include "operator/reconcile/model/conditions.h"
+#include "operator/reconcile/model/progress.h"
 #include "operator/resources/objects.h"
 #include "operator/server/name_access.h"
 #include "operator/server/pass.h"

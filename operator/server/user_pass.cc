@@ -2,8 +2,8 @@
 
 #include "operator/clients/user_link.h"
 #include "operator/pki/secrets.h"
-#include "operator/reconcile/conditions.h"
-#include "operator/reconcile/progress.h"
+#include "operator/reconcile/model/conditions.h"
+#include "operator/reconcile/model/progress.h"
 #include "operator/server/name_access.h"
 #include "operator/server/pass.h"
 

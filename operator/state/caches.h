@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "operator/kube/informer.h"
-#include "operator/reconcile/plan.h"
+#include "operator/reconcile/model/plan.h"
 #include "operator/state/name_claims.h"
 
 namespace millrace::kube_operator::server {

@@ -3,7 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include "operator/kube/json_text.h"
-#include "operator/reconcile/inner_tls.h"
+#include "operator/reconcile/cluster/inner_tls.h"
 #include "operator/resources/console.h"
 #include "operator/state/resource_reader.h"
 

@@ -7,7 +7,7 @@
 
 #include "lib/base/json.h"
 #include "operator/kube/json_text.h"
-#include "operator/reconcile/scheduling.h"
+#include "operator/reconcile/model/scheduling.h"
 #include "operator/resources/objects.h"
 #include "operator/state/resource_reader.h"
 

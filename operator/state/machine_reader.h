@@ -2,7 +2,7 @@
 #pragma once
 
 #include "operator/kube/client.h"
-#include "operator/reconcile/plan.h"
+#include "operator/reconcile/model/plan.h"
 
 namespace millrace::kube_operator::server {
 

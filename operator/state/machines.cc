@@ -6,7 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "operator/kube/json_text.h"
-#include "operator/reconcile/scheduling.h"
+#include "operator/reconcile/model/scheduling.h"
 
 namespace millrace::kube_operator::server {
 namespace {

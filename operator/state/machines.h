@@ -3,7 +3,7 @@
 #pragma once
 
 #include "lib/runtime/life.h"
-#include "operator/reconcile/plan.h"
+#include "operator/reconcile/model/plan.h"
 #include "operator/state/machine_reader.h"
 
 namespace millrace::kube_operator::server {

@@ -4,7 +4,7 @@
 
 #include "operator/api/kinds.h"
 #include "operator/kube/json_text.h"
-#include "operator/reconcile/restore.h"
+#include "operator/reconcile/nodes/restore.h"
 #include "operator/resources/templates.h"
 #include "operator/state/resource_reader.h"
 

@@ -1,7 +1,7 @@
 // Reads what objects show of their origin, and writes the patches that repair their metadata.
 #pragma once
 
-#include "operator/reconcile/plan.h"
+#include "operator/reconcile/model/plan.h"
 #include "operator/state/caches.h"
 
 namespace millrace::kube_operator::server {

@@ -9,7 +9,7 @@
 #include "operator/api/kafka_user.h"
 #include "operator/api/object_json.h"
 #include "operator/kube/client.h"
-#include "operator/reconcile/plan.h"
+#include "operator/reconcile/model/plan.h"
 
 namespace millrace::kube_operator::server {
 

@@ -2,7 +2,7 @@
 #include "operator/clients/coordinator_access.h"
 
 #include "lib/sasl/jaas.h"
-#include "operator/reconcile/inner_tls.h"
+#include "operator/reconcile/cluster/inner_tls.h"
 
 namespace millrace::kube_operator::server::coordinator_access_test {
 namespace {

@@ -1,5 +1,5 @@
 // Claims that fail to grow, and the size of Ephemeral storage.
-#include "operator/reconcile/claim_sizes.h"
+#include "operator/reconcile/nodes/claim_sizes.h"
 
 #include "tests/unit/operator/reconcile/cluster.h"
 

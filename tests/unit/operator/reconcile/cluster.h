@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "operator/reconcile/broker_nodes.h"
+#include "operator/reconcile/cluster/broker_nodes.h"
 
 namespace millrace::kube_operator::reconcile::cluster_fixture {
 

@@ -1,7 +1,7 @@
+#include "operator/reconcile/cluster/broker_nodes.h"
+#include "operator/reconcile/nodes/claim_sizes.h"
+#include "operator/reconcile/nodes/nodes.h"
 #include "tests/unit/operator/reconcile/cluster.h"
-#include "operator/reconcile/broker_nodes.h"
-#include "operator/reconcile/claim_sizes.h"
-#include "operator/reconcile/nodes.h"
 
 namespace millrace::kube_operator::reconcile::cluster_test {
 namespace {

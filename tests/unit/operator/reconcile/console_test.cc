@@ -1,6 +1,6 @@
 #include <catch2/catch.hpp>
 
-#include "operator/reconcile/plan_console.h"
+#include "operator/reconcile/cluster/plan_console.h"
 #include "operator/resources/console.h"
 #include "tests/unit/operator/reconcile/cluster.h"
 

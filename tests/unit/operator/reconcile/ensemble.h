@@ -1,8 +1,8 @@
 // An ensemble as its planner sees it, for tests: made, settled, and asked what it decided.
 #pragma once
 
-#include "operator/reconcile/members.h"
-#include "operator/reconcile/nodes.h"
+#include "operator/reconcile/cluster/members.h"
+#include "operator/reconcile/nodes/nodes.h"
 
 namespace millrace::kube_operator::reconcile::ensemble_fixture {
 

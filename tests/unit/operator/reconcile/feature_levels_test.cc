@@ -1,4 +1,4 @@
-#include "operator/reconcile/feature_levels.h"
+#include "operator/reconcile/cluster/feature_levels.h"
 
 #include <catch2/catch.hpp>
 

@@ -1,5 +1,5 @@
 // The way of an ensemble and its brokers from plain text to mutual TLS, and back.
-#include "operator/reconcile/inner_tls.h"
+#include "operator/reconcile/cluster/inner_tls.h"
 #include "tests/unit/operator/reconcile/cluster.h"
 #include "tests/unit/operator/reconcile/ensemble.h"
 

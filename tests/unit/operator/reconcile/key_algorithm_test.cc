@@ -1,5 +1,5 @@
 // Which keys the nodes get, given the cipher suites that they run with and are to get.
-#include "operator/reconcile/key_algorithm.h"
+#include "operator/reconcile/model/key_algorithm.h"
 
 namespace millrace::kube_operator::reconcile::key_algorithm_test {
 namespace {

@@ -1,6 +1,6 @@
-#include "operator/reconcile/key_rotation.h"
+#include "operator/reconcile/model/key_rotation.h"
 
-#include "operator/reconcile/conditions.h"
+#include "operator/reconcile/model/conditions.h"
 
 namespace millrace::kube_operator::reconcile::key_rotation_test {
 

@@ -1,5 +1,5 @@
 // Listeners of brokers: their addresses, and the way from one listener between brokers to another.
-#include "operator/reconcile/listeners.h"
+#include "operator/reconcile/cluster/listeners.h"
 #include "tests/unit/operator/reconcile/cluster.h"
 
 namespace millrace::kube_operator::reconcile::listeners_test {

@@ -1,5 +1,5 @@
 // Racks and node port addresses that brokers take from their Nodes.
-#include "operator/reconcile/machine_values.h"
+#include "operator/reconcile/nodes/machine_values.h"
 
 #include <nlohmann/json.hpp>
 

@@ -1,7 +1,7 @@
 // Services, routes and NetworkPolicies, and the names that are derived for them.
-#include "operator/reconcile/listener_services.h"
+#include "operator/reconcile/cluster/listener_services.h"
 
-#include "operator/reconcile/inner_tls.h"
+#include "operator/reconcile/cluster/inner_tls.h"
 #include "tests/unit/operator/reconcile/cluster.h"
 #include "tests/unit/operator/reconcile/ensemble.h"
 

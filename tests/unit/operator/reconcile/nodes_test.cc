@@ -1,5 +1,5 @@
 // What ensembles and clusters share: how nodes are built, replaced and rolled.
-#include "operator/reconcile/nodes.h"
+#include "operator/reconcile/nodes/nodes.h"
 
 namespace millrace::kube_operator::reconcile::nodes_test {
 namespace {

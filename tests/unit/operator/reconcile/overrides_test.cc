@@ -1,4 +1,4 @@
-#include "operator/reconcile/overrides.h"
+#include "operator/reconcile/cluster/overrides.h"
 
 #include "tests/unit/operator/reconcile/cluster.h"
 

@@ -1,7 +1,7 @@
-#include "operator/reconcile/progress.h"
+#include "operator/reconcile/model/progress.h"
 
-#include "operator/reconcile/conditions.h"
-#include "operator/reconcile/plan_topic.h"
+#include "operator/reconcile/model/conditions.h"
+#include "operator/reconcile/topics/plan_topic.h"
 #include "tests/unit/operator/reconcile/cluster.h"
 #include "tests/unit/operator/reconcile/ensemble.h"
 

@@ -1,7 +1,7 @@
-#include "operator/reconcile/restore.h"
+#include "operator/reconcile/nodes/restore.h"
 
-#include "operator/reconcile/inner_tls.h"
-#include "operator/reconcile/spec_check.h"
+#include "operator/reconcile/cluster/inner_tls.h"
+#include "operator/reconcile/model/spec_check.h"
 #include "tests/unit/operator/reconcile/cluster.h"
 #include "tests/unit/operator/reconcile/ensemble.h"
 

@@ -1,4 +1,4 @@
-#include "operator/reconcile/retention_hold.h"
+#include "operator/reconcile/cluster/retention_hold.h"
 
 #include "tests/unit/operator/reconcile/cluster.h"
 

@@ -1,5 +1,5 @@
-#include "operator/reconcile/conditions.h"
-#include "operator/reconcile/plan_rebalance.h"
+#include "operator/reconcile/model/conditions.h"
+#include "operator/reconcile/topics/plan_rebalance.h"
 #include "tests/unit/operator/reconcile/cluster.h"
 
 namespace millrace::kube_operator::reconcile::scaling_test {

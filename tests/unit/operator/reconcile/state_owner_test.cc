@@ -1,4 +1,4 @@
-#include "operator/reconcile/state_owner.h"
+#include "operator/reconcile/cluster/state_owner.h"
 
 #include <vector>
 

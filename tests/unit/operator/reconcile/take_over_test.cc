@@ -1,7 +1,7 @@
 // Taking over the claims of Apache servers: when it is refused, and what is built on them.
-#include "operator/reconcile/take_over.h"
+#include "operator/reconcile/nodes/take_over.h"
 
-#include "operator/reconcile/lost_nodes.h"
+#include "operator/reconcile/nodes/lost_nodes.h"
 #include "tests/unit/operator/reconcile/cluster.h"
 #include "tests/unit/operator/reconcile/ensemble.h"
 

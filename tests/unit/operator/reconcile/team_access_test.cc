@@ -1,5 +1,5 @@
 // What a namespace may have in the cluster of another, and who gets a name that several claim.
-#include "operator/reconcile/team_access.h"
+#include "operator/reconcile/topics/team_access.h"
 
 namespace millrace::kube_operator::reconcile::team_access_test {
 namespace {

@@ -1,7 +1,7 @@
 // Live settings, the rollout block, restarts on request, drains on request, deleted pools, the disruption budget and volumes.
-#include "operator/reconcile/plan_rebalance.h"
-#include "operator/reconcile/scaling.h"
-#include "operator/reconcile/windows.h"
+#include "operator/reconcile/cluster/scaling.h"
+#include "operator/reconcile/model/windows.h"
+#include "operator/reconcile/topics/plan_rebalance.h"
 #include "tests/unit/operator/reconcile/cluster.h"
 
 namespace millrace::kube_operator::reconcile::upkeep_test {

@@ -1,5 +1,5 @@
 // What changes in the brokers for a KafkaUser.
-#include "operator/reconcile/plan_user.h"
+#include "operator/reconcile/topics/plan_user.h"
 
 namespace millrace::kube_operator::reconcile::user_test {
 namespace {

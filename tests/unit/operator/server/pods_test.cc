@@ -1,5 +1,5 @@
 // What the operator makes of pods, and of what their programs say.
-#include "operator/reconcile/nodes.h"
+#include "operator/reconcile/nodes/nodes.h"
 #include "operator/server/pass.h"
 #include "tests/unit/operator/server/fake_api.h"
 

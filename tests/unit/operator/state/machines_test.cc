@@ -1,7 +1,7 @@
 // Whether the volumes of a pod are lost, by the scheduler's message and by the Nodes.
 #include "operator/state/machines.h"
 
-#include "operator/reconcile/scheduling.h"
+#include "operator/reconcile/model/scheduling.h"
 #include "operator/state/resource_reader.h"
 #include "tests/unit/operator/server/fake_api.h"
 

@@ -1,0 +1,91 @@
+#include "operator/reconcile/cluster/feature_levels.h"
+
+#include <algorithm>
+
+#include "operator/reconcile/model/conditions.h"
+
+namespace millrace::kube_operator::reconcile {
+namespace {
+
+constexpr const char* kFeaturesWaiting = "FeaturesWaiting";
+
+// A controller that is cut off still names itself. In doubt, the levels count as raised.
+const BrokerReport* controller_report(const ClusterInput& input) {
+    const BrokerReport* chosen = nullptr;
+    for (const BrokerReport& report : input.reports) {
+        const bool is_raised = report.features && *report.features != api::FeaturesStatus();
+        if (report.controller_id == report.broker_id && (chosen == nullptr || is_raised)) {
+            chosen = &report;
+        }
+    }
+    return chosen;
+}
+
+// The condition for levels that are not as wanted yet, or nothing.
+std::optional<api::Condition> change_features(const ClusterInput& input,
+                                              const BrokerReport* controller, ClusterPlan& plan) {
+    const bool is_raising = input.cluster.spec.features == api::kFeaturesAll;
+    const api::FeaturesStatus wanted{is_raising ? kafka::FeatureLevels::highest()
+                                                : kafka::FeatureLevels()};
+    // An earlier request to raise the levels may have taken effect without an answer.
+    const bool may_be_raised =
+        !is_raising && (controller == nullptr || controller->features.has_value()) &&
+        api::find_condition(input.cluster.status.conditions, kChangingFeatures) != nullptr;
+    if (input.cluster.spec.features.empty() || (plan.status.features == wanted && !may_be_raised)) {
+        return std::nullopt;
+    }
+    const auto changing = [](const char* reason, const std::string& message) {
+        return condition(std::string(kChangingFeatures), true, reason, message);
+    };
+    if (controller == nullptr) {
+        return changing("NoController", "the levels can be changed once there is a controller");
+    }
+    if (!controller->features) {
+        return changing(
+            "FeaturesUnsupported",
+            "the image of the controller has no feature levels; set a newer spec.image");
+    }
+    const std::optional<std::string>& answer = input.answers.features;
+    if (!answer) {
+        plan.requests.features = wanted.levels;
+        return changing(kFeaturesWaiting, "the controller has not answered");
+    }
+    if (!answer->empty()) {
+        return changing(kFeaturesWaiting, *answer);
+    }
+    plan.status.features = wanted;
+    return std::nullopt;
+}
+
+}  // namespace
+
+bool starts_with_features(const api::KafkaCluster& cluster) {
+    return cluster.status.cluster_id.empty() && cluster.spec.features != api::kFeaturesNone;
+}
+
+void plan_features(const ClusterInput& input, ClusterPlan& plan) {
+    const BrokerReport* controller = controller_report(input);
+    // A report may be older than the last change. People rely on "off" before they start Apache
+    // Kafka or an earlier release, so only the controller's answer to the lowering may establish it.
+    const bool awaits_answer = controller != nullptr &&
+                               input.cluster.spec.features == api::kFeaturesNone &&
+                               controller->features == api::FeaturesStatus();
+    if (awaits_answer) {
+        plan.status.features = input.cluster.status.features;
+    } else if (controller != nullptr) {
+        plan.status.features = controller->features.value_or(api::FeaturesStatus());
+    }
+    stamp_or_withdraw(plan.status.conditions, kChangingFeatures,
+                      change_features(input, controller, plan), input.cluster.metadata.generation,
+                      input.environment.now);
+}
+
+bool awaits_lowering(const ClusterInput& input, const ClusterPlan& plan) {
+    // An unanswered raise may have taken effect, although the status does not show it.
+    const auto* changing = api::find_condition(plan.status.conditions, kChangingFeatures);
+    const bool awaits_answer = changing != nullptr && changing->reason == kFeaturesWaiting;
+    return input.cluster.spec.features == api::kFeaturesNone &&
+           (plan.status.features != api::FeaturesStatus() || awaits_answer);
+}
+
+}  // namespace millrace::kube_operator::reconcile

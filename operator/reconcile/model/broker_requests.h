@@ -1,0 +1,47 @@
+// What a cluster's plan asks of the brokers over the Kafka protocol, and what came of it. Every request may be repeated.
+#pragma once
+
+#include <map>
+
+#include "operator/reconcile/model/reports.h"
+
+namespace millrace::kube_operator::reconcile {
+
+// Sets the keys with a value, removes those without.
+using SettingsChange = std::map<std::string, std::optional<std::string>>;
+
+inline constexpr const char* kRetentionHoldKey = "millrace.retention.hold";
+
+struct BrokerRequests {
+    std::map<std::int64_t, SettingsChange> settings;  // by broker
+    std::optional<NodeIds> cordon;  // the brokers that are to get no new partitions
+    std::map<std::int64_t, std::set<std::string>> drains;  // log directories to empty, by broker
+    bool elects_leaders = false;                           // the preferred ones
+    std::optional<kafka::FeatureLevels> features;          // the highest levels, or all at 0
+    SettingsChange defaults;                               // of the whole cluster
+    NodeIds hold_resets;  // the brokers whose own value of kRetentionHoldKey is removed
+
+    bool empty() const {
+        return settings.empty() && !cordon && drains.empty() && !elects_leaders && !features &&
+               defaults.empty() && hold_resets.empty();
+    }
+};
+
+// A log directory that is being emptied.
+struct DirectoryDrain {
+    std::int64_t replicas = 0;
+    std::int64_t bytes = 0;
+    std::string problem{};  // why it cannot go on; empty: it can
+};
+
+// Whoever did not answer is absent.
+struct BrokerAnswers {
+    std::map<std::int64_t, std::string>
+        settings;  // why the broker refused them; empty: it took them
+    std::map<std::int64_t, std::map<std::string, DirectoryDrain>> drains;  // by broker and path
+    // Partitions whose preferred leader runs and cannot lead yet.
+    std::optional<std::int64_t> leaders_left;
+    std::optional<std::string> features;  // why the levels are not as asked; empty: they are
+};
+
+}  // namespace millrace::kube_operator::reconcile

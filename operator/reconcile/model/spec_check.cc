@@ -1,0 +1,70 @@
+#include "operator/reconcile/model/spec_check.h"
+
+#include <fmt/format.h>
+
+#include "operator/api/config_field.h"
+#include "operator/resources/pod_template.h"
+
+namespace millrace::kube_operator::reconcile {
+namespace {
+
+std::string config_problem(const api::ConfigEntries& config, const std::string& structured_key,
+                           bool (*is_reserved)(std::string_view)) {
+    if (!structured_key.empty()) {
+        return fmt::format(
+            "spec.config: the value of {:.200} is a list or an object; write a string, a number "
+            "or a boolean, with commas between the items of a list",
+            structured_key);
+    }
+    for (const auto& [key, value] : config) {
+        if (is_reserved(key)) {
+            return fmt::format("spec.config holds a key that the operator sets; remove {:.200}",
+                               key);
+        }
+    }
+    return "";
+}
+
+std::string template_problem(api::PodTemplate& pod, const api::Metadata& resource,
+                             const Environment& environment, std::string_view own_variable) {
+    pod.defaults_to_platform_ids = environment.platform_user_ids;
+    const bool is_beside_key = resource.namespace_name == environment.operator_namespace;
+    return resources::screen_template(pod, is_beside_key ? environment.key_secret : "",
+                                      own_variable);
+}
+
+// Keeps the first problem of a pool.
+void refuse_spec(const std::string& pool, const std::string& problem, NodeKnowledge& known) {
+    if (!problem.empty()) {
+        known.refused_settings.emplace(pool, problem);
+    }
+}
+
+}  // namespace
+
+void screen_specs(ClusterInput& input) {
+    const api::KafkaClusterSpec& spec = input.cluster.spec;
+    const std::string shared =
+        config_problem(spec.config, spec.structured_key, api::is_reserved_broker_key);
+    const std::string_view own_variable = spec.access.login_secret.empty() ? "" : "KAFKA_OPTS";
+    for (api::BrokerPool& pool : input.pools) {
+        for (const std::string& problem :
+             {shared.empty() ? shared : "the KafkaCluster's " + shared,
+              config_problem(pool.spec.config, pool.spec.structured_key,
+                             api::is_reserved_broker_key),
+              template_problem(pool.spec.pod, pool.metadata, input.environment, own_variable)}) {
+            refuse_spec(pool.metadata.name, problem, input.known);
+        }
+    }
+}
+
+void screen_specs(EnsembleInput& input) {
+    api::CoordinatorEnsembleSpec& spec = input.ensemble.spec;
+    for (const std::string& problem :
+         {config_problem(spec.config, spec.structured_key, api::is_reserved_coordinator_key),
+          template_problem(spec.pod, input.ensemble.metadata, input.environment, "")}) {
+        refuse_spec("", problem, input.known);
+    }
+}
+
+}  // namespace millrace::kube_operator::reconcile
