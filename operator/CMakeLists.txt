@@ -17,9 +17,9 @@ add_subdirectory(local/cel)
 add_subdirectory(local/apiserver)
 add_subdirectory(local/kubelet)
 add_subdirectory(local)
-add_subdirectory(conversion)
-add_subdirectory(strimzi)
-add_subdirectory(bitnami)
+add_subdirectory(importer/conversion)
+add_subdirectory(importer/strimzi)
+add_subdirectory(importer/bitnami)
 add_subdirectory(importer)
 
 millrace_binary(millrace-operator

@@ -67,7 +67,7 @@ millrace_unit_test(operator_resources FOLDERS operator/resources LINK nlohmann_j
 millrace_unit_test(operator_reconcile FOLDERS operator/reconcile)
 millrace_unit_test(operator_kube FOLDERS operator/kube LINK tests_support nlohmann_json::nlohmann_json)
 millrace_unit_test(operator_local FOLDERS operator/local LINK tests_support nlohmann_json::nlohmann_json)
-millrace_unit_test(operator_strimzi FOLDERS operator/strimzi operator/bitnami LINK tests_support nlohmann_json::nlohmann_json)
+millrace_unit_test(operator_strimzi FOLDERS operator/importer/strimzi operator/importer/bitnami LINK tests_support nlohmann_json::nlohmann_json)
 millrace_unit_test(operator_server FOLDERS operator/state operator/pki operator/clients operator/server
   LINK nlohmann_json::nlohmann_json tests_support operator_local)
 

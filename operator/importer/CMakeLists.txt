@@ -1,3 +1,3 @@
 millrace_module(
-  LINK lib_base operator_conversion operator_kube operator_strimzi operator_bitnami
+  LINK lib_base operator_importer_conversion operator_kube operator_importer_strimzi operator_importer_bitnami
   PRIVATE_LINK nlohmann_json::nlohmann_json)

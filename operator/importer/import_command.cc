@@ -9,13 +9,13 @@
 #include <nlohmann/json.hpp>
 
 #include "lib/base/unicode.h"
-#include "operator/bitnami/import.h"
-#include "operator/conversion/losses.h"
+#include "operator/importer/bitnami/import.h"
+#include "operator/importer/conversion/losses.h"
+#include "operator/importer/strimzi/import.h"
+#include "operator/importer/strimzi/result_check.h"
+#include "operator/importer/strimzi/take_over.h"
 #include "operator/kube/json_text.h"
 #include "operator/kube/yaml.h"
-#include "operator/strimzi/import.h"
-#include "operator/strimzi/result_check.h"
-#include "operator/strimzi/take_over.h"
 
 namespace millrace::kube_operator::importer {
 namespace {

@@ -4,7 +4,10 @@
 
 #include "lib/base/check.h"
 #include "operator/api/broker_pool.h"
-#include "operator/bitnami/import.h"
+#include "operator/importer/bitnami/import.h"
+#include "operator/importer/strimzi/import.h"
+#include "operator/importer/strimzi/result_check.h"
+#include "operator/importer/strimzi/take_over.h"
 #include "operator/kube/json_text.h"
 #include "operator/kube/watch_decoder.h"
 #include "operator/kube/yaml.h"
@@ -15,9 +18,6 @@
 #include "operator/local/apiserver/wall_clock.h"
 #include "operator/local/kubelet/log_reader.h"
 #include "operator/state/resource_reader.h"
-#include "operator/strimzi/import.h"
-#include "operator/strimzi/result_check.h"
-#include "operator/strimzi/take_over.h"
 #include "tests/fuzz/fuzz_input.h"
 #include "tests/fuzz/memory_meter.h"
 

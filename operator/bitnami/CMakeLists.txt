@@ -1,3 +1,0 @@
-millrace_module(
-  LINK lib_base operator_api operator_conversion operator_kube
-  PRIVATE_LINK nlohmann_json::nlohmann_json)
