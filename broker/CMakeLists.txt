@@ -21,7 +21,7 @@ add_subdirectory(server)
 add_subdirectory(admin)
 
 millrace_binary(millrace-broker
-  LINK lib_base lib_runtime lib_tls lib_kafka broker_settings broker_api broker_network broker_cluster
+  LINK lib_base lib_java lib_runtime lib_tls lib_kafka broker_settings broker_api broker_network broker_cluster
     broker_server broker_admin
   PRIVATE_LINK CLI11::CLI11
   FIRST lib_base lib_wire lib_runtime lib_kafka lib_kafka_client lib_tls lib_zk broker_journal broker_log broker_replica broker_group

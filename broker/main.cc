@@ -22,7 +22,7 @@
 #include "broker/settings/variables.h"
 #include "lib/base/java_encoding.h"
 #include "lib/base/log.h"
-#include "lib/kafka/config_providers.h"
+#include "lib/java/config_providers.h"
 #include "lib/runtime/directory_spelling.h"
 #include "lib/runtime/host_name.h"
 #include "lib/runtime/posix_runtime.h"

@@ -5,7 +5,7 @@
 
 #include "broker/drivers/group_service.h"
 #include "lib/base/log.h"
-#include "lib/kafka/re2_pattern.h"
+#include "lib/java/re2_pattern.h"
 
 namespace millrace::broker::api {
 namespace {

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "lib/kafka/re2_pattern.h"
+#include "lib/java/re2_pattern.h"
 
 namespace millrace::broker::group {
 namespace {

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "lib/base/java_values.h"
-#include "lib/kafka/java_pattern.h"
+#include "lib/java/java_pattern.h"
 
 namespace millrace::broker::server {
 namespace {

@@ -8,7 +8,7 @@
 #include "broker/settings/declarations.h"
 #include "broker/settings/topic_values.h"
 #include "lib/base/text.h"
-#include "lib/kafka/java_duration.h"
+#include "lib/java/java_duration.h"
 
 namespace millrace::broker::settings {
 namespace {

@@ -5,7 +5,7 @@
 #include "broker/share_state/coordinator.h"
 #include "lib/base/check.h"
 #include "lib/base/log.h"
-#include "lib/kafka/re2_pattern.h"
+#include "lib/java/re2_pattern.h"
 #include "tests/fuzz/fuzz_input.h"
 #include "tests/support/fixed_cluster.h"
 

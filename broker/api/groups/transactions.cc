@@ -6,7 +6,7 @@
 #include "broker/api/call/handlers.h"
 #include "broker/drivers/group_service.h"
 #include "broker/drivers/transaction_service.h"
-#include "lib/kafka/re2_pattern.h"
+#include "lib/java/re2_pattern.h"
 #include "lib/kafka/topic_name.h"
 
 namespace millrace::broker::api {

@@ -10,7 +10,7 @@
 #include "cli/kafka/admin/group_options.h"
 #include "cli/kafka/admin/group_reset.h"
 #include "cli/kafka/admin/group_tables.h"
-#include "lib/kafka/re2_pattern.h"
+#include "lib/java/re2_pattern.h"
 
 namespace millrace::cli {
 namespace {

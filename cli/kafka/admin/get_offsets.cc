@@ -8,7 +8,7 @@
 
 #include "cli/kafka/admin/admin_tool.h"
 #include "lib/base/java_values.h"
-#include "lib/kafka/java_pattern.h"
+#include "lib/java/java_pattern.h"
 
 namespace millrace::cli {
 namespace {

@@ -13,7 +13,7 @@
 #include "lib/base/csv.h"
 #include "lib/base/java_values.h"
 #include "lib/base/unicode.h"
-#include "lib/kafka/java_duration.h"
+#include "lib/java/java_duration.h"
 #include "lib/kafka/topic_name.h"
 
 namespace millrace::cli {

@@ -12,7 +12,7 @@
 #include "cli/kafka/admin/admin_tool.h"
 #include "cli/kafka/connection/client_properties.h"
 #include "lib/base/java_values.h"
-#include "lib/kafka/config_providers.h"
+#include "lib/java/config_providers.h"
 #include "lib/kafka/uuid.h"
 
 namespace millrace::cli {

@@ -10,8 +10,8 @@
 #include "cli/kafka/admin/topic_options.h"
 #include "cli/kafka/connection/kafka_connection.h"
 #include "cli/kafka/connection/zookeeper_brokers.h"
+#include "lib/java/java_pattern.h"
 #include "lib/kafka/configs.h"
-#include "lib/kafka/java_pattern.h"
 #include "lib/kafka/topic_name.h"
 
 namespace millrace::cli {

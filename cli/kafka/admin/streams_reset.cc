@@ -13,8 +13,8 @@
 #include "cli/kafka/connection/kafka_connection.h"
 #include "lib/base/java_values.h"
 #include "lib/base/properties.h"
-#include "lib/kafka/java_duration.h"
-#include "lib/kafka/java_pattern.h"
+#include "lib/java/java_duration.h"
+#include "lib/java/java_pattern.h"
 #include "lib/kafka/topics.h"
 
 namespace millrace::cli {

@@ -11,8 +11,8 @@
 #include "lib/base/java_encoding.h"
 #include "lib/base/java_values.h"
 #include "lib/base/properties.h"
+#include "lib/java/config_providers.h"
 #include "lib/kafka/client/assignors.h"
-#include "lib/kafka/config_providers.h"
 
 namespace millrace::cli {
 namespace {

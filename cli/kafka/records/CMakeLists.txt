@@ -1,4 +1,4 @@
 millrace_module(
-  LINK lib_base lib_wire lib_runtime lib_kafka lib_kafka_client broker_journal cli_frame
+  LINK lib_base lib_java lib_wire lib_runtime lib_kafka lib_kafka_client broker_journal cli_frame
     cli_kafka_connection
   PRIVATE_LINK nlohmann_json::nlohmann_json)

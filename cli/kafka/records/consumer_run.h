@@ -11,10 +11,10 @@
 #include "cli/frame/connection_check.h"
 #include "cli/frame/event_runner.h"
 #include "cli/kafka/connection/kafka_connection.h"
+#include "lib/java/java_pattern.h"
 #include "lib/kafka/client/group_member.h"
 #include "lib/kafka/client/partition_fetcher.h"
 #include "lib/kafka/client/share_consumer.h"
-#include "lib/kafka/java_pattern.h"
 
 namespace millrace::cli {
 

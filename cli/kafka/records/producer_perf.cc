@@ -10,7 +10,7 @@
 #include "cli/kafka/records/producer_run.h"
 #include "lib/base/java_values.h"
 #include "lib/base/random.h"
-#include "lib/kafka/java_pattern.h"
+#include "lib/java/java_pattern.h"
 #include "lib/runtime/posix/posix_file_system.h"
 
 namespace millrace::cli {

@@ -11,7 +11,7 @@
 #include "cli/kafka/records/load_tools.h"
 #include "cli/kafka/records/perf_report.h"
 #include "cli/kafka/records/replica_comparison.h"
-#include "lib/kafka/java_pattern.h"
+#include "lib/java/java_pattern.h"
 #include "lib/kafka/produce_fetch.h"
 #include "lib/kafka/record_batch.h"
 

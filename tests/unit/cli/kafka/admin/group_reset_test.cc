@@ -1,7 +1,7 @@
 #include "cli/kafka/admin/group_reset.h"
 
 #include <catch2/catch.hpp>
-#include "lib/kafka/java_duration.h"
+#include "lib/java/java_duration.h"
 
 namespace millrace::cli::group_reset_test {
 namespace {

@@ -1,4 +1,4 @@
-#include "lib/kafka/re2_pattern.h"
+#include "lib/java/re2_pattern.h"
 
 #include <fmt/format.h>
 #include <re2/re2.h>

@@ -1,4 +1,4 @@
-#include "lib/kafka/java_pattern.h"
+#include "lib/java/java_pattern.h"
 
 #include <fmt/format.h>
 

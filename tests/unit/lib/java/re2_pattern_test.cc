@@ -1,4 +1,4 @@
-#include "lib/kafka/re2_pattern.h"
+#include "lib/java/re2_pattern.h"
 
 #include <string>
 #include <tuple>

@@ -1,4 +1,4 @@
-#include "lib/kafka/config_providers.h"
+#include "lib/java/config_providers.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -13,7 +13,7 @@
 #include "lib/base/log.h"
 #include "lib/base/saved_text.h"
 #include "lib/base/unicode.h"
-#include "lib/kafka/java_pattern.h"
+#include "lib/java/java_pattern.h"
 
 namespace millrace::kafka {
 namespace {

@@ -1,4 +1,4 @@
-#include "lib/kafka/java_duration.h"
+#include "lib/java/java_duration.h"
 
 #include <fmt/format.h>
 

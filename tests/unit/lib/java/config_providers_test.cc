@@ -1,5 +1,5 @@
 // Values that stand outside a file of settings.
-#include "lib/kafka/config_providers.h"
+#include "lib/java/config_providers.h"
 
 namespace millrace::kafka::config_providers_test {
 namespace {

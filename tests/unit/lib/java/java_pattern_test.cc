@@ -1,4 +1,4 @@
-#include "lib/kafka/java_pattern.h"
+#include "lib/java/java_pattern.h"
 
 #include <catch2/catch.hpp>
 
