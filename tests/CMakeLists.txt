@@ -58,7 +58,7 @@ millrace_unit_test(broker_quota FOLDERS broker/quota)
 millrace_unit_test(broker_acl FOLDERS broker/acl)
 millrace_unit_test(broker_settings FOLDERS broker/settings)
 millrace_unit_test(broker_controller FOLDERS broker/metadata broker/controller)
-millrace_unit_test(broker_api FOLDERS broker/api LINK broker_admin tests_support)
+millrace_unit_test(broker_api FOLDERS broker/api broker/drivers LINK broker_admin tests_support)
 millrace_unit_test(broker_server FOLDERS broker/network broker/cluster broker/server broker/admin
   LINK tests_support)
 

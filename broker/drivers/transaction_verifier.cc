@@ -84,7 +84,8 @@ bool TransactionVerifier::is_needed(const TransactionalWrite& write) const {
         return false;
     }
     const auto* known = partition->log().producers().find(write.producer.id);
-    return known == nullptr || known->epoch != write.producer.epoch || !known->transaction_first_offset;
+    return known == nullptr || known->epoch != write.producer.epoch ||
+           !known->transaction_first_offset;
 }
 
 // Whether the write would add a partition that knows a later epoch. The partition is led here.

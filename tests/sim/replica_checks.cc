@@ -73,7 +73,8 @@ void ReplicaChecks::read(const std::string& machine, const Key& key, Partition& 
     std::int64_t& seen = x_seen[machine][key];
     seen = std::max(seen, partition.log().log_start_offset());
     while (seen < committed) {
-        const auto found = broker::log::testing::Reader(partition.log()).read({seen, committed, kPiece, true});
+        const auto found =
+            broker::log::testing::Reader(partition.log()).read({seen, committed, kPiece, true});
         if (!found || found->size == 0) {
             return;
         }

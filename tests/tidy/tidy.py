@@ -141,7 +141,7 @@ class Tree:
             if indent > 4:
                 continue
             closing = " " * indent + "}"
-            end = next((i for i in range(start + 1, len(lines)) if lines[i].startswith(closing)), start)
+            end = next((i for i in range(start + 1, len(lines)) if lines[i].startswith((closing, "}"))), start)
             if end - start - 1 > FUNCTION_LINES_MAX:
                 self.fault(path, start + 1, "function", f"{end - start - 1} lines, at most {FUNCTION_LINES_MAX}")
 

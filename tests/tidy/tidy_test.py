@@ -36,6 +36,15 @@ class TidyTest(unittest.TestCase):
         self.assertEqual(faults_of(module("lib/base", {}) | downwards), [])
         self.assertEqual(faults_of(module("lib/base", {}, "lib_wire") | downwards), ["cycle", "cycle"])
 
+    def test_the_layers_of_a_module_include_only_downwards(self):
+        tree = module("lib/base", {"low/a.h": "#pragma once\n", "high/a.h": '#pragma once\n#include "lib/base/low/a.h"\n'}, "LAYERS low high")
+        self.assertEqual(faults_of(tree), [])
+        self.assertEqual(faults_of(tree | {"lib/base/low/a.cc": '#include "lib/base/high/a.h"\n'}), ["layer"])
+
+    def test_a_directory_has_at_most_70_files(self):
+        self.assertEqual(faults_of(module("lib/base", {f"a{number}.cc": "" for number in range(68)})), [])
+        self.assertEqual(faults_of(module("lib/base", {f"a{number}.cc": "" for number in range(69)})), ["files"])
+
     def test_binaries_do_not_include_each_other(self):
         tree, including = module("coordinator/tree", {}), {"a.cc": '#include "coordinator/tree/node_tree.h"\n'}
         self.assertEqual(faults_of(tree | module("broker/api", including)), ["layer"])

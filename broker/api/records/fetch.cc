@@ -319,9 +319,9 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
     RequestMeter x_meter{
         is_follower() ? x_services.requests.follower_fetches : x_services.requests.consumer_fetches,
         x_call.version(), x_services.loop};
-    Instant x_deadline{};       // of the wait for more records
+    Instant x_deadline{};        // of the wait for more records
     Instant x_first_deadline{};  // as the request has set it
-    bool x_is_charged = false;  // to the quota, by an attempt that found only gaps
+    bool x_is_charged = false;   // to the quota, by an attempt that found only gaps
     bool x_holds_requests = false;
     std::vector<Waited> x_waited;
     std::list<AskedTopic> x_woken;    // what x_waited has beyond the request

@@ -116,7 +116,8 @@ std::optional<Cleaner::State::Candidate> Cleaner::State::dirtiest() {
     figures.overdue_ms_max = 0;
     for (LogDirectory* directory : directories) {
         for (PartitionLog* log : directory->all()) {
-            if (!log->config().cleanup_compact || log->failed() || log->parts().claims().has(SegmentClaims::Purpose::move) ||
+            if (!log->config().cleanup_compact || log->failed() ||
+                log->parts().claims().has(SegmentClaims::Purpose::move) ||
                 log->parts().claims().is_rewriting() || running.contains(log->partition()) ||
                 failed.contains(log->partition()) || !directory->is_assigned(*log)) {
                 continue;
@@ -139,11 +140,12 @@ std::optional<Cleaner::State::Candidate> Cleaner::State::dirtiest() {
 // The next look uses them.
 void Cleaner::State::load_times(PartitionLog& log) {
     if (loading.insert(log.partition()).second) {
-        prepare_compaction(log.parts(), [weak = self, partition = log.partition()](const Status& /*done*/) {
-            if (const auto alive = weak.lock()) {
-                alive->loading.erase(partition);
-            }
-        });
+        prepare_compaction(log.parts(),
+                           [weak = self, partition = log.partition()](const Status& /*done*/) {
+                               if (const auto alive = weak.lock()) {
+                                   alive->loading.erase(partition);
+                               }
+                           });
     }
 }
 

@@ -43,8 +43,9 @@ Status DirectoryHome::open() {
     x_removal_lane = disk.new_lane_in(x_threads.background);
     if (x_options.journal.is_enabled && !x_options.acknowledges_unsynced) {
         x_options.journal.staged_bytes_max /= x_options.directories;
-        x_journal = std::make_shared<journal::Journal>(x_runtime, x_options.path, x_options.journal,
-                                                       x_options.sync_times, log_context().on_failure);
+        x_journal =
+            std::make_shared<journal::Journal>(x_runtime, x_options.path, x_options.journal,
+                                               x_options.sync_times, log_context().on_failure);
     }
     return {};
 }
@@ -111,10 +112,10 @@ Status DirectoryHome::offline_on_error(Status status) {
 
 void DirectoryHome::later(Duration delay, std::function<void()> work) {
     x_runtime.loop.run_after(delay, while_alive([this, work = std::move(work)] {
-        if (is_working()) {
-            work();
-        }
-    }));
+                                 if (is_working()) {
+                                     work();
+                                 }
+                             }));
 }
 
 void DirectoryHome::every(std::int64_t delay_ms, std::int64_t interval_ms,

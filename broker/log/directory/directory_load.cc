@@ -110,7 +110,8 @@ Status DirectoryLoad::read_meta() {
 // The marker counts once: a crash from now on must not look like an orderly end.
 Status DirectoryLoad::take_clean_marker(const std::vector<runtime::DirectoryEntry>& entries) {
     const std::string path = x_home.path_of(kCleanShutdownFile);
-    x_loaded.was_clean = std::ranges::count(entries, kCleanShutdownFile, &runtime::DirectoryEntry::name) > 0;
+    x_loaded.was_clean =
+        std::ranges::count(entries, kCleanShutdownFile, &runtime::DirectoryEntry::name) > 0;
     if (x_loaded.was_clean) {
         TRY(x_files.remove(path));
     }
@@ -149,8 +150,8 @@ std::vector<DirectoryLoad::Folder> DirectoryLoad::find_folders(
 // torn anywhere, or was brought here by a person. The checkpoint would name a log that was created
 // here before it was written.
 Status DirectoryLoad::find_recovery_point(Folder& folder,
-                                                const std::optional<OffsetCheckpoint>& points,
-                                                std::int64_t checkpoint_millis) {
+                                          const std::optional<OffsetCheckpoint>& points,
+                                          std::int64_t checkpoint_millis) {
     if (!points) {
         folder.hints.recovery_point = kUnknownRecoveryPoint;
     } else if (const auto found = points->find(folder.partition); found != points->end()) {
@@ -226,10 +227,12 @@ Status DirectoryLoad::open_logs(std::vector<Folder>& folders) {
 
 Status DirectoryLoad::find_suspects(const OffsetCheckpoint& watermarks) {
     const auto [earlier, is_intact] = TRY(read_suspects(x_files, x_options.path));
-    x_home.checkpoints().note_stored(kSuspectFile, is_intact ? encode_offset_checkpoint(earlier) : "");
+    x_home.checkpoints().note_stored(kSuspectFile,
+                                     is_intact ? encode_offset_checkpoint(earlier) : "");
     // Earlier releases left no mark, so the present setting counts too.
-    const bool was_unsynced =
-        !x_loaded.was_clean && (x_has_unsynced_mark || x_options.acknowledges_unsynced) && !x_logs.of(Kind::current).empty();
+    const bool was_unsynced = !x_loaded.was_clean &&
+                              (x_has_unsynced_mark || x_options.acknowledges_unsynced) &&
+                              !x_logs.of(Kind::current).empty();
     if (was_unsynced) {
         log_warning(
             "log",
@@ -303,7 +306,8 @@ Status DirectoryLoad::load_logs() {
     TRY(find_suspects(watermarks));
     // A crash may have come between the end of a log, or a cut, and that of its entries.
     const auto is_gone = [this](const auto& entry) {
-        return !x_logs.of(Kind::current).contains(entry.first) && !x_logs.of(Kind::future).contains(entry.first);
+        return !x_logs.of(Kind::current).contains(entry.first) &&
+               !x_logs.of(Kind::future).contains(entry.first);
     };
     const auto is_past = [this](const auto& entry) {
         const auto log = x_logs.of(Kind::current).find(entry.first);
@@ -323,7 +327,7 @@ Status DirectoryLoad::load_logs() {
     // From now on the absence of this file means that it was lost, and not that all logs are new.
     if (!recovery_points && folders.empty()) {
         return x_files.replace_file(x_home.path_of(kRecoveryPointFile),
-                                          as_bytes(encode_offset_checkpoint({})));
+                                    as_bytes(encode_offset_checkpoint({})));
     }
     // What was recovered need not be recovered again after the next crash, and the traces of a Java
     // broker can be read only once.

@@ -59,20 +59,21 @@ std::unique_ptr<PartitionLog> DirectoryLogs::take(Kind kind, const TopicPartitio
 }
 
 void DirectoryLogs::track(PartitionLog& log, Done then) {
-    log.parts().queue()->after(x_home.while_alive(
-        [this, ticket = x_changes.begin(log.partition()), then = std::move(then)](const Status& status) {
-            then(x_home.offline_on_error(status));
-            x_changes.end(ticket);
-        }));
+    log.parts().queue()->after(x_home.while_alive([this, ticket = x_changes.begin(log.partition()),
+                                                   then = std::move(then)](const Status& status) {
+        then(x_home.offline_on_error(status));
+        x_changes.end(ticket);
+    }));
 }
 
 Result<PartitionLog*> DirectoryLogs::create(Kind kind, const TopicPartition& partition,
                                             std::optional<kafka::Uuid> topic_id) {
     Random& random = x_home.runtime().loop.random();
-    const std::string folder =
-        x_home.path_of(kind == Kind::future ? future_folder_name(partition, kafka::Uuid::make(random))
-                                            : partition.to_string());
-    const std::string stray = x_home.path_of(stray_folder_name(partition, kafka::Uuid::make(random)));
+    const std::string folder = x_home.path_of(
+        kind == Kind::future ? future_folder_name(partition, kafka::Uuid::make(random))
+                             : partition.to_string());
+    const std::string stray =
+        x_home.path_of(stray_folder_name(partition, kafka::Uuid::make(random)));
     if (kind == Kind::current) {
         x_uncreated.insert(partition);
     }

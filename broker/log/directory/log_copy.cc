@@ -10,17 +10,16 @@ namespace millrace::broker::log {
 
 namespace {
 
-Status read_into(LogView& view, std::int64_t offset, std::uint32_t max_bytes,
-                 CopiedPiece& into) {
+Status read_into(LogView& view, std::int64_t offset, std::uint32_t max_bytes, CopiedPiece& into) {
     into.log_end = view.segments().end_offset();
     if (offset < view.segments().start_offset() || offset > into.log_end) {
         return fail(Errc::conflict, "the records were deleted meanwhile");
     }
     const ReadResult piece = TRY(view.read_verified({.offset = offset,
-                                                      .upper_bound = into.log_end,
-                                                      .max_bytes = max_bytes,
-                                                      .whole_batch_min = true,
-                                                      .always_check = true}));
+                                                     .upper_bound = into.log_end,
+                                                     .max_bytes = max_bytes,
+                                                     .whole_batch_min = true,
+                                                     .always_check = true}));
     into.batches.resize(piece.size);
     if (piece.size > 0 && TRY(piece.file->read_at(piece.position, into.batches)) != piece.size) {
         return fail(Errc::io_error,

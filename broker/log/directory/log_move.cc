@@ -111,11 +111,12 @@ Status LogMove::advance(std::uint32_t piece_bytes) {
         verify(piece_bytes);
         return {};
     }
-    if (!x_future->durability().is_settled() || !x_future->gate().prepare() || x_future->gate().is_backlogged() ||
-        x_phase == Phase::checkpointing) {
+    if (!x_future->durability().is_settled() || !x_future->gate().prepare() ||
+        x_future->gate().is_backlogged() || x_phase == Phase::checkpointing) {
         return {};
     }
-    const bool may_pause = x_phase == Phase::ready && x_has_caught_up && !x_future->durability().is_syncing() &&
+    const bool may_pause = x_phase == Phase::ready && x_has_caught_up &&
+                           !x_future->durability().is_syncing() &&
                            x_current.durability().is_settled() && !x_current.is_truncating();
     if (may_pause) {
         x_current.parts().life().set_paused(true);
@@ -193,7 +194,8 @@ Status LogMove::take_verified(const CopiedPiece& piece) {
 
 Status LogMove::copy(std::uint32_t piece_bytes) {
     const bool needs_sync = x_has_caught_up || x_unsynced_bytes >= kMoveSyncBytes;
-    if (needs_sync && (x_future->durability().is_syncing() || (x_has_caught_up && x_phase == Phase::ready))) {
+    if (needs_sync &&
+        (x_future->durability().is_syncing() || (x_has_caught_up && x_phase == Phase::ready))) {
         return {};
     }
     if (needs_sync && x_future->durability().synced_end() < x_future->log_end_offset()) {
@@ -228,8 +230,8 @@ Status LogMove::append(const CopiedPiece& piece) {
         end_pause();
         x_phase = Phase::copying;
         if (const Status rolled = x_future->parts().roller().roll_to(piece.log_end); !rolled) {
- return x_future->parts().life().take_offline_unless_busy(rolled.error());
-}
+            return x_future->parts().life().take_offline_unless_busy(rolled.error());
+        }
     }
     x_has_caught_up = x_future->log_end_offset() >= piece.log_end;
     return {};
@@ -251,7 +253,8 @@ Status LogMove::finish() {
         return {};
     }
     const TopicPartition& partition = x_current.partition();
-    if (x_future->durability().is_syncing() || x_future->durability().synced_end() < x_future->log_end_offset() ||
+    if (x_future->durability().is_syncing() ||
+        x_future->durability().synced_end() < x_future->log_end_offset() ||
         x_destination.is_changing(partition)) {
         return {};
     }

@@ -98,7 +98,8 @@ void RetentionChecks::go_on(const TopicPartition& from, std::optional<MissingSeg
         if (!log.config().is_retention_held) {
             log.parts().producers().expire(x_options.producer_id_expiration_ms);
         }
-        if (apply_retention(log.parts(), is_loaded ? *missing : MissingSegments{}).value_or(false)) {
+        if (apply_retention(log.parts(), is_loaded ? *missing : MissingSegments{})
+                .value_or(false)) {
             break;  // more may be due, so the next turn goes on with this log
         }
     }
@@ -110,7 +111,8 @@ void RetentionChecks::go_on(const TopicPartition& from, std::optional<MissingSeg
 }
 
 void RetentionChecks::load(PartitionLog& log) {
-    prepare_retention(log.parts(), 
+    prepare_retention(
+        log.parts(),
         x_life.guard([this, partition = log.partition()](const Result<MissingSegments>& missing) {
             if (!missing) {  // it was changed meanwhile, or descriptors are short
                 x_passed_over.insert(partition);

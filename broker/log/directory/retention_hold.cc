@@ -84,7 +84,8 @@ void RetentionHold::continue_pass() {
 }
 
 bool RetentionHold::measure(PartitionLog& log) {
-    const bool lacks_times = log.config().cleanup_compact && compaction_plan_of(log.parts()).lacks_times;
+    const bool lacks_times =
+        log.config().cleanup_compact && compaction_plan_of(log.parts()).lacks_times;
     if (const auto expired = expired_bytes(log.parts()); expired && !lacks_times) {
         count(expired, true);
         return true;
@@ -93,10 +94,11 @@ bool RetentionHold::measure(PartitionLog& log) {
     const auto has_times = std::make_shared<bool>(!lacks_times);
     runtime::CountDown reads;
     if (lacks_times) {
-        prepare_compaction(log.parts(), [has_times, done = reads.add()](const Status& loaded) mutable {
-            *has_times = loaded.has_value();
-            done();
-        });
+        prepare_compaction(log.parts(),
+                           [has_times, done = reads.add()](const Status& loaded) mutable {
+                               *has_times = loaded.has_value();
+                               done();
+                           });
     }
     const auto read = [expired](LogView& view) -> Status {
         *expired = TRY(read_expired_bytes(view));

@@ -263,8 +263,9 @@ AppendResult append_replicated(LogParts& log, BytesView records, std::int32_t le
         !result.ok()) {
         return result;
     }
-    std::erase_if(
-        batches, [&](const Incoming& batch) { return batch.header.last_offset() < log.segments().end_offset(); });
+    std::erase_if(batches, [&](const Incoming& batch) {
+        return batch.header.last_offset() < log.segments().end_offset();
+    });
     if (batches.empty()) {
         AppendResult result;
         result.duplicate = true;

@@ -37,11 +37,14 @@ LastBatches last_batches_of(const LogParts& log) {
 CompactionPlan compaction_plan_of(const LogParts& log) {
     const LogConfig& config = log.config();
     // Which records were aborted is not known while the producer state is in doubt.
-    const std::int64_t stable_end = log.producers().is_in_doubt() ? log.segments().start_offset() : log.producers().last_stable_offset();
-    const CompactionBounds bounds{.log_start = log.segments().start_offset(),
-                                  .stable_end = std::min(stable_end, log.durability().replaceable_end()),
-                                  .cleaned_to = log.segments().cleaned_to(),
-                                  .now_millis = log.now_millis()};
+    const std::int64_t stable_end = log.producers().is_in_doubt()
+                                        ? log.segments().start_offset()
+                                        : log.producers().last_stable_offset();
+    const CompactionBounds bounds{
+        .log_start = log.segments().start_offset(),
+        .stable_end = std::min(stable_end, log.durability().replaceable_end()),
+        .cleaned_to = log.segments().cleaned_to(),
+        .now_millis = log.now_millis()};
     const bool needs_times =
         config.min_compaction_lag_ms > 0 || config.max_compaction_lag_ms != kNoLimit;
     bool lacks_times = false;
@@ -87,7 +90,8 @@ Compaction::Compaction(LogParts& log, const CompactionPlan& plan, CompactionJob 
       x_now_millis(log.now_millis()),
       x_secret({x_loop.random().next(), x_loop.random().next()}),
       x_keys_end(plan.first_dirty),
-      x_output_queue(std::make_shared<FileQueue>(log.context().writer.open_files(), log.directory())),
+      x_output_queue(
+          std::make_shared<FileQueue>(log.context().writer.open_files(), log.directory())),
       x_log_queue(log.queue()) {
     for (const auto& [base_offset, segment] : log.segments()) {
         // A transaction may end behind what is compacted.

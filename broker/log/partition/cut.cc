@@ -57,7 +57,8 @@ Status plan_cut(LogView& view, std::int64_t end_offset, std::int64_t last_snapsh
                              false);
     TRY(producers.rebuild_with_recent(new_end));
     plan.end_offset = new_end;
-    plan.active = TRY(at->second->copy_cut_at(position, new_end, view.config().index_interval_bytes));
+    plan.active =
+        TRY(at->second->copy_cut_at(position, new_end, view.config().index_interval_bytes));
     plan.producers = producers.take_state();
     plan.snapshots = producers.snapshots();
     return {};
@@ -65,11 +66,12 @@ Status plan_cut(LogView& view, std::int64_t end_offset, std::int64_t last_snapsh
 
 template <class Work>
 auto Truncations::while_ordered(Work work) {
-    return x_log.while_alive([order = std::weak_ptr(x_order), work](const auto&... arguments) {
-        if (!order.expired()) {
-            work(arguments...);
-        }
-    });
+    return x_log.while_alive(
+        [order = std::weak_ptr(x_order), work = std::move(work)](const auto&... arguments) {
+            if (!order.expired()) {
+                work(arguments...);
+            }
+        });
 }
 
 void Truncations::start(std::int64_t end_offset, Done then) {

@@ -36,7 +36,8 @@ Durability::Durability(LogHome& home, LogLife& life, const SegmentSet& segments,
       x_life(life),
       x_segments(segments),
       x_epochs(epochs),
-      x_journal(home, segments, [this] { sync_soon(); }, [this] { x_life.tell_progress(); }),
+      x_journal(
+          home, segments, [this] { sync_soon(); }, [this] { x_life.tell_progress(); }),
       x_unsynced_since(home.loop().now()) {}
 
 std::int64_t Durability::replaceable_end() const {

@@ -75,8 +75,7 @@ Result<std::set<std::int64_t>> finish_swaps(LogParts& log, const NamedFiles& swa
             TRY(log.context().files.remove(log.path_of(name)));
         } else if (file.base_offset < first_unfinished) {
             TRY(log.context().files.rename(
-                log.path_of(name),
-                log.path_of(segment_file_name(file.base_offset, file.suffix))));
+                log.path_of(name), log.path_of(segment_file_name(file.base_offset, file.suffix))));
         }
     }
     return bases;

@@ -28,7 +28,7 @@ Result<bool> lacks_search_indexes(Segment& segment, const SegmentFiles& files) {
 class IndexRepair {
  public:
     IndexRepair(LogParts& log, ProducerReplay& producers, const FolderContent& content,
- bool is_untouched)
+                bool is_untouched)
         : x_log(log), x_producers(producers), x_content(content), x_is_untouched(is_untouched) {}
 
     Status check(SegmentSet::Iterator at) {
@@ -94,8 +94,7 @@ class IndexRepair {
         TRY(set_producers_at(segment.base_offset()));
         std::vector<AbortedEntry> found;
         SegmentWalk walk(segment);
-        walk.on_damage(
-            [&](std::int64_t first, std::int64_t) { x_producers.note_unread(first); });
+        walk.on_damage([&](std::int64_t first, std::int64_t) { x_producers.note_unread(first); });
         while (const auto header = TRY(walk.next())) {
             if (const auto aborted = TRY(x_producers.apply(walk.cursor(), *header))) {
                 found.push_back(*aborted);
@@ -159,8 +158,9 @@ std::vector<AbortedEntry> merge_aborts(const std::vector<AbortedEntry>& preferre
     return merged;
 }
 
-Result<std::int64_t> repair_indexes(LogParts& log, ProducerReplay& producers, const FolderContent& content,
-                                    SegmentSet::Iterator last, bool is_untouched) {
+Result<std::int64_t> repair_indexes(LogParts& log, ProducerReplay& producers,
+                                    const FolderContent& content, SegmentSet::Iterator last,
+                                    bool is_untouched) {
     IndexRepair repair(log, producers, content, is_untouched);
     for (auto at = log.segments().begin(); at != last; ++at) {
         TRY(repair.check(at));

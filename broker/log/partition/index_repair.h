@@ -20,7 +20,8 @@ std::vector<AbortedEntry> merge_aborts(const std::vector<AbortedEntry>& preferre
 // Checks the segments before `last`, and leaves the producer state undefined. is_untouched: no file
 // has come or gone since a clean shutdown. Returns the last offset of damage across which a
 // transaction index had to be built, or -1. Errors: io_error, disk_full.
-Result<std::int64_t> repair_indexes(LogParts& log, ProducerReplay& producers, const FolderContent& content,
-                                    SegmentSet::Iterator last, bool is_untouched);
+Result<std::int64_t> repair_indexes(LogParts& log, ProducerReplay& producers,
+                                    const FolderContent& content, SegmentSet::Iterator last,
+                                    bool is_untouched);
 
 }  // namespace millrace::broker::log

@@ -100,18 +100,19 @@ Status set_bounds(LogParts& log, const LoadHints& hints, Random& random) {
     segments.set_high_watermark(hints.high_watermark);
     bool changed = log.epochs().truncate_end(segments.end_offset());
     changed |= log.epochs().truncate_start(start);
-    return changed || log.durability().unsynced().epochs ? log.durability().write_epochs() : Status{};
+    return changed || log.durability().unsynced().epochs ? log.durability().write_epochs()
+                                                         : Status{};
 }
 
 // An orderly end leaves a snapshot at the log end, after the last write. Where the checkpoint agrees and nobody has touched the folder
 // since, the segment and its indexes need not be opened.
 // A copy can have any modification times, so a folder that needed tidying or repair is not trusted.
 bool ends_at_snapshot(const LogParts& log, const Snapshots& snapshots, const LoadHints& hints,
- const FolderContent& content) {
-    const std::int64_t lowest_end = log.segments().active().base_offset() + (log.segments().active().size() > 0);
+                      const FolderContent& content) {
+    const std::int64_t lowest_end =
+        log.segments().active().base_offset() + (log.segments().active().size() > 0);
     return hints.is_untouched && !log.durability().unsynced().directory && !snapshots.empty() &&
- *snapshots.rbegin() == hints.recovery_point &&
-           lowest_end <= hints.recovery_point &&
+           *snapshots.rbegin() == hints.recovery_point && lowest_end <= hints.recovery_point &&
            log.segments().active().modified_millis() <= content.newest_snapshot.modified_millis;
 }
 
@@ -138,7 +139,8 @@ Result<bool> find_or_recover_end(LogParts& log, ProducerReplay& producers, const
         // A log that has grown behind its last snapshot may end in a batch with a damaged offset.
         const bool has_last_snapshot =
             !snapshots.empty() && *snapshots.rbegin() == hints.recovery_point;
-        if (TRY(find_end(log)) && !(has_last_snapshot && log.segments().end_offset() > hints.recovery_point)) {
+        if (TRY(find_end(log)) &&
+            !(has_last_snapshot && log.segments().end_offset() > hints.recovery_point)) {
             return true;
         }
         log_warning("log",
@@ -150,7 +152,8 @@ Result<bool> find_or_recover_end(LogParts& log, ProducerReplay& producers, const
 }
 
 Status remove_snapshots_behind_end(LogParts& log) {
-    return log.producers().remove_snapshots([&](std::int64_t offset) { return offset > log.segments().end_offset(); });
+    return log.producers().remove_snapshots(
+        [&](std::int64_t offset) { return offset > log.segments().end_offset(); });
 }
 
 void take_producers(LogParts& log, ProducerReplay& producers) {
@@ -161,7 +164,8 @@ void take_producers(LogParts& log, ProducerReplay& producers) {
 // For a log that needed no scan.
 Status load_producers(LogParts& log, LogView& view) {
     ProducerReplay producers(view, log.producers().snapshots(), true);
-    if (log.segments().high_watermark() < log.segments().end_offset()) {  // producers may wait for an answer
+    if (log.segments().high_watermark() <
+        log.segments().end_offset()) {  // producers may wait for an answer
         TRY(producers.rebuild_with_recent(log.segments().end_offset()));
     } else {
         TRY(producers.rebuild(log.segments().end_offset()));
@@ -204,7 +208,8 @@ Status load_segments(LogParts& log, const LoadHints& hints, const FolderContent&
     log.producers().forget_deleted_damage();
     log.producers().note_high_watermark();
     log.durability().set_loaded_end(
-        clean ? log.segments().end_offset() : std::clamp<std::int64_t>(hints.recovery_point, 0, log.segments().end_offset()));
+        clean ? log.segments().end_offset()
+              : std::clamp<std::int64_t>(hints.recovery_point, 0, log.segments().end_offset()));
     if (clean) {
         return {};
     }
@@ -231,7 +236,8 @@ Status load_files(LogParts& log, const LoadHints& hints) {
         TRY(load_topic_id(log));
     }
     // An earlier try to create the log may have run out of descriptors.
-    log.durability().note_unsynced({.parent = !hints.clean && !log.topic_id() && !has_records(log)});
+    log.durability().note_unsynced(
+        {.parent = !hints.clean && !log.topic_id() && !has_records(log)});
     if (!log.segments().all().empty()) {
         return load_segments(log, hints, content, random);
     }

@@ -19,8 +19,8 @@ LogEnds LogParts::ends() const {
 }
 
 LogView::Source LogParts::view_source() {
-    return {x_segments, x_epochs,        x_producers.snapshots(), config(),
-            directory(), context().files, now_millis()};
+    return {x_segments,      x_epochs,    x_producers.snapshots(), config(), directory(),
+            context().files, now_millis()};
 }
 
 LogView LogParts::view_of_memory() {

@@ -47,8 +47,9 @@ std::vector<SegmentFacts> retention_facts(const SegmentSet& segments,
 Result<bool> retain(LogParts& log, const MissingSegments& missing) {
     const SegmentSet& segments = log.segments();
     const std::vector<SegmentFacts> facts = retention_facts(segments, missing, log.now_millis());
-    const RetentionPlan plan = plan_retention(
-        facts, log.config(), {segments.start_offset(), segments.high_watermark(), log.now_millis()});
+    const RetentionPlan plan =
+        plan_retention(facts, log.config(),
+                       {segments.start_offset(), segments.high_watermark(), log.now_millis()});
     if (plan.drop == 0) {
         return false;
     }

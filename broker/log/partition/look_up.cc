@@ -87,9 +87,9 @@ void LookUp::take_copies(LogParts& log) {
     const auto first = segments.floor(x_range.first_offset);
     const auto last = segments.floor(std::max(x_range.first_offset, x_range.last_offset));
     x_position_changes = segments.positions().changes();
-    x_copies = std::make_shared<Copies>(segments.copy_for_view(first, last), log.epochs(),
-                                        log.config(), log.directory(), log.context().files,
-                                        log.now_millis());
+    x_copies =
+        std::make_shared<Copies>(segments.copy_for_view(first, last), log.epochs(), log.config(),
+                                 log.directory(), log.context().files, log.now_millis());
     for (auto at = first; at != std::next(last); ++at) {
         x_originals.push_back(at->second);
     }

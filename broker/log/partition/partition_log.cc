@@ -109,7 +109,8 @@ EpochEnd PartitionLog::end_of_epoch(std::int32_t epoch) const {
 AppendResult PartitionLog::append_as_leader(const LeaderAppend& append) {
     return append_records(*x_parts, append);
 }
-AppendResult PartitionLog::append_as_follower(BytesView records, std::int32_t leader_epoch, const SharedBytes& owner, std::size_t checked_bytes) {
+AppendResult PartitionLog::append_as_follower(BytesView records, std::int32_t leader_epoch,
+                                              const SharedBytes& owner, std::size_t checked_bytes) {
     return append_replicated(*x_parts, records, leader_epoch, owner, checked_bytes);
 }
 void PartitionLog::look_up(LookUpRange range, LookUpWork work, LookUpDone then) {
@@ -135,9 +136,9 @@ void PartitionLog::repair(RepairJob job) {
 Status PartitionLog::set_topic_id(const kafka::Uuid& id) {
     if (const auto known = topic_id()) {
         return *known == id ? Status{}
-                            : fail(Errc::conflict,
-                                   fmt::format("{} has topic id {}, not {}", partition().to_string(),
-                                               known->to_string(), id.to_string()));
+                            : fail(Errc::conflict, fmt::format("{} has topic id {}, not {}",
+                                                               partition().to_string(),
+                                                               known->to_string(), id.to_string()));
     }
     TRY(x_parts->queue()->write_file(std::string(kPartitionMetadataFile),
                                      to_bytes(encode_partition_metadata(id))));

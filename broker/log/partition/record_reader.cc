@@ -299,11 +299,11 @@ Result<Records> RecordReader::take(const BackgroundRead& read, const RecordReque
 
 Result<Records> RecordReader::lend(Result<Records> records, Instant cached_at) const {
     if (records && records->file) {
-        records->file =
-            runtime::lend_file(x_log.context().disk, {.file = std::move(records->file),
-                                                    .end = records->position + records->file_bytes,
-                                                    .cached_at = cached_at,
-                                                    .threads = x_log.context().threads.reads});
+        records->file = runtime::lend_file(x_log.context().disk,
+                                           {.file = std::move(records->file),
+                                            .end = records->position + records->file_bytes,
+                                            .cached_at = cached_at,
+                                            .threads = x_log.context().threads.reads});
     }
     return records;
 }

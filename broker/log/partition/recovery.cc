@@ -22,8 +22,8 @@ constexpr std::size_t kHeadersWindowBytes = 8 << 10;
 // Java's followers begin a segment at the first offset that they append, so those of a compacted leader leave holes between segments.
 // A Java broker that died is known by its last index: as large as it was made, with zeros at the end. Ours are never preallocated.
 Result<bool> was_left_by_java(LogParts& log) {
-    const auto file =
-        log.context().files.open(log.segments().active().path(kOffsetIndexSuffix), runtime::OpenMode::read);
+    const auto file = log.context().files.open(log.segments().active().path(kOffsetIndexSuffix),
+                                               runtime::OpenMode::read);
     if (!file) {
         return file.error().code == Errc::not_found ? Result<bool>(false) : fail(file.error());
     }
@@ -181,8 +181,14 @@ struct SegmentScan {
 
 class Recovery {
  public:
-    Recovery(LogParts& log, ProducerReplay& producers, const RecoveryBounds& bounds, const FolderContent& content, Random& random)
-        : x_log(log), x_producers(producers), x_bounds(bounds), x_content(content), x_random(random), x_stored_epochs(log.epochs()) {}
+    Recovery(LogParts& log, ProducerReplay& producers, const RecoveryBounds& bounds,
+             const FolderContent& content, Random& random)
+        : x_log(log),
+          x_producers(producers),
+          x_bounds(bounds),
+          x_content(content),
+          x_random(random),
+          x_stored_epochs(log.epochs()) {}
 
     Status run() {
         // Before the scan trims the indexes. A copy of the .log files alone has none.
@@ -218,8 +224,9 @@ class Recovery {
         const bool is_last = next == x_log.segments().end();
         const bool is_synced = !is_last && next->first <= x_bounds.synced_end;
         const std::int64_t limit = offset_limit_of(at->first);
-        SegmentScan scan{x_log, x_producers, segment, x_bounds, x_stored_epochs,
-                         is_synced ? std::min(limit, next->first) : limit};
+        SegmentScan scan{x_log,           x_producers,
+                         segment,         x_bounds,
+                         x_stored_epochs, is_synced ? std::min(limit, next->first) : limit};
         TRY(scan.run());
         x_log.segments().set_end(scan.next_offset);
         if (scan.fault && is_synced && scan.next_offset == next->first) {
@@ -249,7 +256,8 @@ class Recovery {
         }
         return !x_may_have_holes && !x_content.compacted.contains(at->first) &&
                next_base <= offset_limit_of(at->first) &&
-               end_offset >= std::max(x_bounds.synced_end, x_log.segments().cleaned_to().value_or(0));
+               end_offset >=
+                   std::max(x_bounds.synced_end, x_log.segments().cleaned_to().value_or(0));
     }
 
     Result<bool> has_intact_batch(SegmentSet::Iterator first, SegmentSet::Iterator last) const {
@@ -284,7 +292,8 @@ class Recovery {
                 TRY(mark_suspect(x_log));
             }
         } else {
-            const std::string stray = TRY(set_records_aside(x_log, x_random, at, fault.position, last));
+            const std::string stray =
+                TRY(set_records_aside(x_log, x_random, at, fault.position, last));
             log_warning("log", "{}: at position {} {}; what follows offset {} is set aside in {}",
                         segment.path(kLogSuffix), fault.position, fault.reason,
                         scan.next_offset - 1, stray);

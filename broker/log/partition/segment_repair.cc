@@ -31,7 +31,8 @@ Result<SegmentSet::Iterator> segment_to_repair(LogParts& log, std::int64_t base_
             return log.life().take_offline_unless_busy(rolled.error());
         }
     }
-    if (log.durability().replaceable_end() < log.segments().end_of(at) || !log.durability().is_settled()) {
+    if (log.durability().replaceable_end() < log.segments().end_of(at) ||
+        !log.durability().is_settled()) {
         log.durability().sync_soon();
         return fail(Errc::busy, "the segment is being synced");
     }
@@ -94,7 +95,8 @@ void SegmentRepair::run(const Work& work, Next next) {
 void SegmentRepair::go_on(const Result<bool>& is_complete, Work work, Next next) {
     const auto log = x_log.lock();
     if (!log || !log->life().is_working() || log->life().is_paused() ||
-        log->segments().generation() != x_generation || log->truncations().pending() != x_pending_cut) {
+        log->segments().generation() != x_generation ||
+        log->truncations().pending() != x_pending_cut) {
         end(fail(Errc::conflict, "the log was truncated or closed meanwhile"));
     } else if (!is_complete && is_complete.error().code == Errc::would_block) {
         fetch(std::move(work), next);
@@ -190,7 +192,8 @@ Status SegmentRepair::rewritten(LogParts& log) {
 // The other replica may have kept values that were removed here. Unless they count as dirty, also
 // after a crash, compaction would remove their tombstones and leave them.
 void SegmentRepair::mark_dirty(LogParts& log) {
-    const std::int64_t first_dirty = std::max(damaged().facts.base_offset, log.segments().start_offset());
+    const std::int64_t first_dirty =
+        std::max(damaged().facts.base_offset, log.segments().start_offset());
     if (!log.segments().cleaned_to()) {
         return;
     }
@@ -234,7 +237,8 @@ Status SegmentRepair::rebuilt(LogParts& log) {
 // active one again. The replica then has the same segments as before, and as the other replicas.
 bool SegmentRepair::can_reopen(const LogParts& log) const {
     return log.roller().was_closed_for_repair(damaged().facts.base_offset) && !x_pending_cut &&
-           !log.truncations().is_running() && x_rewrite->end_offset() == log.segments().end_offset();
+           !log.truncations().is_running() &&
+           x_rewrite->end_offset() == log.segments().end_offset();
 }
 
 // The new segment ends at the cut, so both must take effect in one turn.
@@ -290,7 +294,8 @@ Status SegmentRepair::install_files(LogParts& log) {
         x_cut->producers = log.producers().state();
     }
     // A leader may have begun its epoch at the log end, and only an ordered truncation ends that.
-    const auto begun = x_pending_cut ? std::nullopt : log.epochs().start_after(log.segments().end_offset() - 1);
+    const auto begun =
+        x_pending_cut ? std::nullopt : log.epochs().start_after(log.segments().end_offset() - 1);
     TRY(apply_cut(log, std::move(*x_cut)));
     if (begun) {
         log.epochs().assign(begun->epoch, begun->start_offset);

@@ -27,7 +27,8 @@ SegmentRewrite::SegmentRewrite(LogParts& log, const RepairSource& source, const 
       x_directory(log.directory()),
       x_index_interval_bytes(log.config().index_interval_bytes),
       x_log_queue(log.queue()),
-      x_output_queue(std::make_shared<FileQueue>(log.context().writer.open_files(), log.directory())),
+      x_output_queue(
+          std::make_shared<FileQueue>(log.context().writer.open_files(), log.directory())),
       x_source(source),
       x_rules(rules),
       x_edits(edits),
@@ -163,8 +164,7 @@ Status SegmentRewrite::install(LogParts& log) {
     files.modified_millis = x_source.facts.modified_millis;
     x_output.reset();
     if (x_has_copy) {
-        const std::string name =
-            replaced_file_name(base_offset, log.loop().wall_now().millis);
+        const std::string name = replaced_file_name(base_offset, log.loop().wall_now().millis);
         TRY(log.queue()->rename(std::string(kUnfinishedCopyFile), name));
         log_warning("log",
                     "{} is the segment as it was before the repair; remove it if it is not needed",
@@ -173,7 +173,8 @@ Status SegmentRewrite::install(LogParts& log) {
     TRY(log.queue()->remove(segment_file_name(base_offset, kOffsetIndexSuffix)));
     TRY(log.queue()->remove(segment_file_name(base_offset, kTimeIndexSuffix)));
     TRY(log.queue()->sync_folder());
-    const auto segment = Segment::adopt(*log.queue(), base_offset, files, std::string(kCleanedSuffix));
+    const auto segment =
+        Segment::adopt(*log.queue(), base_offset, files, std::string(kCleanedSuffix));
     segment->txn_index() = log.segments().at(base_offset).txn_index();
     log.segments().replace(segment);
     TRY(segment->change_suffix(""));

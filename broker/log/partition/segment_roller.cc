@@ -27,7 +27,8 @@ bool SegmentRoller::is_due(const Appended& batches) const {
     }
     // The jitter is less than the age itself, or every append would begin a segment.
     const std::int64_t age_max = config.segment_ms_max();
-    const std::int64_t jitter_max = std::max<std::int64_t>(std::min(config.segment_jitter_ms, age_max), 1);
+    const std::int64_t jitter_max =
+        std::max<std::int64_t>(std::min(config.segment_jitter_ms, age_max), 1);
     const auto jitter =
         static_cast<std::int64_t>(x_jitter_seed % static_cast<std::uint64_t>(jitter_max));
     const std::int64_t first = active.known_first_timestamp().value_or(-1);

@@ -67,7 +67,7 @@ Status cut_files(LogParts& log, CutPlan plan) {
     log.producers().replace(std::move(plan.producers));
     log.producers().forget_deleted_damage();
     return log.producers().remove_snapshots(
-                            [&](std::int64_t offset) { return !plan.snapshots.contains(offset); });
+        [&](std::int64_t offset) { return !plan.snapshots.contains(offset); });
 }
 
 }  // namespace

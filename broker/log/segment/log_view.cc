@@ -50,7 +50,8 @@ void report_gap(const LogView& view, std::int64_t offset, std::int64_t next_segm
     if (view.config().cleanup_compact || offset < view.segments().cleaned_to().value_or(0)) {
         return;
     }
-    log_limited(LogLevel::warning, "log", Instant{} + std::chrono::milliseconds(view.source().now_millis),
+    log_limited(LogLevel::warning, "log",
+                Instant{} + std::chrono::milliseconds(view.source().now_millis),
                 "{} has no segment with the offsets {} to {}, and readers skip them. Unless the "
                 "topic was once compacted, a file is missing; restore it from another replica",
                 view.source().directory, offset, next_segment - 1);
@@ -176,7 +177,8 @@ Result<std::optional<TimestampAndOffset>> find_in_segment(LogView& view, Segment
     Segment& segment = *at->second;
     TRY(check_file_exists(segment));
     std::uint64_t start = TRY(segment.position_before_timestamp(timestamp));
-    if (view.segments().start_offset() > at->first) {  // damage among deleted records is no obstacle
+    if (view.segments().start_offset() >
+        at->first) {  // damage among deleted records is no obstacle
         const auto first = TRY(segment.find(view.segments().start_offset()));
         start = std::max(start, first ? first->position : segment.size());
     }
@@ -184,7 +186,8 @@ Result<std::optional<TimestampAndOffset>> find_in_segment(LogView& view, Segment
     walk.expect_offsets(at->first, view.segments().end_of(at));
     walk.expect_epochs(view.source().epochs);  // the answer names the epoch
     while (const auto header = TRY(walk.next())) {
-        if (header->max_timestamp < timestamp || header->last_offset() < view.segments().start_offset()) {
+        if (header->max_timestamp < timestamp ||
+            header->last_offset() < view.segments().start_offset()) {
             continue;
         }
         const auto found =
@@ -327,8 +330,8 @@ Result<ReadResult> LogView::read_verified(ReadRequest request) {
     return range;
 }
 
-Result<std::vector<AbortedTransaction>> LogView::aborted_transactions(std::int64_t first_offset,
-                                                     std::int64_t end_offset) const {
+Result<std::vector<AbortedTransaction>> LogView::aborted_transactions(
+    std::int64_t first_offset, std::int64_t end_offset) const {
     std::vector<AbortedTransaction> found;
     for (auto at = segments().floor(first_offset); at != segments().end(); ++at) {
         if (TRY(add_aborted(at->second->txn_index(), first_offset, end_offset, found))) {
@@ -344,7 +347,7 @@ Result<std::vector<AbortedTransaction>> LogView::aborted_transactions(std::int64
 }
 
 Result<std::optional<TimestampAndOffset>> LogView::offset_for_timestamp(std::int64_t timestamp,
-                                                         std::int64_t upper_bound) {
+                                                                        std::int64_t upper_bound) {
     for (auto at = segments().floor(segments().start_offset()); at != segments().end(); ++at) {
         Segment& segment = *at->second;
         TRY(load_indexes(segment));

@@ -31,13 +31,13 @@ struct Contradiction {
 
 // The names of a setting, strongest first, each with the number of milliseconds in its unit.
 std::vector<std::pair<std::string, std::int64_t>> synonyms_of(const std::string& key) {
-    constexpr std::int64_t kMinuteMillis = 60'000;
-    constexpr std::int64_t kHourMillis = 3'600'000;
+    constexpr std::int64_t kMillisInMinute = 60'000;
+    constexpr std::int64_t kMillisInHour = 3'600'000;
     if (!key.ends_with(".ms")) {
         return {{key, 1}};
     }
     const std::string stem = key.substr(0, key.rfind('.'));
-    return {{key, 1}, {stem + ".minutes", kMinuteMillis}, {stem + ".hours", kHourMillis}};
+    return {{key, 1}, {stem + ".minutes", kMillisInMinute}, {stem + ".hours", kMillisInHour}};
 }
 
 // look_up: returns the value that one source has under a name.

@@ -99,8 +99,9 @@ TEST_CASE("A replica in doubt serves read_committed only if there is no other on
         {kafka::ProducerId(9), kafka::ProducerEpoch(0), kafka::CoordinatorEpoch(0), true, 1000});
     log::PartitionLog& log = world.partition().log();
     for (int i = 0; i < 3; ++i) {
-        REQUIRE(log.append_as_leader({marker, log.epochs().latest(), log::AppendOrigin::coordinator})
-                    .ok());
+        REQUIRE(
+            log.append_as_leader({marker, log.epochs().latest(), log::AppendOrigin::coordinator})
+                .ok());
     }
     REQUIRE(log.parts().queue()->drain());
     REQUIRE((*world.files.open("/logs/t-0/00000000000000000000.log", runtime::OpenMode::read_write))

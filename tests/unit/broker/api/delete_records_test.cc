@@ -2,8 +2,8 @@
 #include <catch2/catch.hpp>
 
 #include "lib/kafka/record.h"
-#include "tests/support/lone_broker.h"
 #include "tests/support/log_reader.h"
+#include "tests/support/lone_broker.h"
 
 namespace delete_records_test {
 

@@ -95,7 +95,8 @@ struct World : LoneBroker {
     // The offsets and times of all records, as a consumer reads them.
     std::vector<std::pair<std::int64_t, std::int64_t>> stored() {
         log::PartitionLog& log = partition().log();
-        const auto read = broker::log::testing::Reader(log).read({0, log.log_end_offset(), 1 << 20, true});
+        const auto read =
+            broker::log::testing::Reader(log).read({0, log.log_end_offset(), 1 << 20, true});
         REQUIRE(read);
         Bytes bytes(read->size);
         if (read->size > 0) {

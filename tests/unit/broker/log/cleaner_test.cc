@@ -19,7 +19,7 @@ TEST_CASE("The cleaner leaves a log alone whose topic the cluster does not know"
         world.runtime, {.path = "/logs",
                         .config_of = [&](const std::string&) { return config; },
                         .is_assigned = [&](const PartitionLog&) { return is_assigned; }});
-    PartitionLog& log = **directory->create({"t", kafka::PartitionId(0)}, std::nullopt);
+    PartitionLog& log = **directory->create(partition_of("t"), std::nullopt);
     for (int i = 0; i < 3; ++i) {
         REQUIRE(append(log, make_batch({.keyed = true})).ok());
         REQUIRE(roll(log));

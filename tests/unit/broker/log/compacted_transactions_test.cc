@@ -17,12 +17,13 @@ void compact_all(World& world, PartitionLog& log, LogConfig config = {}) {
     config.cleanup_delete = false;
     config.cleanup_compact = true;
     log.set_config(config);
-    broker::log::compact(log.parts(), compaction_plan_of(log.parts()), {.lane = runtime::DiskLane{7},
-                                        .key_memory_bytes = 1 << 20,
-                                        .load_factor = 0.9,
-                                        .piece_bytes = 700,
-                                        .pause = [](std::uint64_t) { return Duration{}; },
-                                        .then = [](const auto& report) { REQUIRE(report); }});
+    broker::log::compact(log.parts(), compaction_plan_of(log.parts()),
+                         {.lane = runtime::DiskLane{7},
+                          .key_memory_bytes = 1 << 20,
+                          .load_factor = 0.9,
+                          .piece_bytes = 700,
+                          .pause = [](std::uint64_t) { return Duration{}; },
+                          .then = [](const auto& report) { REQUIRE(report); }});
     world.settle();
     REQUIRE(log.cleaned_to() == log.log_end_offset());
 }

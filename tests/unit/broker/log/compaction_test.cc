@@ -1,6 +1,4 @@
 // The compaction of a whole log: against a model of its records, through crashes at every step, beside cuts and readers.
-#include "broker/log/partition/compaction.h"
-
 #include <map>
 #include <set>
 
@@ -428,8 +426,7 @@ TEST_CASE("A compaction needs little more room than its largest new segment") {
     const auto syncs = std::make_shared<SyncQueue>(world.loop, files, world.disk, nullptr);
     const LogContext context{world.loop, files,   world.disk,   runtime::DiskLane{0},
                              *syncs,     *writer, *world.reads, [](auto&) {}};
-    auto log =
-        *PartitionLog::open(context, {"t", kafka::PartitionId(0)}, "/logs/t-0", compacted(), {});
+    auto log = *PartitionLog::open(context, partition_of("t"), "/logs/t-0", compacted(), {});
     Random random(12);
     Model model;
     fill(world, *log, random, model);
@@ -487,7 +484,7 @@ TEST_CASE("A rate that was set too low by mistake holds nothing up once it is ra
     auto directory = *LogDirectory::open(world.runtime, options);
     Random random(11);
     Model model;
-    PartitionLog* log = *directory->create({"t", kafka::PartitionId(0)}, std::nullopt);
+    PartitionLog* log = *directory->create(partition_of("t"), std::nullopt);
     fill(world, *log, random, model);
     Cleaner cleaner(world.runtime, {directory.get()});
     CleanerConfig config{.key_memory_bytes = 1 << 20,
@@ -523,11 +520,11 @@ TEST_CASE("The cleaner takes the dirtiest log, within its rate, and remembers ho
     Random random(8);
     Model model;
     for (const char* topic : {"a", "b", "kept"}) {
-        PartitionLog* log = *directory->create({topic, kafka::PartitionId(0)}, std::nullopt);
+        PartitionLog* log = *directory->create(partition_of(topic), std::nullopt);
         fill(world, *log, random, model, std::string(topic) == "a" ? 20 : 60);
     }
-    const std::uint64_t kept = directory->find({"kept", kafka::PartitionId(0)})->size_bytes();
-    const std::uint64_t bytes = directory->find({"b", kafka::PartitionId(0)})->size_bytes();
+    const std::uint64_t kept = directory->find(partition_of("kept"))->size_bytes();
+    const std::uint64_t bytes = directory->find(partition_of("b"))->size_bytes();
     directory->start();
     Cleaner cleaner(world.runtime, {directory.get()});
     CleanerConfig config{.key_memory_bytes = 1 << 20,
@@ -537,24 +534,23 @@ TEST_CASE("The cleaner takes the dirtiest log, within its rate, and remembers ho
                          .pause_ms = 1000};
     cleaner.set_config(config);
     world.settle();
-    REQUIRE(directory->find({"b", kafka::PartitionId(0)})->size_bytes() ==
+    REQUIRE(directory->find(partition_of("b"))->size_bytes() ==
             bytes);  // the rate lets nothing through yet
     for (int i = 0; i < 200; ++i) {
         world.loop.advance(1s);
         world.settle();
     }
-    REQUIRE(directory->find({"b", kafka::PartitionId(0)})->size_bytes() < bytes);
-    REQUIRE(directory->find({"a", kafka::PartitionId(0)})->cleaned_to());
-    REQUIRE(directory->find({"kept", kafka::PartitionId(0)})->size_bytes() == kept);
+    REQUIRE(directory->find(partition_of("b"))->size_bytes() < bytes);
+    REQUIRE(directory->find(partition_of("a"))->cleaned_to());
+    REQUIRE(directory->find(partition_of("kept"))->size_bytes() == kept);
     REQUIRE(cleaner.figures().dirty_ratio_max < 0.5);
     REQUIRE(cleaner.uncleanable("/logs").logs == 0);
-    const std::int64_t cleaned_to =
-        directory->find({"b", kafka::PartitionId(0)})->cleaned_to().value();
+    const std::int64_t cleaned_to = directory->find(partition_of("b"))->cleaned_to().value();
     REQUIRE(to_text(world.files.contents("/logs/cleaner-offset-checkpoint"))
                 .ends_with("b 0 " + std::to_string(cleaned_to) + "\n"));
     REQUIRE(directory->close());
     directory = *LogDirectory::open(world.runtime, options);
-    REQUIRE(directory->find({"b", kafka::PartitionId(0)})->cleaned_to() == cleaned_to);
+    REQUIRE(directory->find(partition_of("b"))->cleaned_to() == cleaned_to);
 }
 
 TEST_CASE("A damaged log is left alone by the cleaner, the others are not") {
@@ -567,7 +563,7 @@ TEST_CASE("A damaged log is left alone by the cleaner, the others are not") {
     Model model;
     for (const char* topic : {"damaged", "good"}) {
         const auto id = kafka::Uuid::make(world.loop.random());
-        fill(world, **directory->create({topic, kafka::PartitionId(0)}, id), random, model);
+        fill(world, **directory->create(partition_of(topic), id), random, model);
     }
     const std::string path = "/logs/damaged-0/00000000000000000000.log";
     Bytes bytes = world.files.contents(path);
@@ -590,14 +586,14 @@ TEST_CASE("A damaged log is left alone by the cleaner, the others are not") {
     REQUIRE(cleaner.uncleanable("/logs").logs == 1);
     REQUIRE(cleaner.uncleanable("/logs").bytes > 0);
     REQUIRE(directory->online());
-    REQUIRE(directory->find({"good", kafka::PartitionId(0)})->cleaned_to());
+    REQUIRE(directory->find(partition_of("good"))->cleaned_to());
     // A topic that is made again under its name has nothing to do with it.
-    REQUIRE(directory->remove({"damaged", kafka::PartitionId(0)}));
+    REQUIRE(directory->remove(partition_of("damaged")));
     const auto id = kafka::Uuid::make(world.loop.random());
-    fill(world, **directory->create({"damaged", kafka::PartitionId(0)}, id), random, model);
+    fill(world, **directory->create(partition_of("damaged"), id), random, model);
     pass_time();
     REQUIRE(cleaner.uncleanable("/logs").logs == 0);
-    REQUIRE(directory->find({"damaged", kafka::PartitionId(0)})->cleaned_to());
+    REQUIRE(directory->find(partition_of("damaged"))->cleaned_to());
 }
 
 }  // namespace compaction_test

@@ -76,12 +76,12 @@ TEST_CASE("Descriptors may run out at any step of a creation, an append, a roll 
     Shortage world;
     world.scarce.opens_left = opens;
     const kafka::Uuid id = kafka::Uuid::make(world.loop.random());
-    if (const auto created = world.directory->create({"t", kafka::PartitionId(0)}, id); !created) {
+    if (const auto created = world.directory->create(partition_of("t"), id); !created) {
         REQUIRE(created.error().code == Errc::busy);
         world.scarce.opens_left.reset();
-        REQUIRE(world.directory->create({"t", kafka::PartitionId(0)}, id));
+        REQUIRE(world.directory->create(partition_of("t"), id));
     }
-    PartitionLog* log = world.directory->find({"t", kafka::PartitionId(0)});
+    PartitionLog* log = world.directory->find(partition_of("t"));
     for (int i = 0; i < 12; ++i) {
         const bool is_marker = i % 2 == 1;
         const Bytes batch =
@@ -106,7 +106,7 @@ TEST_CASE("Descriptors may run out at any step of a creation, an append, a roll 
     world.directory.reset();
     world.scarce.crash();
     world.start();
-    log = world.directory->find({"t", kafka::PartitionId(0)});
+    log = world.directory->find(partition_of("t"));
     REQUIRE(log->log_end_offset() == 12);
     REQUIRE(log->topic_id() == id);
     REQUIRE(log->epochs().latest() == 11);
@@ -116,7 +116,7 @@ TEST_CASE("Descriptors may run out at any step of a creation, an append, a roll 
 
 TEST_CASE("A truncation is settled only when its checkpoint has found a descriptor") {
     Shortage world;
-    PartitionLog& log = **world.directory->create({"t", kafka::PartitionId(0)}, std::nullopt);
+    PartitionLog& log = **world.directory->create(partition_of("t"), std::nullopt);
     REQUIRE(append(log, make_batch()).ok());
     REQUIRE(append(log, make_batch()).ok());
     log.durability().sync_soon();
@@ -135,7 +135,7 @@ TEST_CASE("A truncation is settled only when its checkpoint has found a descript
 
 TEST_CASE("Retention and truncation wait for descriptors, and fail no directory") {
     Shortage world;
-    PartitionLog& log = **world.directory->create({"t", kafka::PartitionId(0)}, std::nullopt);
+    PartitionLog& log = **world.directory->create(partition_of("t"), std::nullopt);
     for (int i = 0; i < 10; ++i) {
         REQUIRE(append(log, make_batch()).ok());
     }
@@ -155,14 +155,14 @@ TEST_CASE("Retention and truncation wait for descriptors, and fail no directory"
 
 TEST_CASE("A truncation waits when descriptors run out while it searches for its position") {
     Shortage world;
-    PartitionLog* log = *world.directory->create({"t", kafka::PartitionId(0)}, std::nullopt);
+    PartitionLog* log = *world.directory->create(partition_of("t"), std::nullopt);
     for (int i = 0; i < 10; ++i) {
         REQUIRE(append(*log, make_batch()).ok());
     }
     world.settle();
     REQUIRE(world.directory->close());
     world.start();
-    log = world.directory->find({"t", kafka::PartitionId(0)});
+    log = world.directory->find(partition_of("t"));
     world.scarce.opens_left = 0;
     log->truncate_to(2, [](const Status& cut) { REQUIRE(cut); });
     world.wait();

@@ -35,6 +35,10 @@ class NoNetwork : public runtime::Network {
     }
 };
 
+inline TopicPartition partition_of(const std::string& topic) {
+    return {topic, kafka::PartitionId(0)};
+}
+
 struct World {
     millrace::testing::MemoryFileSystem files;
     millrace::testing::ManualLoop loop;

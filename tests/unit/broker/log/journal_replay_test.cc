@@ -491,9 +491,9 @@ TEST_CASE("A log directory is opened with the records of its journal") {
     options.config_of = [](const std::string&) { return LogConfig{}; };
     const auto directory = LogDirectory::open(world.runtime, options);
     REQUIRE(directory);
-    REQUIRE((*directory)->find({"t", kafka::PartitionId(0)})->log_end_offset() ==
+    REQUIRE((*directory)->find(broker::log::testing::partition_of("t"))->log_end_offset() ==
             (is_lost ? 0 : 3));
-    REQUIRE((*directory)->find({"t", kafka::PartitionId(0)})->is_suspect() == is_lost);
+    REQUIRE((*directory)->find(broker::log::testing::partition_of("t"))->is_suspect() == is_lost);
 }
 
 TEST_CASE("A file of suspects that cannot be parsed makes every log suspect") {
@@ -509,7 +509,7 @@ TEST_CASE("A file of suspects that cannot be parsed makes every log suspect") {
     options.config_of = [](const std::string&) { return LogConfig{}; };
     const auto directory = LogDirectory::open(world.runtime, options);
     REQUIRE(directory);
-    REQUIRE((*directory)->find({"t", kafka::PartitionId(0)})->is_suspect());
+    REQUIRE((*directory)->find(broker::log::testing::partition_of("t"))->is_suspect());
     REQUIRE(crashed.suspects() == "t-0 t-1 ");
 }
 
@@ -529,7 +529,7 @@ TEST_CASE("A file of suspects that cannot be read makes every log suspect") {
     REQUIRE(files->make_directories(runtime::join_path(scratch.path, kSuspectFile)));
     const auto stored = read_suspects(*files, scratch.path);
     REQUIRE(stored);
-    REQUIRE(stored->partitions.contains({"t", kafka::PartitionId(0)}));
+    REQUIRE(stored->partitions.contains(broker::log::testing::partition_of("t")));
 }
 
 TEST_CASE("A replay on a full disk says what may be deleted, and can be repeated") {

@@ -107,7 +107,8 @@ struct Replica : World {
 
     Result<Bytes> serve(std::int64_t offset) {
         const auto limit = static_cast<std::uint32_t>(2 * size);
-        const ReadResult read = TRY(Reader(*log).read_verified({offset, log->high_watermark(), limit}));
+        const ReadResult read =
+            TRY(Reader(*log).read_verified({offset, log->high_watermark(), limit}));
         return read.size == 0 ? Result<Bytes>(Bytes()) : bytes_of(read);
     }
 
@@ -251,7 +252,8 @@ TEST_CASE("A damaged offset index is not taken for damaged records", "[damage]")
     REQUIRE(index->write_at(8, from_hex(entry)));
     for (std::int64_t offset = 20; offset < 40; ++offset) {
         REQUIRE(replica.consume(offset, 200) == kEnd);
-        REQUIRE(Reader(*replica.log).offset_for_timestamp(1000 + offset, kEnd).value()->offset == offset);
+        REQUIRE(Reader(*replica.log).offset_for_timestamp(1000 + offset, kEnd).value()->offset ==
+                offset);
     }
     REQUIRE(replica.log->damage().empty());
 }
@@ -275,7 +277,8 @@ TEST_CASE("Damage below the log start is forgotten", "[damage]") {
 }
 
 // Returns the outcome of a read on a thread, between whose search and check something happens.
-static Status check_after(Replica& replica, std::int64_t offset, const std::function<void()>& event) {
+static Status check_after(Replica& replica, std::int64_t offset,
+                          const std::function<void()>& event) {
     std::optional<Status> outcome;
     const auto work = [&](LogView& view) -> Status {
         ReadResult read = TRY(view.read({offset, kEnd, 1 << 20, true}));

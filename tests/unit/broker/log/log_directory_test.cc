@@ -61,7 +61,7 @@ TEST_CASE("An orderly end leaves a marker that the next start takes away") {
     {
         auto directory = open(world);
         REQUIRE_FALSE(directory->was_clean());
-        PartitionLog* log = *directory->create({"t", kafka::PartitionId(0)}, std::nullopt);
+        PartitionLog* log = *directory->create(partition_of("t"), std::nullopt);
         REQUIRE(append(*log, make_batch({.records = 4})).ok());
         log->set_high_watermark(3);
         world.settle();
@@ -74,8 +74,8 @@ TEST_CASE("An orderly end leaves a marker that the next start takes away") {
     auto directory = open(world);
     REQUIRE(directory->was_clean());
     REQUIRE_FALSE(world.files.exists("/logs/.kafka_cleanshutdown"));
-    REQUIRE(directory->find({"t", kafka::PartitionId(0)})->log_end_offset() == 4);
-    REQUIRE(directory->find({"t", kafka::PartitionId(0)})->high_watermark() == 3);
+    REQUIRE(directory->find(partition_of("t"))->log_end_offset() == 4);
+    REQUIRE(directory->find(partition_of("t"))->high_watermark() == 3);
 }
 
 TEST_CASE(
@@ -86,7 +86,7 @@ TEST_CASE(
     const bool is_closed = GENERATE(false, true);
     const bool is_cut = GENERATE(false, true);
     auto directory = open(world, with);
-    PartitionLog* log = *directory->create({"t", kafka::PartitionId(0)}, std::nullopt);
+    PartitionLog* log = *directory->create(partition_of("t"), std::nullopt);
     REQUIRE(append(*log, make_batch({.records = 4})).ok());
     log->set_high_watermark(4);
     log->durability().sync_soon();
@@ -101,14 +101,14 @@ TEST_CASE(
     const bool is_suspect = is_cut || (with.acknowledges_unsynced && !is_closed);
     for (int start = 0; start < 2; ++start) {
         directory = open(world, with);
-        REQUIRE(directory->find({"t", kafka::PartitionId(0)})->is_suspect() == is_suspect);
+        REQUIRE(directory->find(partition_of("t"))->is_suspect() == is_suspect);
         REQUIRE(directory->close());
     }
     REQUIRE(world.files.exists("/logs/millrace-suspect-checkpoint") == is_suspect);
     directory = open(world, with);
-    directory->find({"t", kafka::PartitionId(0)})->set_suspect(false);
+    directory->find(partition_of("t"))->set_suspect(false);
     REQUIRE(directory->close());
-    REQUIRE_FALSE(open(world, with)->find({"t", kafka::PartitionId(0)})->is_suspect());
+    REQUIRE_FALSE(open(world, with)->find(partition_of("t"))->is_suspect());
 }
 
 TEST_CASE("Closing costs nothing for logs that were not touched since an orderly end") {
@@ -160,11 +160,11 @@ TEST_CASE("A deleted partition is renamed at once and removed later") {
     World world;
     auto directory = open(world);
     directory->start();
-    PartitionLog* log = *directory->create({"t", kafka::PartitionId(0)}, std::nullopt);
+    PartitionLog* log = *directory->create(partition_of("t"), std::nullopt);
     append(*log, make_batch());
     log->durability().sync_soon();
-    REQUIRE(directory->remove({"t", kafka::PartitionId(0)}));
-    REQUIRE(directory->find({"t", kafka::PartitionId(0)}) == nullptr);
+    REQUIRE(directory->remove(partition_of("t")));
+    REQUIRE(directory->find(partition_of("t")) == nullptr);
     world.settle();
     REQUIRE_FALSE(world.files.exists("/logs/t-0"));
     const auto folders = [&] {
@@ -178,7 +178,7 @@ TEST_CASE("A deleted partition is renamed at once and removed later") {
     world.loop.advance(61s);
     world.settle();
     REQUIRE(folders() == 0);
-    REQUIRE(directory->create({"t", kafka::PartitionId(0)}, std::nullopt));
+    REQUIRE(directory->create(partition_of("t"), std::nullopt));
     REQUIRE(directory->online());
 }
 
@@ -189,7 +189,7 @@ TEST_CASE(
     for (std::int32_t number = 0; number < 300; ++number) {
         REQUIRE(directory->create({"t", kafka::PartitionId(number)}, std::nullopt));
     }
-    PartitionLog* log = directory->find({"t", kafka::PartitionId(0)});
+    PartitionLog* log = directory->find(partition_of("t"));
     append(*log, make_batch());
     log->durability().sync_soon();
     world.settle();
@@ -198,13 +198,13 @@ TEST_CASE(
         world.settle();
         return text_of(world, "recovery-point-offset-checkpoint").contains("\nt 0 1\n");
     };
-    REQUIRE(directory->remove({"t", kafka::PartitionId(0)}));
+    REQUIRE(directory->remove(partition_of("t")));
     REQUIRE(has_old_entry());
     SECTION("later") {
         world.loop.advance(1s);
     }
     SECTION("its name is reused") {
-        REQUIRE(directory->create({"t", kafka::PartitionId(0)}, std::nullopt));
+        REQUIRE(directory->create(partition_of("t"), std::nullopt));
     }
     REQUIRE_FALSE(has_old_entry());
 }
@@ -213,7 +213,7 @@ TEST_CASE("A deleted log stays in the checkpoints until its directory has been r
     World world;
     auto directory = open(world);
     directory->start();
-    PartitionLog* log = *directory->create({"t", kafka::PartitionId(0)}, std::nullopt);
+    PartitionLog* log = *directory->create(partition_of("t"), std::nullopt);
     append(*log, make_batch());
     append(*log, make_batch());
     log->durability().sync_soon();
@@ -223,7 +223,7 @@ TEST_CASE("A deleted log stays in the checkpoints until its directory has been r
     log->set_suspect(true);
     world.settle();
     world.disk.hold(directory->threads().writes);
-    REQUIRE(directory->remove({"t", kafka::PartitionId(0)}));
+    REQUIRE(directory->remove(partition_of("t")));
     directory->save_checkpoints([] {});
     world.settle();
     REQUIRE(world.files.exists("/logs/t-0"));
@@ -255,7 +255,7 @@ TEST_CASE("Checkpoints are written by the clock, and only when they changed") {
     World world;
     auto directory = open(world);
     directory->start();
-    PartitionLog* log = *directory->create({"t", kafka::PartitionId(0)}, std::nullopt);
+    PartitionLog* log = *directory->create(partition_of("t"), std::nullopt);
     append(*log, make_batch());
     log->durability().sync_soon();
     world.settle();
@@ -277,7 +277,7 @@ TEST_CASE("Without an interval checkpoints are written once, and the loop has re
     LogDirectoryOptions with = options();
     with.checkpoint_ms = with.high_watermark_checkpoint_ms = 0;
     auto directory = open(world, std::move(with));
-    append(**directory->create({"t", kafka::PartitionId(0)}, std::nullopt), make_batch());
+    append(**directory->create(partition_of("t"), std::nullopt), make_batch());
     world.settle();
     directory->start();
     world.loop.advance(60s);
@@ -289,7 +289,7 @@ TEST_CASE("Without an interval checkpoints are written once, and the loop has re
 TEST_CASE("After a truncation nothing may follow before the lower recovery point is on the disk") {
     World world;
     auto directory = open(world);
-    PartitionLog* log = *directory->create({"t", kafka::PartitionId(0)}, std::nullopt);
+    PartitionLog* log = *directory->create(partition_of("t"), std::nullopt);
     for (int i = 0; i < 3; ++i) {
         append(*log, make_batch());
     }
@@ -312,7 +312,7 @@ TEST_CASE("How long idle producers are remembered can change") {
     World world;
     auto directory = open(world);
     directory->start();
-    PartitionLog* log = *directory->create({"t", kafka::PartitionId(0)}, std::nullopt);
+    PartitionLog* log = *directory->create(partition_of("t"), std::nullopt);
     append(*log, make_batch({.timestamp = world.loop.wall_now().millis},
                             {.id = 7, .epoch = 0, .sequence = 0}));
     world.loop.advance(400s);
@@ -326,8 +326,8 @@ TEST_CASE("A failed sync takes the directory offline, once") {
     World world;
     std::vector<std::string> offline;
     auto directory = open(world, options(&offline));
-    PartitionLog* first = *directory->create({"a", kafka::PartitionId(0)}, std::nullopt);
-    PartitionLog* second = *directory->create({"b", kafka::PartitionId(0)}, std::nullopt);
+    PartitionLog* first = *directory->create(partition_of("a"), std::nullopt);
+    PartitionLog* second = *directory->create(partition_of("b"), std::nullopt);
     world.settle();
     world.files.set_fault([](std::string_view operation,
                              const std::string&) -> std::optional<Error> {
@@ -369,23 +369,23 @@ TEST_CASE("A log that is made again has nothing of the one before it") {
     {
         auto directory = open(world);
         directory->start();
-        PartitionLog* log = *directory->create({"t", kafka::PartitionId(0)}, std::nullopt);
+        PartitionLog* log = *directory->create(partition_of("t"), std::nullopt);
         append(*log, make_batch({.records = 9}));
         log->durability().sync_soon();
         world.settle();
         log->set_high_watermark(9);
         REQUIRE(log->advance_log_start_offset(9));
         REQUIRE(directory->write_checkpoints());
-        REQUIRE(directory->remove({"t", kafka::PartitionId(0)}));
-        log = *directory->create({"t", kafka::PartitionId(0)}, std::nullopt);
+        REQUIRE(directory->remove(partition_of("t")));
+        log = *directory->create(partition_of("t"), std::nullopt);
         append(*log, make_batch({.records = 4}));
         log->durability().sync_soon();
         world.settle();
     }
     world.files.crash();
     auto directory = open(world);
-    REQUIRE(directory->find({"t", kafka::PartitionId(0)})->log_start_offset() == 0);
-    REQUIRE(directory->find({"t", kafka::PartitionId(0)})->log_end_offset() == 4);
+    REQUIRE(directory->find(partition_of("t"))->log_start_offset() == 0);
+    REQUIRE(directory->find(partition_of("t"))->log_end_offset() == 4);
 }
 
 // What counts as compacted without being so would bring deleted keys back.
@@ -393,8 +393,7 @@ TEST_CASE("How far a log was compacted is forgotten with its records") {
     World world;
     {
         auto directory = open(world);
-        append(**directory->create({"t", kafka::PartitionId(0)}, std::nullopt),
-               make_batch({.records = 9}));
+        append(**directory->create(partition_of("t"), std::nullopt), make_batch({.records = 9}));
         world.settle();
         REQUIRE(directory->close());
     }
@@ -404,11 +403,11 @@ TEST_CASE("How far a log was compacted is forgotten with its records") {
                     as_bytes("0\n1\nt 0 " + compacted_to + "\n"));
     {
         auto directory = open(world);
-        PartitionLog* log = directory->find({"t", kafka::PartitionId(0)});
+        PartitionLog* log = directory->find(partition_of("t"));
         REQUIRE(log->cleaned_to().has_value() == (way != "cut in a crash"));
         if (way == "removed") {
-            REQUIRE(directory->remove({"t", kafka::PartitionId(0)}));
-            log = *directory->create({"t", kafka::PartitionId(0)}, std::nullopt);
+            REQUIRE(directory->remove(partition_of("t")));
+            log = *directory->create(partition_of("t"), std::nullopt);
         } else if (way == "cut") {
             REQUIRE(world.truncate(*log, 0));
             world.settle();
@@ -420,8 +419,8 @@ TEST_CASE("How far a log was compacted is forgotten with its records") {
     }
     world.files.crash();
     auto directory = open(world);
-    REQUIRE(directory->find({"t", kafka::PartitionId(0)})->log_end_offset() >= 20);
-    REQUIRE(directory->find({"t", kafka::PartitionId(0)})->cleaned_to().value_or(0) == 0);
+    REQUIRE(directory->find(partition_of("t"))->log_end_offset() >= 20);
+    REQUIRE(directory->find(partition_of("t"))->cleaned_to().value_or(0) == 0);
 }
 
 TEST_CASE("A partition in two directories is refused") {
@@ -431,10 +430,10 @@ TEST_CASE("A partition in two directories is refused") {
     auto other = options();
     other.path = "/others";
     directories.push_back(open(world, std::move(other)));
-    REQUIRE(directories[0]->create({"t", kafka::PartitionId(0)}, std::nullopt));
+    REQUIRE(directories[0]->create(partition_of("t"), std::nullopt));
     REQUIRE(directories[1]->create({"t", kafka::PartitionId(1)}, std::nullopt));
     REQUIRE(check_distinct(directories));
-    REQUIRE(directories[1]->create({"t", kafka::PartitionId(0)}, std::nullopt));
+    REQUIRE(directories[1]->create(partition_of("t"), std::nullopt));
     REQUIRE(check_distinct(directories)
                 .error()
                 .message.starts_with("/logs/t-0 and /others/t-0 hold the same partition"));
@@ -449,8 +448,8 @@ TEST_CASE("Of two copies of a partition, one that holds no record is removed") {
     directories.push_back(open(world, std::move(other)));
     const std::size_t first = GENERATE(0U, 1U);
     const kafka::Uuid id = kafka::Uuid::make(world.runtime.loop.random());
-    PartitionLog& empty = **directories[first]->create({"t", kafka::PartitionId(0)}, std::nullopt);
-    PartitionLog& used = **directories[1 - first]->create({"t", kafka::PartitionId(0)}, id);
+    PartitionLog& empty = **directories[first]->create(partition_of("t"), std::nullopt);
+    PartitionLog& used = **directories[1 - first]->create(partition_of("t"), id);
     REQUIRE(append(used, make_batch()).ok());
     bool is_removed = false;
     SECTION("without a topic id") {
@@ -471,28 +470,28 @@ TEST_CASE("Of two copies of a partition, one that holds no record is removed") {
     }
     REQUIRE(remove_empty_copies(directories));
     REQUIRE(check_distinct(directories).has_value() == is_removed);
-    REQUIRE(directories[1 - first]->find({"t", kafka::PartitionId(0)}) == &used);
+    REQUIRE(directories[1 - first]->find(partition_of("t")) == &used);
 }
 
 TEST_CASE("The topic id is kept beside the log and guards it") {
     World world;
     const kafka::Uuid id = kafka::Uuid::make(world.loop.random());
     auto directory = open(world);
-    PartitionLog* log = *directory->create({"t", kafka::PartitionId(0)}, id);
+    PartitionLog* log = *directory->create(partition_of("t"), id);
     REQUIRE(log->set_topic_id(id));
     REQUIRE(log->set_topic_id(kafka::Uuid::make(world.loop.random())).error().code ==
             Errc::conflict);
     world.settle();
     REQUIRE(directory->close());
     directory.reset();
-    REQUIRE(open(world)->find({"t", kafka::PartitionId(0)})->topic_id() == id);
+    REQUIRE(open(world)->find(partition_of("t"))->topic_id() == id);
 }
 
 TEST_CASE("A lost directory takes all its partitions with it") {
     World world;
     auto directory = open(world);
-    PartitionLog* first = *directory->create({"a", kafka::PartitionId(0)}, std::nullopt);
-    PartitionLog* second = *directory->create({"b", kafka::PartitionId(0)}, std::nullopt);
+    PartitionLog* first = *directory->create(partition_of("a"), std::nullopt);
+    PartitionLog* second = *directory->create(partition_of("b"), std::nullopt);
     world.settle();
     world.files.set_fault([](std::string_view operation,
                              const std::string&) -> std::optional<Error> {
@@ -534,7 +533,7 @@ TEST_CASE("A second crash finds what the first recovery has kept") {
     world.files.put(folder + "00000000000000000020.log", make_batch({.records = 10}, {}, 20));
     world.files.put(folder + "00000000000000000020.index", Bytes(10 << 20));  // as Java leaves it
     for (int i = 0; i < 2; ++i) {
-        REQUIRE(open(world)->find({"t", kafka::PartitionId(0)})->log_end_offset() == 30);
+        REQUIRE(open(world)->find(partition_of("t"))->log_end_offset() == 30);
         world.crash();
     }
 }
@@ -543,7 +542,7 @@ TEST_CASE("A second crash finds what the first recovery has kept") {
 TEST_CASE("Closing waits for the checkpoints and syncs in flight") {
     World world;
     auto directory = open(world);
-    PartitionLog* log = *directory->create({"t", kafka::PartitionId(0)}, std::nullopt);
+    PartitionLog* log = *directory->create(partition_of("t"), std::nullopt);
     REQUIRE(directory->create({"t", kafka::PartitionId(1)}, std::nullopt));
     REQUIRE(directory->remove({"t", kafka::PartitionId(1)}));
     append(*log, make_batch());

@@ -217,7 +217,7 @@ TEST_CASE("A truncation that is ordered during the renames of a move applies to 
 TEST_CASE(
     "A log stays where it is when something else fails in the destination during the renames") {
     TwoDisks world;
-    PartitionLog& other = **world.b->create({"other", kafka::PartitionId(0)}, std::nullopt);
+    PartitionLog& other = **world.b->create(partition_of("other"), std::nullopt);
     world.mover->set_rate(std::nullopt);
     REQUIRE(world.mover->move(kId, *world.b));
     while (!world.a->is_changing(kId)) {

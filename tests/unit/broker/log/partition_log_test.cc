@@ -195,8 +195,9 @@ TEST_CASE("One sync covers all that waited while the sync before it ran") {
     world.settle();
     // What the owner sees each time it is told: written and synced.
     std::vector<std::pair<std::int64_t, std::int64_t>> seen;
-    log->set_on_progress(
-        [&] { seen.emplace_back(log->durability().written_end(), log->durability().synced_end()); });
+    log->set_on_progress([&] {
+        seen.emplace_back(log->durability().written_end(), log->durability().synced_end());
+    });
     const auto store = [&] {
         append(*log, make_batch());
         log->durability().sync_soon();

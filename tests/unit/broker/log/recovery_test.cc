@@ -138,7 +138,8 @@ TEST_CASE("A damaged batch in the middle cuts the log there and drops later segm
     REQUIRE(log->log_end_offset() < 20);
     REQUIRE(log->segment_starts().size() == 2);
     REQUIRE_FALSE(world.files.exists(kFolder + "00000000000000000020.log"));
-    REQUIRE(log->producers().producers().begin()->second.last_sequence() == log->log_end_offset() - 1);
+    REQUIRE(log->producers().producers().begin()->second.last_sequence() ==
+            log->log_end_offset() - 1);
     REQUIRE(append(*log, make_batch()).first_offset == log->log_end_offset() - 1);
 }
 

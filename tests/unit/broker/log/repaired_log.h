@@ -37,12 +37,13 @@ struct RepairedLog : World {
             loop.advance(1s);
             CompactionPlan plan = compaction_plan_of(log->parts());
             plan.first_dirty = 0;
-            broker::log::compact(log->parts(), plan, {.lane = runtime::DiskLane{7},
-                                .key_memory_bytes = 1 << 20,
-                                .load_factor = 0.9,
-                                .piece_bytes = 700,
-                                .pause = [](std::uint64_t) { return Duration{}; },
-                                .then = [](const auto&) {}});
+            broker::log::compact(log->parts(), plan,
+                                 {.lane = runtime::DiskLane{7},
+                                  .key_memory_bytes = 1 << 20,
+                                  .load_factor = 0.9,
+                                  .piece_bytes = 700,
+                                  .pause = [](std::uint64_t) { return Duration{}; },
+                                  .then = [](const auto&) {}});
             settle();
         }
     }
@@ -91,7 +92,8 @@ struct RepairedLog : World {
     }
     Offsets aborted() {
         Offsets first_offsets;
-        for (const auto& found : Reader(*log).aborted_transactions(0, log->log_end_offset()).value()) {
+        for (const auto& found :
+             Reader(*log).aborted_transactions(0, log->log_end_offset()).value()) {
             first_offsets.push_back(found.first_offset);
         }
         return first_offsets;

@@ -35,7 +35,7 @@ struct Held : World {
             .config_of = [this](const std::string&) { return config; },
             .knows_assignment = [this] { return knows_assignment; }};
         directory = LogDirectory::open(runtime, options).value();
-        REQUIRE(directory->create({"t", kafka::PartitionId(0)}, std::nullopt));
+        REQUIRE(directory->create(partition_of("t"), std::nullopt));
         for (std::int32_t i = 0; i < kSegments; ++i) {
             REQUIRE(append(log(), make_batch({}, {.id = 7, .epoch = 0, .sequence = i})).ok());
             REQUIRE(roll(log()));
@@ -48,7 +48,7 @@ struct Held : World {
         directory->start();
         cleaner = std::make_unique<Cleaner>(runtime, std::vector{directory.get()});
     }
-    PartitionLog& log() { return *directory->find({"t", kafka::PartitionId(0)}); }
+    PartitionLog& log() { return *directory->find(partition_of("t")); }
     // In the order in which a broker applies its settings.
     void hold(bool is_held) {
         cleaning.is_held = is_held;

@@ -360,8 +360,8 @@ TEST_CASE("Replay does not write into a log that was created again", "[journal]"
     Broker broker(2);
     broker.fill_journal();
     broker.round();
-    REQUIRE(broker.directory().remove({"t", kafka::PartitionId(0)}));
-    REQUIRE(broker.directory().create({"t", kafka::PartitionId(0)}, kafka::Uuid{{std::byte{1}}}));
+    REQUIRE(broker.directory().remove(partition_of("t")));
+    REQUIRE(broker.directory().create(partition_of("t"), kafka::Uuid{{std::byte{1}}}));
     const Bytes batch = broker.produce(0);
     broker.settle();
     broker.crash(GENERATE(Crash::process, Crash::power));
@@ -373,8 +373,7 @@ TEST_CASE("Replay does not write into a log that was created again", "[journal]"
 TEST_CASE("A log that is set aside keeps the records that were in the journal only", "[journal]") {
     Broker broker(1);
     broker.fill_journal();
-    REQUIRE(
-        broker.directory().remove({"t", kafka::PartitionId(0)}, "it belongs to another broker"));
+    REQUIRE(broker.directory().remove(partition_of("t"), "it belongs to another broker"));
     broker.settle();
     REQUIRE(broker.directory().online());
     broker.crash(Crash::process);

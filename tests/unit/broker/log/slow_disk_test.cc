@@ -127,13 +127,13 @@ TEST_CASE("A log is created only after an earlier one of its name has been renam
 TEST_CASE("A directory that appears while the broker runs is set aside, not overwritten") {
     Serving world;
     world.files.put("/logs/u-0/00000000000000000000.log", make_batch());
-    REQUIRE(world.directory->create({"u", kafka::PartitionId(0)}, std::nullopt));
+    REQUIRE(world.directory->create(partition_of("u"), std::nullopt));
     world.settle();
     REQUIRE(world.directory->space().stray_count == 1);
     world.files.set_fault(nullptr);
     const std::string stray = world.files.list("/logs")->back().name;
     REQUIRE(world.files.contents("/logs/" + stray + "/00000000000000000000.log") == make_batch());
-    REQUIRE(world.directory->find({"u", kafka::PartitionId(0)})->log_end_offset() == 0);
+    REQUIRE(world.directory->find(partition_of("u"))->log_end_offset() == 0);
 }
 
 TEST_CASE("Retention waits for the metadata, and for the indexes of old segments") {

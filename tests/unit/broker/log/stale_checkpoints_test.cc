@@ -71,9 +71,8 @@ TEST_CASE("A log with the name of a deleted one waits for the checkpoint") {
         disk.settle();
     }
     disk.log = *disk.directory->create(kPartition, std::nullopt);
-    REQUIRE((*disk.directory->create({"other", kafka::PartitionId(0)}, std::nullopt))
-                ->durability()
-                .is_settled());
+    REQUIRE(
+        (*disk.directory->create(partition_of("other"), std::nullopt))->durability().is_settled());
     disk.require_wait_for_checkpoint();
 }
 

@@ -248,8 +248,8 @@ TEST_CASE("A follower verifies only the checksums that were not verified before"
 TEST_CASE("A roll does not replace a segment that has bytes but no offsets") {
     World world;
     world.files.put("/logs/t-0/00000000000000000007.log", to_bytes("damaged"));
-    const auto log = std::make_shared<LogParts>(
-        LogHome(world.context(), {"t", kafka::PartitionId(0)}, "/logs/t-0", {}), 0);
+    const auto log =
+        std::make_shared<LogParts>(LogHome(world.context(), partition_of("t"), "/logs/t-0", {}), 0);
     SegmentFiles files;
     files.log_bytes = 7;
     log->segments().roll(Segment::adopt(*log->queue(), 7, files));

@@ -1,5 +1,5 @@
-#include "broker/log/format/file_names.h"
 #include "cli/verify/verify.h"
+#include "broker/log/format/file_names.h"
 #include "lib/kafka/record.h"
 #include "tests/support/written_journal.h"
 #include "tests/unit/coordinator/storage/history.h"
