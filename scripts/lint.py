@@ -8,6 +8,7 @@ import collections
 import collections.abc
 import concurrent.futures
 import dataclasses
+import hashlib
 import json
 import os
 import pathlib
@@ -82,6 +83,21 @@ def compilations(checkout: Checkout) -> dict[pathlib.Path, Compilation]:
     return found
 
 
+def clean_mark(checkout: Checkout, unit: str, flags: list[str]) -> pathlib.Path | None:
+    """The file that says that clang-tidy has found nothing in this unit. Its name covers all that clang-tidy reads, and no path of the
+    checkout, so other clones share it. Returns None if the includes cannot be listed."""
+    command = ["clang++-19", "-M", "-MT", "unit", unit, *flags]
+    listed = subprocess.run(command, cwd=checkout.build, capture_output=True, text=True, check=False)
+    if listed.returncode != 0:
+        return None
+    version = subprocess.run([CLANG_TIDY, "--version"], capture_output=True, text=True, check=True).stdout
+    digest = hashlib.sha256(" ".join([version, *flags]).replace(str(checkout.root), "").encode())
+    for name in [__file__, str(checkout.root / ".clang-tidy"), *shlex.split(listed.stdout.replace("\\\n", ""))[1:]]:
+        digest.update(hashlib.sha256((checkout.build / name).read_bytes()).digest())
+    cache = pathlib.Path(os.environ.get("MILLRACE_CACHE") or pathlib.Path.home() / ".cache/millrace")
+    return cache / "clang-tidy" / digest.hexdigest()
+
+
 def run_clang_tidy(checkout: Checkout, files: dict[str, Compilation]) -> subprocess.CompletedProcess[str]:
     """Checks the files as one translation unit, and shows the findings in these files only."""
     runs = list(files.values())
@@ -97,7 +113,14 @@ def run_clang_tidy(checkout: Checkout, files: dict[str, Compilation]) -> subproc
         unit.flush()
         command = [CLANG_TIDY, "--quiet", f"--config-file={checkout.root}/.clang-tidy", f"--header-filter=({shown})$",
                    "--warnings-as-errors=*", unit.name, "--", *flags]
-        return subprocess.run(command, cwd=checkout.build, capture_output=True, text=True, check=False)
+        mark = clean_mark(checkout, unit.name, flags)
+        if mark and mark.exists():
+            return subprocess.CompletedProcess(command, 0, "unchanged since they were clean: ", "")
+        done = subprocess.run(command, cwd=checkout.build, capture_output=True, text=True, check=False)
+        if mark and done.returncode == 0 and mark == clean_mark(checkout, unit.name, flags):
+            mark.parent.mkdir(parents=True, exist_ok=True)
+            mark.touch()
+        return done
 
 
 def clang_tidy(checkout: Checkout) -> bool:

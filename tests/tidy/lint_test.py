@@ -1,11 +1,13 @@
 #!/usr/bin/env python3
 """Each checker of scripts/lint.py fails for a fault in a new file, and ignores the same fault in an old file, even a moved one."""
 import json
+import os
 import pathlib
 import shutil
 import subprocess
 import tempfile
 import unittest
+import unittest.mock
 
 SOURCE = pathlib.Path(__file__).resolve().parents[2]
 NULL_AS_ZERO = "int* nothing() {\n    return 0;\n}\n"
@@ -64,6 +66,18 @@ class LintTest(unittest.TestCase):
                 path.unlink()
                 self.assertEqual(done.returncode, 1, done.stdout)
                 self.assertIn(finding, done.stdout)
+
+    def test_a_clean_result_of_clang_tidy_holds_until_an_include_changes(self):
+        self.write("lib/a/result.h", "using Result = int;\n")
+        self.commit()
+        self.git("tag", "baseline")
+        self.write("lib/a/zero.cc", '#include "lib/a/result.h"\nResult nothing() {\n    return 0;\n}\n')
+        self.enterContext(unittest.mock.patch.dict(os.environ, MILLRACE_CACHE=str(self.root / "build/cache")))
+        self.assertNotIn("unchanged", self.lint("clang_tidy").stdout)
+        self.assertIn("unchanged", self.lint("clang_tidy").stdout)
+        self.write("lib/a/result.h", "using Result = int*;\n")
+        for _ in range(2):
+            self.assertIn("modernize-use-nullptr", self.lint("clang_tidy").stdout)
 
     def test_old_files_stay_unchecked_after_a_move_and_a_rewrite(self):
         for _, name, text, _ in FAULTS:
