@@ -1,9 +1,7 @@
 #include "lib/http/http_request_parser.h"
 
 #include <algorithm>
-#include <charconv>
-#include <limits>
-#include <utility>
+#include <boost/beast/http/basic_parser.hpp>
 
 #include "lib/base/check.h"
 #include "lib/base/text.h"
@@ -11,66 +9,128 @@
 namespace millrace::runtime {
 namespace {
 
+namespace beast = boost::beast;
+
 constexpr std::size_t kMethodBytesMax = 32;
+constexpr std::size_t kLengthDigitsMax = 15;
 constexpr std::size_t kChunkLineMax = 1024;
-constexpr std::size_t kTrailerBytesMax = 8 * 1024;
+constexpr std::size_t kTrailerBytesMax = 8UZ * 1024;
 constexpr std::string_view kLineEnd = "\r\n";
 constexpr std::string_view kHeadEnd = "\r\n\r\n";
 
-// Digits of the base and nothing else, at most as many as surely fit.
-std::optional<std::uint64_t> read_number(std::string_view text, int base) {
-    std::uint64_t value = 0;
-    const char* const end = text.data() + text.size();
-    if (text.empty() || text.size() > 15 || text.front() == '-' ||
-        std::from_chars(text.data(), end, value, base).ptr != end) {
-        return std::nullopt;
-    }
-    return value;
-}
-
-bool lists(std::string_view value, std::string_view option) {
-    while (!value.empty()) {
-        const std::size_t comma = std::min(value.find(','), value.size());
-        if (lower_case(trim_text(value.substr(0, comma))) == option) {
-            return true;
-        }
-        value.remove_prefix(std::min(comma + 1, value.size()));
-    }
-    return false;
-}
-
 }  // namespace
 
-bool HttpRequestParser::refuse(int status, std::string_view reason) {
-    x_state = State::refused;
-    x_status = status;
-    x_reason = reason;
-    return false;
+// Passes what Beast reads of one request to the owner.
+class HttpRequestParser::Message final : public beast::http::basic_parser<true> {
+ public:
+    explicit Message(HttpRequestParser& owner) : x_owner(owner) {
+        header_limit(kHeadBytesMax);
+        body_limit(boost::none);
+    }
+
+    // Reads a head, a chunk line or a piece of a body, and returns the number of bytes used.
+    std::size_t read(std::string_view text) {
+        Error error;
+        const std::size_t used = put(boost::asio::const_buffer(text.data(), text.size()), error);
+        const std::string_view line = is_header_done() ? "" : text.substr(0, text.find(kLineEnd));
+        if (error == beast::http::error::bad_version && std::ranges::count(line, ' ') == 2 &&
+            line.contains(" HTTP/")) {
+            x_owner.refuse(505, "only HTTP/1.1 is spoken here");
+        } else if (error && (error != beast::http::error::need_more || !is_header_done())) {
+            x_owner.refuse(400, "malformed request: " + error.message());
+        }
+        return used;
+    }
+
+    bool is_at_chunk_line() const { return chunked() && x_chunk_left == 0; }
+    bool has_chunk() const { return x_has_chunk; }
+
+ private:
+    using Error = beast::error_code;
+    using Text = beast::string_view;
+
+    void on_request_impl(beast::http::verb, Text method, Text target, int version,
+                         Error&) override {
+        if (method.size() > kMethodBytesMax) {
+            x_owner.refuse(400, "malformed method");
+        }
+        x_owner.x_request.method = method;
+        x_owner.x_is_http_1_0 = version == 10;
+        x_owner.read_target(target);
+    }
+    // Beast reports trailers here too. They must not become headers.
+    void on_field_impl(beast::http::field, Text name, Text value, Error&) override {
+        if (is_header_done()) {
+            if (name.size() + value.size() >= kChunkLineMax) {
+                x_owner.refuse(400, "a line of the chunked body is too long");
+            }
+        } else if (++x_headers > kHeadersMax) {
+            x_owner.refuse(431, "too many headers");
+        } else {
+            x_owner.read_header(lower_case(name), value);
+        }
+    }
+    void on_chunk_header_impl(std::uint64_t size, Text extensions, Error&) override {
+        if (size >> (4 * kLengthDigitsMax) != 0 || !is_header_value(extensions)) {
+            x_owner.refuse(400, "malformed chunk size");
+        }
+        x_owner.check_room(size);
+        x_chunk_left = size;
+        x_has_chunk = true;
+    }
+    std::size_t on_chunk_body_impl(std::uint64_t left, Text bytes, Error& error) override {
+        x_chunk_left = left - bytes.size();
+        return on_body_impl(bytes, error);
+    }
+    std::size_t on_body_impl(Text bytes, Error&) override {
+        x_owner.x_request.body.append(bytes.data(), bytes.size());
+        return bytes.size();
+    }
+    void on_response_impl(int, Text, int, Error&) override {}
+    void on_header_impl(Error&) override {}
+    void on_body_init_impl(const boost::optional<std::uint64_t>&, Error&) override {}
+    void on_finish_impl(Error&) override {}
+
+    HttpRequestParser& x_owner;
+    std::size_t x_headers = 0;
+    std::uint64_t x_chunk_left = 0;
+    bool x_has_chunk = false;
+};
+
+HttpRequestParser::HttpRequestParser(std::size_t body_bytes_max,
+                                     std::function<bool(const HttpRequest&)> streams)
+    : x_body_bytes_max(body_bytes_max), x_streams(std::move(streams)) {}
+
+HttpRequestParser::~HttpRequestParser() = default;
+
+void HttpRequestParser::refuse(int status, std::string_view reason) {
+    if (std::exchange(x_state, State::refused) != State::refused) {
+        x_status = status;
+        x_reason = reason;
+    }
 }
 
 std::size_t HttpRequestParser::feed(BytesView bytes) {
     const std::string_view text = as_text(bytes);
-    std::size_t used = 0;
-    if (x_state == State::head) {
-        used = feed_head(text);
-    }
-    while (x_state == State::body) {
-        const std::size_t step = feed_body(text.substr(used));
+    std::size_t used = x_state == State::head ? feed_head(text) : 0;
+    for (std::size_t step = 1; x_state == State::body && step > 0 && used < text.size();) {
+        const std::string_view rest = text.substr(used);
+        step = x_message->is_at_chunk_line() ? feed_chunk_line(rest) : x_message->read(rest);
         used += step;
-        if (step == 0 && x_state == State::body) {
-            break;
+        if (x_state == State::body && x_message->is_done()) {
+            x_state = State::complete;
         }
     }
     return used;
 }
 
+// Beast gets a head only when it is whole, so that the answer does not depend on how the bytes arrive.
 std::size_t HttpRequestParser::feed_head(std::string_view text) {
     // An empty line before a request is allowed (RFC 9112, 2.2).
     std::size_t skipped = 0;
-    while (text.substr(skipped).starts_with(kLineEnd)) {
+    for (; text.starts_with(kLineEnd); text.remove_prefix(kLineEnd.size())) {
         skipped += kLineEnd.size();
     }
-    text.remove_prefix(skipped);
     const std::size_t end = text.substr(0, kHeadBytesMax).find(kHeadEnd);
     if (end == std::string_view::npos) {
         if (text.size() >= kHeadBytesMax) {
@@ -78,59 +138,33 @@ std::size_t HttpRequestParser::feed_head(std::string_view text) {
         }
         return skipped;
     }
-    read_head(text.substr(0, end + kLineEnd.size()));
-    return skipped + end + kHeadEnd.size();
+    const std::string_view head = text.substr(0, end + kHeadEnd.size());
+    if (head.contains("\n ") || head.contains("\n\t")) {
+        refuse(400, "a header is folded over several lines");
+    }
+    x_message = std::make_unique<Message>(*this);
+    x_message->read(head);
+    if (x_state != State::refused) {
+        check_head();
+    }
+    return skipped + head.size();
 }
 
-void HttpRequestParser::read_head(std::string_view head) {
-    std::size_t line_end = head.find(kLineEnd);
-    if (!read_request_line(head.substr(0, line_end))) {
-        return;
-    }
-    head.remove_prefix(line_end + kLineEnd.size());
-    while (!head.empty()) {
-        line_end = head.find(kLineEnd);
-        if (!read_header(head.substr(0, line_end))) {
-            return;
-        }
-        head.remove_prefix(line_end + kLineEnd.size());
-    }
-    frame_body();
-}
-
-bool HttpRequestParser::read_request_line(std::string_view line) {
-    const std::size_t first = line.find(' ');
-    const std::size_t second = line.rfind(' ');
-    if (first == std::string_view::npos || first == second) {
-        return refuse(400, "malformed request line");
-    }
-    const std::string_view method = line.substr(0, first);
-    const std::string_view version = line.substr(second + 1);
-    if (method.size() > kMethodBytesMax || !is_http_token(method)) {
-        return refuse(400, "malformed method");
-    }
-    if (version != "HTTP/1.1" && version != "HTTP/1.0") {
-        return version.starts_with("HTTP/") ? refuse(505, "only HTTP/1.1 is spoken here")
-                                            : refuse(400, "malformed request line");
-    }
-    x_is_http_1_0 = version == "HTTP/1.0";
-    x_keeps_alive = !x_is_http_1_0;
-    x_request.method = method;
-    return read_target(line.substr(first + 1, second - first - 1));
-}
-
-bool HttpRequestParser::read_target(std::string_view target) {
+void HttpRequestParser::read_target(std::string_view target) {
     if (target.size() > kTargetBytesMax) {
-        return refuse(414, "the target is too long");
+        refuse(414, "the target is too long");
+        return;
     }
     const bool plain = std::ranges::all_of(target, [](char c) { return c > ' ' && c < 0x7f; });
     if (!plain || !target.starts_with('/')) {
-        return refuse(400, "malformed target");
+        refuse(400, "malformed target");
+        return;
     }
     const std::size_t question = std::min(target.find('?'), target.size());
     const auto path = percent_decode(target.substr(0, question));
     if (!path) {
-        return refuse(400, "malformed percent sign in the path");
+        refuse(400, "malformed percent sign in the path");
+        return;
     }
     x_request.path = *path;
     std::string_view query = target.substr(std::min(question + 1, target.size()));
@@ -141,151 +175,75 @@ bool HttpRequestParser::read_target(std::string_view target) {
         const auto name = percent_decode(part.substr(0, equals), true);
         const auto value = percent_decode(part.substr(std::min(equals + 1, part.size())), true);
         if (!name || !value) {
-            return refuse(400, "malformed percent sign in the query");
+            refuse(400, "malformed percent sign in the query");
+            return;
         }
         if (!part.empty()) {
             x_request.query[*name] = *value;
         }
     }
-    return true;
 }
 
-bool HttpRequestParser::read_header(std::string_view line) {
-    if (++x_headers > kHeadersMax) {
-        return refuse(431, "too many headers");
-    }
-    const std::size_t colon = line.find(':');
-    if (colon == std::string_view::npos || !is_http_token(line.substr(0, colon))) {
-        return refuse(400, "malformed header");
-    }
-    const std::string name = lower_case(line.substr(0, colon));
-    const std::string_view value = trim_text(line.substr(colon + 1));
-    if (!is_header_value(value)) {
-        return refuse(400, "control character in a header");
-    }
+void HttpRequestParser::read_header(const std::string& name, std::string_view value) {
     const auto [found, fresh] = x_request.headers.try_emplace(name, value);
     if (!fresh) {
-        if (name == "content-length" || name == "transfer-encoding" || name == "host") {
-            return refuse(400, "a header that must be alone is there twice");
-        }
-        found->second += ", ";
-        found->second += value;
+        found->second.append(", ").append(value);
     }
-    return true;
+    if (!fresh && (name == "content-length" || name == "transfer-encoding" || name == "host")) {
+        refuse(400, "a header that must be alone is there twice");
+    } else if (name == "content-length" &&
+               (value.size() > kLengthDigitsMax || value.contains(','))) {
+        refuse(400, "malformed Content-Length");
+    }
 }
 
-void HttpRequestParser::frame_body() {
+void HttpRequestParser::check_head() {
     const HttpHeaders& headers = x_request.headers;
-    const auto length = headers.find("content-length");
     const auto encoding = headers.find("transfer-encoding");
-    if (const auto connection = headers.find("connection"); connection != headers.end()) {
-        x_keeps_alive = x_is_http_1_0 ? lists(connection->second, "keep-alive")
-                                      : !lists(connection->second, "close");
-    }
+    const auto expect = headers.find("expect");
     if (!x_is_http_1_0 && !headers.contains("host")) {
         refuse(400, "the Host header is missing");
-        return;
-    }
-    const auto expect = headers.find("expect");
-    x_expects_continue = expect != headers.end() && lower_case(expect->second) == "100-continue";
-    x_is_streamed = x_streams && x_streams(x_request);
-    x_state = x_is_streamed ? State::streamed : State::body;
-    if (encoding != headers.end()) {
-        if (length != headers.end() || x_is_http_1_0) {
-            refuse(400, "the length of the body is ambiguous");
-        } else if (lower_case(encoding->second) != "chunked") {
-            refuse(501, "the only transfer encoding known here is chunked");
-        }
-        x_step = BodyStep::chunk_size;
-        return;
-    }
-    x_step = BodyStep::by_length;
-    x_left = 0;
-    if (length != headers.end()) {
-        const auto bytes = read_number(length->second, 10);
-        if (!bytes) {
-            refuse(400, "malformed Content-Length");
-            return;
-        }
-        x_left = *bytes;
-    }
-    if (x_left > room()) {
-        refuse(413, "the body is too large");
-    } else if (x_left == 0) {
-        x_state = State::complete;
-    }
-}
-
-std::uint64_t HttpRequestParser::room() const {
-    return x_is_streamed ? std::numeric_limits<std::uint64_t>::max()
-                         : x_body_bytes_max - x_request.body.size();
-}
-
-std::size_t HttpRequestParser::feed_body(std::string_view text) {
-    if (x_step == BodyStep::by_length || x_step == BodyStep::chunk_bytes) {
-        return feed_bytes(text);
-    }
-    const auto line = line_of(text);
-    if (!line) {
-        return 0;
-    }
-    if (x_step == BodyStep::chunk_size) {
-        read_chunk_size(*line);
-    } else if (x_step == BodyStep::chunk_end) {
-        x_step = BodyStep::chunk_size;
-        if (!line->empty()) {
-            refuse(400, "a chunk is longer than announced");
-        }
-    } else if (line->empty()) {
-        x_state = State::complete;
+    } else if (encoding != headers.end() && (headers.contains("content-length") || x_is_http_1_0)) {
+        refuse(400, "the length of the body is ambiguous");
+    } else if (encoding != headers.end() && lower_case(encoding->second) != "chunked") {
+        refuse(501, "the only transfer encoding known here is chunked");
     } else {
-        // Trailers are read over: nothing here makes use of them.
-        x_trailer_bytes += line->size();
-        if (x_trailer_bytes > kTrailerBytesMax) {
-            refuse(431, "the trailer is too long");
-        }
+        x_keeps_alive = x_message->keep_alive();
+        x_expects_continue =
+            expect != headers.end() && lower_case(expect->second) == "100-continue";
+        x_is_streamed = x_streams && x_streams(x_request);
+        const State with_body = x_is_streamed ? State::streamed : State::body;
+        x_state = x_message->is_done() ? State::complete : with_body;
+        check_room(x_message->content_length().value_or(0));
     }
-    return line->size() + kLineEnd.size();
 }
 
-std::optional<std::string_view> HttpRequestParser::line_of(std::string_view text) {
-    const std::size_t end = text.substr(0, kChunkLineMax).find(kLineEnd);
-    if (end != std::string_view::npos) {
-        return text.substr(0, end);
+void HttpRequestParser::check_room(std::uint64_t bytes) {
+    if (!x_is_streamed && bytes > x_body_bytes_max - x_request.body.size()) {
+        refuse(413, "the body is too large");
     }
-    if (text.size() >= kChunkLineMax) {
+}
+
+// Beast reads the end of a chunk, the next chunk line and any trailer in one step, and limits none of them.
+std::size_t HttpRequestParser::feed_chunk_line(std::string_view text) {
+    const std::size_t start = x_message->has_chunk() ? kLineEnd.size() : 0;
+    const std::size_t end = text.substr(0, start + kChunkLineMax).find(kLineEnd, start);
+    if (!kLineEnd.starts_with(text.substr(0, start))) {
+        refuse(400, "a chunk is longer than announced");
+    } else if (end == std::string_view::npos && text.size() >= start + kChunkLineMax) {
         refuse(400, "a line of the chunked body is too long");
     }
-    return std::nullopt;
-}
-
-void HttpRequestParser::read_chunk_size(std::string_view line) {
-    const std::size_t extension = std::min(line.find(';'), line.size());
-    const auto size = read_number(trim_text(line.substr(0, extension)), 16);
-    if (!size) {
-        refuse(400, "malformed chunk size");
-    } else if (*size > room()) {
-        refuse(413, "the body is too large");
-    } else if (*size == 0) {
-        x_step = BodyStep::trailer;
-    } else {
-        x_left = *size;
-        x_step = BodyStep::chunk_bytes;
+    // Beast 1.81 fails an assertion if it gets fewer than five bytes of a last chunk twice.
+    const bool is_short = text.starts_with('0') && text.size() < 5;
+    if (x_state == State::refused || end == std::string_view::npos || is_short) {
+        return 0;
     }
-}
-
-std::size_t HttpRequestParser::feed_bytes(std::string_view text) {
-    const std::size_t count = std::min<std::uint64_t>(text.size(), x_left);
-    x_request.body.append(text.substr(0, count));
-    x_left -= count;
-    if (x_left == 0) {
-        if (x_step == BodyStep::by_length) {
-            x_state = State::complete;
-        } else {
-            x_step = BodyStep::chunk_end;
-        }
+    const std::size_t bytes_max = end + kHeadEnd.size() + kTrailerBytesMax;
+    const std::size_t used = x_message->read(text.substr(0, bytes_max));
+    if (used == 0 && text.size() >= bytes_max) {
+        refuse(431, "the trailer is too long");
     }
-    return count;
+    return used;
 }
 
 HttpRequest HttpRequestParser::take_head() {
@@ -297,14 +255,8 @@ HttpRequest HttpRequestParser::take_head() {
 HttpRequest HttpRequestParser::take() {
     CHECK(x_state == State::complete);
     x_state = State::head;
-    x_headers = 0;
-    x_trailer_bytes = 0;
     x_expects_continue = false;
     return std::exchange(x_request, {});
-}
-
-bool HttpRequestParser::take_expects_continue() {
-    return std::exchange(x_expects_continue, false);
 }
 
 }  // namespace millrace::runtime

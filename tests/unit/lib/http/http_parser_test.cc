@@ -130,6 +130,38 @@ TEST_CASE("requests beyond a limit are refused before they are held") {
     REQUIRE(status_of("GET / HTTP/2.0\r\nHost: x\r\n\r\n") == 505);
 }
 
+TEST_CASE("requests that Beast alone would accept are refused") {
+    const std::string chunked = get_with("Transfer-Encoding: chunked\r\n");
+    REQUIRE(status_of(get_with("A:\r\n\tfolded\r\n")) == 400);
+    REQUIRE(status_of(get_with("Transfer-Encoding: gzip\r\n")) == 501);
+    REQUIRE(status_of(get_with("Transfer-Encoding: gzip\r\nContent-Length: 1\r\n")) == 400);
+    REQUIRE(status_of("PUT / HTTP/1.0\r\nTransfer-Encoding: chunked\r\n\r\n") == 400);
+    REQUIRE(status_of(chunked + "1;a=\"\n\"\r\n") == 400);
+    REQUIRE(status_of(chunked + "1;" + std::string(1024, 'a')) == 400);
+    std::string trailer = "0\r\n";
+    for (int i = 0; i < 100; ++i) {
+        trailer += fmt::format("A: {}\r\n", std::string(100, 'a'));
+    }
+    REQUIRE(status_of(chunked + trailer) == 431);
+    REQUIRE(status_of(chunked + trailer + "\r\n") == 431);
+}
+
+TEST_CASE("an empty chunked body may come byte by byte, and its trailer changes nothing") {
+    for (const std::string_view trailer : {"", "Connection: close\r\nAuthorization: x\r\n"}) {
+        HttpRequestParser parser(kBodyMax);
+        std::string held;
+        for (const char byte :
+             fmt::format("{}0\r\n{}\r\n", get_with("Transfer-Encoding: chunked\r\n"), trailer)) {
+            held += byte;
+            held.erase(0, parser.feed(as_bytes(held)));
+            REQUIRE(parser.feed({}) == 0);
+        }
+        REQUIRE(parser.state() == State::complete);
+        REQUIRE(parser.keeps_alive());
+        REQUIRE(parser.take().headers.size() == 2);
+    }
+}
+
 TEST_CASE("percent signs are put in and taken out") {
     REQUIRE(percent_encode("a/b c~é") == "a%2Fb%20c~%C3%A9");
     REQUIRE(*percent_decode("a%2Fb%20c~%c3%a9") == "a/b c~é");
