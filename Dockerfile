@@ -10,9 +10,8 @@ RUN scripts/install_packages.sh build run image
 COPY . .
 ARG TARGETARCH
 RUN make build ARCH="$TARGETARCH" && scripts/image_root.sh build/*/bin /image
-# 1 adds MIT Kerberos, for GSSAPI.
-ARG KERBEROS=0
-RUN [ "$KERBEROS" != 1 ] || scripts/image_kerberos.sh /image
+# Accepted, and without effect: every image has MIT Kerberos.
+ARG KERBEROS
 
 FROM scratch AS root
 COPY --from=build /image /

@@ -28,7 +28,7 @@ help:
 	@echo "make pictures the pictures of the dashboards and of the console in docs/, from clusters that run for four minutes"
 	@echo "make dist     an archive in build/ that runs where it is unpacked"
 	@echo "make deb      a Debian package in build/, with units for systemd"
-	@echo "make image    the container image as an archive in build/; with KERBEROS=1 it can do GSSAPI"
+	@echo "make image    the container image as an archive in build/"
 	@echo "              build, dist, deb and image take ARCH=arm64 or ARCH=amd64 to compile for another architecture"
 	@echo "make lint     the house rules; format, linters and types of new files, or of those added since BASE (CONTRIBUTING.md)"
 	@echo "make fmt      format the C++ files that are new or changed, and the page of the console"

@@ -1,14 +1,14 @@
 #!/usr/bin/env bash
 # Packs the binaries of build/release into build/millrace-image.tar without an engine: `docker load` and `ctr images import` take it.
 # It holds NAME:TAG and, with the same layer, NAME:TAG-zookeeper, which is a coordinator when no variable says otherwise.
-# With KERBEROS=1 it has MIT Kerberos too, which does not fit below the limit; the limit holds for all else.
+# Every image has MIT Kerberos. KERBEROS=1 only adds -kerberos to the default tag.
 # Usage: [KERBEROS=1] scripts/image.sh [NAME:TAG [BIN_DIRECTORY [ARCHIVE]]]
 set -euo pipefail
 cd "$(dirname "$0")/.."
 suffix=
 [ "${KERBEROS:-}" != 1 ] || suffix=-kerberos
 name=${1:-millrace:$(scripts/version.sh)$suffix}
-limit_kib=$((34 * 1024))
+limit_kib=$((48 * 1024))
 bin=${2:-build/release/bin} archive=${3:-build/millrace-image.tar}
 . scripts/target.sh
 use_target "$bin/millrace"
@@ -18,7 +18,6 @@ trap 'rm -rf "$work"' EXIT
 scripts/image_root.sh "$bin" "$work/root"
 size=$(du -sk --apparent-size "$work/root" | cut -f1)
 [ "$size" -le "$limit_kib" ] || { echo "image.sh: the root has $size KiB, at most $limit_kib are allowed" >&2; exit 1; }
-[ -z "$suffix" ] || scripts/image_kerberos.sh "$work/root"
 
 mkdir "$work/image"
 owner=()

@@ -7,7 +7,7 @@ bin=$1 root=$2
 . scripts/target.sh
 use_target "$bin/millrace"
 rm -rf "$root"
-mkdir -p "$root"/{usr/bin,usr/lib,etc,tmp,root,conf,opt/bitnami}
+mkdir -p "$root"/{usr/bin,usr/lib/ssl,etc/ssl/certs,var,tmp,root,conf,opt/bitnami}
 chmod 1777 "$root/tmp"
 for folder in bin lib; do ln -s "usr/$folder" "$root/$folder"; done
 
@@ -38,8 +38,9 @@ for tool in "$root"/opt/kafka/bin/*; do
   [ "${tool%.sh}" = "$tool" ] || ln -s "/opt/kafka/bin/$tool" "$root/usr/bin/${tool%.sh}"
 done
 
-# The C library, and what bash and nc load.
-loaded=$(libraries_of "$bin/millrace-broker" "${added[@]/#/$sysroot}")
+# The C library, what bash and nc load, and MIT Kerberos, which GSSAPI loads when it is used.
+kerberos=/usr/lib/$target_machine-linux-gnu/libgssapi_krb5.so.2
+loaded=$(libraries_of "$bin/millrace-broker" "${added[@]/#/$sysroot}" "$sysroot$kerberos")$'\n'$kerberos
 while read -r library; do
   [ ! -e "$root/opt/kafka/lib/${library##*/}" ] || continue
   at=$root/${library#/}
@@ -47,7 +48,15 @@ while read -r library; do
   cp -L "$sysroot$library" "$at"
   added+=("$library")
 done <<<"$loaded"
-scripts/record_packages.sh "$root/opt/kafka" "${added[@]}"
+# A server refuses every Kerberos ticket unless it can keep its replay cache there.
+ln -s ../tmp "$root/var/tmp"
+
+# The public root certificates. This machine's own bundle is not copied, because it may include private authorities.
+roots=/usr/share/ca-certificates/mozilla
+awk 1 "$sysroot$roots"/*.crt >"$root/etc/ssl/certs/ca-certificates.crt"
+ln -s /etc/ssl/certs "$root/usr/lib/ssl/certs"
+ln -s /etc/ssl/certs/ca-certificates.crt "$root/usr/lib/ssl/cert.pem"
+scripts/record_packages.sh "$root/opt/kafka" "${added[@]}" "$roots"
 
 # Start scripts of other images, for services that name them as their command.
 ln -s /opt/kafka/bin/docker-entrypoint.sh "$root/docker-entrypoint.sh"

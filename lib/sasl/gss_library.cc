@@ -47,8 +47,7 @@ Result<Library> open_library(std::string_view jvm_flags) {
     if (missing != nullptr) {
         return fail(Errc::unsupported,
                     fmt::format("GSSAPI needs MIT Kerberos, and {} was not found: install it "
-                                "(Debian: libgssapi-krb5-2; the container image has it when it is "
-                                "made by `make image KERBEROS=1`) or use another mechanism",
+                                "(Debian: libgssapi-krb5-2) or use another mechanism",
                                 missing));
     }
     return library;

@@ -20,6 +20,8 @@ def check_sbom(checks, root, sysroot=""):
     patterns = [f"*/bin/{name}".replace("/nc", "/nc.openbsd") if ".so" not in name else f"*/lib/*-linux-gnu/{name}"
                 for name in names if not name.startswith("millrace")]
     owners = {line.split(":")[0] for line in dpkg_query("-S", *patterns) if not line.startswith("diversion")}
+    if (root / "etc/ssl/certs/ca-certificates.crt").exists():
+        owners.add("ca-certificates")
     wanted = set(dpkg_query("-W", "-f", "${Package}@${Version}\n", *owners, *COMPILED_IN))
     components = document["components"]
     checks.equal("the SBOM has the packages of all files", {f"{one['name']}@{one['version']}" for one in components}, wanted)

@@ -18,12 +18,11 @@ import time
 
 from harness import bare_machine
 from harness.kafka_servers import Checks
-from harness.kerberos_image import unpack_with_kerberos
 from harness.paths import ROOT
 from harness.sbom import check_sbom
 
 BIN = pathlib.Path(sys.argv[1]).resolve()
-LIMIT_KIB = 34 * 1024
+LIMIT_KIB = 48 * 1024
 SECONDS = 20
 HOSTS = "127.0.0.1 localhost zookeeper zoo1 kafka broker controller\n"
 ZOOKEEPER_COMMAND = ["zkServer.sh", "start-foreground"]
@@ -166,17 +165,22 @@ def check_files(checks, root):
     check_sbom(checks, root)
 
 
-def check_kerberos(checks, usual, folder):
-    """The usual image says how to get one that can do GSSAPI. In that one, it is Kerberos itself that misses the keytab."""
-    with_kerberos = unpack_with_kerberos(BIN, folder)
-    check_sbom(checks, with_kerberos)
+def check_root_certificates(checks, root):
+    """OpenSSL's default file has Debian's public authorities, and none that were added to the building machine."""
+    public = [path.read_text().strip() for path in pathlib.Path("/usr/share/ca-certificates/mozilla").glob("*.crt")]
+    bundle = root.run("cat", "/usr/lib/ssl/cert.pem").stdout
+    checks.check("the public root certificates", bool(public) and all(certificate in bundle for certificate in public))
+    checks.equal("and no others", bundle.count("BEGIN CERTIFICATE"), len(public))
+
+
+def check_kerberos(checks, root):
+    """The image has Kerberos, so it is Kerberos itself that misses the keytab."""
     settings = {"listeners": "SASL_PLAINTEXT://localhost:9092", "security.inter.broker.protocol": "SASL_PLAINTEXT",
                 "sasl.kerberos.service.name": "kafka", "listener.name.sasl_plaintext.gssapi.sasl.jaas.config":
                     'com.sun.security.auth.module.Krb5LoginModule required useKeyTab=true keyTab="/none" principal="kafka/localhost@TEST";'}
     words = [word for name, value in settings.items() for word in ("--override", f"{name}={value}")]
-    for root, says in ((usual, "make image KERBEROS=1"), (bare_machine.Root(with_kerberos), "Key table file '/none' not found")):
-        shown = root.run("/opt/kafka/bin/millrace-broker", "/opt/kafka/config/server.properties", "--check-config", *words)
-        checks.check(f"GSSAPI: {says}", shown.returncode != 0 and says in shown.stdout, shown.stdout)
+    shown = root.run("/opt/kafka/bin/millrace-broker", "/opt/kafka/config/server.properties", "--check-config", *words)
+    checks.check("GSSAPI looks for the keytab", shown.returncode != 0 and "Key table file '/none' not found" in shown.stdout, shown.stdout)
 
 
 def check_unused_data(checks, root, folder):
@@ -282,7 +286,8 @@ def main():
         statistics = [root.run("sh", "-c", f"MALLOC_CONF=stats_print:true {name} --version 2>&1").stdout for name in programs]
         checks.equal("only the operator runs without the allocator's caches", ["opt.tcache: false" in text for text in statistics],
                      [name == "millrace-operator" for name in programs])
-        check_kerberos(checks, root, folder / "kerberos")
+        check_root_certificates(checks, root)
+        check_kerberos(checks, root)
         check_unused_data(checks, root, folder / "unused")
         for number, (what, services) in enumerate(CASES.items()):
             case = Case(root, configs, services, folder / f"case{number}")
