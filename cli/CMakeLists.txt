@@ -1,5 +1,5 @@
 # These commands mostly wait for servers and for people.
-set(MILLRACE_OPTIMISATION millrace_small)
+set(MILLRACE_OPTIMISATION millrace_lightly_optimised)
 
 # Lowest layer first.
 add_subdirectory(frame)

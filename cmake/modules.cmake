@@ -30,7 +30,7 @@ endfunction()
 function(millrace_binary name)
   cmake_parse_arguments(ARG "" "" "LINK;PRIVATE_LINK;FIRST" ${ARGN})
   add_executable(${name} ${CMAKE_CURRENT_SOURCE_DIR}/main.cc)
-  target_link_libraries(${name} PRIVATE millrace_flags fmt::fmt ${ARG_LINK} ${ARG_FIRST} ${ARG_PRIVATE_LINK} millrace_small)
+  target_link_libraries(${name} PRIVATE millrace_flags fmt::fmt ${ARG_LINK} ${ARG_FIRST} ${ARG_PRIVATE_LINK} millrace_lightly_optimised)
   if(MILLRACE_FLAVOUR STREQUAL "release")
     # Strings share their ends. Equal functions are folded even if their addresses are taken, which no program compares.
     target_link_options(${name} PRIVATE LINKER:-O2)

@@ -52,14 +52,6 @@ if(MILLRACE_FLAVOUR STREQUAL "release")
   target_compile_options(millrace_lightly_optimised INTERFACE -O1 -g0 "SHELL:-mllvm -inline-threshold=5")
 endif()
 
-# The same, and optimized for size, because the image has a limit. -Os itself would not match the shared precompiled headers.
-add_library(millrace_small INTERFACE)
-target_link_libraries(millrace_small INTERFACE millrace_lightly_optimised)
-if(MILLRACE_FLAVOUR STREQUAL "release")
-  target_compile_options(millrace_small INTERFACE "SHELL:-mllvm -force-attribute=optsize"
-    -fno-unroll-loops -fno-vectorize -fno-slp-vectorize)
-endif()
-
 # For the modules of the servers, which report errors as values and contain no try block. They are compiled without the code that runs
 # destructors while an exception passes, which makes them smaller and quicker to compile. An exception from a library still reaches its
 # handler in main. -fignore-exceptions itself would not match the shared precompiled headers.

@@ -1,5 +1,5 @@
 # The operator mostly waits for the API server.
-set(MILLRACE_OPTIMISATION millrace_small)
+set(MILLRACE_OPTIMISATION millrace_lightly_optimised)
 
 # Most files here read or write JSON.
 set(MILLRACE_PRECOMPILED precompiled_json)
