@@ -22,7 +22,7 @@ from kazoo.client import KazooClient
 from harness.kafka_messages import Caller, errors_of
 from harness.kafka_servers import Broker
 from harness.kafka_wire import API_VERSIONS, Wire
-from harness.waiting import eventually
+from harness.waiting import holds_within
 from harness.zk_servers import Server
 
 TOPICS = 2_000
@@ -142,7 +142,7 @@ class Cluster:
                 leader.process.send_signal(signal.SIGSTOP)
                 znodes.delete(f"/brokers/ids/{dead.id}")
                 znodes.delete("/controller")
-                is_elected = eventually(lambda: znodes.exists("/controller"), EVENT_SECONDS, 0.002)
+                is_elected = holds_within(lambda: znodes.exists("/controller"), EVENT_SECONDS, 0.002)
                 leader.process.send_signal(signal.SIGCONT)
                 if not is_elected:
                     raise RuntimeError("no other broker became the controller")

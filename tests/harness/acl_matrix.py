@@ -13,7 +13,7 @@ from harness.kafka_asker import batch
 from harness.kafka_messages import APIS, Caller, default_version, errors_of, values_of
 from harness.kafka_servers import WITH_FEATURES
 from harness.paths import ROOT
-from harness.waiting import eventually
+from harness.waiting import holds_within
 
 PAGE = ROOT / "docs/security/acls.md"
 # All features are on, and members outlast the walk without heartbeats.
@@ -204,7 +204,7 @@ def probes(name, topic_id):
 def until_served(caller, api, version=None, **request):
     """Coordinators and leaders take a moment."""
     responses = []
-    if not eventually(lambda: responses.append(caller.call(api, version, **request)) or not errors_of(responses[-1]), 60):
+    if not holds_within(lambda: responses.append(caller.call(api, version, **request)) or not errors_of(responses[-1]), 60):
         raise RuntimeError(f"{api}: {responses[-1]}")
     return responses[-1]
 
@@ -230,7 +230,7 @@ def prepare_kafka_4(admin):
 
     for api, group in ("ConsumerGroupHeartbeat", "g-consumer"), ("ShareGroupHeartbeat", "g-share"):
         member = dict(group_id=group, member_id="m", rebalance_timeout_ms=900_000, subscribed_topic_names=["t"], topic_partitions=[])
-        if not eventually(lambda api=api, member=member: is_assigned(api, member), 60):
+        if not holds_within(lambda api=api, member=member: is_assigned(api, member), 60):
             raise RuntimeError(f"the member of {group} got no partitions")
     until_served(admin, "AlterShareGroupOffsets", group_id="g-idle", topics=[dict(topic_name="t", partitions=[{}])])
 

@@ -7,7 +7,7 @@ import time
 
 from harness.foreign_timeout import ForeignTimeout
 from harness.kafka_servers import Broker, JavaBroker, ProducerStalled, RecordLoad, kafka_logging
-from harness.waiting import eventually
+from harness.waiting import holds_within
 from harness.zk_servers import Server
 
 PARTITIONS = 3
@@ -94,7 +94,7 @@ class Cluster:
         def holds():
             shown = self.partitions(topic)
             return len(shown) == PARTITIONS and all(isr == members and leader in members for leader, isr in shown)
-        return eventually(holds, PROGRESS_SECONDS, 0.1)
+        return holds_within(holds, PROGRESS_SECONDS, 0.1)
 
     def name(self, number):
         return f"{'Java' if number in self.java else 'our'} broker {number}"

@@ -13,7 +13,7 @@ import urllib.request
 
 from harness.foreign_timeout import ForeignTimeout
 from harness.free_port import free_port
-from harness.waiting import eventually
+from harness.waiting import holds_within
 from harness.zk_servers import SKIPPED, Server, java_command, java_jars
 
 START_SECONDS = 30
@@ -218,7 +218,7 @@ class RecordLoad:
             if self.process.poll() is not None:
                 raise RuntimeError(f"the producer ended with {self.process.returncode}")
             return self.acknowledged() >= wanted
-        if not eventually(grown, seconds, 0.002):
+        if not holds_within(grown, seconds, 0.002):
             raise ProducerStalled(f"no record has been acknowledged for {seconds} s")
 
     def finish(self):

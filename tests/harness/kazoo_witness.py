@@ -2,7 +2,7 @@
 import logging
 import sys
 
-from harness.waiting import eventually
+from harness.waiting import holds_within
 from harness.zk_servers import SKIPPED
 
 try:
@@ -33,7 +33,7 @@ class Witness:
         checks.check("kazoo's session lives through it all", KazooState.LOST not in self.states, self.states)
         checks.check("and its ephemeral node", present is not None and present.ephemeralOwner == self.session, present)
         self.client.retry(self.client.set, "/setting", b"new")
-        checks.check("and its watch, which tells of the one change there is", eventually(lambda: self.seen == [b"old", b"new"]),
+        checks.check("and its watch, which tells of the one change there is", holds_within(lambda: self.seen == [b"old", b"new"]),
                      self.seen)
 
     def close(self):

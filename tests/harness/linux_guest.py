@@ -12,7 +12,7 @@ import tempfile
 
 from harness.kafka_servers import Broker, require
 from harness.paths import SUPPORT
-from harness.waiting import eventually
+from harness.waiting import holds_within
 from harness.zk_servers import SKIPPED
 
 HOST = "10.0.2.2"
@@ -118,5 +118,5 @@ class GuestBroker(Broker):
         command = qemu_command(self.folder, package, [*self.command, self.config], [self.admin_port, *re.findall(r":(\d+)", listeners)])
         with open(self.folder / "log", "wb") as log:
             self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
-        eventually(lambda: self.process.poll() is not None or self.ready(), 300, 0.5)
+        holds_within(lambda: self.process.poll() is not None or self.ready(), 300, 0.5)
         return self.wait_ready()

@@ -7,7 +7,7 @@ from harness.dashboard_panels import BOARDS, filled
 from harness.helm_chart import MONITORING, by_kind, find_helm
 from harness.paths import ROOT
 from harness.prometheus import Prometheus
-from harness.waiting import eventually
+from harness.waiting import eventually, holds_within
 
 SECONDS = 120
 # These depend on the machine that runs the test.
@@ -81,7 +81,7 @@ class Monitored:
             self.load()
             empty.difference_update([query for query in empty if any(map(math.isfinite, prometheus.values(query)))])
             return not empty
-        assert eventually(all_have_data, SECONDS, 1), "without data:\n" + "\n".join(sorted(empty)) + "\n" + prometheus.log_text()
+        assert holds_within(all_have_data, SECONDS, 1), "without data:\n" + "\n".join(sorted(empty)) + "\n" + prometheus.log_text()
         for rule in self.rules:
             if rule["alert"] not in MAY_HOLD:
                 eventually(lambda: prometheus.values(f"absent({rule['expr']})") == [1], SECONDS, 0.1, what=f"{rule['alert']} does not hold")

@@ -3,7 +3,7 @@ import json
 import struct
 
 from harness.kafka_messages import APIS, Caller, errors_of, values_of
-from harness.waiting import eventually
+from harness.waiting import holds_within
 
 SECONDS = 60
 # Leaders, coordinators and transactions that are not ready yet. Clients retry these.
@@ -39,7 +39,7 @@ class Transcript(Caller):
     def until(self, holds, name, version=None, /, **request):
         """Repeats the request until holds(response), and returns the last response."""
         responses = []
-        eventually(lambda: responses.append(self.call(name, version, **request)) or holds(responses[-1]), SECONDS, 0.05)
+        holds_within(lambda: responses.append(self.call(name, version, **request)) or holds(responses[-1]), SECONDS, 0.05)
         return responses[-1]
 
     def settled(self, name, version=None, /, **request):

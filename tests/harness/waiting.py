@@ -2,11 +2,11 @@
 import time
 
 
-def eventually(holds, seconds=15, pause=0.02, *, what=None, error=AssertionError, ignore=()):
-    """Calls holds() until it returns a true value, and returns that value. Sleeps for `pause` seconds between two calls.
+def holds_within(holds, seconds=15, pause=0.02, *, ignore=()):
+    """Calls holds() until it returns a true value, and returns that value. Returns False after `seconds`, which the caller must check.
 
-    After `seconds` it returns False. If `what` describes the condition, it raises `error` instead. An exception of a type in `ignore`
-    counts as a false value; any other exception ends the wait.
+    Sleeps for `pause` seconds between two calls. An exception of a type in `ignore` counts as a false value; any other exception ends
+    the wait.
     """
     deadline = time.monotonic() + seconds
     while True:
@@ -16,7 +16,12 @@ def eventually(holds, seconds=15, pause=0.02, *, what=None, error=AssertionError
         except ignore:
             pass
         if time.monotonic() > deadline:
-            if what is None:
-                return False
-            raise error(f"not within {seconds} s: {what}")
+            return False
         time.sleep(pause)
+
+
+def eventually(holds, seconds=15, pause=0.02, *, what="the condition holds", error=AssertionError, ignore=()):
+    """Waits like holds_within, but raises `error` after `seconds`. Its message names the condition with the words of `what`."""
+    if value := holds_within(holds, seconds, pause, ignore=ignore):
+        return value
+    raise error(f"not within {seconds} s: {what}")

@@ -5,7 +5,7 @@ import struct
 import threading
 import time
 
-from harness.waiting import eventually
+from harness.waiting import holds_within
 from harness.zk_client import (CHILDREN, CLOSE, CREATE, DELETE, EPHEMERAL, EVENT_XID, GET, SESSION_MOVED, SET, SET_WATCHES, SET_WATCHES_XID,
                                SYNC, Client, create, number, read, set_data, set_watches, text, word)
 
@@ -231,7 +231,7 @@ class Workload:
     def wait_for(self, count):
         """Until so many further writes are acknowledged."""
         wanted = len(self.acknowledged) + count
-        if not eventually(lambda: len(self.acknowledged) >= wanted, PROGRESS_SECONDS, 0.005):
+        if not holds_within(lambda: len(self.acknowledged) >= wanted, PROGRESS_SECONDS, 0.005):
             raise RuntimeError(f"{wanted - len(self.acknowledged)} of {count} writes are not acknowledged in {PROGRESS_SECONDS} s")
 
     def longest_pause(self, since):

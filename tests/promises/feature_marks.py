@@ -12,7 +12,7 @@ import tempfile
 from harness.kafka_cluster import Cluster
 from harness.kafka_servers import START_SECONDS, Broker, Checks, JavaBroker, kafka_jars, kafka_logging
 from harness.old_releases import RELEASES, build_release
-from harness.waiting import eventually
+from harness.waiting import holds_within
 from harness.zk_servers import SKIPPED
 
 SETTINGS = ["min.insync.replicas=1", "default.replication.factor=2", "offsets.topic.replication.factor=2",
@@ -47,10 +47,10 @@ def check_other(checks, cluster, name, other, refusal):
     named_before = first.log_text(LOG_BYTES).count(named)
     other.spawn()
     checks.check(f"the controller says that {name} gets no partitions",
-                 eventually(lambda: first.log_text(LOG_BYTES).count(named) > named_before, START_SECONDS), first.log_text())
+                 holds_within(lambda: first.log_text(LOG_BYTES).count(named) > named_before, START_SECONDS), first.log_text())
     checks.check(f"{name} is in no ISR", cluster.in_sync("orders", {0}), cluster.partitions("orders"))
     first.stop()
-    checks.check(f"{name} gives up its election", eventually(lambda: refusal in other.log_text(20000), START_SECONDS), other.log_text())
+    checks.check(f"{name} gives up its election", holds_within(lambda: refusal in other.log_text(20000), START_SECONDS), other.log_text())
     checks.check("there is no controller", "brokerid" not in cluster.shell("get", "/controller"))
 
     first.start()
@@ -64,7 +64,7 @@ def check_other(checks, cluster, name, other, refusal):
     checks.check(f"{name} leads", cluster.in_sync("orders", {1}), cluster.partitions("orders"))
     checks.equal(f"{name} serves every record", read(), records)
     first.start()
-    checks.check(f"{name} is the controller", eventually(lambda: cluster.controller() == 1), cluster.controller())
+    checks.check(f"{name} is the controller", holds_within(lambda: cluster.controller() == 1), cluster.controller())
     assert cluster.in_sync("orders", {0, 1})
     other.stop()
     second.start()

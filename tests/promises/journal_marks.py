@@ -14,7 +14,7 @@ import sys
 from harness.journals import USE_JOURNAL, has_journal, journal_figure
 from harness.kafka_servers import START_SECONDS, Broker, Checks, JavaBroker, kafka_jars, kafka_logging, pair
 from harness.old_releases import RELEASES, build_release
-from harness.waiting import eventually
+from harness.waiting import holds_within
 from harness.zk_servers import SKIPPED
 
 
@@ -30,7 +30,7 @@ def kcat(broker, *words, lines=None):
 def crash_with_journal(broker, recover):
     """Returns the records. The segment lacks the last ones, as after a loss of power."""
     kcat(broker, "-P", lines="first\n")
-    assert eventually(lambda: "now share a journal" in broker.log_text())
+    assert holds_within(lambda: "now share a journal" in broker.log_text())
     segment = broker.data / "orders-0" / f"{0:020}.log"
     synced_bytes = segment.stat().st_size
     kcat(broker, "-P", lines="second\nthird\n")

@@ -20,7 +20,7 @@ import yaml
 
 from harness.free_port import free_port
 from harness.kafka_servers import Broker, Checks
-from harness.waiting import eventually
+from harness.waiting import holds_within
 from harness.zk_servers import Server
 
 HERE = pathlib.Path(__file__).resolve().parent
@@ -103,7 +103,7 @@ def of_operator(binaries, checkout, scratch):
             "kafkatopic/demo", "--timeout=30s"]
     with subprocess.Popen(command, stderr=subprocess.DEVNULL) as operator:
         try:
-            assert eventually(lambda: subprocess.run(wait, capture_output=True).returncode == 0, 30), "the quickstart is not ready"
+            assert holds_within(lambda: subprocess.run(wait, capture_output=True).returncode == 0, 30), "the quickstart is not ready"
             yield from of_admin_port("operator", port)
         finally:
             operator.terminate()

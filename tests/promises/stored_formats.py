@@ -24,7 +24,7 @@ from kazoo.security import make_acl, make_digest_acl
 from harness.journals import USE_JOURNAL, has_journal
 from harness.kafka_messages import Caller, errors_of, values_of
 from harness.kafka_servers import Broker, Checks
-from harness.waiting import eventually
+from harness.waiting import holds_within
 from harness.zk_servers import Server
 
 HERE = pathlib.Path(__file__).resolve().parent
@@ -82,7 +82,7 @@ class Servers:
             with Caller(self.broker.port) as caller:
                 answers.append(caller.call(name, version, **request))
             return not errors_of(answers[-1])
-        assert eventually(succeeds), f"{name}: {answers[-1]}"
+        assert holds_within(succeeds), f"{name}: {answers[-1]}"
         return answers[-1]
 
     def levels(self):
@@ -134,7 +134,7 @@ def fill_format_2(servers):
     """What the programs of format 1 could not store: compacted logs, transactions, ACLs, quotas."""
     servers.create("compacted", segment_bytes="512", cleanup_policy="compact", min_cleanable_dirty_ratio="0")
     servers.produce("compacted", range(100))
-    assert eventually(lambda: len(servers.records("compacted")) < 25)
+    assert holds_within(lambda: len(servers.records("compacted")) < 25)
     servers.create("transactions", segment_bytes="2048")
     servers.produce("transactions", range(10), "-X", "transactional.id=committed")
     command = ["kcat", "-b", servers.broker.address, "-P", "-t", "transactions", "-X", "transactional.id=aborted",
@@ -142,10 +142,10 @@ def fill_format_2(servers):
     with subprocess.Popen(command, stdin=subprocess.PIPE, text=True) as aborted:
         aborted.stdin.write(f"{'aborted ' * 10}\n" * 30)
         aborted.stdin.flush()
-        assert eventually(lambda: len(servers.records("transactions", "read_uncommitted")) > 10)
+        assert holds_within(lambda: len(servers.records("transactions", "read_uncommitted")) > 10)
         aborted.kill()
     servers.produce("transactions", range(10, 20), "-X", "transactional.id=aborted")  # aborts the transaction of its predecessor
-    assert eventually(lambda: len(servers.records("transactions")) == 20)
+    assert holds_within(lambda: len(servers.records("transactions")) == 20)
     rule = dict(resource_type=2, resource_name="plain", resource_pattern_type=3, principal="User:reader", host="*", operation=3,
                 permission_type=3)
     servers.call("CreateAcls", creations=[rule])
@@ -158,11 +158,11 @@ def fill_queue(servers, topic_id):
     start = dict(name="share.auto.offset.reset", config_operation=0, value="earliest")
     servers.call("IncrementalAlterConfigs", resources=[dict(resource_type=GROUP_RESOURCE, resource_name="workers", configs=[start])])
     member = dict(group_id="workers", member_id="worker")
-    assert eventually(lambda: values_of(servers.call("ShareGroupHeartbeat", **member, subscribed_topic_names=["queue"]), "partitions"))
+    assert holds_within(lambda: values_of(servers.call("ShareGroupHeartbeat", **member, subscribed_topic_names=["queue"]), "partitions"))
     with Caller(servers.broker.port) as caller:
         topics = [dict(topic_id=topic_id, partitions=[dict(partition_index=0)])]
-        assert eventually(lambda: values_of(caller.call("ShareFetch", **member, max_wait_ms=500, min_bytes=1, max_records=10, batch_size=10,
-                                                        topics=topics), "first_offset"))
+        assert holds_within(lambda: values_of(caller.call("ShareFetch", **member, max_wait_ms=500, min_bytes=1, max_records=10,
+                                                          batch_size=10, topics=topics), "first_offset"))
         topics[0]["partitions"][0]["acknowledgement_batches"] = [dict(first_offset=0, last_offset=2, acknowledge_types=[1]),
                                                                  dict(first_offset=4, last_offset=4, acknowledge_types=[3])]
         answer = caller.call("ShareAcknowledge", **member, share_session_epoch=-1, topics=topics)
@@ -182,7 +182,7 @@ def fill_format_4(servers):
     offsets = [dict(name="plain", partitions=[dict(partition_index=1, committed_offset=9)])]
     servers.call("TxnOffsetCommit", 5, **producer, group_id="modern", topics=offsets)
     servers.call("EndTxn", 5, **producer, committed=True)
-    assert eventually(lambda: values_of(servers.call("OffsetFetch", 5, group_id="modern", topics=None), "committed_offset"))
+    assert holds_within(lambda: values_of(servers.call("OffsetFetch", 5, group_id="modern", topics=None), "committed_offset"))
 
 
 def queued_offsets(servers):
@@ -196,7 +196,7 @@ def queued_offsets(servers):
                 for offset in range(one["first_offset"], one["last_offset"] + 1)]
 
     topic_id = servers.call("Metadata", 12, topics=[dict(name="queue")])["topics"][0]["topic_id"]
-    return eventually(deliverable)
+    return holds_within(deliverable)
 
 
 def fill_journal(servers):
@@ -267,7 +267,7 @@ def record(binaries, number, scratch):
                 if number >= 4:
                     fill_format_4(servers)
                 synced_part = fill_journal(servers) if number >= 3 else None
-                assert eventually(lambda: read_all(servers) == read_all(servers))
+                assert holds_within(lambda: read_all(servers) == read_all(servers))
                 (servers.root / "expected.json").write_text(json.dumps(read_all(servers), indent=1))
                 if state == "stopped":
                     servers.broker.stop()

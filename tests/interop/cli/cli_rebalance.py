@@ -12,7 +12,7 @@ import tempfile
 
 from harness.kafka_cluster import PARTITIONS, PROGRESS_SECONDS, Cluster
 from harness.kafka_servers import Checks, RecordLoad, kafka_jars, require
-from harness.waiting import eventually
+from harness.waiting import holds_within
 from harness.zk_servers import SKIPPED
 
 
@@ -31,7 +31,7 @@ def rests_on(cluster, checks, topic, brokers):
         rates = cluster.tool("kafka-configs.sh", "--describe", "--entity-type", "brokers").stdout
         return set(",".join(re.findall(r"\tReplicas: (\S+)", shown)).split(",")) == set(brokers) and "throttled" not in shown + rates
 
-    checks.check(f"{topic} is on {', '.join(brokers)}, without a throttle", eventually(holds, PROGRESS_SECONDS, 0.1))
+    checks.check(f"{topic} is on {', '.join(brokers)}, without a throttle", holds_within(holds, PROGRESS_SECONDS, 0.1))
 
 
 def ask_risk(cluster, checks):
@@ -47,7 +47,7 @@ def interrupt(cluster, checks):
     subprocess.run(["kcat", "-P", "-b", cluster.addresses, "-t", "slow", "-X", "batch.num.messages=10"],
                    input=(b"x" * 1000 + b"\n") * 5000, check=True, timeout=60)
     with subprocess.Popen(command(cluster, "--remove-brokers", "0", "--throttle", "1", "--execute")) as process:
-        moves = eventually(lambda: "slow-0" in cluster.tool("kafka-reassign-partitions.sh", "--list").stdout, PROGRESS_SECONDS, 0.1)
+        moves = holds_within(lambda: "slow-0" in cluster.tool("kafka-reassign-partitions.sh", "--list").stdout, PROGRESS_SECONDS, 0.1)
         expect(cluster, checks, "--leaders", 1, "slow-0 is being reassigned")
         process.terminate()
     checks.check("a signal ends a throttled move", moves and process.returncode == 128 + signal.SIGTERM, process)

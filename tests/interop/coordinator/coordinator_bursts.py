@@ -13,7 +13,7 @@ import time
 
 from harness.ensemble import Ensemble
 from harness.kafka_servers import Checks
-from harness.waiting import eventually
+from harness.waiting import eventually, holds_within
 from harness.zk_client import CREATE, EPHEMERAL, EXISTS, GET, SET, Client, create, framed, number, read, set_data
 from harness.zk_servers import Server
 
@@ -71,7 +71,7 @@ def frozen_follower(coordinator: str, checks: Checks) -> None:
             with Client(leader.port, SECONDS) as client:
                 client.open()
                 checks.equal("writes go on", count_successes(client, [(SET, set_data("/", bytes(1_000_000)))] * 30), 30)
-            checks.check("the leader closes the follower's connection with its queue", eventually(lambda: before - sockets(), 5))
+            checks.check("the leader closes the follower's connection with its queue", holds_within(lambda: before - sockets(), 5))
         finally:
             follower.process.send_signal(signal.SIGCONT)
 
@@ -87,7 +87,7 @@ def slow_followers(coordinator: str, checks: Checks) -> None:
                 process.send_signal(signal.SIGSTOP)
             try:
                 written = writer.submit(count_successes, client, [(SET, set_data("/", bytes(1_000_000)))] * 150)
-                eventually(lambda: int(leader.tells("Outstanding")) > 30, SECONDS)
+                eventually(lambda: int(leader.tells("Outstanding")) > 30, SECONDS, what="the leader has a backlog of more than 30 writes")
                 time.sleep(1)
                 checks.check("the leader takes about 32 MiB", int(leader.tells("Outstanding")) < 40, leader.tells("Outstanding"))
             finally:

@@ -19,7 +19,7 @@ import urllib.request
 
 from harness.free_port import free_port
 from harness.kafka_servers import Broker, Checks
-from harness.waiting import eventually
+from harness.waiting import eventually, holds_within
 from harness.zk_client import AUTH_FAILED, CREATE, EXISTS, GET, GET_ACL, WHO_AM_I, Client, acl, create, read, text, word
 from harness.zk_security import SASL_PROVIDER, STORE_PASSWORD, Authority, jaas_file
 from harness.zk_servers import SKIPPED, Server, java_command, java_jars, java_logging
@@ -84,7 +84,7 @@ class Rig:
                 print(self.server.log_text())
 
     def logs(self, piece):
-        return self.is_java or eventually(lambda: piece in self.server.log_text(1 << 20))
+        return self.is_java or holds_within(lambda: piece in self.server.log_text(1 << 20))
 
     @contextlib.contextmanager
     def kazoo(self, user=None):
@@ -187,7 +187,7 @@ def renewal(rig):
     with rig.ca.client(rig.secure, rig.carol) as before:
         before.open()
         renew(rig, "renewed")
-        rig.checks.check("a renewed certificate is used without a restart", eventually(lambda: subject_at(rig, rig.secure) == "renewed", 30, 0.1))
+        rig.checks.check("a renewed certificate is used without a restart", holds_within(lambda: subject_at(rig, rig.secure) == "renewed", 30, 0.1))
         rig.checks.equal("and open connections stay", before.ask(EXISTS, read("/"))[1], 0)
 
 
@@ -281,7 +281,7 @@ def admin_server(rig, port):
                      [status("snapshot", who, Authorization="x509") for who in (rig.own, rig.carol)], [403, 200])
     if not rig.is_java:
         renew(rig, "for-admin")
-        rig.checks.check("the AdminServer takes a renewed certificate", eventually(lambda: subject_at(rig, port) == "for-admin", 30, 0.1))
+        rig.checks.check("the AdminServer takes a renewed certificate", holds_within(lambda: subject_at(rig, port) == "for-admin", 30, 0.1))
 
 
 def forgiven_login(rig):

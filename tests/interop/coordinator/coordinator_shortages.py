@@ -11,7 +11,7 @@ import tempfile
 from harness.ensemble import Ensemble
 from harness.kafka_servers import Checks
 from harness.small_disk import SmallDisk
-from harness.waiting import eventually
+from harness.waiting import eventually, holds_within
 from harness.zk_client import CHILDREN, CLOSE, CREATE, EPHEMERAL, MULTI, SET, SYNC, Client, create, multi, read, set_data, text
 from harness.zk_servers import Server
 from harness.zk_workload import names
@@ -68,7 +68,7 @@ def no_descriptors(coordinator: str, folder: pathlib.Path, checks: Checks) -> No
                 return any("/log." in line and "waiting for a free file" in line for line in server.log_text().splitlines())
 
             sent = 0
-            while sent < 100 and not eventually(log_waits, 0.02) and server.process.poll() is None:
+            while sent < 100 and not holds_within(log_waits, 0.02) and server.process.poll() is None:
                 client.request(SET, set_data("/", "x"))
                 sent += 1
             if checks.check("the server waits for a descriptor", log_waits(), server.log_text()):
@@ -97,7 +97,7 @@ def full_disk(coordinator: str, folder: pathlib.Path, checks: Checks) -> None:
             def padded_logs() -> int:
                 return sum(log.stat().st_size > 100_000 for log in inside.glob("version-2/log.*"))
 
-            checks.check("only the last log has zeros", eventually(lambda: padded_logs() == 1 or write(1) != {0}), padded_logs())
+            checks.check("only the last log has zeros", holds_within(lambda: padded_logs() == 1 or write(1) != {0}), padded_logs())
             disk.fill(server.process)
             checks.equal("on the full disk it writes into the space of the zeros", write(200), {0})
     finally:

@@ -16,7 +16,7 @@ import time
 
 from harness.free_port import free_port
 from harness.kafka_servers import Checks
-from harness.waiting import eventually
+from harness.waiting import holds_within
 from harness.zk_client import (AUTH_FAILED, CREATE, DELETE, EXISTS, GET, MULTI, NO_NODE, OPEN, PING, SET, Client, acl, create, framed,
                                multi, read, set_data, text, word)
 from harness.zk_servers import Server
@@ -250,7 +250,7 @@ class Sweep:
             for client in connections:
                 client.socket.close()
         self.checks.check("idle connections that close are forgotten",
-                          eventually(lambda: self.alive() < IDLE_CONNECTIONS // 10))
+                          holds_within(lambda: self.alive() < IDLE_CONNECTIONS // 10))
 
     def alive(self):
         for line in word(self.server.port, "mntr").splitlines():
@@ -321,10 +321,10 @@ def check_connection_limit(server, checks):
     def another_is_served():
         with Client(server.port) as client:
             return client.open() is not None
-    checks.check("a connection that ends makes room", eventually(another_is_served))
+    checks.check("a connection that ends makes room", holds_within(another_is_served))
     for client in held:
         client.socket.close()
-    checks.check("srvr answers without a whitelist", eventually(lambda: "Mode: standalone" in word(server.port, "srvr")))
+    checks.check("srvr answers without a whitelist", holds_within(lambda: "Mode: standalone" in word(server.port, "srvr")))
     checks.check("ruok is not in the default whitelist", "not in the whitelist" in word(server.port, "ruok"))
     checks.check("nor is a word that changes something", "not in the whitelist" in word(server.port, "srst"))
 

@@ -15,7 +15,7 @@ import urllib.request
 from harness.ensemble import Ensemble
 from harness.free_port import free_port
 from harness.kafka_servers import Checks
-from harness.waiting import eventually
+from harness.waiting import eventually, holds_within
 from harness.zk_client import CREATE, EPHEMERAL, EXISTS, NO_NODE, SYNC, Client, create, read, text
 from harness.zk_servers import Server
 
@@ -114,7 +114,7 @@ def main(coordinator, kinds="ours,ours,ours"):
         checks.check("a follower names the leader", all(
             status == 409 and f"server {leader.number} leads" in json.loads(body)["error"]
             for member, (status, body) in answers.items() if member is not leader), answers)
-        checks.check("all members have it", eventually(lambda: all(has_the_backup(member) for member in ensemble)))
+        checks.check("all members have it", holds_within(lambda: all(has_the_backup(member) for member in ensemble)))
         for member in answers.keys() - {leader}:  # the leader's rate limit may refuse a second snapshot
             check_file_commands(member, checks)
         checks.equal("members whose loop made a blocking call", [str(member) for member in answers
@@ -126,9 +126,9 @@ def main(coordinator, kinds="ours,ours,ours"):
         for member in ensemble:
             member.kill()
         leader = ensemble.start()
-        checks.check("and have it after a restart", eventually(lambda: all(has_the_backup(member) for member in ensemble)))
+        checks.check("and have it after a restart", holds_within(lambda: all(has_the_backup(member) for member in ensemble)))
         checks.equal("writes go on", errors(leader, (CREATE, create("/after"))), [0, 0])
-        checks.check("on every member", eventually(lambda: all(errors(member, (EXISTS, read("/after"))) == [0, 0] for member in ensemble)))
+        checks.check("on every member", holds_within(lambda: all(errors(member, (EXISTS, read("/after"))) == [0, 0] for member in ensemble)))
         alone = next(member for member in ensemble if member.kind == "ours")
         for member in set(ensemble) - {alone}:
             member.kill()

@@ -9,7 +9,7 @@ from ctypes import POINTER, byref, c_char, c_char_p, c_int, c_int64, c_void_p
 
 from harness.ensemble import Ensemble
 from harness.kafka_servers import Checks
-from harness.waiting import eventually
+from harness.waiting import holds_within
 from harness.zk_servers import SKIPPED
 
 CONNECTED = 3
@@ -43,7 +43,7 @@ class CClient:
         self.events = []
         self.watcher = Watcher(lambda _, kind, state, path, context: self.events.append((kind, state, path.decode())))
         self.handle = c_void_p(lib.zookeeper_init(hosts.encode(), self.watcher, 20_000, None, None, 0))
-        if not eventually(lambda: lib.zoo_state(self.handle) == CONNECTED, 20):
+        if not holds_within(lambda: lib.zoo_state(self.handle) == CONNECTED, 20):
             raise RuntimeError("the C client does not connect")
 
     def call(self, function, path, *arguments):
@@ -108,7 +108,7 @@ def survives(ensemble, client, other, checks):
         other.set("/parent", str(member.number).encode())
         other.create(name)
         wanted = {(CHANGED, "/parent"), (CREATED, name), (CHILD, "/parent")}
-        checks.check(f"{member} is killed, and each watch of the C client tells once", eventually(
+        checks.check(f"{member} is killed, and each watch of the C client tells once", holds_within(
             lambda: sorted(told(client)) == sorted(wanted), 20), client.events)
         ensemble.start(member)
     checks.equal("its session is still the same", client.session(), session)
@@ -133,7 +133,7 @@ def main(coordinator):
         survives(ensemble, client, other, checks)
         client.close()
         # The other client may read from a server that has not applied the end of the session yet.
-        checks.check("which goes with the session", eventually(lambda: other.exists("/mine") == NO_NODE, 2))
+        checks.check("which goes with the session", holds_within(lambda: other.exists("/mine") == NO_NODE, 2))
         checks.equal("the nodes of the clients are below their chroot", first.exists("/chroot/parent/1"), OK)
         other.close()
         first.close()

@@ -12,7 +12,7 @@ import sys
 from harness.ensemble import Ensemble
 from harness.kafka_servers import Checks
 from harness.paths import SUPPORT
-from harness.waiting import eventually
+from harness.waiting import holds_within
 from harness.zk_client import CHILDREN, EXISTS, NO_NODE, SYNC, Client, number, read, text
 from harness.zk_servers import SKIPPED, Server, java_command, java_jars, java_logging
 
@@ -45,7 +45,7 @@ def use_replicated_table(checks, query, server):
     query("CREATE TABLE events (n UInt32) ENGINE = ReplicatedMergeTree('/tables/deep/down/events', 'one') ORDER BY n")
     checks.equal("a replica is registered", ask(server, CHILDREN, "/tables/deep/down/events/replicas"), (0, number(1) + text("one")))
     query("DROP TABLE events SYNC")
-    checks.check("and removed with its table", eventually(lambda: ask(server, EXISTS, "/tables/deep/down/events")[0] == NO_NODE))
+    checks.check("and removed with its table", holds_within(lambda: ask(server, EXISTS, "/tables/deep/down/events")[0] == NO_NODE))
 
 
 def main(coordinator):

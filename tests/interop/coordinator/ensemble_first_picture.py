@@ -16,7 +16,7 @@ import time
 from harness.free_port import free_port
 from harness.kafka_servers import Checks
 from harness.kazoo_witness import Witness
-from harness.waiting import eventually
+from harness.waiting import holds_within
 from harness.zk_workload import Workload
 
 SERVERS = (1, 2, 3)
@@ -73,7 +73,7 @@ def begin(machine, checks):
     for server in SERVERS:
         code, output = machine.start(server)
         checks.check(f"server {server} is started", code == 0 and output.endswith("STARTED\n"), output)
-    checks.check("one leads, two follow", eventually(
+    checks.check("one leads, two follow", holds_within(
         lambda: machine.modes(*SERVERS) == ["Mode: follower", "Mode: follower", "Mode: leader"], 30), machine.modes(*SERVERS))
 
 
@@ -91,13 +91,13 @@ def majority(machine, load, checks):
     checks.equal("which says that it does not run", machine.status(first), NOT_RUNNING)
     machine.stop(second)
     checks.check("when a second one is stopped, the last one does not serve either",
-                 eventually(lambda: machine.status(leader) == NOT_RUNNING, 20), machine.status(leader))
+                 holds_within(lambda: machine.status(leader) == NOT_RUNNING, 20), machine.status(leader))
     machine.start(first)
     load.wait_for(100)
-    checks.check("when one comes back they serve", eventually(
+    checks.check("when one comes back they serve", holds_within(
         lambda: machine.modes(first, leader) == ["Mode: follower", "Mode: leader"]), machine.modes(first, leader))
     machine.start(second)
-    checks.check("the other one follows", eventually(lambda: machine.status(second) == "Mode: follower"), machine.status(second))
+    checks.check("the other one follows", holds_within(lambda: machine.status(second) == "Mode: follower"), machine.status(second))
 
 
 def succession(machine, load, checks):
@@ -112,7 +112,7 @@ def succession(machine, load, checks):
     others = [server for server in SERVERS if server != former]
     checks.equal("another one leads", machine.modes(*others), ["Mode: follower", "Mode: leader"])
     machine.start(former)
-    checks.check("the former leader follows", eventually(lambda: machine.status(former) == "Mode: follower"), machine.status(former))
+    checks.check("the former leader follows", holds_within(lambda: machine.status(former) == "Mode: follower"), machine.status(former))
     load.wait_for(100)
 
 

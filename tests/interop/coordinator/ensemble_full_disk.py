@@ -8,7 +8,7 @@ import sys
 from harness.ensemble import SETTLED_SECONDS, Ensemble
 from harness.kafka_servers import Checks
 from harness.small_disk import SmallDisk
-from harness.waiting import eventually
+from harness.waiting import holds_within
 from harness.zk_client import CREATE, GET, SYNC, Client, create, read, text
 from harness.zk_servers import SKIPPED
 
@@ -54,7 +54,7 @@ def main(coordinator):
 
         disk.fill(leader.process)
         acknowledged += write(first, "/during", WRITES_TO_FILL)
-        eventually(lambda: leader.process.poll() is not None, SETTLED_SECONDS)
+        holds_within(lambda: leader.process.poll() is not None, SETTLED_SECONDS)
         checks.equal("the leader exits with the status for a failed disk", leader.process.poll(), EXIT_DISK)
         leader.kill()
 

@@ -15,7 +15,7 @@ import urllib.request
 from harness.ensemble import Ensemble
 from harness.free_port import free_port
 from harness.kafka_servers import Checks
-from harness.waiting import eventually
+from harness.waiting import holds_within
 from harness.zk_client import CHILDREN2, CREATE, SYNC, Client, create, read, text
 
 LOGIN = {"Authorization": "digest operator:secret"}
@@ -103,7 +103,7 @@ def main(coordinator):
         quorum = ask(leader, "/v1/quorum")[1]
         checks.equal("the leader tells", [quorum[name] for name in ("id", "role", "leader", "voters", "ready")],
                      [leader.number, "leader", leader.number, [1, 2, 3], True])
-        checks.check("it knows who is in sync", eventually(lambda: len(ask(leader, "/v1/quorum")[1]["synced"]) == 3), quorum)
+        checks.check("it knows who is in sync", holds_within(lambda: len(ask(leader, "/v1/quorum")[1]["synced"]) == 3), quorum)
         told = ask(heir, "/v1/quorum")[1]
         checks.equal("and a follower", (told["role"], told["leader"], told["ready"]), ("follower", leader.number, True))
         checks.equal("a stranger may not", ask(leader, "/v1/handoff", b"")[0], 401)
@@ -117,7 +117,7 @@ def main(coordinator):
 
         acknowledged = write_until_cut_off(followers[0], hand_over)
         checks.equal("the leader agrees", asked[0][1], 202)
-        checks.check("the next one takes writes", eventually(lambda: first_write(heir), pause=0.002))
+        checks.check("the next one takes writes", holds_within(lambda: first_write(heir), pause=0.002))
         gap = time.monotonic() - asked[0][0]
         print(f"no writes for {gap * 1000:.0f} ms")
         checks.check("a follower leads now", ensemble.settle() in followers)

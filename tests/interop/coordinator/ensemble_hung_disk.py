@@ -13,7 +13,7 @@ from collections.abc import Iterator
 from harness.ensemble import Ensemble
 from harness.free_port import free_port
 from harness.kafka_servers import Checks
-from harness.waiting import eventually
+from harness.waiting import holds_within
 from harness.zk_client import SET, Client, set_data
 from harness.zk_servers import SKIPPED, Server
 
@@ -52,11 +52,11 @@ def write(member: Server, count: int = 1, size: int = 1) -> bool:
 
 
 def has_other_leader(others: list[Server]) -> bool:
-    return bool(eventually(lambda: "leader" in [member.mode() for member in others] and write(others[0]), SECONDS))
+    return bool(holds_within(lambda: "leader" in [member.mode() for member in others] and write(others[0]), SECONDS))
 
 
 def all_take_writes(members: list[Server]) -> bool:
-    return bool(eventually(lambda: all(map(write, members)), SECONDS))
+    return bool(holds_within(lambda: all(map(write, members)), SECONDS))
 
 
 def handoff(leader: Server, others: list[Server]) -> bool:
@@ -86,14 +86,14 @@ def returning_follower(leader: Server, others: list[Server]) -> bool:
     write(leader, 700)
     with hung_disk(leader):
         others[1].spawn()
-        return bool(eventually(lambda: write(others[0]), SECONDS))
+        return bool(holds_within(lambda: write(others[0]), SECONDS))
 
 
 def stalled_follower(leader: Server, others: list[Server]) -> bool:
     """It must send its clients away, because it does not report their sessions."""
     with hung_disk(others[0]):
         write(leader, 120, 1_000_000)
-        return bool(eventually(lambda: not others[0].serves(), SECONDS))
+        return bool(holds_within(lambda: not others[0].serves(), SECONDS))
 
 
 def main(coordinator: str) -> int:

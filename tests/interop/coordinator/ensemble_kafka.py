@@ -14,7 +14,7 @@ import time
 
 from harness.ensemble import Ensemble
 from harness.kafka_servers import Broker, Checks, JavaBroker, RecordLoad, kafka_jars, kafka_logging, require
-from harness.waiting import eventually
+from harness.waiting import holds_within
 from harness.zk_client import CHILDREN, GET, SYNC, read, text
 from harness.zk_servers import SKIPPED
 from harness.zk_workload import Session, names
@@ -84,7 +84,7 @@ class TopicWork(threading.Thread):
     def wait_for(self, count):
         """Until so many further topics have been made."""
         wanted = self.rounds + count
-        if not eventually(lambda: self.error or self.rounds >= wanted, PROGRESS_SECONDS) or self.error:
+        if not holds_within(lambda: self.error or self.rounds >= wanted, PROGRESS_SECONDS) or self.error:
             raise RuntimeError(f"topics cannot be made any more: {self.error!r}")
 
     def finish(self):
@@ -179,7 +179,7 @@ class Drill:
         controller, leader = self.cluster.controller(), self.ensemble.settle()
         controller.kill()
         leader.kill()
-        self.checks.check("another broker controls", eventually(
+        self.checks.check("another broker controls", holds_within(
             lambda: self.cluster.controller() not in (None, controller), 5 * SESSION_SECONDS))
         self.load.wait_for(ACKNOWLEDGED_BETWEEN)
         self.ensemble.start(leader)
@@ -206,9 +206,9 @@ def run(cluster, rdkafka_load, checks):
     checks.check(f"records: {told.splitlines()[-1]}", holds, told)
     wanted = work.kept | {"load"}
     checks.check(f"of {work.rounds} topics those are left that were not deleted",
-                 eventually(lambda: cluster.children("/brokers/topics") - {"__consumer_offsets"} == wanted),
+                 holds_within(lambda: cluster.children("/brokers/topics") - {"__consumer_offsets"} == wanted),
                  f"{cluster.children('/brokers/topics')} instead of {wanted}")
-    checks.check("and every broker knows them", eventually(lambda: all(topics_of(broker) == wanted for broker in cluster.brokers)),
+    checks.check("and every broker knows them", holds_within(lambda: all(topics_of(broker) == wanted for broker in cluster.brokers)),
                  [topics_of(broker) for broker in cluster.brokers])
 
 

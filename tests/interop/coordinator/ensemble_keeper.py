@@ -11,7 +11,7 @@ import sys
 from harness.ensemble import Ensemble
 from harness.free_port import free_port
 from harness.kafka_servers import Checks
-from harness.waiting import eventually
+from harness.waiting import holds_within
 from harness.zk_client import CHILDREN, CREATE, EPHEMERAL, EXISTS, GET, MULTI, NO_NODE, SYNC, Client, create, multi, number, read, text
 from harness.zk_servers import anywhere
 
@@ -34,7 +34,7 @@ def offers(member):
 
 
 def check_offers(checks, what, members, wanted):
-    checks.check(what, eventually(lambda: all(offers(member) == wanted for member in members)), [offers(member) for member in members])
+    checks.check(what, holds_within(lambda: all(offers(member) == wanted for member in members)), [offers(member) for member in members])
 
 
 def check_operations(checks, member, name):

@@ -13,7 +13,7 @@ import tempfile
 from harness.ensemble import Ensemble
 from harness.kafka_servers import Checks, require
 from harness.kdc import REALM, key_distribution_center
-from harness.waiting import eventually
+from harness.waiting import holds_within
 from harness.zk_security import SASL_PROVIDER
 from harness.zk_servers import java_command, java_jars, java_logging
 
@@ -52,7 +52,7 @@ def main(binaries, kinds="ours,ours,ours"):
                 stranger.config.write_text(stranger.config.read_text() + write_jaas(folder, "stranger", principal) + "\n")
                 stranger.spawn()
                 checks.check(f"{principal} has a ticket, but is no server",
-                             eventually(lambda: f"{principal}@{REALM} is not of the host" in witness.log_text(1 << 20), 60), witness.last_lines())
+                             holds_within(lambda: f"{principal}@{REALM} is not of the host" in witness.log_text(1 << 20), 60), witness.last_lines())
                 checks.equal("and stays out", stranger.answers() and stranger.mode(), "")
     return checks.exit_code()
 

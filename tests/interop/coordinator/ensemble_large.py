@@ -11,7 +11,7 @@ from functools import partial
 
 from harness.ensemble import Ensemble
 from harness.kafka_servers import Checks
-from harness.waiting import eventually
+from harness.waiting import holds_within
 from harness.zk_client import (ADD_WATCH, CHILDREN, CREATE, EVENT_XID, GET, MULTI, MULTI_READ, SET, SET_WATCHES2, SET_WATCHES_XID, SYNC,
                                Client, create, multi, number, read, set_data, text, texts)
 from harness.zk_workload import names
@@ -55,7 +55,7 @@ def parts(ensemble, checks):
 def misses_much(ensemble, checks):
     """A follower that was away while much was written, though little beside the whole tree."""
     leader = ensemble.settle()
-    checks.check("the leader has written a snapshot of it all", eventually(lambda: any(
+    checks.check("the leader has written a snapshot of it all", holds_within(lambda: any(
         file.stat().st_size > PARTS * 64 for file in leader.data.glob("version-2/snapshot.*") if file.suffix != ".tmp")))
     late = next(member for member in ensemble if member is not leader)
     words = WHOLE_TREE.get(late.kind, WHOLE_TREE_OF_JAVA)

@@ -12,7 +12,7 @@ import time
 
 from harness.ensemble import Ensemble
 from harness.kafka_servers import Checks
-from harness.waiting import eventually
+from harness.waiting import holds_within
 from harness.zk_client import (CLOSE, CREATE, EPHEMERAL, EVENT_XID, EXISTS, NO_NODE, SET, SET_WATCHES, SET_WATCHES_XID, SYNC, Client,
                                create, read, set_data, set_watches, text, word)
 from harness.zk_servers import Server, java_command, java_jars, java_logging
@@ -106,7 +106,7 @@ class Mixture:
             for member in others:
                 member.pause()
             client.request(CREATE, create(path))
-            logged = eventually(lambda: any(path.encode() in log.read_bytes() for log in leader.data.glob("version-2/log.*")))
+            logged = holds_within(lambda: any(path.encode() in log.read_bytes() for log in leader.data.glob("version-2/log.*")))
             self.checks.check(f"{leader} logs a write that the others do not get", logged)
             leader.kill()
             for member in others:

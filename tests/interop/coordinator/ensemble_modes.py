@@ -10,7 +10,7 @@ import sys
 
 from harness.ensemble import Ensemble
 from harness.kafka_servers import Checks
-from harness.waiting import eventually
+from harness.waiting import holds_within
 from harness.zk_client import (CLOSE, CREATE, EPHEMERAL, EXISTS, GET, MULTI, PING, SET, SYNC, Client, connect, create, multi, read,
                                set_data, text, word)
 
@@ -60,7 +60,7 @@ def settled_count(follower, leader):
         seen.append(counts(follower)[0])
         return seen[-1] == seen[-2] == counts(leader)[0]
 
-    assert eventually(is_settled, pause=0.2)
+    assert holds_within(is_settled, pause=0.2)
     return seen[-1]
 
 
@@ -111,7 +111,7 @@ def main(coordinator):
 
         for member in others:
             member.kill()
-        checks.check("both serve reads soon", eventually(lambda: [mode_of(member) for member in (ours, java)] == ["ro", "ro"]))
+        checks.check("both serve reads soon", holds_within(lambda: [mode_of(member) for member in (ours, java)] == ["ro", "ro"]))
         pairs = zip(without_a_leader(ours, ended, known), without_a_leader(java, ended_there, known_there), strict=True)
         for found, wanted in pairs:
             checks.equal(f"without a leader: {wanted[0]}", found[1:], wanted[1:])

@@ -12,7 +12,7 @@ from functools import partial
 from harness.ensemble import Ensemble
 from harness.free_port import free_port
 from harness.kafka_servers import Checks
-from harness.waiting import eventually
+from harness.waiting import holds_within
 from harness.zk_client import CREATE, EPHEMERAL, EXISTS, GET, NO_NODE, SET, SYNC, Client, create, read, set_data, text, word
 from harness.zk_workload import Workload
 
@@ -68,7 +68,7 @@ def kills(ensemble, observers, checks):
             alive = serves(ensemble.settle(), observer, checks)
             observer.kill()
             load.wait_for(100)
-            checks.check("which ends with the session when the observer is killed", eventually(lambda: is_gone(ensemble, alive)))
+            checks.check("which ends with the session when the observer is killed", holds_within(lambda: is_gone(ensemble, alive)))
             observer.spawn()
         leader = ensemble.settle()
         for voter in sorted(voters(ensemble), key=lambda member: member is leader):
@@ -91,7 +91,7 @@ def no_quorum(ensemble, checks):
     for member in others:
         member.kill()
     checks.check("without a quorum of the voters nobody serves",
-                 eventually(lambda: not any(member.serves() for member in ensemble if member not in others)))
+                 holds_within(lambda: not any(member.serves() for member in ensemble if member not in others)))
 
 
 def main(coordinator, kinds=MEMBERS, masters=None):

@@ -15,7 +15,7 @@ from harness.ensemble import Ensemble
 from harness.ensemble_load import SETTINGS, WRITES_BETWEEN, Faults, under_load
 from harness.failing_disks import Disk, fail_power, folder_of_images, skip
 from harness.kafka_servers import Checks
-from harness.waiting import eventually
+from harness.waiting import holds_within
 
 PURGES = ["autopurge.purgeInterval=1"]  # also at each start
 WRITES_BEFORE_CONTROL = 2000
@@ -60,7 +60,7 @@ def control(ensemble, zk_load, checks):
     written = ensemble.folder / "acknowledged"
     servers = ",".join(member.address for member in ensemble)
     with subprocess.Popen([zk_load, "write", servers, written, "4"]) as load:
-        enough = eventually(lambda: written.exists() and written.read_bytes().count(b"\n") > WRITES_BEFORE_CONTROL)
+        enough = holds_within(lambda: written.exists() and written.read_bytes().count(b"\n") > WRITES_BEFORE_CONTROL)
         load.kill()
     fail_power(ensemble.members)
     ensemble.start()

@@ -11,7 +11,7 @@ import urllib.request
 from harness.ensemble import Ensemble
 from harness.free_port import free_port
 from harness.kafka_servers import Checks
-from harness.waiting import eventually
+from harness.waiting import holds_within
 from harness.zk_client import GET, Client, read, word
 
 NOT_SERVING = "This ZooKeeper instance is not currently serving requests"
@@ -28,7 +28,7 @@ class Pages:
 
 def without_a_quorum(member, pages, checks):
     """A liveness probe must not end a server that waits for the others."""
-    checks.check("a member alone answers", eventually(lambda: member.status().strip() == NOT_SERVING))
+    checks.check("a member alone answers", holds_within(lambda: member.status().strip() == NOT_SERVING))
     for name, answer in (("ruok", "imok"), ("isro", "null"), ("gtmk", "306")):
         checks.equal(f"{name} without a quorum", word(member.port, name), answer)
     checks.check("envi without a quorum", "zookeeper.version=" in word(member.port, "envi"))

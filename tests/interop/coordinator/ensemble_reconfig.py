@@ -15,7 +15,7 @@ from kazoo.exceptions import BadVersionError, NewConfigNoQuorumError
 
 from harness.ensemble import Ensemble
 from harness.kafka_servers import Checks
-from harness.waiting import eventually
+from harness.waiting import holds_within
 from harness.zk_client import GET, Client, read
 from harness.zk_servers import java_command, java_jars, java_logging
 from harness.zk_workload import Workload
@@ -74,7 +74,7 @@ class Changes:
         def agree():
             shown = [configuration(member) for member in running]
             return None not in shown and len(set(map(str, shown))) == 1 and shown[0][-1] == voters
-        self.checks.check("and every server says so", eventually(agree), [configuration(member) for member in running])
+        self.checks.check("and every server says so", holds_within(agree), [configuration(member) for member in running])
 
 
 def alone(coordinator, zkcli, checks):
@@ -140,7 +140,7 @@ def mixed(coordinator, zkcli, checks):
                 member.kill()
                 member.change()
                 ensemble.start(member)
-                checks.check(f"{member} goes on with the files of the other kind", eventually(member.serves))
+                checks.check(f"{member} goes on with the files of the other kind", holds_within(member.serves))
             load.wait_for(50)
         checks.equal("what clients saw is as promised", load.check()[:5], [])
         load.close()

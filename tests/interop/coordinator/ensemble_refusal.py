@@ -8,7 +8,7 @@ import time
 
 from harness.ensemble import SETTLED_SECONDS, Ensemble
 from harness.kafka_servers import Checks
-from harness.waiting import eventually
+from harness.waiting import holds_within
 
 ATTEMPTS = 15
 SECONDS_MIN = 1.5  # with a tick of 500 ms, each attempt from the ninth on waits for 250 ms
@@ -23,7 +23,7 @@ def main(coordinator):
         (member.data / "version-2/acceptedEpoch").write_text(str(2**31 - 1))
         began = time.monotonic()
         member.spawn()
-        keeps_trying = eventually(lambda: leader.log_text(1 << 20).count("which is out of range") >= ATTEMPTS, SETTLED_SECONDS)
+        keeps_trying = holds_within(lambda: leader.log_text(1 << 20).count("which is out of range") >= ATTEMPTS, SETTLED_SECONDS)
         seconds = time.monotonic() - began
         checks.check("the refused member keeps trying", keeps_trying, ensemble.report())
         checks.check("it waits between its attempts", seconds >= SECONDS_MIN, f"{ATTEMPTS} attempts took {seconds:.2f} s")

@@ -12,7 +12,7 @@ import tempfile
 from harness.ensemble import Ensemble
 from harness.free_port import free_port
 from harness.kafka_servers import Checks
-from harness.waiting import eventually
+from harness.waiting import holds_within
 from harness.zk_client import CREATE, EXISTS, SYNC, Client, create, read, text
 from harness.zk_security import SASL_PROVIDER, Authority, jaas_file
 from harness.zk_servers import java_command, java_jars, java_logging
@@ -52,7 +52,7 @@ def all_get_a_write(ensemble, through, path):
             return False
         return True
 
-    return eventually(attempt, 60, 0.1)
+    return holds_within(attempt, 60, 0.1)
 
 
 def switch_on(checks, ensemble):
@@ -102,7 +102,7 @@ def strangers(checks, ensemble, ca, folder):
         before = len(witness.log_text(1 << 24))
         member.config.write_text(good)
         restart(member, lines)
-        checks.check(f"{what}: the log says so", eventually(lambda: reason in witness.log_text(1 << 24)[before:], 60), witness.last_lines())
+        checks.check(f"{what}: the log says so", holds_within(lambda: reason in witness.log_text(1 << 24)[before:], 60), witness.last_lines())
         checks.equal(f"{what}: the server has no part in the ensemble", member.answers() and member.mode(), "")
     member.config.write_text(good)
     restart(member, [])

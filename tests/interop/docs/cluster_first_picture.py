@@ -12,7 +12,7 @@ import sys
 
 from harness.kafka_servers import Checks
 from harness.page_shell import type_page
-from harness.waiting import eventually
+from harness.waiting import holds_within
 from harness.zk_servers import SKIPPED
 
 SECONDS = 240
@@ -33,9 +33,9 @@ def walk(shell, folder, checks):
     for block in shell:
         if "$lost" in block:
             wanted = acknowledged() + 20
-            checks.check("the producer goes on", eventually(lambda: acknowledged() >= wanted, PROGRESS_SECONDS), block)
+            checks.check("the producer goes on", holds_within(lambda: acknowledged() >= wanted, PROGRESS_SECONDS), block)
         if "read.txt" in block:
-            checks.check("the three replicas hold the same bytes", eventually(replicas_agree, PROGRESS_SECONDS))
+            checks.check("the three replicas hold the same bytes", holds_within(replicas_agree, PROGRESS_SECONDS))
     summary = json.loads(sent.read_text().splitlines()[-1])
     checks.equal("every message was acknowledged", summary["acked"], summary["sent"])
     checks.equal("and read once, in order", (folder / "read.txt").read_text().split(), [str(number) for number in range(summary["sent"])])

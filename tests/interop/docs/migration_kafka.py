@@ -18,7 +18,7 @@ from harness.kafka_servers import Checks, RecordLoad, kafka_jars, kafka_logging
 from harness.kraft import kafka_4_jars
 from harness.page_shell import type_page
 from harness.paths import SUPPORT
-from harness.waiting import eventually
+from harness.waiting import eventually, holds_within
 from harness.zk_servers import SKIPPED, java_command
 
 SECONDS = 500
@@ -88,13 +88,13 @@ class Payments:
             return
         wanted = len(self.read_by("billing")) + READ_EACH_TIME
         self.checks.check("transactions are committed and read",
-                          eventually(lambda: len(self.read_by("billing")) >= wanted, PROGRESS_SECONDS))
+                          holds_within(lambda: len(self.read_by("billing")) >= wanted, PROGRESS_SECONDS))
         if "switch_off || true" in block:
             refusal = shown.rpartition("Could not disable")[2]
             self.checks.check("the refusal names both groups", "billing" in refusal and "workers" in refusal, refusal)
             paid = set(self.read_by("billing"))
             self.checks.check("the queue delivers every payment",
-                              eventually(lambda: paid <= set(self.read_by("workers")), PROGRESS_SECONDS))
+                              holds_within(lambda: paid <= set(self.read_by("workers")), PROGRESS_SECONDS))
             row = self.tool("kafka-transactions.sh", "describe", "--transactional-id", "payer").splitlines()[-1].split()
             self.checks.check("each transaction has had an epoch of its own", int(row[3]) > 2, row)
 
@@ -109,7 +109,7 @@ class Payments:
             return sorted(map(int, printed.split()))
 
         stop("producer")
-        eventually(lambda: self.read_by("billing") == stored(), PROGRESS_SECONDS, 0.5)
+        holds_within(lambda: self.read_by("billing") == stored(), PROGRESS_SECONDS, 0.5)
         committed, queued = stored(), self.read_by("workers")
         self.checks.equal("every committed payment is there once", committed, list(range(len(committed))))
         self.checks.equal("the consumer has read each once, with both protocols", self.read_by("billing"), committed)

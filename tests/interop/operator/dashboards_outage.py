@@ -16,7 +16,7 @@ from harness.kafka_servers import require
 from harness.monitored_cluster import SECONDS, Monitored
 from harness.operator_cluster import run_steps
 from harness.prometheus import Prometheus
-from harness.waiting import eventually
+from harness.waiting import eventually, holds_within
 
 PARTITIONS = 56  # of the topics demo and __consumer_offsets
 
@@ -44,7 +44,7 @@ class Outages:
     def expect(self, wanted):
         def seen():
             return {title: self.shown(title) for title in wanted}
-        assert eventually(lambda: seen() == wanted, SECONDS, 0.3, ignore=OSError), f"wanted {wanted}\nshown {seen()}"
+        assert holds_within(lambda: seen() == wanted, SECONDS, 0.3, ignore=OSError), f"wanted {wanted}\nshown {seen()}"
 
     def healthy(self):
         self.expect({"brokers/Brokers": (3, "green"), "brokers/Controllers": (1, "green"), "brokers/Offline partitions": (0, "green"),

@@ -22,7 +22,7 @@ from harness.free_port import free_port
 from harness.kafka_servers import require
 from harness.operator_cluster import run_steps
 from harness.prometheus import get
-from harness.waiting import eventually
+from harness.waiting import eventually, holds_within
 
 SECONDS = 120
 POSTGRES = pathlib.Path("/usr/lib/postgresql/15/bin")
@@ -79,8 +79,8 @@ def fail_over(cluster, settings, first, second):
 
     leader = cluster.get("cens", "zookeeper")["status"]["leader"]
     cluster.kubectl("delete", "pod", leader, "--wait=false")
-    assert not eventually(lambda: second.sql("select pg_is_in_recovery()") != "t" or first.sql("select pg_is_in_recovery()") != "f",
-                          settings["bootstrap"]["dcs"]["ttl"] + 5, 0.5), "the loss of the ensemble's leader disturbed PostgreSQL"
+    assert not holds_within(lambda: second.sql("select pg_is_in_recovery()") != "t" or first.sql("select pg_is_in_recovery()") != "f",
+                            settings["bootstrap"]["dcs"]["ttl"] + 5, 0.5), "the loss of the ensemble's leader disturbed PostgreSQL"
     print("ok: no failover without the ensemble's leader", flush=True)
 
     first.crash()

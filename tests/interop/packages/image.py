@@ -245,7 +245,7 @@ class Case:
             shown = self.root.run("sh", "-c", service["health"], environment=self.environment(service), mounts=self.mounts(service))
             if shown.returncode == 0:
                 return ""
-        return shown.stdout
+        return f"the health check exits with status {shown.returncode}: {shown.stdout}"
 
     def owners(self):
         """Users who have written to the volumes."""

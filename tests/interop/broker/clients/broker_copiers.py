@@ -17,7 +17,7 @@ import time
 from harness.kafka_asker import Peer
 from harness.kafka_cluster import PARTITIONS, Cluster
 from harness.kafka_servers import Checks, kafka_jars, kafka_logging, require
-from harness.waiting import eventually
+from harness.waiting import eventually, holds_within
 from harness.zk_servers import SKIPPED, java_command
 
 SECONDS = 180  # for anything that is waited for
@@ -150,7 +150,7 @@ def kill_during(cluster, copier, role, state):
             coordinator = copier.leader_in(TRANSACTIONS)
             if {victim, coordinator} <= cluster.all:
                 peer = Peer(cluster.brokers[coordinator].address)
-                if eventually(lambda: copier.is_in(state, peer), 2, 0.0005):
+                if holds_within(lambda: copier.is_in(state, peer), 2, 0.0005):
                     killed.append(cluster.brokers[victim])
                     killed[0].kill()
         return killed
@@ -207,7 +207,7 @@ def check_output(cluster, checks, jars, copiers):
     for copier, copied in zip(copiers, read_committed(cluster, jars)):
         wrong = next((f"{value} where {due} is due" for due, value in enumerate(copied) if value != due), None)
         checks.check(f"{copier.name}: {len(copied)} inputs are there once and in order", copied and not wrong, wrong)
-        checks.check(f"{copier.name}: its offset is behind the last of them", eventually(lambda: copier.committed() == len(copied), SECONDS, 0.5),
+        checks.check(f"{copier.name}: its offset is behind the last of them", holds_within(lambda: copier.committed() == len(copied), SECONDS, 0.5),
                      copier.committed())
         checks.check(f"{copier.name}: no acknowledged commit is lost", copier.acknowledged() <= len(copied), copier.acknowledged())
         everything = cluster.kcat("-C", "-t", "output", "-p", str(copier.partition), "-e", "-q", "-X", "isolation.level=read_uncommitted",

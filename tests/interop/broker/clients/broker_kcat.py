@@ -8,7 +8,7 @@ import subprocess
 import sys
 
 from harness.kafka_servers import Checks, pair, require
-from harness.waiting import eventually
+from harness.waiting import holds_within
 
 CODECS = ("none", "gzip", "snappy", "lz4", "zstd")
 QUICK = ("-X", "fetch.wait.max.ms=20")  # how long the end of a partition takes to be seen
@@ -75,7 +75,7 @@ def check_acknowledgements(kcat):
         def all_there(topic=topic, found=found):
             found[:] = kcat.consume(topic, "-p", "0")
             return len(found) >= len(LINES)
-        eventually(all_there)
+        holds_within(all_there)
         kcat.checks.equal(f"acks={acks}: everything arrives", found, LINES)
     kcat.produce("idempotent", LINES, "-p", "0", "-X", "enable.idempotence=true", "-X", "batch.num.messages=10")
     kcat.checks.equal("an idempotent producer is served", kcat.consume("idempotent", "-p", "0"), LINES)

@@ -29,7 +29,7 @@ from harness.kafka_servers import Checks, kafka_jars
 from harness.paths import SUPPORT
 from harness.sasl_cluster import Provider, jaas, mechanism_line
 from harness.secure_cluster import SecureCluster
-from harness.waiting import eventually
+from harness.waiting import holds_within
 from harness.zk_servers import SKIPPED, Server
 
 AT_ONCE = 12  # the tests mostly wait
@@ -247,10 +247,10 @@ def run_with_kills(checks, jobs):
             victim = others[kills % len(others)]
             victim.kill()
             kills += 1
-            gone = eventually(lambda: victim.address not in cluster.shell("get", f"/brokers/ids/{victim.id}"), 60, 0.5)
+            gone = holds_within(lambda: victim.address not in cluster.shell("get", f"/brokers/ids/{victim.id}"), 60, 0.5)
             time.sleep(DOWN_SECONDS)
             victim.start()
-            is_back = gone and eventually(cluster.is_fully_replicated, 90, 0.5)
+            is_back = gone and holds_within(cluster.is_fully_replicated, 90, 0.5)
             if not checks.check(f"kill {kills}: {cluster.name(victim.id)} was missed and is in sync again", is_back):
                 break
     checks.check(f"at least {KILLS_AT_LEAST} kills", kills >= KILLS_AT_LEAST, kills)

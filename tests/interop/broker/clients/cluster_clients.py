@@ -21,7 +21,7 @@ from harness.ensemble import Ensemble
 from harness.kafka_cluster import PARTITIONS, Cluster
 from harness.kafka_servers import Checks, kafka_logging, shorten
 from harness.paths import CLIENT_SOURCES, HARNESS, SUPPORT
-from harness.waiting import eventually
+from harness.waiting import holds_within
 from harness.zk_servers import SKIPPED, java_command, java_jars
 
 LINES = 200
@@ -53,7 +53,7 @@ def look_at_lag(cluster, checks, pipe):
         return sum(map(int, values)) if values and all(value.isdigit() for value in values) else None
 
     def comes_to(wanted):
-        return eventually(lambda: lag() == wanted, PATIENCE_SECONDS, 0.1)
+        return holds_within(lambda: lag() == wanted, PATIENCE_SECONDS, 0.1)
 
     checks.check(f"{pipe.name}: the group comes to have no lag", comes_to(0), lag())
     pipe.stop(pipe.processes.pop())
@@ -214,7 +214,7 @@ class Pipe:
         return self.client.missing(whole, self.written)
 
     def all_read(self):
-        return eventually(lambda: not self.missing(), PATIENCE_SECONDS, 0.05)
+        return holds_within(lambda: not self.missing(), PATIENCE_SECONDS, 0.05)
 
     def finish(self):
         """Ends the lines. Whether a program that reads its standard input ends in order then, and each other one still runs."""

@@ -21,7 +21,7 @@ from harness.kafka_messages import Caller, values_of
 from harness.kafka_servers import Checks, kafka_logging, require
 from harness.kraft import KAFKA_4_VERSION
 from harness.paths import CLIENT_SOURCES
-from harness.waiting import eventually
+from harness.waiting import eventually, holds_within
 from harness.zk_servers import SKIPPED, java_command, java_jars
 
 SECONDS = 240  # for anything that is waited for
@@ -112,7 +112,7 @@ def wait_until_counted(cluster, port, lines, when):
         ask_worker(port, "POST", "source/restart?includeTasks=true&onlyFailed=true")  # as its operator would
         return f"n{due} 1" in read(cluster, "counts")
     due = max(len(lines) - 1, 0)
-    if not eventually(holds, SECONDS, 0.5):
+    if not holds_within(holds, SECONDS, 0.5):
         raise RuntimeError(f"line {due} is not counted {when}")
     print(f"-- line {due} is counted {when}", flush=True)
 
@@ -120,7 +120,7 @@ def wait_until_counted(cluster, port, lines, when):
 def check_results(cluster, checks, lines):
     steps = collections.Counter(word for line in lines for word in line.split())
     wanted = sorted(f"{word} {step + 1}" for word, count in steps.items() for step in range(count))
-    eventually(lambda: len(read(cluster, "counts")) >= len(wanted), SECONDS, 0.5)
+    holds_within(lambda: len(read(cluster, "counts")) >= len(wanted), SECONDS, 0.5)
     checks.equal(f"Connect has written each of {len(lines)} lines once", sorted(read(cluster, "lines")), sorted(lines))
     checks.equal(f"Streams has counted each of {len(wanted)} words once", sorted(read(cluster, "counts")), wanted)
     print(f"-- aborted: {len(read(cluster, 'lines', 'read_uncommitted')) - len(lines)} lines, "
@@ -133,7 +133,7 @@ def check_version_2(cluster, checks, restarts):
         with Caller(broker.port) as caller:
             ids = values_of(caller.call("ListTransactions"), "transactional_id")
             return max(values_of(caller.call("DescribeTransactions", transactional_ids=ids), "producer_epoch"), default=0)
-    checks.check("transactions have bumped the epoch", eventually(lambda: max(map(highest_epoch, cluster.brokers)) > 5 + 2 * restarts))
+    checks.check("transactions have bumped the epoch", holds_within(lambda: max(map(highest_epoch, cluster.brokers)) > 5 + 2 * restarts))
 
 
 def run(stack, cluster, checks, jars, rounds):
@@ -144,14 +144,14 @@ def run(stack, cluster, checks, jars, rounds):
     programs = [Program(stack, cluster, jars, "worker", "org.apache.kafka.connect.cli.ConnectDistributed", settings),
                 Program(stack, cluster, jars, "application", CLIENT_SOURCES / "WordCount.java", cluster.addresses, "lines", "counts",
                         cluster.folder / "state", *STREAMS)]
-    if not eventually(lambda: ask_worker(port, "PUT", "source/config", {**SOURCE, "file": str(writer.file)}), SECONDS, 0.5):
+    if not holds_within(lambda: ask_worker(port, "PUT", "source/config", {**SOURCE, "file": str(writer.file)}), SECONDS, 0.5):
         raise RuntimeError("the worker does not take the connector")
     writer.start()
     stack.callback(writer.finish)
     wait_until_counted(cluster, port, writer.lines, "at first")
     for number in range(rounds):
         broker, killed = cluster.brokers[number % 3], []
-        if not eventually(cluster.is_fully_replicated, SECONDS, 0.2):
+        if not holds_within(cluster.is_fully_replicated, SECONDS, 0.2):
             raise RuntimeError("not all replicas are in sync")
         if number % 3 == 2:
             killed = [programs[number // 3 % 2]]

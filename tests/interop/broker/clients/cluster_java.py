@@ -13,7 +13,7 @@ from harness.java_background import PATIENCE_SECONDS, TOOLS, Background
 from harness.java_commands import CONFIGS, Java
 from harness.kafka_cluster import PARTITIONS, Cluster
 from harness.kafka_servers import Checks
-from harness.waiting import eventually
+from harness.waiting import holds_within
 from harness.zk_servers import SKIPPED, java_jars
 
 # Where the tools are that moved between the versions.
@@ -53,7 +53,7 @@ def check_verifiable(java, classes, cluster):
             Background(java, folder, "VerifiableProducer", *about, "--throughput", "30", "--acks", "-1") as producer:
         def go_on():
             wanted = producer.count("producer_send_success") + RECORDS
-            return eventually(lambda: consumer.count("record_data") >= wanted, PATIENCE_SECONDS, 0.2)
+            return holds_within(lambda: consumer.count("record_data") >= wanted, PATIENCE_SECONDS, 0.2)
         check.check("VerifiableProducer writes, VerifiableConsumer reads", go_on(), producer.text()[-600:] + consumer.text()[-600:])
         cluster.brokers[1].kill()
         check.check("also when a broker was killed", go_on(), producer.text()[-600:] + consumer.text()[-600:])
@@ -64,7 +64,7 @@ def check_verifiable(java, classes, cluster):
         sent = set(producer.values("producer_send_success"))
         check.equal("no record was refused", producer.values("producer_send_error"), [])
         check.check(f"each of {len(sent)} acknowledged records is read",
-                    eventually(lambda: sent <= set(consumer.values("record_data")), PATIENCE_SECONDS, 0.2), consumer.text()[-600:])
+                    holds_within(lambda: sent <= set(consumer.values("record_data")), PATIENCE_SECONDS, 0.2), consumer.text()[-600:])
 
 
 def check_performance(java, classes, cluster):
@@ -77,7 +77,7 @@ def check_performance(java, classes, cluster):
     writing = ("--num-records", str(PERFORMANCE_RECORDS), "--record-size", "100", "--throughput", "4000")
     with Background(java, cluster.folder, "ProducerPerformance", "--topic", "perf", *writing, "--producer-props",
                     f"bootstrap.servers={java.addresses}", "acks=all") as producer:
-        check.check("ProducerPerformance writes", eventually(lambda: records() > 0, PATIENCE_SECONDS, 0.1), producer.text()[-600:])
+        check.check("ProducerPerformance writes", holds_within(lambda: records() > 0, PATIENCE_SECONDS, 0.1), producer.text()[-600:])
         cluster.brokers[2].stop()
         check.equal("and ends in order when a broker is stopped", producer.process.wait(PATIENCE_SECONDS), 0)
         check.check("with all its records", f"{PERFORMANCE_RECORDS} records sent" in producer.text(), producer.text()[-600:])

@@ -15,7 +15,7 @@ from harness.kafka_cluster import Cluster
 from harness.kafka_messages import Caller, values_of
 from harness.kafka_servers import Checks, kafka_logging
 from harness.kraft import kafka_4_jars
-from harness.waiting import eventually
+from harness.waiting import holds_within
 from harness.zk_servers import SKIPPED
 
 PARTITIONS = 6
@@ -57,7 +57,7 @@ class Scenario:
         return self.members[-1]
 
     def wait(self, what, holds):
-        is_reached = eventually(holds, PATIENCE_SECONDS, 0.2)
+        is_reached = holds_within(holds, PATIENCE_SECONDS, 0.2)
         outputs = "\n".join(each.text()[-800:] for each in [self.producer, *self.members])
         self.checks.check(f"{self.name}: {what}", is_reached, outputs)
 

@@ -27,7 +27,7 @@ from harness.kafka_servers import Broker, Checks
 from harness.kafka_tls import Authority, add_listeners
 from harness.paths import ROOT
 from harness.sasl_cluster import jaas, mechanism_line
-from harness.waiting import eventually
+from harness.waiting import eventually, holds_within
 from harness.zk_client import framed
 from harness.zk_servers import Server
 
@@ -111,7 +111,7 @@ def try_port(port):
     def check(clients):
         growth = port.peak_mebibytes() - before
         if checks.check(f"{port.name}: {clients} take {growth} MiB", growth <= GROWTH_MAX_MIB):
-            checks.check(f"{port.name}: {clients} keep nobody out", eventually(port.answers, ANSWER_SECONDS, 0.1))
+            checks.check(f"{port.name}: {clients} keep nobody out", holds_within(port.answers, ANSWER_SECONDS, 0.1))
 
     with contextlib.ExitStack() as stack:
         for _ in range(SILENT):

@@ -15,7 +15,7 @@ from harness.kafka_asker import batch
 from harness.kafka_cluster import Cluster
 from harness.kafka_messages import Caller, errors_of, values_of
 from harness.kafka_servers import Checks
-from harness.waiting import eventually
+from harness.waiting import eventually, holds_within
 
 NONE, INVALID_CONFIG, NOT_CONTROLLER, INVALID_REQUEST = 0, 40, 41, 42
 SET, DELETE, APPEND = 0, 1, 2
@@ -67,7 +67,7 @@ def check_loggers(checks, broker):
 def reports_features_epoch(broker, epoch):
     """Looks for tagged field 1 of ApiVersions, which has 8 bytes and is the last field of the response."""
     with Caller(broker.port) as client:
-        return eventually(lambda: client.ask(18, 3, b"\0\2t\2t\0").endswith(b"\1\x08" + struct.pack(">q", epoch)))
+        return holds_within(lambda: client.ask(18, 3, b"\0\2t\2t\0").endswith(b"\1\x08" + struct.pack(">q", epoch)))
 
 
 def check_features(checks, cluster):
@@ -122,7 +122,7 @@ def check_single_replica(checks, cluster):
     client = Caller(cluster.brokers[0].port)
     wrapper = old_message(gzip.compress(old_message(b"v") * 3), attributes=1)
     checks.check("min.insync.replicas demands no more replicas than there are",
-                 eventually(lambda: produce(client, "one", wrapper, version=2) == NONE))
+                 holds_within(lambda: produce(client, "one", wrapper, version=2) == NONE))
     latest = client.call("ListOffsets", replica_id=-1, topics=[dict(name="one", partitions=[dict(timestamp=-1)])])
     checks.equal("compressed messages that all have offset 0 are numbered", values_of(latest, "offset"), [3])
     checks.equal("a topic that Metadata names many times is answered once",
@@ -135,7 +135,7 @@ def check_single_replica(checks, cluster):
     quota = ("kafka-configs.sh", "--alter", "--entity-type", "clients", "--entity-default")
     cluster.tool(*quota, "--add-config", "consumer_byte_rate=20000").check_returncode()
     checks.check("a consumer with a small quota gets smaller responses (KAFKA-9677)",
-                 eventually(lambda: len(large) < len(fetch(client, "one")) < 20 * len(large)))
+                 holds_within(lambda: len(large) < len(fetch(client, "one")) < 20 * len(large)))
     cluster.tool(*quota, "--delete-config", "consumer_byte_rate").check_returncode()
 
 

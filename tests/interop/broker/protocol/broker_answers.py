@@ -12,7 +12,7 @@ from harness.kafka_asker import (BAD_ASSIGNMENT, BAD_CONFIG, BAD_FACTOR, BAD_PAR
                                  Peer, batch, int16)
 from harness.kafka_servers import Checks, pair
 from harness.kafka_wire import array, text
-from harness.waiting import eventually
+from harness.waiting import holds_within
 
 NONE, OUT_OF_RANGE, CORRUPT, UNKNOWN_TOPIC, TOO_LARGE, METADATA_TOO_LARGE, LIST_TOO_LARGE = 0, 1, 2, 3, 10, 12, 18
 NO_COORDINATOR, INVALID_TOPIC, BAD_ACKS, BAD_GROUP, NO_MEMBER, BAD_TIMEOUT, BAD_TIME = 15, 17, 21, 24, 25, 26, 32
@@ -133,10 +133,10 @@ def ask_groups(ask):
 
     def found():
         return int16(ask.peer.ask(10, 1, text(group) + b"\0"), 4) == NONE
-    expect("a group has a coordinator", eventually(found), True)
+    expect("a group has a coordinator", holds_within(found), True)
     expect("share groups and unknown kinds have none", [ask.no_coordinator(kind, version) for kind, version in ((2, 6), (2, 5), (3, 6))],
            [NO_COORDINATOR, BAD_REQUEST, BAD_REQUEST])
-    expect("its partition has been read", eventually(lambda: ask.join(group + "x", session=10) == BAD_TIMEOUT), True)
+    expect("its partition has been read", holds_within(lambda: ask.join(group + "x", session=10) == BAD_TIMEOUT), True)
     for what, question, wanted in (("no name", {"group": ""}, BAD_GROUP), ("a short session", {"session": 10}, BAD_TIMEOUT),
                                    ("a long session", {"session": 10**8}, BAD_TIMEOUT), ("a stranger", {"member": "nobody"}, NO_MEMBER)):
         expect(f"JoinGroup: {what}", ask.join(**{"group": group, **question}), wanted)

@@ -19,7 +19,7 @@ from harness.kafka_asker import batch
 from harness.kafka_cluster import PROGRESS_SECONDS
 from harness.kafka_messages import APIS, Caller, Codec, errors_of, values_of
 from harness.kafka_servers import WITH_FEATURES, Checks, pair
-from harness.waiting import eventually
+from harness.waiting import eventually, holds_within
 
 CROWD = 10_000
 DELAY_SECONDS_MAX = 0.5
@@ -80,7 +80,7 @@ class Member:
         def holds():
             self.beat(**({"topic_partitions": self.assigned} | fields))
             return len(partitions_of(self.assigned)) == count
-        return eventually(holds, PROGRESS_SECONDS, 0.05)
+        return holds_within(holds, PROGRESS_SECONDS, 0.05)
 
 
 @contextlib.contextmanager
@@ -98,7 +98,7 @@ def bystander(broker, what):
     is_over, delays, errors, sizes = threading.Event(), [0], {0}, [broker.resident_mebibytes()]
     with Caller(broker.port) as caller:
         member = Member(caller, "bystanders", "b")
-        member.comes_to_own(4, subscribed_topic_names=["orders"])
+        assert member.comes_to_own(4, subscribed_topic_names=["orders"]), "the bystander does not get its partitions"
         thread = threading.Thread(target=run)
         thread.start()
         try:
@@ -138,7 +138,7 @@ def liars(broker, caller, topic_id):
     checks.equal("so is a commit for them", errors_of(answer), {STALE})
     liar.beat(subscribed_topic_names=[], topic_partitions=owning(0, 1, 2, 3))
     checks.check("a member that never gives up its partitions is removed",
-                 eventually(lambda: liar.beat(topic_partitions=owning(0, 1, 2, 3)) == UNKNOWN_MEMBER))
+                 holds_within(lambda: liar.beat(topic_partitions=owning(0, 1, 2, 3)) == UNKNOWN_MEMBER))
     checks.check("and the other member gets them", honest.comes_to_own(4))
 
 
@@ -244,7 +244,7 @@ def slow_patterns(broker, caller, _):
         before = ticks()
         time.sleep(1)
         return ticks() - before < 10
-    checks.check("the matching ends when the members have left", eventually(is_idle, PROGRESS_SECONDS))
+    checks.check("the matching ends when the members have left", holds_within(is_idle, PROGRESS_SECONDS))
 
 
 def crowds(broker, caller, _):
@@ -268,7 +268,7 @@ def crowds(broker, caller, _):
             caller.call(HEARTBEAT, **joins[0])
             targets = values_of(caller.call("ConsumerGroupDescribe", group_ids=["patterns"]), "target_assignment")
             return sum(bool(target["topic_partitions"]) for target in targets) > 500
-        checks.check("and resolves them", eventually(is_resolved, PROGRESS_SECONDS, 0.5))
+        checks.check("and resolves them", holds_within(is_resolved, PROGRESS_SECONDS, 0.5))
 
 
 def share_crowds(broker, caller, topic_id):
@@ -282,7 +282,7 @@ def share_crowds(broker, caller, topic_id):
             fetches = [{"group_id": group(n), "member_id": f"m{n}", "max_records": 1, "topics": topics} for n in range(CROWD)]
             checks.equal("the broker takes 2,000", codes_of(pipeline(crowd, "ShareFetch", fetches)), {0: 2000, SESSION_LIMIT: CROWD - 2000})
         probe = {"group_id": "sessions", "member_id": "probe"}
-        checks.check("they end with their connection", eventually(lambda probe=probe: not errors_of(caller.call("ShareFetch", **probe))))
+        checks.check("they end with their connection", holds_within(lambda probe=probe: not errors_of(caller.call("ShareFetch", **probe))))
         caller.call("ShareFetch", share_session_epoch=-1, **probe)
     topics = [{"topic_id": topic_id, "partitions": [{"partition_index": index} for index in range(20_000)]}]
     with bystander(broker, "share sessions of 20,000 partitions"), Caller(broker.port) as crowd:

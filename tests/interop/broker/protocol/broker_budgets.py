@@ -15,7 +15,7 @@ from harness.kafka_messages import APIS, Caller, Codec
 from harness.kafka_servers import Checks
 from harness.kafka_wire import Wire, array, text
 from harness.sasl_cluster import jaas, mechanism_line, sasl_broker
-from harness.waiting import eventually
+from harness.waiting import holds_within
 from harness.zk_servers import Server
 
 GIB = 1 << 30
@@ -41,7 +41,7 @@ def swelling_requests(broker):
             ("OffsetFetch with a long name for many partitions", (9, 1, text("g") + array([text("t" * 30_000) + partitions])), "names"),
             ("FindCoordinator for a million keys", (10, 4, b"\0\0" + keys + b"\0"), "1000000 entries")):
         checks.check(f"{what} closes its connection", is_closed_for(broker, *request))
-        checks.check("and the log says why", eventually(lambda told=told: told in broker.log_text(1 << 20)), broker.log_text())
+        checks.check("and the log says why", holds_within(lambda told=told: told in broker.log_text(1 << 20)), broker.log_text())
     with Wire(broker.port) as wire:
         partitions = count(200_000) + b"".join(struct.pack(">iqi", index, 0, 1000) for index in range(200_000))
         fetch = struct.pack(">iii", -1, 0, 0) + array([text("missing") + partitions])

@@ -16,7 +16,7 @@ from harness.free_port import free_port
 from harness.kafka_asker import Asker, batch
 from harness.kafka_servers import Checks, pair
 from harness.kafka_wire import API_VERSIONS, SECONDS, Wire, array, fetch, is_served, produce, text
-from harness.waiting import eventually
+from harness.waiting import holds_within
 
 NOT_LEADER_OR_FOLLOWER = 6  # stands for KAFKA_STORAGE_ERROR before Fetch version 6
 SMALL = batch()
@@ -41,7 +41,7 @@ class Connections:
 
     def topic(self, name):
         self.admin.create((name, 1, 1, [], []))
-        self.check(f"topic {name} has a leader", eventually(lambda: self.admin.fetch(name, 0) == 0, SECONDS))
+        self.check(f"topic {name} has a leader", holds_within(lambda: self.admin.fetch(name, 0) == 0, SECONDS))
 
     def configure(self, settings):
         """Replaces the broker's dynamic settings. DescribeClientQuotas is answered when every change is in force."""
@@ -70,7 +70,7 @@ class Connections:
         self.topic("unanswered")
         with Wire(self.port) as wire:
             wire.send(*[produce("unanswered", SMALL, acks=0)] * 3000)
-        self.check("what a producer with acks=0 sent before it closed is appended", eventually(lambda: self.admin.fetch("unanswered", 3000) == 0, SECONDS))
+        self.check("what a producer with acks=0 sent before it closed is appended", holds_within(lambda: self.admin.fetch("unanswered", 3000) == 0, SECONDS))
 
     def back_pressure(self):
         with Wire(self.port) as wire:
@@ -92,12 +92,12 @@ class Connections:
     def served_wire(self, source="127.0.0.1"):
         """Connections that were closed just now may still be counted."""
         wires = []
-        self.check("a connection is admitted", eventually(lambda: wires.append(Wire(self.port, source=source)) or wires[-1].is_served(), SECONDS))
+        self.check("a connection is admitted", holds_within(lambda: wires.append(Wire(self.port, source=source)) or wires[-1].is_served(), SECONDS))
         return wires[-1]
 
     def counts(self):
         self.configure({"max.connections.per.ip": "0", "max.connections.per.ip.overrides": "localhost:99,[::1]:5, 127.0.0.2:1"})
-        self.check("the name is resolved", eventually(lambda: not is_served(self.port, "127.0.0.3"), SECONDS))
+        self.check("the name is resolved", holds_within(lambda: not is_served(self.port, "127.0.0.3"), SECONDS))
         with self.served_wire("127.0.0.2"):
             self.equal("addresses have their own limits", [is_served(self.port, f"127.0.0.{n}") for n in (1, 2, 3)], [True, False, False])
         self.configure({"listener.name.outside.max.connections": "1"})
@@ -116,9 +116,9 @@ class Connections:
         fresh = [f"fresh-{number}" for number in range(40)]
         for topic in fresh:
             self.admin.create((topic, 1, 1, [], []))
-        self.check("new topics have leaders", eventually(lambda: not any(self.admin.fetch(topic, 0) for topic in fresh), SECONDS))
+        self.check("new topics have leaders", holds_within(lambda: not any(self.admin.fetch(topic, 0) for topic in fresh), SECONDS))
         self.admin.create(("closed", 1, 1, [], [("segment.bytes", "100")]))
-        self.check("a topic has a closed segment", eventually(lambda: append("closed") == 0, SECONDS) and append("closed") == 0)
+        self.check("a topic has a closed segment", holds_within(lambda: append("closed") == 0, SECONDS) and append("closed") == 0)
         self.topic("held")
         append("held")
         pid = self.broker.process.pid
@@ -138,7 +138,7 @@ class Connections:
         self.equal("an append does", append(fresh[0]), 0)
         for wire in wires:
             wire.close()
-        self.check("the reader goes on when descriptors are free", eventually(lambda: self.admin.fetch("closed", 0) == 0, SECONDS))
+        self.check("the reader goes on when descriptors are free", holds_within(lambda: self.admin.fetch("closed", 0) == 0, SECONDS))
         resource.prlimit(pid, resource.RLIMIT_NOFILE, before)
 
     def no_descriptor(self):
@@ -147,7 +147,7 @@ class Connections:
             return struct.unpack_from(">h", self.admin.peer.ask(*produce("rolling", batch(value=bytes(600)), acks=-1)), -22)[0]
 
         self.admin.create(("rolling", 1, 1, [], [("segment.bytes", "1000")]))
-        self.check("a segment is begun", eventually(lambda: append() == 0, SECONDS))
+        self.check("a segment is begun", holds_within(lambda: append() == 0, SECONDS))
         pid = self.broker.process.pid
         before = resource.prlimit(pid, resource.RLIMIT_NOFILE)
         resource.prlimit(pid, resource.RLIMIT_NOFILE, (3, before[1]))

@@ -14,7 +14,7 @@ from harness.kafka_cluster import PROGRESS_SECONDS, Cluster
 from harness.kafka_messages import APIS, Caller, Codec, errors_of, values_of
 from harness.kafka_servers import WITH_FEATURES, Checks
 from harness.kraft import kafka_4_jars, kraft_broker
-from harness.waiting import eventually
+from harness.waiting import eventually, holds_within
 from harness.zk_servers import SKIPPED
 
 OFFSETS = "__consumer_offsets"
@@ -33,7 +33,7 @@ def until_served(caller, api, version, **request):
     def is_served():
         answers.append(caller.call(api, version, **request))
         return not errors_of(answers[-1])
-    if not eventually(is_served, PROGRESS_SECONDS, 0.02):
+    if not holds_within(is_served, PROGRESS_SECONDS, 0.02):
         raise RuntimeError(f"{api} keeps failing: {answers[-1]}")
     return answers[-1]
 
@@ -59,7 +59,7 @@ def check_regex(checks, caller):
     answer = caller.call(HEARTBEAT, group_id="g", member_id="a", subscribed_topic_names=["t-secret"], **JOIN)
     checks.equal("a forbidden topic cannot be named", errors_of(answer), {TOPIC_FORBIDDEN})
     until_served(caller, HEARTBEAT, 1, group_id="g", member_id="a", subscribed_topic_regex="t-.*", **JOIN)
-    checks.check("the regular expression is resolved", eventually(lambda: described(caller, "g")["group_epoch"] == 2, PROGRESS_SECONDS))
+    checks.check("the regular expression is resolved", holds_within(lambda: described(caller, "g")["group_epoch"] == 2, PROGRESS_SECONDS))
     caller.call(HEARTBEAT, group_id="g", member_id="a", member_epoch=1)
     group = described(caller, "g")
     checks.equal("it matches whole names that the member may describe", set(values_of(group, "topic_name")), {"t-open"})
@@ -72,9 +72,9 @@ def check_refused_writes(checks, caller):
 
     def change():
         return errors_of(caller.call(HEARTBEAT, group_id="g", member_id="a", member_epoch=2, rack_id=str(next(racks))))
-    checks.check("a change that cannot be stored is refused", eventually(lambda: change() == {NOT_AVAILABLE}, PROGRESS_SECONDS))
+    checks.check("a change that cannot be stored is refused", holds_within(lambda: change() == {NOT_AVAILABLE}, PROGRESS_SECONDS))
     set_min_isr(caller, 2)
-    checks.check("the member goes on when the log takes records again", eventually(lambda: not change(), PROGRESS_SECONDS))
+    checks.check("the member goes on when the log takes records again", holds_within(lambda: not change(), PROGRESS_SECONDS))
 
 
 def check_crowd(checks, caller):
@@ -100,7 +100,7 @@ def check_cluster(checks, cluster):
         before = check_regex(checks, caller)
     first.kill()
     others = cluster.all - {first.id}
-    checks.check("another broker takes over", eventually(lambda: cluster.partitions(OFFSETS)[0][0] in others, PROGRESS_SECONDS, 0.1))
+    checks.check("another broker takes over", holds_within(lambda: cluster.partitions(OFFSETS)[0][0] in others, PROGRESS_SECONDS, 0.1))
     with Caller(cluster.brokers[cluster.partitions(OFFSETS)[0][0]].port) as caller:
         checks.equal("it has the same epochs and assignments", described(caller, "g"), before)
         check_refused_writes(checks, caller)

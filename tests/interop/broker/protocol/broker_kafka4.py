@@ -13,7 +13,7 @@ from harness.kraft import kafka_4_jars, kraft_broker
 from harness.paths import ROOT
 from harness.plain_cluster import call, plain_cluster
 from harness.transcript import Transcript
-from harness.waiting import eventually
+from harness.waiting import holds_within
 from harness.zk_servers import SKIPPED
 
 GOLDEN = ROOT / "tests/golden/kafka4"
@@ -53,7 +53,7 @@ def check_group_settings_travel(checks, first, second):
     changes = [dict(resource_type=32, resource_name=group, configs=configs)
                for group, configs in (("..", []), ("late", [dict(name="share.isolation.level", value="read_committed")]))]
     call(first, "AlterConfigs", 2, resources=changes)
-    checks.check("changes reach another broker", eventually(lambda: listed() == ["a/b c", "late", "tuned", "workers"]), listed())
+    checks.check("changes reach another broker", holds_within(lambda: listed() == ["a/b c", "late", "tuned", "workers"]), listed())
 
 
 def assignments_during_rebalance(port):

@@ -16,7 +16,7 @@ from harness.kafka_messages import Caller, errors_of, values_of
 from harness.kafka_servers import WITH_FEATURES, Checks, pair
 from harness.kraft import kafka_4_jars
 from harness.paths import SUPPORT
-from harness.waiting import eventually
+from harness.waiting import eventually, holds_within
 from harness.zk_servers import SKIPPED, java_command
 
 # Without syncs, a producer id reaches its last epoch in seconds.
@@ -98,7 +98,7 @@ def compacted_queue(site):
     for number in range(40):
         site.produce("jobs", batch(key=b"%d" % (number if number % 4 == 1 else 0), value=b"%d" % number, when=time.time_ns() // 10**6))
         time.sleep(0.005)
-    checks.check("the log has gaps", eventually(lambda: len(site.committed("jobs")) < 15, PROGRESS_SECONDS))
+    checks.check("the log has gaps", holds_within(lambda: len(site.committed("jobs")) < 15, PROGRESS_SECONDS))
     groups = site.binaries / "kafka-share-groups.sh"
     site.run(groups, "--reset-offsets", "--group", "workers", "--topic", "jobs", "--to-earliest", "--execute").check_returncode()
     site.served("IncrementalAlterConfigs", 1,
@@ -117,7 +117,7 @@ def early_consumer(site):
                          "auto.offset.reset": "earliest", "topic.metadata.refresh.interval.ms": 1000})
 
     def comes_to_own(count):
-        return eventually(lambda: (consumer.poll(0.1), len(consumer.assignment()))[1] == count, PROGRESS_SECONDS)
+        return holds_within(lambda: (consumer.poll(0.1), len(consumer.assignment()))[1] == count, PROGRESS_SECONDS)
     with contextlib.closing(consumer):
         consumer.subscribe(["late"])
         consumer.poll(1)
@@ -130,7 +130,7 @@ def early_consumer(site):
         site.create("late")
         site.produce("late", batch(value=b"again"))
         checks.check("it reads the topic that is created anew",
-                     eventually(lambda: (message := consumer.poll(0.1)) is not None and message.value() == b"again", PROGRESS_SECONDS))
+                     holds_within(lambda: (message := consumer.poll(0.1)) is not None and message.value() == b"again", PROGRESS_SECONDS))
         checks.equal("it commits", [each.offset for each in consumer.commit(asynchronous=False)], [1])
 
 

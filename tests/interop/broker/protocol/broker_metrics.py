@@ -11,7 +11,7 @@ import tempfile
 
 from harness.kafka_cluster import PROGRESS_SECONDS, Cluster
 from harness.kafka_servers import Checks, require
-from harness.waiting import eventually
+from harness.waiting import holds_within
 from harness.zk_servers import Server
 
 TOPICS = "kafka_server_brokertopicmetrics_"
@@ -53,7 +53,7 @@ def walk(cluster, checks):
         def holds():
             found = total(series, brokers)
             return found == wanted or (or_more and (found or 0) > wanted)
-        held = eventually(holds, PROGRESS_SECONDS, 0.1)
+        held = holds_within(holds, PROGRESS_SECONDS, 0.1)
         checks.check(f"{series} is {wanted}{' or more' * or_more}", held, held or total(series, brokers))
 
     def kcat(*words, records=0):

@@ -12,7 +12,7 @@ from harness.kafka_asker import batch
 from harness.kafka_cluster import PROGRESS_SECONDS
 from harness.kafka_messages import Caller, errors_of, values_of
 from harness.kafka_servers import WITH_FEATURES, Checks, pair
-from harness.waiting import eventually
+from harness.waiting import eventually, holds_within
 
 STATE = "__share_group_state"
 SETTINGS = [*WITH_FEATURES, "millrace.new.cluster.features=false", "offsets.topic.num.partitions=1", "group.share.assignment.interval.ms=0",
@@ -75,7 +75,7 @@ class Site:
                 if got:
                     ask("ShareAcknowledge", 1, [{"first_offset": got[0], "last_offset": finished, "acknowledge_types": [ACCEPT]}])
                 return got
-        got = eventually(attempt, PROGRESS_SECONDS, 0.05) if expects_records else attempt()
+        got = holds_within(attempt, PROGRESS_SECONDS, 0.05) if expects_records else attempt()
         self.beat(-1)
         return got
 
@@ -85,7 +85,7 @@ class Site:
         checks.equal("a queue delivers its records", self.work(finished), [0, 1, 2])
 
     def check_log(self, what, text):
-        checks.check(what, eventually(lambda: text in self.broker.log_text(1 << 20), PROGRESS_SECONDS), self.broker.log_text())
+        checks.check(what, holds_within(lambda: text in self.broker.log_text(1 << 20), PROGRESS_SECONDS), self.broker.log_text())
 
 
 def lost_state(site):
@@ -109,8 +109,8 @@ def lost_records(site):
     site.broker.stop()
     shutil.rmtree(site.broker.data / "jobs-0")
     site.broker.start()
-    eventually(lambda: site.work(2, expects_records=False) or "loads_beyond_end_total 0" not in site.broker.admin("/metrics"),
-               PROGRESS_SECONDS)
+    holds_within(lambda: site.work(2, expects_records=False) or "loads_beyond_end_total 0" not in site.broker.admin("/metrics"),
+                 PROGRESS_SECONDS)
     site.check_log("a queue beyond the end of its log is named",
                    "share group workers has finished offsets of jobs-0 up to 2, but the log ends at 0")
 

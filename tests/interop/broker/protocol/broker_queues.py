@@ -13,7 +13,7 @@ from harness.kafka_asker import batch
 from harness.kafka_cluster import PROGRESS_SECONDS, Cluster
 from harness.kafka_messages import Caller, errors_of, values_of
 from harness.kafka_servers import Checks
-from harness.waiting import eventually
+from harness.waiting import eventually, holds_within
 
 SESSIONS_MAX = 2000
 # The checks choose the leaders, so the controller must not move a partition back to its preferred replica.
@@ -107,7 +107,7 @@ def check_requests(checks, cluster):
             checks.equal("sessions beyond the limit are refused", codes, [0] * (SESSIONS_MAX - 1) + [SESSION_LIMIT] * 10)
             checks.equal("a member that has a session goes on", a.say(4, 8, ACCEPT), set())
         leader.kill()
-        checks.check("another broker leads", eventually(lambda: cluster.partitions("jobs")[0][0] == successor.id, PROGRESS_SECONDS, 0.1))
+        checks.check("another broker leads", holds_within(lambda: cluster.partitions("jobs")[0][0] == successor.id, PROGRESS_SECONDS, 0.1))
         checks.equal("it delivers only what was not finished", c.take(9), [(1, 1, 2), (9, 9, 1)])
         checks.equal("it stores acknowledgements", c.say(1, 1, ACCEPT), set())
         leader.start()
@@ -122,12 +122,12 @@ def check_deposed_leader(checks, cluster, member):
         with Caller(controller.port) as caller:
             return values_of(caller.call("Metadata", 12, topics=[{"name": "jobs"}]), "leader_id")[0]
 
-    checks.check("the first leader is in sync again", eventually(cluster.is_fully_replicated, PROGRESS_SECONDS, 0.1))
+    checks.check("the first leader is in sync again", holds_within(cluster.is_fully_replicated, PROGRESS_SECONDS, 0.1))
     checks.equal("a record is released", member.say(9, 9, RELEASE), set())
     deposed.process.send_signal(signal.SIGSTOP)
-    checks.check("a paused leader is replaced", eventually(lambda: leader_id() == successor.id, PROGRESS_SECONDS, 0.1))
+    checks.check("a paused leader is replaced", holds_within(lambda: leader_id() == successor.id, PROGRESS_SECONDS, 0.1))
     with Member(successor, "d", member.topic_id) as other:
-        checks.equal("its successor finishes the record", (eventually(lambda: other.take(1) == [(9, 9, 2)], PROGRESS_SECONDS, 0.1),
+        checks.equal("its successor finishes the record", (holds_within(lambda: other.take(1) == [(9, 9, 2)], PROGRESS_SECONDS, 0.1),
                                                            other.say(9, 9, ACCEPT)), (True, set()))
     threading.Timer(0.2, deposed.process.send_signal, [signal.SIGCONT]).start()
     checks.equal("the deposed leader does not deliver it again", member.take(1), {NOT_LEADER})

@@ -14,7 +14,7 @@ from harness import zk_client
 from harness.kafka_asker import BAD_REQUEST, BAD_VERSION, EXISTS, Asker, batch, int16
 from harness.kafka_servers import Broker, Checks, JavaBroker, kafka_jars, kafka_logging, pair
 from harness.kafka_wire import API_VERSIONS, SECONDS, Wire, array, fetch, is_served, produce, text
-from harness.waiting import eventually
+from harness.waiting import holds_within
 from harness.zk_servers import SKIPPED
 
 EXACT, DEFAULT, ANY = 0, 1, 2
@@ -104,7 +104,7 @@ class Quotas:
         for entity in reversed(entities):
             self.alter(entity, producer_byte_rate=None, request_percentage=None)
         self.equal("quotas are removed", self.describe(), {})
-        self.check("and their znodes too", eventually(lambda: self.znode("users/CN%3Da%20b") is None, SECONDS))
+        self.check("and their znodes too", holds_within(lambda: self.znode("users/CN%3Da%20b") is None, SECONDS))
 
     def credentials(self):
         stored = {"SCRAM-SHA-512": "salt=cw==,stored_key=cw==,server_key=cw==,iterations=8192"}
@@ -119,14 +119,14 @@ class Quotas:
     def set_up_clients(self):
         with Wire(self.enforcer.port) as wire:
             Asker(wire, "", None).create(("t", -1, -1, [(0, [self.enforcer.id])], []))
-            self.check("a topic has a record", eventually(lambda: Asker(wire, "", None).produce("t", batch(value=bytes(6000))) == 0, SECONDS))
+            self.check("a topic has a record", holds_within(lambda: Asker(wire, "", None).produce("t", batch(value=bytes(6000))) == 0, SECONDS))
         self.alter({"user": "ANONYMOUS", "client-id": "writer"}, producer_byte_rate=1000)
         self.alter({"client-id": "reader"}, consumer_byte_rate=1000)
         self.alter({"user": None, "client-id": "busy"}, request_percentage=1e-7)
         self.alter({"client-id": "creator"}, controller_mutation_rate=0.001)
         self.alter({"ip": "127.0.0.9"}, connection_creation_rate=0)
         # Notifications are taken in order: with the last quota all are in force.
-        self.check("an address above its connection rate is closed", eventually(lambda: not is_served(self.enforcer.port, "127.0.0.9"), SECONDS))
+        self.check("an address above its connection rate is closed", holds_within(lambda: not is_served(self.enforcer.port, "127.0.0.9"), SECONDS))
         self.check("another address is served", is_served(self.enforcer.port, "127.0.0.8"))
 
     def producers(self):
@@ -146,11 +146,11 @@ class Quotas:
             first, throttled = wire.answer(), wire.answer()
             self.check("a consumer within its quota gets records", int32(first, 0) == 0 and len(first) > 6000, first[:40])
             self.check("above it, a throttle time and no partition", int32(throttled, 0) > 0 and int32(throttled, 4) == 0, throttled[:40])
-            self.check("its other connections share the quota", eventually(lambda: int32(second.ask(*fetch("t")), 0) > 0, SECONDS))
+            self.check("its other connections share the quota", holds_within(lambda: int32(second.ask(*fetch("t")), 0) > 0, SECONDS))
 
     def request_time(self):
         with Wire(self.enforcer.port, "busy") as wire, Wire(self.enforcer.port, "busy") as follower:
-            self.check("request time throttles for one sample", eventually(lambda: int32(wire.ask(*API_VERSIONS), -4) == 1000, SECONDS))
+            self.check("request time throttles for one sample", holds_within(lambda: int32(wire.ask(*API_VERSIONS), -4) == 1000, SECONDS))
             self.equal("but not the fetch of a follower", int32(follower.ask(*fetch("t", replica=self.writer.id)), 0), 0)
 
     def mutations(self):
@@ -175,7 +175,7 @@ class Quotas:
         self.enforcer.start()
         self.equal("quotas are read at the start", (len(before), self.describe()), (5, before))
         self.alter({"ip": "127.0.0.9"}, connection_creation_rate=None)
-        self.check("a removed quota ends", eventually(lambda: is_served(self.enforcer.port, "127.0.0.9"), SECONDS))
+        self.check("a removed quota ends", holds_within(lambda: is_served(self.enforcer.port, "127.0.0.9"), SECONDS))
 
 
 def run(checks, jars=None, java_id=None):

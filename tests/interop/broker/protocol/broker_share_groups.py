@@ -11,7 +11,7 @@ from harness.kafka_cluster import PROGRESS_SECONDS, Cluster
 from harness.kafka_messages import Caller, values_of
 from harness.kafka_servers import Checks
 from harness.kraft import kafka_4_jars
-from harness.waiting import eventually
+from harness.waiting import holds_within
 from harness.zk_servers import SKIPPED
 
 STATE = "__share_group_state"
@@ -64,10 +64,10 @@ def check_tool(checks, cluster, tools):
     checks.equal("the group is listed", tools.groups("--list", "--state")[1:], [["workers", "Empty"]])
 
     coordinator = cluster.brokers[cluster.partitions(STATE)[0][0]]
-    checks.check("the coordinator prunes its log", eventually(lambda: log_start(coordinator) > 0, PROGRESS_SECONDS, 0.1))
+    checks.check("the coordinator prunes its log", holds_within(lambda: log_start(coordinator) > 0, PROGRESS_SECONDS, 0.1))
     coordinator.kill()
     others = cluster.all - {coordinator.id}
-    checks.check("another broker takes over", eventually(lambda: cluster.partitions(STATE)[0][0] in others, PROGRESS_SECONDS, 0.1))
+    checks.check("another broker takes over", holds_within(lambda: cluster.partitions(STATE)[0][0] in others, PROGRESS_SECONDS, 0.1))
     checks.equal("it has the state", [row[2] for row in tools.positions()], ["0"])
     tools.reset("--to-earliest")
     checks.equal("a second reset delivers the records again", tools.consume(100), numbers)

@@ -15,7 +15,7 @@ import sys
 import time
 
 from harness.kafka_servers import WITH_FEATURES, Checks, pair, require
-from harness.waiting import eventually
+from harness.waiting import holds_within
 
 SAMPLES = 12  # of each API and version
 AT_ONCE = 64
@@ -272,7 +272,7 @@ def connection_limits(sweep):
     sweep.checks.check("those below it go on", all(connection.recv(1 << 16) for connection in held))
     for connection in above + held[:10]:
         connection.close()
-    sweep.checks.check("there is room again when some have gone", eventually(lambda: sweep.ask(frame(API_VERSIONS, 0), 2) is not None))
+    sweep.checks.check("there is room again when some have gone", holds_within(lambda: sweep.ask(frame(API_VERSIONS, 0), 2) is not None))
     for connection in held[10:]:
         connection.close()
 
@@ -290,7 +290,7 @@ def main():
             checks.check("the sweep goes to its end", False, f"{type(error).__name__}: {error}\n{broker.log_text(1500)}")
         broker.kill()
         broker.start()
-        checks.check("the broker starts again on what is left", eventually(broker.ready))
+        checks.check("the broker starts again on what is left", holds_within(broker.ready))
     with pair(sys.argv[2], sys.argv[1], "broker-limits", ["max.connections.per.ip=30"]) as (_, _, broker):
         connection_limits(Sweep(broker, checks))
     return checks.exit_code()

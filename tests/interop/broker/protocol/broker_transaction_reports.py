@@ -12,7 +12,7 @@ from harness.kafka_asker import batch
 from harness.kafka_cluster import Cluster
 from harness.kafka_messages import Caller, errors_of, values_of
 from harness.kafka_servers import Checks, kafka_jars
-from harness.waiting import eventually
+from harness.waiting import holds_within
 from harness.zk_servers import SKIPPED
 
 SECONDS = 60
@@ -43,6 +43,7 @@ def ask(cluster, name, version, **request):
                 if not errors_of(response) & TRANSIENT:
                     return response
         time.sleep(0.02)
+    raise RuntimeError(f"no broker has served {name} within {SECONDS} s")
     raise RuntimeError(f"no broker takes {name}: {response}")
 
 
@@ -78,7 +79,7 @@ class Topic:
         return values_of(self.ask("ListOffsets", 7, {"timestamp": timestamp}, replica_id=-1, isolation_level=1), "offset")[0]
 
     def is_stable_at(self, offset):
-        return eventually(lambda: self.offset() == offset, SECONDS)
+        return holds_within(lambda: self.offset() == offset, SECONDS)
 
     def batches(self, offset=0):
         """Up to the last stable offset: offset, attributes, number of records, and whether a consumer drops it as aborted."""
@@ -111,7 +112,7 @@ class Topic:
         def holds():
             shown = ask(self.cluster, "Metadata", 9, topics=[{"name": self.name}])["topics"][0]["partitions"][0]
             return all(shown[name] == value for name, value in wanted.items())
-        if not eventually(holds, SECONDS):
+        if not holds_within(holds, SECONDS):
             raise RuntimeError(f"{self.name} does not come to {wanted}")
 
     def move_to(self, broker):
@@ -163,7 +164,7 @@ def late_requests(cluster, checks):
     topic, producer = Topic(cluster, "late"), Producer(cluster, "late")
     producer.write(topic)
     producer.end(False)
-    topic.is_stable_at(2)
+    checks.check("the transactions have ended", topic.is_stable_at(2))
     checks.equal("KAFKA-14402: a batch that comes after its marker opens no transaction", producer.send(topic, 1)[0], TRANSACTION_ABORTABLE)
     ask(cluster, "FindCoordinator", 2, key=producer.name)
     checks.equal("KAFKA-15449: nor do offsets", producer.commit_offset(topic, 1), TRANSACTION_ABORTABLE)
@@ -237,12 +238,12 @@ def compacted_markers(cluster, checks):
     producer.end(True)
     producer.write(topic, key=b"kept")
     producer.end(False)
-    topic.is_stable_at(7)
+    checks.check("the transactions have ended", topic.is_stable_at(7))
 
     def markers():
         topic.append(batch(key=b"\0\0\0\1", when=now()))  # the key of a commit marker
         return [base for base, attributes, count, _ in topic.batches() if attributes & CONTROL and count]
-    checks.check("KAFKA-8335: a marker goes when its records have gone", eventually(lambda: 1 not in markers(), SECONDS, 0.1))
+    checks.check("KAFKA-8335: a marker goes when its records have gone", holds_within(lambda: 1 not in markers(), SECONDS, 0.1))
     checks.check("KAFKA-14055: a record with its key does not replace a marker", 4 in markers())
     checks.equal("an aborted record does not replace a committed one", [offset for offset in topic.committed() if offset < 7], wanted)
     topic.move_to(2)
@@ -261,7 +262,7 @@ def expired_producer(cluster, checks):
     idle.write(topic)
     idle.end(True)
     expire_after(1)
-    checks.check("KAFKA-14097: idle producers expire, one in a transaction stays", eventually(lambda: topic.producers() == [busy.id], SECONDS))
+    checks.check("KAFKA-14097: idle producers expire, one in a transaction stays", holds_within(lambda: topic.producers() == [busy.id], SECONDS))
     expire_after(86_400_000)
     checks.equal("an expired one goes on with its sequence", idle.write(topic), 3)
     busy.end(False)
@@ -309,7 +310,7 @@ def all_killed(cluster, checks):
     checks.equal("its last batch is known", producer.send(topic, 3), (0, offsets[-1]))
     checks.equal("the one that timed out is fenced", late.end(True), PRODUCER_FENCED)
     producer.end(True)
-    checks.check("it commits", eventually(lambda: topic.committed() == offsets and stable_offset() == (0, 7), SECONDS))
+    checks.check("it commits", holds_within(lambda: topic.committed() == offsets and stable_offset() == (0, 7), SECONDS))
 
 
 def main(binaries, kind="ours"):

@@ -22,7 +22,7 @@ from harness.kafka_cluster import PARTITIONS, Cluster
 from harness.kafka_servers import Checks, kafka_jars, kafka_logging, require
 from harness.kafka_wire import array, text
 from harness.secure_cluster import SecureCluster
-from harness.waiting import eventually
+from harness.waiting import holds_within
 from harness.zk_servers import SKIPPED, java_command
 
 SECONDS = 90
@@ -54,7 +54,7 @@ def error_of(action):
 
 def single_transactions(cluster, checks):
     def shows(what, wanted, isolation="read_committed"):
-        holds = eventually(lambda: read(cluster, "plain", isolation) == wanted, SECONDS, 0.1)
+        holds = holds_within(lambda: read(cluster, "plain", isolation) == wanted, SECONDS, 0.1)
         checks.check(what, holds, holds or read(cluster, "plain", isolation))
 
     first = producer_of(cluster, "one")
@@ -80,7 +80,7 @@ def single_transactions(cluster, checks):
         error_of(lambda: late[-1].begin("plain", PARTITIONS, [12]))
         return 12 in read(cluster, "plain", "read_uncommitted")
     late = []
-    checks.check("a producer leaves a transaction open", eventually(left_open, SECONDS))
+    checks.check("a producer leaves a transaction open", holds_within(left_open, SECONDS))
     second.begin("plain", PARTITIONS, [15])
     second.commit()
     shows("its time-out lets consumers read on", [0, 1, 2, 9, 10, 11, 15])
@@ -113,20 +113,20 @@ def hanging_transaction(cluster, checks):
     def hanging():
         return tool(cluster, "find-hanging", "--broker-id", "1", "--max-transaction-timeout", "0")
 
-    checks.check("a stray batch is refused", eventually(lambda: stray_batch() == INVALID_PRODUCER_ID_MAPPING, SECONDS))
+    checks.check("a stray batch is refused", holds_within(lambda: stray_batch() == INVALID_PRODUCER_ID_MAPPING, SECONDS))
     verification("false")
-    checks.check("without verification it is appended", eventually(lambda: stray_batch() == 0, SECONDS))
+    checks.check("without verification it is appended", holds_within(lambda: stray_batch() == 0, SECONDS))
     verification("true")
     producer = producer_of(cluster, "open")
     producer.begin("plain", PARTITIONS, [18])
     described = tool(cluster, "describe", "--transactional-id", "open")[0]
     checks.equal("describe shows the transaction", (described["TransactionState"], described["TopicPartitions"]), ("Ongoing", "plain-0"))
-    checks.check("list shows all ids", eventually(lambda: {row["TransactionalId"] for row in tool(cluster, "list")} == {"one", "late", "open"}, SECONDS))
-    checks.check("find-hanging names the stray one only", eventually(lambda: [row["ProducerId"] for row in hanging()] == [str(STRAY)], SECONDS))
+    checks.check("list shows all ids", holds_within(lambda: {row["TransactionalId"] for row in tool(cluster, "list")} == {"one", "late", "open"}, SECONDS))
+    checks.check("find-hanging names the stray one only", holds_within(lambda: [row["ProducerId"] for row in hanging()] == [str(STRAY)], SECONDS))
     producer.commit()
     checks.check("it holds consumers back", 18 not in read(cluster, "plain"))
     tool(cluster, "abort", "--topic", "plain", "--partition", "0", "--start-offset", hanging()[0]["StartOffset"])
-    checks.check("abort lets them read on", eventually(lambda: read(cluster, "plain")[-1:] == [18], SECONDS))
+    checks.check("abort lets them read on", holds_within(lambda: read(cluster, "plain")[-1:] == [18], SECONDS))
 
 
 class Copier:
@@ -167,7 +167,7 @@ class Copier:
 
 def copying_goes_on(copiers, when):
     wanted = {copier: copier.progress() + 5 for copier in copiers}
-    if not eventually(lambda: all([copier.progress() >= lines for copier, lines in wanted.items()]), SECONDS):
+    if not holds_within(lambda: all([copier.progress() >= lines for copier, lines in wanted.items()]), SECONDS):
         raise RuntimeError(f"no progress {when}: {[(each.progress() - wanted[each], each.errors.read_text()[-1000:]) for each in copiers]}")
     print(f"-- copying goes on {when}", flush=True)
 
@@ -214,13 +214,13 @@ def copy_under_kills(cluster, checks, jars, java_copiers, rounds):
         seen.update(consumed=[committed(copier) for copier in copiers], copied=read(cluster, "output"))
         return all(seen["consumed"]) and seen["copied"] == [number for numbers in seen["consumed"] for number in numbers]
     seen = {}
-    holds = eventually(compare, SECONDS, 0.5)
+    holds = holds_within(compare, SECONDS, 0.5)
     copied = seen["copied"]
     checks.check(f"the output is the input up to the committed offsets, each of {len(copied)} numbers once", holds,
                  f"{seen['consumed']}, {len(set(copied))} distinct")
     acknowledged = {int(line) for copier in copiers for line in copier.output.read_text().splitlines() if line.isdigit()}
     checks.equal("no acknowledged commit is lost", acknowledged - set(copied), set())
-    checks.check("aborted copies are in the log too", eventually(lambda: len(read(cluster, "output", "read_uncommitted")) > len(copied), SECONDS))
+    checks.check("aborted copies are in the log too", holds_within(lambda: len(read(cluster, "output", "read_uncommitted")) > len(copied), SECONDS))
 
 
 def main(binaries, kind="ours", rounds=3):
@@ -240,8 +240,8 @@ def main(binaries, kind="ours", rounds=3):
             if is_secure:
                 cluster.allow(*TOPICS)
             for topic in TOPICS:
-                made = eventually(lambda: cluster.topics("--create", "--if-not-exists", "--topic", topic, "--partitions",
-                                                         str(PARTITIONS)).returncode == 0, SECONDS)
+                made = holds_within(lambda: cluster.topics("--create", "--if-not-exists", "--topic", topic, "--partitions",
+                                                           str(PARTITIONS)).returncode == 0, SECONDS)
                 checks.check(f"the topic {topic} is made", made and cluster.in_sync(topic, cluster.all))
             single_transactions(cluster, checks)
             if not is_secure:  # its stray batch comes without a login

@@ -18,7 +18,7 @@ from harness.free_port import free_port
 from harness.host_names import HostNames
 from harness.kafka_servers import Broker, Checks
 from harness.kafka_wire import Wire, array, is_served, text
-from harness.waiting import eventually
+from harness.waiting import eventually, holds_within
 from harness.zk_servers import SKIPPED, java_jars
 
 ADDRESS, JAVA_ADDRESS = "fd00:1::5", "fd00:1:0:0:0:0:0:5"
@@ -96,7 +96,7 @@ def may_describe(broker, source, topic):
 def check_acl_hosts(checks, broker):
     for topic, host, allowed in (("four", "127.0.0.1", [True, False]), ("six", "0:0:0:0:0:0:0:1", [False, True])):
         broker.tool("kafka-acls.sh", "--add", "--allow-principal", "User:*", "--allow-host", host, "--operation", "All", "--topic", topic)
-        checks.check(f"an ACL for the host {host} admits only that host", eventually(
+        checks.check(f"an ACL for the host {host} admits only that host", holds_within(
             lambda topic=topic, allowed=allowed: [may_describe(broker, source, topic) for source in ("127.0.0.1", "::1")] == allowed))
 
 
@@ -126,10 +126,10 @@ def check_names(checks, broker, folder):
 def check_limits(checks, broker):
     broker.tool("kafka-configs.sh", "--alter", "--entity-type", "ips", "--entity-name", "127.0.0.3",
                 "--add-config", "connection_creation_rate=1")
-    checks.check("the quota of an IPv4 address applies", eventually(lambda: not is_served(broker.port, "127.0.0.3"), pause=0))
+    checks.check("the quota of an IPv4 address applies", holds_within(lambda: not is_served(broker.port, "127.0.0.3"), pause=0))
     broker.tool("kafka-configs.sh", "--alter", "--entity-type", "brokers", "--entity-name", "0",
                 "--add-config", f"max.connections.per.ip.overrides=[127.0.0.2:0,{JAVA_ADDRESS}:0]")
-    checks.check("connection limits apply to addresses of both families", eventually(
+    checks.check("connection limits apply to addresses of both families", holds_within(
         lambda: [is_served(broker.port, source) for source in ("127.0.0.2", ADDRESS, "127.0.0.1", "::1")] == [False, False, True, True]))
 
 

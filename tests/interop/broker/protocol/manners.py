@@ -24,7 +24,7 @@ import urllib.request
 
 from harness.free_port import free_port
 from harness.kafka_servers import Broker, Checks, require
-from harness.waiting import eventually
+from harness.waiting import holds_within
 from harness.zk_client import CREATE, EXISTS, Client, create, read
 from harness.zk_servers import Server
 
@@ -238,7 +238,7 @@ def check_text_on_terminal(name, command, until, checks):
         with contextlib.suppress(BlockingIOError, OSError):
             said.extend(os.read(ours, 1 << 16))
         return until.encode() in said
-    shown = eventually(found)
+    shown = holds_within(found)
     process.terminate()
     process.wait(STOP_SECONDS)
     os.close(ours)
@@ -251,7 +251,7 @@ def check_early_stops(server, checks):
     longest = 0
     for number in range(20):
         process, log = spawn_broker(server)
-        registered = eventually(lambda: "registered as broker" in log.read_text(), pause=0.0005)  # noqa: B023
+        registered = holds_within(lambda: "registered as broker" in log.read_text(), pause=0.0005)  # noqa: B023
         time.sleep(number / 2000)
         began = time.monotonic()
         process.terminate()
@@ -263,7 +263,7 @@ def check_early_stops(server, checks):
 def check_signals(name, server, serves, checks):
     """The server runs under load. HUP changes nothing; INT and TERM together end it at once."""
     server.process.send_signal(signal.SIGHUP)
-    checks.check(f"{name} outlives HUP", eventually(serves) and server.process.poll() is None)
+    checks.check(f"{name} outlives HUP", holds_within(serves) and server.process.poll() is None)
     # Both wait while the process stands still, so that the second always comes in the midst of the first's work.
     server.process.send_signal(signal.SIGSTOP)
     server.process.send_signal(signal.SIGINT)
@@ -309,7 +309,7 @@ class Writer:
                 number += 1
 
     def wait_for(self, count):
-        return eventually(lambda: len(self.acknowledged) >= count or not self.thread.is_alive())
+        return holds_within(lambda: len(self.acknowledged) >= count or not self.thread.is_alive())
 
 
 def missing_nodes(server, paths):
@@ -397,7 +397,7 @@ def check_full_disk_coordinator(coordinator, folder, checks):
             server.start()
             process = server.process
             writer = Writer(server, "/full-", 20_000)
-            checks.check("the disk fills", eventually(lambda: process.poll() is not None, 20))
+            checks.check("the disk fills", holds_within(lambda: process.poll() is not None, 20))
             checks.check("a full disk ends the coordinator with 4", process.poll() == EXIT_DISK, process.poll())
             checks.check("and it says which file and that nothing more is acknowledged",
                          "log." in server.log_text() and "nothing more is acknowledged" in server.log_text(), server.log_text())
@@ -461,7 +461,7 @@ def check_broker(coordinator, broker, folder, checks):
         feeder.start()
         size = server.data / "manners-0/00000000000000000000.log"
         before = size.stat().st_size
-        checks.check("the load reaches the broker", eventually(lambda: size.stat().st_size > before + 1_000_000))
+        checks.check("the load reaches the broker", holds_within(lambda: size.stat().st_size > before + 1_000_000))
         check_term("broker", server, checks)
         load.kill()
         load.wait()
@@ -530,7 +530,7 @@ def check_full_disk_broker(coordinator, broker, folder, checks):
                 if process.poll() is not None or not produce(server, "full", value):
                     break
                 acknowledged.append(value)
-            checks.check("a full disk ends the broker with 4", eventually(lambda: process.poll() is not None, 10) and
+            checks.check("a full disk ends the broker with 4", holds_within(lambda: process.poll() is not None, 10) and
                          process.poll() == EXIT_DISK, f"{process.poll()} {server.log_text()}")
             checks.check("and it names the log directory", str(server.data) in server.log_text() and "offline" in server.log_text(),
                          server.log_text())
@@ -560,10 +560,10 @@ def check_operator(operator, folder, checks):
         checks.check("the operator's taken admin port ends it with 3 and is named", code == EXIT_START and str(port) in said,
                      f"{code} {said}")
         spawn(server)
-        checks.check("the operator gets ready", eventually(lambda: page(port, "/readyz")[0] == 200, 20), server.log_text())
+        checks.check("the operator gets ready", holds_within(lambda: page(port, "/readyz")[0] == 200, 20), server.log_text())
         check_pages("millrace-operator", port, checks)
         server.process.send_signal(signal.SIGHUP)
-        checks.check("the operator outlives HUP", eventually(lambda: page(port, "/livez")[0] == 200))
+        checks.check("the operator outlives HUP", holds_within(lambda: page(port, "/livez")[0] == 200))
         check_term("operator", server, checks)
         check_json_lines("operator", folder / "operator/log", checks)
     finally:

@@ -15,7 +15,7 @@ import tempfile
 from harness.free_port import free_port
 from harness.kafka_servers import Broker, Checks, require
 from harness.prometheus import Prometheus, get
-from harness.waiting import eventually
+from harness.waiting import holds_within
 from harness.zk_servers import Server
 
 SCRAPED_SECONDS = 30
@@ -53,17 +53,17 @@ def check_text(name, port, checks):
 
 
 def check_series(prometheus, job, wanted, checks):
-    up = eventually(lambda: prometheus.values(f'up{{job="{job}"}}') == [1], SCRAPED_SECONDS)
+    up = holds_within(lambda: prometheus.values(f'up{{job="{job}"}}') == [1], SCRAPED_SECONDS)
     if not checks.check(f"Prometheus scrapes {job}", up, prometheus.log_text()):
         return
-    eventually(lambda: set(wanted) <= prometheus.names(job), 5)
+    holds_within(lambda: set(wanted) <= prometheus.names(job), 5)
     checks.equal(f"{job} has the series of the dashboards", sorted(set(wanted) - prometheus.names(job)), [])
     empty = [name for name in wanted if not prometheus.values(f'{name}{{job="{job}"}}')]
     checks.equal(f"each series of {job} has a value", empty, [])
 
 
 def check_value(prometheus, query, holds, checks):
-    checks.check(f"{query} follows the load", eventually(lambda: any(holds(value) for value in prometheus.values(query)), 10),
+    checks.check(f"{query} follows the load", holds_within(lambda: any(holds(value) for value in prometheus.values(query)), 10),
                  prometheus.values(query))
 
 
@@ -100,7 +100,7 @@ def run(coordinator, broker, operator):
                 with contextlib.suppress(OSError):
                     return get(ports["operator"], "/readyz") == "ok\n"
                 return False
-            checks.check("the operator gets ready", eventually(answers, 20), (folder / "operator-log").read_text()[-2000:])
+            checks.check("the operator gets ready", holds_within(answers, 20), (folder / "operator-log").read_text()[-2000:])
         for name, port in targets.items():
             check_text(name, port, checks)
         jobs = [{"job_name": job, "static_configs": [{"targets": [f"127.0.0.1:{port}"]}]} for job, port in targets.items()]

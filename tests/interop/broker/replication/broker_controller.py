@@ -16,7 +16,7 @@ from kazoo.client import KazooClient
 from harness.kafka_asker import batch
 from harness.kafka_messages import Caller, errors_of, values_of
 from harness.kafka_servers import Broker, Checks
-from harness.waiting import eventually
+from harness.waiting import eventually, holds_within
 from harness.zk_servers import Server
 
 COORDINATOR_NOT_AVAILABLE = 15
@@ -47,7 +47,7 @@ def states(broker, name):
 
 
 def settles(checks, what, broker, name, wanted):
-    eventually(lambda: states(broker, name) == wanted)
+    holds_within(lambda: states(broker, name) == wanted)
     checks.equal(what, states(broker, name), wanted)
 
 
@@ -115,14 +115,14 @@ def check_moved_offsets_topic(checks, first, second):
 
     checks.equal("the offsets topic is created", create(first, OFFSETS, [[0]]), set())
     commit = [{"name": "away", "partitions": [{"partition_index": 0, "committed_offset": 5}]}]
-    checks.check("an offset is committed", eventually(lambda: not errors_of(call(first, "OffsetCommit", 2, group_id="g", topics=commit))))
+    checks.check("an offset is committed", holds_within(lambda: not errors_of(call(first, "OffsetCommit", 2, group_id="g", topics=commit))))
     members = [start_static_member(), start_static_member()]
     for old, new in (first, second), (second, first):
         checks.equal(f"its partition moves to broker {new.id}", reassign(first, OFFSETS, [new.id]), set())
-        checks.check("the new coordinator has the offset", eventually(lambda new=new: committed(new) == [5]))
+        checks.check("the new coordinator has the offset", holds_within(lambda new=new: committed(new) == [5]))
         checks.equal("it fences the old id of a restarted static member, and knows the new one",
                      [errors_of(call(new, "Heartbeat", 3, **member)) for member in members], [{FENCED_INSTANCE_ID}, set()])
-        checks.check("only the new coordinator lists the group", eventually(
+        checks.check("only the new coordinator lists the group", holds_within(
             lambda old=old, new=new: [values_of(call(each, "ListGroups", 2), "group_id") for each in (old, new)] == [[], ["g"]]))
 
 
@@ -130,7 +130,7 @@ def check_topic_created_over_its_data(checks, znodes, first, second):
     """The znodes of a topic are lost and it is created again, so its leader epoch falls back to 0."""
     def write(value):
         topics = [{"name": "again", "partitions": [{"index": 0, "records": batch(value=value)}]}]
-        return eventually(lambda: not errors_of(call(first, "Produce", 7, acks=-1, timeout_ms=15000, topics=topics)))
+        return holds_within(lambda: not errors_of(call(first, "Produce", 7, acks=-1, timeout_ms=15000, topics=topics)))
 
     def values(broker):
         topics = [{"topic": "again", "partitions": [{"partition": 0, "partition_max_bytes": 1 << 20}]}]
@@ -151,7 +151,7 @@ def check_topic_created_over_its_data(checks, znodes, first, second):
     checks.check("the topic is created again and takes a record", create(first, "again", [[0]]) == set() and write(b"value-3"))
     checks.equal("it moves to the other broker", reassign(first, "again", [1]), set())
     settles(checks, "that broker leads", first, "again", [(1, [1])])
-    checks.check("it has the old records and the new one", eventually(lambda: values(second) == [b"1", b"2", b"3"]), values(second))
+    checks.check("it has the old records and the new one", holds_within(lambda: values(second) == [b"1", b"2", b"3"]), values(second))
 
 
 def check_repairs_by_hand(checks, znodes, first, second):

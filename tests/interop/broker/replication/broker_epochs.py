@@ -14,7 +14,7 @@ from kazoo.security import make_acl
 
 from harness.kafka_cluster import PROGRESS_SECONDS, Cluster
 from harness.kafka_servers import Checks
-from harness.waiting import eventually
+from harness.waiting import eventually, holds_within
 
 STEP = 10_000
 HISTORY = "/cluster/millrace_history"
@@ -190,7 +190,7 @@ class Scene:
         stamp_epoch(broker.data / "adopted-0", 500)
         broker.start()
         self.checks.check("a partition is raised above the epochs of its log",
-                          eventually(lambda: self.state("adopted")["leader_epoch"] > 500, PROGRESS_SECONDS), self.state("adopted"))
+                          holds_within(lambda: self.state("adopted")["leader_epoch"] > 500, PROGRESS_SECONDS), self.state("adopted"))
         self.checks.equal("its records are served", self.values("adopted"), ["first", "second"])
         self.checks.check("that holds no retention", "retentionHold" not in json.loads(broker.admin("/v1/status")))
 

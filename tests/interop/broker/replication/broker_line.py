@@ -17,7 +17,7 @@ from harness.bad_line import BadLine
 from harness.host_names import HostNames
 from harness.kafka_messages import Caller, errors_of
 from harness.kafka_servers import Broker, Checks, require
-from harness.waiting import eventually
+from harness.waiting import eventually, holds_within
 from harness.zk_servers import SKIPPED, Server
 
 try:
@@ -91,15 +91,15 @@ def check_broken_while_loading(rig):
     with rig.broker("loading") as (broker, line):
         broker.start()
         rig.make_topic("loading", "old")
-        rig.checks.check("a topic is led", eventually(lambda: is_led(broker, "old")))
+        rig.checks.check("a topic is led", holds_within(lambda: is_led(broker, "old")))
         for number, path in enumerate(["/brokers/ids/0", "/brokers/topics/old/partitions", "/admin/delete_topics"]):
             broker.stop()
             line.break_at(f"/loading{path}")
             broker.spawn()
             rig.checks.check(f"a controller that lost its read of {path} gets to work",
-                             eventually(broker.ready, 20) and line.has_broken, broker.log_text())
+                             holds_within(broker.ready, 20) and line.has_broken, broker.log_text())
             rig.make_topic("loading", f"new-{number}")
-            rig.checks.check("and gives a new topic its leader", eventually(lambda: is_led(broker, f"new-{number}")),
+            rig.checks.check("and gives a new topic its leader", holds_within(lambda: is_led(broker, f"new-{number}")),
                              broker.log_text())
 
 
@@ -110,7 +110,7 @@ def check_broken_for_a_topic(rig):
             line.break_at(f"/topics{path}")
             rig.make_topic("topics", topic)
             rig.checks.check(f"a topic is led although the read of {path} was lost",
-                             eventually(lambda: is_led(broker, topic)) and line.has_broken, broker.log_text())
+                             holds_within(lambda: is_led(broker, topic)) and line.has_broken, broker.log_text())
 
 
 def check_retries_end(rig):
@@ -134,10 +134,10 @@ def check_slow_line(rig):
     with rig.broker("slow", settings, DELAY_SECONDS) as (broker, _):
         broker.start()
         rig.make_topic("slow", "large", {"max.message.bytes": "1000000"})
-        rig.checks.check("a new topic takes a large record", eventually(is_taken, 20), broker.log_text())
+        rig.checks.check("a new topic takes a large record", holds_within(is_taken, 20), broker.log_text())
         broker.stop()
         broker.spawn()
-        rig.checks.check("and after a restart too", eventually(is_taken, 20), broker.log_text())
+        rig.checks.check("and after a restart too", holds_within(is_taken, 20), broker.log_text())
     refusals = [text for text in said if "too large" in text]
     rig.checks.equal("none was refused because the topic's settings were not known yet", refusals, [])
 
@@ -151,9 +151,9 @@ def check_away_while_registering(rig):
         broker.spawn()
         eventually(lambda: line.has_broken)
         line.cut()
-        rig.checks.check("its session ends", eventually(lambda: rig.sessions() == 1, 45), rig.ask(b"dump") + rig.ask(b"cons"))
+        rig.checks.check("its session ends", holds_within(lambda: rig.sessions() == 1, 45), rig.ask(b"dump") + rig.ask(b"cons"))
         line.mend()
-        rig.checks.check("and registers when they are back", eventually(broker.ready, 20), broker.log_text())
+        rig.checks.check("and registers when they are back", holds_within(broker.ready, 20), broker.log_text())
 
 
 def check_group_topic(rig):

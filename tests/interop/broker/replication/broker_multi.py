@@ -15,7 +15,7 @@ import tempfile
 import time
 
 from harness.kafka_servers import Broker, Checks, require
-from harness.waiting import eventually
+from harness.waiting import holds_within
 from harness.zk_servers import SKIPPED, Server
 
 try:
@@ -91,7 +91,7 @@ class Cluster:
 
 def check_start(cluster):
     check = cluster.checks
-    check.check("each broker knows all three", eventually(
+    check.check("each broker knows all three", holds_within(
         lambda: all(len(cluster.metadata(broker)["brokers"]) == BROKERS for broker in cluster.brokers)))
     controllers = {cluster.metadata(broker)["controllerid"] for broker in cluster.brokers}
     check.equal("all agree on the controller", controllers, {cluster.controller()})
@@ -99,7 +99,7 @@ def check_start(cluster):
     check.check("a topic is made by a producer", cluster.produce("spread", lines))
     leaders = cluster.leaders(cluster.brokers[0], "spread")
     check.equal("its partitions are spread evenly", sorted(leaders.values()), [0, 0, 1, 1, 2, 2])
-    check.check("all brokers tell the same", eventually(
+    check.check("all brokers tell the same", holds_within(
         lambda: all(cluster.leaders(broker, "spread") == leaders for broker in cluster.brokers)))
     check.equal("everything is read", sorted(cluster.consume("spread")), sorted(lines))
     return leaders, lines
@@ -110,7 +110,7 @@ def check_znode_topic(cluster):
     record = {"version": 1, "partitions": {"0": [0], "1": [1], "2": [2]}}
     cluster.client.create("/brokers/topics/written", json.dumps(record).encode())
     wanted = {0: 0, 1: 1, 2: 2}
-    cluster.checks.check("a topic that is written as a znode is led", eventually(
+    cluster.checks.check("a topic that is written as a znode is led", holds_within(
         lambda: all(cluster.leaders(broker, "written") == wanted for broker in cluster.brokers)),
         str([cluster.leaders(broker, "written") for broker in cluster.brokers]))
     stored = json.loads(cluster.client.get("/brokers/topics/written")[0])
@@ -123,16 +123,16 @@ def check_controller_killed(cluster, leaders, lines):
     killed = cluster.controller()
     began = time.monotonic()
     cluster.brokers[killed].kill()
-    check.check("another broker becomes the controller", eventually(lambda: cluster.controller() not in (None, killed)))
+    check.check("another broker becomes the controller", holds_within(lambda: cluster.controller() not in (None, killed)))
     print(f"fail-over in {time.monotonic() - began:.1f} s")
     wanted = {p: -1 if leader == killed else leader for p, leader in leaders.items()}
-    check.check("partitions of the killed broker have no leader, the others keep theirs", eventually(
+    check.check("partitions of the killed broker have no leader, the others keep theirs", holds_within(
         lambda: all(cluster.leaders(broker, "spread") == wanted for broker in cluster.live)),
         str([cluster.leaders(broker, "spread") for broker in cluster.live]))
     check.check("a topic can be made meanwhile", cluster.produce("meanwhile", ["m"]))
     check.check("it lies on live brokers", killed not in cluster.leaders(cluster.live[0], "meanwhile").values())
     cluster.brokers[killed].start()
-    check.check("the killed broker leads its partitions again", eventually(
+    check.check("the killed broker leads its partitions again", holds_within(
         lambda: all(cluster.leaders(broker, "spread") == leaders for broker in cluster.brokers)))
     check.equal("nothing is lost", sorted(cluster.consume("spread")), sorted(lines))
 
@@ -156,13 +156,13 @@ def check_early_clients(cluster):
     broker = cluster.brokers[1]
     broker.kill()
     broker.spawn()
-    cluster.checks.check("the process lives", eventually(lambda: broker.admin("/livez") is not None), broker.log_text())
+    cluster.checks.check("the process lives", holds_within(lambda: broker.admin("/livez") is not None), broker.log_text())
     seen = set()
 
     def ready():
         seen.add(first_answer(broker.address))
         return broker.ready()
-    cluster.checks.check("it is ready when its earlier session has ended", eventually(ready), broker.log_text())
+    cluster.checks.check("it is ready when its earlier session has ended", holds_within(ready), broker.log_text())
     cluster.checks.check("until then it refuses connections", "refused" in seen and "cut off" not in seen, str(seen))
 
 
@@ -180,7 +180,7 @@ def check_orderly_end(cluster, leaders):
         began = time.monotonic()
         cluster.brokers[number].start()
         print(f"started again in {time.monotonic() - began:.2f} s")
-        check.check("it leads its partitions again", eventually(
+        check.check("it leads its partitions again", holds_within(
             lambda: all(cluster.leaders(broker, "spread") == leaders for broker in cluster.brokers)))
 
 
@@ -205,19 +205,19 @@ def check_settings(cluster, leaders):
     check.equal("all brokers take a record of 5,000 bytes", takers(), set(range(BROKERS)))
     notice = {"version": 2, "entity_path": "brokers/<default>"}
     write({"max.connections.per.ip": "0", "max.connections.per.ip.overrides": "127.0.0.9:1"}, notice)
-    check.check("a limit on connections counts from now on", eventually(
+    check.check("a limit on connections counts from now on", holds_within(
         lambda: {first_answer(broker.address) for broker in cluster.brokers} == {"cut off"}))
     write({"message.max.bytes": "2000"}, notice)
-    check.check("and no longer when it is taken away", eventually(
+    check.check("and no longer when it is taken away", holds_within(
         lambda: {first_answer(broker.address) for broker in cluster.brokers} == {"answered"}))
-    check.check("none takes a large record after a setting for all", eventually(lambda: not takers()), str(takers()))
+    check.check("none takes a large record after a setting for all", holds_within(lambda: not takers()), str(takers()))
     away = cluster.brokers[0]
     away.process.send_signal(signal.SIGSTOP)
-    check.check("a broker loses its session", eventually(lambda: cluster.client.exists("/brokers/ids/0") is None))
+    check.check("a broker loses its session", holds_within(lambda: cluster.client.exists("/brokers/ids/0") is None))
     write({}, {"version": 1, "entity_type": "brokers", "entity_name": "<default>"})
     time.sleep(0.5)
     away.process.send_signal(signal.SIGCONT)
-    check.check("and has what was changed meanwhile in its next one", eventually(lambda: takers() == set(range(BROKERS))),
+    check.check("and has what was changed meanwhile in its next one", holds_within(lambda: takers() == set(range(BROKERS))),
                 str(takers()))
 
 

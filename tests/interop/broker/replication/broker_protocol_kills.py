@@ -19,7 +19,7 @@ from harness.kafka_cluster import PARTITIONS, Cluster
 from harness.kafka_messages import Caller, errors_of, values_of
 from harness.kafka_servers import Checks, require
 from harness.protocol_clients import GROUP, Client, GroupMember, ShareConsumer, TransactionalProducer, double_owners
-from harness.waiting import eventually
+from harness.waiting import eventually, holds_within
 
 SECONDS = 90
 TOPIC = "work"
@@ -68,7 +68,7 @@ def work_goes_on(teams, when):
             raise RuntimeError(faults[0])
         return [key for key, count in done().items() if count < before[key] + 2]
     before = done()
-    if not eventually(lambda: not stuck(), SECONDS, 0.05):
+    if not holds_within(lambda: not stuck(), SECONDS, 0.05):
         raise RuntimeError(f"no progress {when}: {stuck()}")
     print(f"-- the work goes on {when}", flush=True)
 
@@ -107,7 +107,7 @@ def check_transactions(cluster, checks, reader, producers):
         rows[:] = [line.split() for line in done.stdout.splitlines()]
         found = collections.Counter(row[2] for row in rows)
         return (found - wanted) + (wanted - found)
-    eventually(lambda: not differences(), SECONDS, 0.5)
+    holds_within(lambda: not differences(), SECONDS, 0.5)
     checks.equal(f"the {len(wanted)} committed transactions are whole, and no aborted one is read", differences(), {})
     checks.equal("each producer's offset is that of its last committed transaction",
                  [stored_offsets(reader, producer.name)[0] for producer in producers], [producer.committed[-1] for producer in producers])
@@ -137,7 +137,7 @@ def run(cluster, checks, rounds):
 
         def unaccepted():
             return places.difference(*(consumer.accepted.copy() for consumer in consumers))
-        eventually(lambda: not unaccepted(), SECONDS, 0.2)
+        holds_within(lambda: not unaccepted(), SECONDS, 0.2)
     finally:
         for client in clients:
             client.stopping.set()

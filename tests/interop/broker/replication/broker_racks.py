@@ -10,7 +10,7 @@ import tempfile
 
 from harness.kafka_cluster import Cluster
 from harness.kafka_servers import Checks, kafka_jars, require
-from harness.waiting import eventually
+from harness.waiting import holds_within
 from harness.zk_servers import SKIPPED
 
 SELECTOR = "replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector"
@@ -45,7 +45,7 @@ def main(binaries, *java):
             cluster.start()
             made = cluster.topics("--create", "--topic", "racks", "--replica-assignment", "0:1:2")
             checks.check("a topic is made that broker 0 leads", made.returncode == 0, made.stdout + made.stderr)
-            checks.check("all are in sync", eventually(lambda: cluster.partitions("racks") == [(0, {0, 1, 2})], 40, 0.1),
+            checks.check("all are in sync", holds_within(lambda: cluster.partitions("racks") == [(0, {0, 1, 2})], 40, 0.1),
                          cluster.partitions("racks"))
             checks.check("records are written", produce(cluster))
             for number, rack in enumerate("abc"):

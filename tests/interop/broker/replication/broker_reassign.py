@@ -13,7 +13,7 @@ import tempfile
 from harness.java_tools import JavaTools
 from harness.kafka_cluster import PARTITIONS, PROGRESS_SECONDS, Cluster
 from harness.kafka_servers import Checks, RecordLoad, kafka_jars, kafka_logging, require
-from harness.waiting import eventually
+from harness.waiting import holds_within
 from harness.zk_servers import SKIPPED
 
 TOPIC = "moving"
@@ -53,9 +53,9 @@ class Mover:
         return [[int(replica) for replica in ids.split(",")] for ids in re.findall(r"\tReplicas: (\S+)", shown)]
 
     def arrives(self, replicas):
-        held = eventually(lambda: self.replicas() == replicas, PROGRESS_SECONDS, 0.1)
+        held = holds_within(lambda: self.replicas() == replicas, PROGRESS_SECONDS, 0.1)
         self.checks.check(f"the partitions are on {replicas}", held, self.replicas())
-        self.checks.check("and nowhere else", eventually(lambda: self.folders() == replicas, PROGRESS_SECONDS, 0.1), self.folders())
+        self.checks.check("and nowhere else", holds_within(lambda: self.folders() == replicas, PROGRESS_SECONDS, 0.1), self.folders())
 
     def folders(self):
         """As replicas, by what lies in the log directories; in any order."""
@@ -101,7 +101,7 @@ def lose_brokers(mover, controller):
     for number in (controller, 1 if controller == 0 else 0):
         mover.cluster.brokers[number].kill()
         mover.cluster.brokers[number].start()
-    lifted = eventually(lambda: mover.reassign(mover.by_ours, "--execute", "--additional", "--throttle", FAST)[0] == 0, PROGRESS_SECONDS, 0.2)
+    lifted = holds_within(lambda: mover.reassign(mover.by_ours, "--execute", "--additional", "--throttle", FAST)[0] == 0, PROGRESS_SECONDS, 0.2)
     mover.checks.check("the throttle is lifted", lifted)
     mover.arrives([[0, 1], [0, 1], [0, 1]])
 
@@ -111,11 +111,11 @@ def elect(mover):
     def led():
         elected = mover.by_java("kafka-leader-election.sh", "--election-type", "preferred", "--all-topic-partitions")
         return elected[0] == 0 and [leader for leader, _ in mover.cluster.partitions(TOPIC)] == [0, 0, 0]
-    mover.checks.check("the preferred replicas lead", eventually(led, PROGRESS_SECONDS, 0.2), mover.cluster.partitions(TOPIC))
+    mover.checks.check("the preferred replicas lead", holds_within(led, PROGRESS_SECONDS, 0.2), mover.cluster.partitions(TOPIC))
     wish = json.dumps({"version": 1, "partitions": [{"topic": TOPIC, "partition": 1, "replicas": [2, 0]}]}, separators=(",", ":"))
     mover.cluster.shell("create", "/admin/reassign_partitions", wish)
     mover.arrives([[0, 1], [2, 0], [0, 1]])
-    mover.checks.check("the request is gone", eventually(
+    mover.checks.check("the request is gone", holds_within(
         lambda: "reassign_partitions" not in mover.cluster.shell("ls", "/admin"), PROGRESS_SECONDS, 0.1))
 
 

@@ -18,7 +18,7 @@ import tempfile
 
 from harness.kafka_cluster import Cluster
 from harness.kafka_servers import Checks
-from harness.waiting import eventually
+from harness.waiting import holds_within
 
 
 def change_unclean_elections(cluster, checks):
@@ -28,13 +28,13 @@ def change_unclean_elections(cluster, checks):
                             "--add-config", f"unclean.leader.election.enable={value}").returncode
 
     def is_led_by(leader):
-        return eventually(lambda: [found for found, _ in cluster.partitions("risky")] == [leader], 20, 0.1)
+        return holds_within(lambda: [found for found, _ in cluster.partitions("risky")] == [leader], 20, 0.1)
 
     cluster.topics("--create", "--topic", "risky", "--replica-assignment", "1:2", "--config", "unclean.leader.election.enable=true",
                    "--config", "min.insync.replicas=1")
     checks.equal("an unclean election is forbidden", allow("false"), 0)
     cluster.brokers[2].kill()
-    checks.check("one replica is left", eventually(lambda: cluster.partitions("risky") == [(1, {1})], 20, 0.1))
+    checks.check("one replica is left", holds_within(lambda: cluster.partitions("risky") == [(1, {1})], 20, 0.1))
     cluster.brokers[1].kill()
     cluster.brokers[2].start()
     checks.check("one that is out of sync does not lead", is_led_by(None), cluster.partitions("risky"))
@@ -48,7 +48,7 @@ def leave_one_replica(cluster, checks, topic):
     def make():
         return cluster.topics("--create", "--if-not-exists", "--topic", topic, "--replica-assignment", "1:2").returncode == 0
 
-    checks.check("two replicas are in sync", eventually(make, 20, 0.2) and shows(cluster, topic, 1, {1, 2}), cluster.partitions(topic))
+    checks.check("two replicas are in sync", holds_within(make, 20, 0.2) and shows(cluster, topic, 1, {1, 2}), cluster.partitions(topic))
     written = cluster.tool("kafka-console-producer.sh", "--topic", topic, "--request-required-acks", "all", lines="one\ntwo\n")
     checks.equal("both acknowledge two records", written.returncode, 0)
     cluster.brokers[2].kill()
@@ -57,11 +57,11 @@ def leave_one_replica(cluster, checks, topic):
 
 
 def shows(cluster, topic, leader, isr):
-    return eventually(lambda: cluster.partitions(topic) == [(leader, isr)], 40, 0.1)
+    return holds_within(lambda: cluster.partitions(topic) == [(leader, isr)], 40, 0.1)
 
 
 def find_both_records(cluster, checks, topic):
-    checks.check("both are in sync again", eventually(lambda: [isr for _, isr in cluster.partitions(topic)] == [{1, 2}], 40, 0.1))
+    checks.check("both are in sync again", holds_within(lambda: [isr for _, isr in cluster.partitions(topic)] == [{1, 2}], 40, 0.1))
     read = cluster.tool("kafka-console-consumer.sh", "--topic", topic, "--partition", "0", "--offset", "earliest",
                         "--max-messages", "2", "--timeout-ms", "20000")
     checks.equal("with the records that the last one had lost", read.stdout, "one\ntwo\n")
@@ -98,7 +98,7 @@ def lose_the_page_cache(cluster, checks):
 
     def awaits(topic):
         line = f"kafka-leader-election.sh --election-type unclean --topic {topic} --partition 0"
-        return eventually(lambda: any(line in broker.log_text(100_000) for broker in cluster.brokers), 40, 0.1)
+        return holds_within(lambda: any(line in broker.log_text(100_000) for broker in cluster.brokers), 40, 0.1)
 
     last = cluster.brokers[1]
     last.stop()
@@ -127,13 +127,13 @@ def delete_without_a_broker(cluster, checks):
     def make():
         return cluster.topics("--create", "--topic", "gone", "--replication-factor", "3").returncode == 0
 
-    checks.check("a topic on all brokers is made", eventually(make, 20, 0.2))
+    checks.check("a topic on all brokers is made", holds_within(make, 20, 0.2))
     cluster.brokers[2].kill()
     deleted = cluster.topics("--delete", "--topic", "gone")
     checks.check("it is deleted while one of them is dead", deleted.returncode == 0, deleted.stdout + deleted.stderr)
     checks.check("and nobody sees it any more", "gone" not in cluster.topics("--list").stdout.split())
     cluster.brokers[2].start()
-    checks.check("when the dead one is back the name is free", eventually(make, 20, 0.2))
+    checks.check("when the dead one is back the name is free", holds_within(make, 20, 0.2))
 
 
 def delete_while_a_broker_stands_still(cluster, checks):
@@ -152,13 +152,13 @@ def delete_while_a_broker_stands_still(cluster, checks):
         return re.findall(r"[\w.-]+", cluster.shell("ls", path).strip().splitlines()[-1])
 
     cluster.topics("--create", "--topic", "missed", "--replica-assignment", str(controller))
-    checks.check("a broker lists a topic of others", eventually(is_listed, 20, 0.1))
+    checks.check("a broker lists a topic of others", holds_within(is_listed, 20, 0.1))
     away.process.send_signal(signal.SIGSTOP)
-    checks.check("its session ends", eventually(lambda: str(away.id) not in children("/brokers/ids"), 40, 0.1))
+    checks.check("its session ends", holds_within(lambda: str(away.id) not in children("/brokers/ids"), 40, 0.1))
     cluster.shell("create", "/admin/delete_topics/missed")
-    checks.check("the topic is deleted", eventually(lambda: "missed" not in children("/brokers/topics"), 40, 0.1))
+    checks.check("the topic is deleted", holds_within(lambda: "missed" not in children("/brokers/topics"), 40, 0.1))
     away.process.send_signal(signal.SIGCONT)
-    checks.check("it lists the topic no more when it is back", eventually(lambda: not is_listed(), 40, 0.1))
+    checks.check("it lists the topic no more when it is back", holds_within(lambda: not is_listed(), 40, 0.1))
 
 
 def is_cached(path, position):

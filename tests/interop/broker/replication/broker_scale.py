@@ -13,7 +13,7 @@ import time
 from harness.kafka_messages import errors_of
 from harness.kafka_servers import Checks
 from harness.plain_cluster import assigned_topic, call, partitions_of, plain_cluster
-from harness.waiting import eventually
+from harness.waiting import eventually, holds_within
 from harness.zk_client import CREATE, MULTI, Client, create, multi
 
 SECONDS = 180
@@ -68,14 +68,14 @@ def check_large_load(checks, binaries):
             for group in in_groups(names):
                 client.ask(MULTI, multi([(CREATE, create(f"/brokers/topics/{name}", assignment)) for name in group]))
         broker.spawn()
-        if not checks.check(f"a controller starts with {len(names)} topics", eventually(broker.ready, 60, 0.1), broker.log_text()):
+        if not checks.check(f"a controller starts with {len(names)} topics", holds_within(broker.ready, 60, 0.1), broker.log_text()):
             return
         eventually(lambda: partitions_of(broker, names[-1]), 60, 0.1)
         checks.check("its metadata has the partitions of all of them",
-                     eventually(lambda: len(partitions_of(broker, *names)) == len(names), 30, 5))
+                     holds_within(lambda: len(partitions_of(broker, *names)) == len(names), 30, 5))
         call(broker, "CreateTopics", 4, topics=[assigned_topic("new", [broker.id])])
         checks.check("it gives a new topic its leader",
-                     eventually(lambda: [each["leader_id"] for each in partitions_of(broker, "new")] == [broker.id], SECONDS))
+                     holds_within(lambda: [each["leader_id"] for each in partitions_of(broker, "new")] == [broker.id], SECONDS))
 
 
 def await_isr(broker, names, isr):

@@ -19,7 +19,7 @@ from harness.java_tools import JavaTools
 from harness.kafka_asker import batch
 from harness.kafka_messages import Caller, errors_of, values_of
 from harness.kafka_servers import Broker, Checks, JavaBroker, kafka_jars, kafka_logging
-from harness.waiting import eventually
+from harness.waiting import eventually, holds_within
 from harness.zk_servers import SKIPPED, Server
 
 BIN = pathlib.Path(sys.argv[1]).resolve()
@@ -88,14 +88,14 @@ def check_changes_travel(checks, cluster, source, target, name):
     admin, client = cluster.caller(source), cluster.caller(target, "127.2.0.1")
     prefix = acl("Describe", "Topic", "127.2.0.1")
     until_served(admin, "CreateAcls", creations=[prefix])
-    checks.check(f"{name}: a prefixed permission arrives", eventually(lambda: may_describe(client, "t-far")))
+    checks.check(f"{name}: a prefixed permission arrives", holds_within(lambda: may_describe(client, "t-far")))
     until_served(admin, "CreateAcls", creations=[acl("All", "Topic", "127.2.0.1", "t-far", DENY, "User:*")])
-    checks.check(f"{name}: a literal denial arrives", eventually(lambda: not may_describe(client, "t-far")) and may_describe(client, "t-near"))
+    checks.check(f"{name}: a literal denial arrives", holds_within(lambda: not may_describe(client, "t-far")) and may_describe(client, "t-near"))
     checks.equal(f"{name}: both list the same", listed(cluster.caller(target)), listed(admin))
     covering = ALL | dict(resource_type_filter=2, resource_name_filter="t-far", pattern_type_filter=2, host_filter="127.2.0.1")
     results = until_served(admin, "DeleteAcls", filters=[covering, covering])["filter_results"]
     checks.equal(f"{name}: the first of two filters has the matches", [len(each["matching_acls"]) for each in results], [2, 0])
-    checks.check(f"{name}: the removal arrives", eventually(lambda: not may_describe(client, "t-near")))
+    checks.check(f"{name}: the removal arrives", holds_within(lambda: not may_describe(client, "t-near")))
 
 
 def check_writers_at_once(checks, cluster, brokers):
@@ -134,19 +134,19 @@ def check_sessions_and_starts(checks, cluster, broker):
     client = cluster.caller(broker, "127.2.0.3")
     rule = ["--allow-principal", "User:ANONYMOUS", "--allow-host", "127.2.0.3", "--operation", "Describe", "--topic"]
     cluster.acls("--add", *rule, "before")
-    checks.check("the tool's change on the znodes arrives", eventually(lambda: may_describe(client, "before")))
+    checks.check("the tool's change on the znodes arrives", holds_within(lambda: may_describe(client, "before")))
     broker.process.send_signal(signal.SIGSTOP)
-    checks.check("the session of a stopped broker ends", eventually(lambda: f"{broker.id}]" not in cluster.shell("ls", "/brokers/ids"), SECONDS, 0.2))
+    checks.check("the session of a stopped broker ends", holds_within(lambda: f"{broker.id}]" not in cluster.shell("ls", "/brokers/ids"), SECONDS, 0.2))
     cluster.acls("--remove", "--force", *rule, "before")
     cluster.acls("--add", *rule, "after")
     broker.process.send_signal(signal.SIGCONT)
     checks.check("the next session finds what changed meanwhile",
-                 eventually(lambda: may_describe(client, "after") and not may_describe(client, "before"), SECONDS))
+                 holds_within(lambda: may_describe(client, "after") and not may_describe(client, "before"), SECONDS))
     cluster.shell("deleteall", "/kafka-acl-changes")
     cluster.shell("delete", "/kafka-acl/Topic/after")
     cluster.acls("--add", *rule, "before")
     checks.check("all is read again when the notices were deleted",
-                 eventually(lambda: may_describe(client, "before") and not may_describe(client, "after"), SECONDS))
+                 holds_within(lambda: may_describe(client, "before") and not may_describe(client, "after"), SECONDS))
 
     broker.stop()
     cluster.shell("create", "/kafka-acl/Group/damaged", '{"version":2}')
@@ -158,7 +158,7 @@ def check_sessions_and_starts(checks, cluster, broker):
     client = cluster.caller(broker.start(), "127.2.0.3")
     checks.equal("after a start the ACLs are in force", [may_describe(client, topic) for topic in ("before", "other")], [True, False])
     cluster.acls("--remove", "--force", "--topic", "*")
-    checks.check("a topic without any ACL is open, if the broker is told so", eventually(lambda: may_describe(client, "other")))
+    checks.check("a topic without any ACL is open, if the broker is told so", holds_within(lambda: may_describe(client, "other")))
     broker.stop()
     broker.settings.append("super.users=User:admin; User:ANONYMOUS")
     checks.check("a super user needs no ACL", may_describe(cluster.caller(broker.start(), "127.2.0.4"), "before"))

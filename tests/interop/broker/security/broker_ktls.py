@@ -21,7 +21,7 @@ from harness.kafka_tls import Authority, TlsWire, add_listeners
 from harness.kafka_wire import Wire, fetch
 from harness.linux_guest import HOST, GuestBroker, is_guest, run_in_guest
 from harness.paths import TESTS
-from harness.waiting import eventually
+from harness.waiting import holds_within
 from harness.zk_servers import SKIPPED, Server, java_command
 
 LINES = "".join(f"{number:06} {os.urandom(500).hex()}\n" for number in range(1000))
@@ -190,7 +190,7 @@ class Trial:
         self.kcat()
         self.truncation()
         self.checks.check("the kernel is left with no connection",
-                          eventually(lambda: number_in(pathlib.Path("/proc/net/tls_stat").read_text(), "TlsCurrTxSw") == 0))
+                          holds_within(lambda: number_in(pathlib.Path("/proc/net/tls_stat").read_text(), "TlsCurrTxSw") == 0))
 
 
 class Readers:
@@ -239,7 +239,7 @@ class Readers:
         before = self.in_kernel()
         subprocess.run(["kcat", "-b", self.leader.address, "-t", topic, "-P", "-X", "batch.num.messages=20", "-X", "enable.idempotence=true"],
                        input=LINES, text=True, check=True)
-        self.checks.check(f"{topic}: the follower has every record once", eventually(copied, 60, 0.2), follower.log_text())
+        self.checks.check(f"{topic}: the follower has every record once", holds_within(copied, 60, 0.2), follower.log_text())
         return self.in_kernel() - before
 
     def consume(self, what, limit, *options):

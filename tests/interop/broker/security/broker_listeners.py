@@ -18,7 +18,7 @@ from harness.kafka_servers import Checks, JavaBroker, kafka_jars, kafka_logging,
 from harness.kafka_tls import Authority, TlsWire
 from harness.kafka_wire import Wire
 from harness.sasl_cluster import MODULES, run
-from harness.waiting import eventually
+from harness.waiting import eventually, holds_within
 from harness.zk_servers import SKIPPED
 
 SECONDS = 60
@@ -66,7 +66,7 @@ class Walk:
 
     def comes_to_list(self, client, *addresses):
         """Whether a client with these options of kcat is told of just these brokers."""
-        return eventually(lambda: sorted(re.findall(r"broker \d+ at (\S+)", run("kcat", *client, "-L", "-m", "2").stdout)) == sorted(addresses), SECONDS, 0.1)
+        return holds_within(lambda: sorted(re.findall(r"broker \d+ at (\S+)", run("kcat", *client, "-L", "-m", "2").stdout)) == sorted(addresses), SECONDS, 0.1)
 
     def serves_securely(self, when):
         listed = self.comes_to_list(self.secure, *(f"127.0.0.1:{port}" for port in self.ports.values()))
@@ -124,11 +124,11 @@ class Walk:
             stored["config"]["listeners"] += f",EXTRA://127.0.0.1:{port}"
             self.cluster.shell("set", path, json.dumps(stored))
             self.cluster.shell("create", "-s", "/config/changes/config_change_", json.dumps({"version": 2, "entity_path": f"brokers/{ours.id}"}))
-            checks.check("a stored port that is taken is logged", eventually(lambda: "are not in force" in ours.log_text()), ours.log_text())
+            checks.check("a stored port that is taken is logged", holds_within(lambda: "are not in force" in ours.log_text()), ours.log_text())
             said = self.alter(ours, "listener.name.extra.max.connections=1")
             checks.check("other settings still change", "Completed" in said, said)
         self.alter(ours, "log.cleaner.threads=1")
-        checks.check("the next change opens it", eventually(lambda: len(self.znode(ours)[0]) == 3), ours.log_text())
+        checks.check("the next change opens it", holds_within(lambda: len(self.znode(ours)[0]) == 3), ours.log_text())
         with Wire(port) as first, Wire(port) as second:
             checks.equal("with its own limit on connections", (first.is_served(), second.is_served()), (True, False))
         self.alter(ours, "listener.name.extra.max.connections", option="--delete-config")
@@ -142,7 +142,7 @@ class Walk:
         checks.check("the controller still reaches it", run("kcat", *self.secure, "-P", "-t", "later", stdin="x").returncode == 0)
         hidden = free_port()
         self.alter(ours, self.listeners(ours, f"EXTRA://127.0.0.1:{hidden}"))
-        listed = eventually(lambda: accepts(hidden)) and run(self.cluster.binaries / "kafka-topics.sh", "--bootstrap-server", f"127.0.0.1:{hidden}", "--list")
+        listed = holds_within(lambda: accepts(hidden)) and run(self.cluster.binaries / "kafka-topics.sh", "--bootstrap-server", f"127.0.0.1:{hidden}", "--list")
         checks.check("a listener that is not advertised lists the topics", listed and "orders" in listed.stdout, listed)
         self.alter(ours, self.listeners(ours))
         self.alter(ours, "advertised.listeners", option="--delete-config")
@@ -158,9 +158,9 @@ class Walk:
                 return wire.is_served()
             return False
         self.alter(ours, self.listeners(ours, f"EXTRA://127.0.0.1:{port}"), MAP.replace("EXTRA:PLAINTEXT", "EXTRA:SSL"), *stores)
-        checks.check("a name that is free again gets another protocol", eventually(is_let_in), ours.log_text())
+        checks.check("a name that is free again gets another protocol", holds_within(is_let_in), ours.log_text())
         self.alter(ours, "listener.name.extra.ssl.principal.mapping.rules=[RULE:^CN=(bob)$/$1/]")
-        checks.check("other rules for names count for new connections", eventually(lambda: not is_let_in()))
+        checks.check("other rules for names count for new connections", holds_within(lambda: not is_let_in()))
         self.alter(ours, self.listeners(ours))
 
     def restart(self):
@@ -180,7 +180,7 @@ class Walk:
         others = ["-b", f"localhost:{self.ports[self.controller.id]}", *self.secure[2:]]
         checks.check("the other broker names only itself for it", self.comes_to_list(others, f"127.0.0.1:{self.ports[self.controller.id]}"))
         self.alter(ours, "listeners", option="--delete-config")
-        checks.check("without the setting the file counts", eventually(lambda: len(self.znode(ours)[0]) == 1) and not accepts(port))
+        checks.check("without the setting the file counts", holds_within(lambda: len(self.znode(ours)[0]) == 1) and not accepts(port))
         self.alter(ours, self.listeners(ours))
         self.serves_securely("added again")
 

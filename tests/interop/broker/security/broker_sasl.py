@@ -22,7 +22,7 @@ from harness.kafka_servers import Checks, require
 from harness.kafka_wire import API_VERSIONS, Wire, array, fetch, text
 from harness.sasl_cluster import PACKAGE, Provider, client_file, created_token, jaas, mechanism_line, openssl, run, sasl_broker
 from harness.secure_cluster import MECHANISM, SecureCluster
-from harness.waiting import eventually
+from harness.waiting import eventually, holds_within
 from harness.zk_servers import Server
 
 METADATA = 3, 1, array([])
@@ -112,9 +112,9 @@ def credentials(cluster):
     checks.equal("and described", cluster.tool("configs", "--describe", "--user", name).stdout,
                  f"SCRAM credential configs for user-principal '{name}' are SCRAM-SHA-256=iterations=8192, SCRAM-SHA-512=iterations=4096\n")
     files = [client_file(cluster.folder, mechanism, mechanism, username=name, password="carol-secret") for mechanism in SCRAMS]
-    checks.check("both brokers take them", eventually(lambda: all(map(cluster.admits, files))))
+    checks.check("both brokers take them", holds_within(lambda: all(map(cluster.admits, files))))
     cluster.tool("configs", "--alter", "--user", name, "--delete-config", "SCRAM-SHA-256")
-    checks.check("a deleted one counts no more, the other does", eventually(lambda: cluster.refuses(files[0])) and cluster.admits(files[1]))
+    checks.check("a deleted one counts no more, the other does", holds_within(lambda: cluster.refuses(files[0])) and cluster.admits(files[1]))
     for words, told in ((("--delete-config", "SCRAM-SHA-256"), "does not exist"),
                         (("--add-config", "SCRAM-SHA-256=[iterations=16385,password=x]"), "Too many iterations")):
         done = cluster.tool("configs", "--alter", "--user", name, *words)
@@ -255,7 +255,7 @@ def quotas(cluster):
 
     leader = int(re.search(r"Leader: (\d)", cluster.tool("topics", "--describe", "--topic", "t").stdout)[1])
     cluster.tool("configs", "--alter", "--user", "bob", "--add-config", "consumer_byte_rate=1")
-    checks.check("a user's quota holds for that user alone", eventually(lambda: throttle_of("bob") > 0) and throttle_of("ann") == 0)
+    checks.check("a user's quota holds for that user alone", holds_within(lambda: throttle_of("bob") > 0) and throttle_of("ann") == 0)
 
 
 def delegation(cluster):
@@ -267,7 +267,7 @@ def delegation(cluster):
 
     token_id, hmac = created_token(tokens("--create", "--max-life-time-period", "-1").stdout)
     holder = client_file(cluster.folder, "holder", "SCRAM-SHA-256", username=token_id, password=hmac, tokenauth="true")
-    checks.check("both brokers take a delegation token", eventually(lambda: cluster.admits(holder)))
+    checks.check("both brokers take a delegation token", holds_within(lambda: cluster.admits(holder)))
     checks.check("its holder gets no other", refused(tokens("--create", "--max-life-time-period", "-1", user=holder), "UnsupportedByAuth"))
     checks.check("a stranger cannot renew it",
                  refused(tokens("--renew", "--hmac", hmac, "--renew-time-period", "-1", user=cluster.bob), "OwnerMismatch"))
@@ -282,9 +282,9 @@ def delegation(cluster):
     cluster.brokers[1].start()
     checks.check("it outlives a restart", cluster.admits(holder))
     tokens("--expire", "--hmac", hmac, "--expiry-time-period", "-1")
-    checks.check("once expired, no broker takes it", eventually(lambda: cluster.refuses(holder)))
+    checks.check("once expired, no broker takes it", holds_within(lambda: cluster.refuses(holder)))
     brief = created_token(tokens("--create", "--max-life-time-period", "1").stdout)[0]
-    checks.check("the controller removes what has expired", eventually(lambda: brief not in tokens("--describe").stdout))
+    checks.check("the controller removes what has expired", holds_within(lambda: brief not in tokens("--describe").stdout))
     checks.check("the brokers' logs have no HMAC", all(hmac not in broker.log_text(10 ** 8) for broker in cluster.brokers))
 
 
@@ -344,16 +344,16 @@ def all_security(binaries):
     with tempfile.TemporaryDirectory(prefix="broker-sasl-ssl-") as folder, SecureCluster(binaries, folder, [
             "zookeeper.session.timeout.ms=5000", "transaction.state.log.num.partitions=1"]) as cluster:
         cluster.start(controller=0)
-        checks.check("SASL_SSL: a topic is made, and all replicas are in sync", eventually(
+        checks.check("SASL_SSL: a topic is made, and all replicas are in sync", holds_within(
             lambda: cluster.topics("--create", "--if-not-exists", "--topic", "t", "--partitions", "3").returncode == 0) and cluster.in_sync("t", cluster.all))
         refused = cluster.kcat("-L", "-t", "t")
         checks.check("a user without ACLs is refused", "Topic authorization failed" in refused.stdout, refused)
         cluster.allow("t")
-        checks.check("with them kcat writes", eventually(lambda: cluster.kcat("-P", "-t", "t", "-X", "acks=all", lines="0\n").returncode == 0))
+        checks.check("with them kcat writes", holds_within(lambda: cluster.kcat("-P", "-t", "t", "-X", "acks=all", lines="0\n").returncode == 0))
         producer = rdkafka.Producer(cluster.addresses, "id", more=cluster.client_settings)
         producer.begin("t", 3, [1, 2, 3])
         producer.commit()
-        checks.check("a transaction spans the brokers", eventually(lambda: read() == list("0123")), read())
+        checks.check("a transaction spans the brokers", holds_within(lambda: read() == list("0123")), read())
         checks.check("a broker hands over when it stops", cluster.brokers[2].stop() == 0 and cluster.in_sync("t", {0, 1}))
         consumer = kafka.KafkaConsumer("t", bootstrap_servers=cluster.addresses.split(",")[0], security_protocol="SASL_SSL", api_version=(2, 5),
                                        ssl_context=cluster.authority.client(), sasl_mechanism=MECHANISM, sasl_plain_username="app",
@@ -390,7 +390,7 @@ def changed_logins(cluster):
         log_in(session, "PLAIN", b"\0bob\0bob-secret")
         begun.ask(17, 1, text("PLAIN"))
         changed = [alter(broker, users("ann", "cy")) for broker in cluster.brokers]
-        checks.check("kafka-configs.sh changes the users of PLAIN", eventually(lambda: is_taken("cy")) and not is_taken("bob"), changed)
+        checks.check("kafka-configs.sh changes the users of PLAIN", holds_within(lambda: is_taken("cy")) and not is_taken("bob"), changed)
         checks.check("a session goes on, and so does a login that has begun",
                      session.ask(*METADATA) and error_of(begun.ask(36, 1, struct.pack(">i", 15) + b"\0bob\0bob-secret")) == 0)
     for setting, told in ((mechanism_line("PLAIN", "sasl.jaas.config", "[com.sun.security.auth.module.JndiLoginModule required;]"), "needs a JAAS entry of"),
@@ -400,7 +400,7 @@ def changed_logins(cluster):
         checks.check(f"a change is refused: {told}", told in done.stdout + done.stderr and is_taken("cy"), done)
     for setting in "sasl.mechanism.inter.broker.protocol=PLAIN", "listener.name.secure.sasl.enabled.mechanisms=PLAIN":
         changed = [alter(broker, setting) for broker in cluster.brokers]
-    checks.check("a mechanism is switched off", eventually(lambda: not is_offered("SCRAM-SHA-512")), changed)
+    checks.check("a mechanism is switched off", holds_within(lambda: not is_offered("SCRAM-SHA-512")), changed)
     second.stop()
     second.settings.append(mechanism_line("PLAIN", "sasl.jaas.config", ""))
     second.start()
@@ -410,11 +410,11 @@ def changed_logins(cluster):
     second.settings.pop()
     for broker in first, second:
         alter(broker, "listener.name.secure.sasl.enabled.mechanisms", "sasl.mechanism.inter.broker.protocol", how="--delete-config")
-    checks.check("the file counts again for what is deleted", eventually(lambda: is_offered("SCRAM-SHA-512")))
+    checks.check("the file counts again for what is deleted", holds_within(lambda: is_offered("SCRAM-SHA-512")))
     second.stop()
     second.start()
     alter(second, mechanism_line("PLAIN", "sasl.jaas.config", "")[:-1], how="--delete-config")
-    checks.check("also its users", eventually(lambda: is_taken("bob")))
+    checks.check("also its users", holds_within(lambda: is_taken("bob")))
 
 
 def by_zookeeper(cluster):
@@ -427,7 +427,7 @@ def by_zookeeper(cluster):
     title = "user-principal 'new user', client-id 'app'"
     checks.check("a quota is stored", f"entity: {title}." in configs("--alter", *pair, "--add-config", "producer_byte_rate=1024"))
     checks.check("and listed", f"{title} are producer_byte_rate=1024" in configs("--describe", "--entity-type", "users", "--entity-type", "clients"))
-    checks.check("brokers take it", eventually(lambda: "producer_byte_rate=1024" in cluster.tool("configs", "--describe", *pair).stdout))
+    checks.check("brokers take it", holds_within(lambda: "producer_byte_rate=1024" in cluster.tool("configs", "--describe", *pair).stdout))
     checks.check("its user can get a credential", "Completed" in configs("--alter", "--user", "new user", "--add-config", "SCRAM-SHA-256=[password=p]"))
     for wrong in "producer_byte_rate=1.5", "request_percentage=0", "SCRAM-SHA-256=[password=p]":
         checks.check(f"{wrong} is no quota", "Invalid" in configs("--alter", *pair, "--add-config", wrong))

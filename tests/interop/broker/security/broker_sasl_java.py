@@ -21,7 +21,7 @@ from harness.java_tools import JavaTools
 from harness.kafka_servers import Checks, JavaBroker, kafka_jars, kafka_logging, require
 from harness.kafka_wire import Wire, text
 from harness.sasl_cluster import Provider, client_file, created_token, jaas, mechanism_line, run, sasl_broker
-from harness.waiting import eventually
+from harness.waiting import holds_within
 from harness.zk_servers import SKIPPED, Server
 
 checks = Checks("broker_sasl_java")
@@ -97,7 +97,7 @@ class Cluster:
     def check_admitted(self, what, user):
         for name, broker in self.brokers.items():
             for client, tool in ("our client", self.by_ours), ("Java's client", self.by_java):
-                checks.check(f"{what}: {client} at {name}", eventually(lambda: tool("topics", broker, "--list", user=user)[0] == 0, 20))
+                checks.check(f"{what}: {client} at {name}", holds_within(lambda: tool("topics", broker, "--list", user=user)[0] == 0, 20))
 
     def check_alike(self, name, *words):
         checks.equal(f"{name} {' '.join(words)}"[:100], self.by_ours(name, self.ours, *words), self.by_java(name, self.java, *words))
@@ -115,7 +115,7 @@ def reauthentication(cluster):
     def count(kind):
         return int(re.search(rf'{kind}{{listener="SECURE"}} (\d+)', cluster.ours.admin("/metrics"))[1])
 
-    checks.check("Java's follower extends its session with our broker", eventually(lambda: count("successful_reauthentication_total") > 1))
+    checks.check("Java's follower extends its session with our broker", holds_within(lambda: count("successful_reauthentication_total") > 1))
     checks.equal("and is never refused", count("failed_reauthentication_total"), 0)
 
 
@@ -145,7 +145,7 @@ def delegation(cluster):
         cluster.check_alike("delegation-tokens", "--describe", "--owner-principal", "User:ann")
         cluster.check_alike("delegation-tokens", "--renew", "--hmac", hmac, "--renew-time-period", "-1")
         cluster.by_ours("delegation-tokens", broker, "--expire", "--hmac", hmac, "--expiry-time-period", "-1")
-        checks.check("both brokers learn of its end", eventually(lambda: all(
+        checks.check("both brokers learn of its end", holds_within(lambda: all(
             cluster.by_ours("topics", each, "--list", user=holder)[0] == 1 for each in cluster.brokers.values())))
     cluster.check_alike("delegation-tokens", "--expire", "--hmac", "AAAA", "--expiry-time-period", "-1")
 

@@ -17,7 +17,7 @@ from harness.kafka_cluster import Cluster
 from harness.kafka_servers import Broker, Checks, JavaBroker, kafka_jars, kafka_logging, require
 from harness.kafka_tls import Authority, TlsWire, add_listeners
 from harness.kafka_wire import API_VERSIONS, array
-from harness.waiting import eventually
+from harness.waiting import holds_within
 from harness.zk_servers import SKIPPED, java_command
 
 KEYTOOL = "keytool -J-XX:TieredStopAtLevel=1 -J-XX:+UseSerialGC -noprompt"
@@ -71,7 +71,7 @@ class OneBroker:
         self.ports = add_listeners(self.broker, SSL="SSL", OPEN="SSL")
 
     def logs(self, text):
-        self.checks.check(f"the log says: {text}", eventually(lambda: text in self.broker.log_text(1 << 20)), self.broker.log_text())
+        self.checks.check(f"the log says: {text}", holds_within(lambda: text in self.broker.log_text(1 << 20)), self.broker.log_text())
 
     def tool(self, name, option, properties, *words, lines=None):
         file = self.folder / "client.properties"
@@ -107,7 +107,7 @@ class OneBroker:
             return struct.unpack_from(">i", wire.answer())[0] > 0
         bob = self.authority.client(self.authority.folder / "bob.pem")
         with TlsWire(self.ports["SSL"], bob) as wire:
-            self.checks.check("CN=Bob,OU=people is the user bob", eventually(lambda: is_throttled(wire)))
+            self.checks.check("CN=Bob,OU=people is the user bob", holds_within(lambda: is_throttled(wire)))
         for version in (ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3):
             alice = self.authority.client(self.alice, version)
             with TlsWire(self.ports["SSL"], alice) as first:
@@ -142,7 +142,7 @@ class OneBroker:
         port, context = self.ports["OPEN"], self.authority.client()
         with TlsWire(port, context) as old:
             self.authority.issue("next", "/CN=broker").replace(self.live)
-            self.checks.check("a changed file is loaded", eventually(lambda: serial_at(port, context) != old.serial(), 30, 0.1))
+            self.checks.check("a changed file is loaded", holds_within(lambda: serial_at(port, context) != old.serial(), 30, 0.1))
             second = serial_at(port, context)
             location = "listener.name.open.ssl.keystore.location="
             for store, reason in ((self.alice, "DistinguishedName does not match"), ("/nowhere", "key store /nowhere"),
@@ -152,7 +152,7 @@ class OneBroker:
             self.authority.issue("third", "/CN=broker")
             changed = alter(self.binaries, self.broker, f"{location}{self.authority.pkcs12('third', CANARY)}",
                             f"listener.name.open.ssl.keystore.password={CANARY}")
-            self.checks.check("kafka-configs.sh brings another store", eventually(lambda: serial_at(port, context) != second), changed)
+            self.checks.check("kafka-configs.sh brings another store", holds_within(lambda: serial_at(port, context) != second), changed)
             self.checks.check("the open connection goes on", answers(old))
         third = serial_at(port, context)
         self.live.unlink()
@@ -238,7 +238,7 @@ def with_java(cluster, authority, checks, program, jars):
         first = serial_at(ports[broker.id], context)
         changed = alter(cluster.binaries, broker, f"listener.name.ssl.ssl.keystore.location={store}", "listener.name.ssl.ssl.keystore.type=PKCS12",
                         f"listener.name.ssl.ssl.keystore.password={CANARY}")
-        checks.check(f"{cluster.name(broker.id)} takes another store", eventually(lambda: serial_at(ports[broker.id], context) != first), changed)
+        checks.check(f"{cluster.name(broker.id)} takes another store", holds_within(lambda: serial_at(ports[broker.id], context) != first), changed)
         broker.stop()
         if broker.id in cluster.java:
             other = Broker([cluster.binaries / "millrace-broker"], broker.folder, broker.zookeeper, broker.id, broker.settings)

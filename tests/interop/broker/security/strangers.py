@@ -22,7 +22,7 @@ from harness import bare_machine
 from harness.kafka_servers import Broker, Checks
 from harness.kafka_tls import Authority, TlsWire
 from harness.sasl_cluster import jaas, mechanism_line
-from harness.waiting import eventually
+from harness.waiting import eventually, holds_within
 from harness.zk_client import Client, word
 from harness.zk_servers import Server
 
@@ -98,7 +98,7 @@ def burst(server, authority, identity):
         worked = figure(page, "unsuccessful_handshake") - before
         checks.check(f"a connection that is there waits for {worked} of {BURST} handshakes that came before its request", worked <= BURST // 20)
         checks.check("the others are shown as outstanding", figure(page, "outstanding_tls_handshake") > BURST // 2, page)
-        checks.check("a handshake behind them succeeds", eventually(lambda: shakes_hands(authority, identity), 60))
+        checks.check("a handshake behind them succeeds", holds_within(lambda: shakes_hands(authority, identity), 60))
 
 
 def shakes_hands(authority, identity):
@@ -111,7 +111,7 @@ def shakes_hands(authority, identity):
 def limited(server, authority, identity):
     """With netty.server.outstandingHandshake.limit=2."""
     def outstanding_are(count):
-        return eventually(lambda: figure(word(server.port, "mntr", 60), "outstanding_tls_handshake") == count)
+        return holds_within(lambda: figure(word(server.port, "mntr", 60), "outstanding_tls_handshake") == count)
 
     with contextlib.ExitStack() as stack:
         for _ in range(2):
@@ -187,7 +187,7 @@ def attack(stack, binaries, folder, authority, identity, stores):
     for connection in stalled:
         drain(connection)  # an error after 60 s
     checks.check("half a ClientHello ends by itself, and both servers go on", has_session() and has_answer())
-    checks.check("every failure is counted", eventually(lambda: f"failed_handshakes_total {FLOOD + 1}" in broker.admin("/metrics")))
+    checks.check("every failure is counted", holds_within(lambda: f"failed_handshakes_total {FLOOD + 1}" in broker.admin("/metrics")))
     burst(coordinator, authority, identity)
 
 

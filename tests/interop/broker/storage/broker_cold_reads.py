@@ -15,7 +15,7 @@ from harness.kafka_asker import TIME, batch
 from harness.kafka_messages import Caller, errors_of, values_of
 from harness.kafka_servers import Checks, pair
 from harness.kafka_wire import Wire, fetch
-from harness.waiting import eventually
+from harness.waiting import holds_within
 from harness.zk_servers import SKIPPED
 
 SETTINGS = ["offsets.topic.num.partitions=1", "millrace.flush.before.ack=false"]
@@ -78,13 +78,13 @@ def fill(broker):
     topics = [{"name": "small", "num_partitions": PARTITIONS, "replication_factor": 1},
               {"name": "large", "num_partitions": 1, "replication_factor": 1}]
     assert not errors_of(call(broker, "CreateTopics", 4, topics=topics, timeout_ms=30000))
-    assert eventually(lambda: not errors_of(list_offsets(broker, -1)))
+    assert holds_within(lambda: not errors_of(list_offsets(broker, -1)))
     with Caller(broker.port) as caller:
         assert all(produce(caller, "small", PARTITIONS, records) for records in SMALL)
-        assert all(eventually(lambda: produce(caller, "large", 1, LARGE)) for _ in range(LARGE_RECORDS))
-    assert eventually(lambda: not errors_of(call(broker, "FindCoordinator", 2, key="g", key_type=0)))
+        assert all(holds_within(lambda: produce(caller, "large", 1, LARGE)) for _ in range(LARGE_RECORDS))
+    assert holds_within(lambda: not errors_of(call(broker, "FindCoordinator", 2, key="g", key_type=0)))
     commit = [{"name": "small", "partitions": [{"partition_index": 0, "committed_offset": 7}]}]
-    assert eventually(lambda: not errors_of(call(broker, "OffsetCommit", 2, group_id="g", generation_id=-1, topics=commit)))
+    assert holds_within(lambda: not errors_of(call(broker, "OffsetCommit", 2, group_id="g", generation_id=-1, topics=commit)))
 
 
 def list_offsets(broker, timestamp):
@@ -128,9 +128,9 @@ def main(program, coordinator, *settings):
         checks.equal("the broker shuts down", broker.stop(), 0)
         broker.start()
         asked = [{"name": "small", "partition_indexes": [0]}]
-        checks.check("the group's offset is loaded", eventually(
+        checks.check("the group's offset is loaded", holds_within(
             lambda: values_of(call(broker, "OffsetFetch", 5, group_id="g", topics=asked), "committed_offset") == [7]))
-        assert eventually(lambda: not errors_of(list_offsets(broker, -1)))
+        assert holds_within(lambda: not errors_of(list_offsets(broker, -1)))
         searches_and_fetches(broker, checks)
         stalled_consumer(broker, checks)
         checks.check("the loop has made no blocking call", "\nmillrace_broker_loop_blocking_calls_total 0\n" in broker.admin("/metrics"),

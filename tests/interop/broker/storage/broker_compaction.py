@@ -14,7 +14,7 @@ import sys
 import tempfile
 
 from harness.kafka_servers import Broker, Checks, JavaBroker, kafka_jars, kafka_logging, require
-from harness.waiting import eventually
+from harness.waiting import eventually, holds_within
 from harness.zk_servers import SKIPPED, Server, java_command
 
 TOPIC = "compacted"
@@ -59,7 +59,7 @@ class Walk:
 
     def wait_compacted(self, name):
         """What is left is the last records of the keys and the active segment."""
-        self.check(name, eventually(lambda: self.bytes() < 35_000, 20), f"{self.bytes()} bytes\n{self.ours.log_text()}")
+        self.check(name, holds_within(lambda: self.bytes() < 35_000, 20), f"{self.bytes()} bytes\n{self.ours.log_text()}")
 
     def compare(self, name, lines):
         """lines are "key:value" of all records in order."""

@@ -13,7 +13,7 @@ import tempfile
 from harness.kafka_cluster import PROGRESS_SECONDS, Cluster
 from harness.kafka_messages import Caller, values_of
 from harness.kafka_servers import Checks, kafka_jars
-from harness.waiting import eventually
+from harness.waiting import eventually, holds_within
 from harness.zk_servers import SKIPPED
 
 SETTINGS = ["auto.leader.rebalance.enable=false", "quota.window.num=2", "transaction.partition.verification.enable=false",
@@ -60,7 +60,7 @@ class Topic:
         self.original = self.file(replicas[0]).read_bytes()
 
     def becomes(self, what, look, wanted):
-        has_come = eventually(lambda: look() == wanted, PROGRESS_SECONDS, 0.05)
+        has_come = holds_within(lambda: look() == wanted, PROGRESS_SECONDS, 0.05)
         if not self.checks.check(f"{self.name}: {what}", has_come, f"{look()!r:.300}, wanted {wanted!r:.300}"):
             raise RuntimeError(what)
 

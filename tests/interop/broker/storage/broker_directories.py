@@ -16,7 +16,7 @@ import tempfile
 
 from harness.kafka_cluster import PARTITIONS, PROGRESS_SECONDS, Cluster
 from harness.kafka_servers import Checks, RecordLoad, kafka_jars, require
-from harness.waiting import eventually
+from harness.waiting import eventually, holds_within
 from harness.zk_servers import SKIPPED
 
 TOPIC = "orders"
@@ -44,7 +44,7 @@ class Disks:
         self.broker.settings.append(f"log.dirs={self.good}/,{self.bad}")  # the tools name both without a slash
 
     def becomes(self, what, look, wanted):
-        if not self.checks.check(what, eventually(lambda: look() == wanted, PROGRESS_SECONDS, 0.05), f"{look()}, wanted {wanted}"):
+        if not self.checks.check(what, holds_within(lambda: look() == wanted, PROGRESS_SECONDS, 0.05), f"{look()}, wanted {wanted}"):
             raise RuntimeError(what)
 
     def create(self, topic, assignment):
@@ -62,7 +62,7 @@ class Disks:
             {"topic": topic, "partition": number, "replicas": replicas, "log_dirs": [str(directory) if id == 1 else "any" for id in replicas]}
             for number, directory in enumerate(directories)]}))
         words = ["--execute", "--additional", "--reassignment-json-file", plan, "--replica-alter-log-dirs-throttle", str(rate)]
-        if not eventually(lambda: self.cluster.tool("kafka-reassign-partitions.sh", *words).returncode == 0, PROGRESS_SECONDS, 0.2):
+        if not holds_within(lambda: self.cluster.tool("kafka-reassign-partitions.sh", *words).returncode == 0, PROGRESS_SECONDS, 0.2):
             raise RuntimeError(self.cluster.tool("kafka-reassign-partitions.sh", *words))
 
     def described(self):

@@ -22,7 +22,7 @@ from harness.journals import USE_JOURNAL, replay_faults, replays
 from harness.kafka_cluster import PROGRESS_SECONDS, Cluster
 from harness.kafka_servers import Checks, RecordLoad
 from harness.paths import HARNESS
-from harness.waiting import eventually
+from harness.waiting import holds_within
 
 TOPIC = "load"
 RECORDS_BETWEEN_LOSSES = 3000  # at most
@@ -76,7 +76,7 @@ def cluster_on_disks(binaries, images, layout, settings=()):
             broker.data = mount_point / "data"
         cluster.start()
         words = ["--topic", TOPIC, "--partitions", str(layout.partitions), "--replication-factor", str(layout.brokers)]
-        if not eventually(lambda: cluster.topics("--create", "--if-not-exists", *words).returncode == 0, PROGRESS_SECONDS, 0.2):
+        if not holds_within(lambda: cluster.topics("--create", "--if-not-exists", *words).returncode == 0, PROGRESS_SECONDS, 0.2):
             raise RuntimeError(f"the topic cannot be created:\n{cluster.report()}")
         yield cluster
 
@@ -115,7 +115,7 @@ def survive(checks, cluster, load, layout, losses, chance):
         load.wait_for(layout.partitions, PROGRESS_SECONDS)
         if layout.needs_syncfs:
             checks.check(f"{layout}: the load makes a broker call syncfs",
-                         eventually(lambda: any(map(is_in_syncfs, cluster.brokers)), PROGRESS_SECONDS, 0.001))
+                         holds_within(lambda: any(map(is_in_syncfs, cluster.brokers)), PROGRESS_SECONDS, 0.001))
         for done in range(1, losses + 1):
             lose_power(cluster, load, chance)
             print(f"-- {layout}: loss {done} of {losses}, {load.acknowledged()} records acknowledged", flush=True)

@@ -10,7 +10,7 @@ import tempfile
 
 from harness.kafka_cluster import Cluster
 from harness.kafka_servers import Checks, require
-from harness.waiting import eventually
+from harness.waiting import eventually, holds_within
 
 SETTINGS = ["log.retention.check.interval.ms=50", "log.initial.task.delay.ms=0", "log.cleaner.backoff.ms=50"]
 TOPICS = {"old": "retention.ms=1", "keys": "cleanup.policy=compact"}
@@ -51,7 +51,7 @@ def main():
         cluster.shell("set", "/config/topics/tiered", '{"version":1,"config":{"remote.storage.enable":"true"}}')
         broker.start()
         wanted = {"retentionBytes": sum(segment_sizes(broker, "old")), "compactionBytes": sum(segment_sizes(broker, "keys")[:-1])}
-        eventually(lambda: hold_of(broker) == wanted)
+        holds_within(lambda: hold_of(broker) == wanted)
         checks.equal("the status says what would go", hold_of(broker), wanted)
         for kind in ("retention", "compaction"):
             line = f"millrace_broker_retention_hold_{kind}_bytes {wanted[kind + 'Bytes']}\n"
@@ -60,10 +60,10 @@ def main():
         checks.equal("all records stay", [count_records(cluster, topic) for topic in TOPICS], [20, 20])
         change_default(cluster, "--delete-config", "millrace.retention.hold")
         checks.check("retention and compaction go on",
-                     eventually(lambda: count_records(cluster, "old") == 0 and count_records(cluster, "keys") == 3))
+                     holds_within(lambda: count_records(cluster, "old") == 0 and count_records(cluster, "keys") == 3))
         checks.equal("the status has no hold at the end", hold_of(broker), None)
         checks.check("the log names the topic with tiered storage",
-                     eventually(lambda: "topic tiered has remote.storage.enable=true" in broker.log_text(100_000)))
+                     holds_within(lambda: "topic tiered has remote.storage.enable=true" in broker.log_text(100_000)))
     return checks.exit_code()
 
 

@@ -13,7 +13,7 @@ from harness.kafka_messages import errors_of, values_of
 from harness.kafka_servers import Checks
 from harness.plain_cluster import assigned_topic, call, partitions_of, plain_cluster
 from harness.small_disk import SmallDisk
-from harness.waiting import eventually
+from harness.waiting import holds_within
 
 COORDINATOR_NOT_AVAILABLE = 15
 EXIT_DISK = 4
@@ -29,11 +29,11 @@ def check_too_few_brokers(checks, binaries):
 
         first.start()
         checks.equal("with one broker of two, a group has no coordinator", find_coordinator(), {COORDINATOR_NOT_AVAILABLE})
-        checks.check("the broker logs why", eventually(lambda: find_coordinator() and f"{OFFSETS} cannot be created" in first.log_text(),
-                                                       SECONDS), first.log_text())
+        checks.check("the broker logs why", holds_within(lambda: find_coordinator() and f"{OFFSETS} cannot be created" in first.log_text(),
+                                                         SECONDS), first.log_text())
         checks.equal("the offsets topic does not exist", partitions_of(first, OFFSETS), [])
         second.start()
-        checks.check("the group has a coordinator when the second broker is there", eventually(lambda: not find_coordinator(), SECONDS))
+        checks.check("the group has a coordinator when the second broker is there", holds_within(lambda: not find_coordinator(), SECONDS))
         checks.equal("every partition of the offsets topic has both replicas",
                      [sorted(partition["replica_nodes"]) for partition in partitions_of(first, OFFSETS)], [[0, 1]] * 3)
 
@@ -65,17 +65,17 @@ def check_full_disk_of_leader(checks, binaries):
         follower.start()
         leader.start()
         call(follower, "CreateTopics", 4, topics=[assigned_topic("events", [leader.id, follower.id])])
-        checks.check("the broker with the small disk leads", eventually(lambda: has_state(leader.id, [0, 1]), SECONDS))
+        checks.check("the broker with the small disk leads", holds_within(lambda: has_state(leader.id, [0, 1]), SECONDS))
         checks.check("it acknowledges records while there is room",
-                     eventually(lambda: is_acknowledged(leader, 0), SECONDS) and all(is_acknowledged(leader, n) for n in range(1, 10)))
+                     holds_within(lambda: is_acknowledged(leader, 0), SECONDS) and all(is_acknowledged(leader, n) for n in range(1, 10)))
 
         disk.fill(leader.process)
         checks.check("it does not acknowledge a record on the full disk", not is_acknowledged(leader, 10))
-        eventually(lambda: leader.process.poll() is not None, SECONDS)
+        holds_within(lambda: leader.process.poll() is not None, SECONDS)
         checks.equal("it exits with the status for a failed disk", leader.process.poll(), EXIT_DISK)
         checks.check("the follower leads and is the only replica in sync",
-                     eventually(lambda: has_state(follower.id, [follower.id]), SECONDS), partitions_of(follower, "events"))
-        checks.check("the new leader acknowledges a record", eventually(lambda: is_acknowledged(follower, 11), SECONDS))
+                     holds_within(lambda: has_state(follower.id, [follower.id]), SECONDS), partitions_of(follower, "events"))
+        checks.check("the new leader acknowledges a record", holds_within(lambda: is_acknowledged(follower, 11), SECONDS))
         # A record that was not acknowledged may or may not be stored.
         checks.equal("it has every acknowledged record, in order", [n for n in stored_numbers(follower) if n != 10], [*range(10), 11])
 
@@ -86,11 +86,11 @@ def check_failed_sync(checks, binaries, partitions, message):
     with plain_cluster(binaries, 1, settings) as (_, (broker,)), thin_disk.ThinDisk(broker.data) as disk:
         def served_after_start():
             broker.start()
-            return eventually(lambda: stored_numbers(broker), SECONDS)
+            return holds_within(lambda: stored_numbers(broker), SECONDS)
 
         broker.start()
         call(broker, "CreateTopics", 4, topics=[{"name": "events", "num_partitions": partitions, "replication_factor": 1}])
-        checks.check("a broker on a thin volume acknowledges a record", eventually(lambda: is_acknowledged(broker, 0), SECONDS))
+        checks.check("a broker on a thin volume acknowledges a record", holds_within(lambda: is_acknowledged(broker, 0), SECONDS))
         time.sleep(2)  # after a sync of the file system, the broker prefers to sync single files for a while
         with disk.exhausted():
             checks.check("it does not acknowledge a record whose sync fails", not is_acknowledged(broker, 1, 200_000, partitions))

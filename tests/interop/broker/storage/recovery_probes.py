@@ -15,7 +15,7 @@ import urllib.request
 
 from harness.free_port import free_port
 from harness.kafka_servers import Broker, Checks
-from harness.waiting import eventually
+from harness.waiting import holds_within
 from harness.zk_servers import Server
 
 
@@ -46,7 +46,7 @@ def held_at(path):
 
 def check(checks, name, port, progress):
     """While recovery is held."""
-    checks.check(f"{name} tells its progress", eventually(lambda: ask(port, "/readyz") == (503, progress + "\n")),
+    checks.check(f"{name} tells its progress", holds_within(lambda: ask(port, "/readyz") == (503, progress + "\n")),
                  ask(port, "/readyz"))
     checks.equal(f"{name} is alive", ask(port, "/livez"), (200, "ok\n"))
     checks.equal(f"{name} has no figures yet", ask(port, "/metrics")[0], 503)
@@ -68,7 +68,7 @@ def main(broker, coordinator):
             check(checks, "the coordinator", admin_port, "recovering: 0 transactions replayed")
             server.kill()  # it would not take a pipe for a snapshot
         server.start()
-        checks.check("the coordinator gets ready", eventually(lambda: ask(admin_port, "/readyz") == (200, "ok\n")))
+        checks.check("the coordinator gets ready", holds_within(lambda: ask(admin_port, "/readyz") == (200, "ok\n")))
         ours = Broker([broker], folder / "broker", server.address, settings=["num.recovery.threads.per.data.dir=1"])
         for partition in ("a-0", "b-0", "c-0"):
             (ours.data / partition).mkdir(parents=True)
