@@ -35,6 +35,12 @@ passed_late=()
 for name in "${first_failures[@]}"; do
   if second_try_passes "$name"; then passed_late+=("$name"); else failed+=("$name"); fi
 done
+# In CI nobody reads which tests were skipped, so they count as failed.
+if [ "${CI:-}" = true ] && [ "$skipped" != 0 ]; then
+  echo "With CI=true, a skipped test is a failure. Its reason is in $results."
+  mapfile -t failed < <({ printf '%s\n' "${failed[@]}"; sed -n 's/.*<testcase name="\([^"]*\)".*status="notrun".*/\1/p' "$results"; } | grep . | sort -u)
+  skipped=0
+fi
 [ ${#passed_late[@]} = 0 ] || echo "Passed at the second try only: ${passed_late[*]}"
 [ ${#failed[@]} = 0 ] || echo "Failed: ${failed[*]}"
 echo "$((passed + ${#passed_late[@]})) passed, ${#failed[@]} failed$([ "$skipped" = 0 ] || echo ", $skipped skipped")"

@@ -1,6 +1,8 @@
 """Host names that a test can change while servers run. Only the servers see them, in mount namespaces of their own."""
 import subprocess
 
+from harness.unchecked import report_unchecked
+
 MOUNTS = 'mount --bind "$1" /etc/hosts && mount --bind "$2" /etc/nsswitch.conf && shift 2 && exec "$@"'
 
 
@@ -15,7 +17,7 @@ class HostNames:
 
     def is_possible(self):
         if subprocess.run([*self.prefix, "true"], capture_output=True, check=False).returncode != 0:
-            print("not checked: changing host names, because this user cannot create a mount namespace", flush=True)
+            report_unchecked("changing host names, because this user cannot create a mount namespace")
             return False
         return True
 

@@ -3,6 +3,8 @@ import errno
 import pathlib
 import subprocess
 
+from harness.unchecked import report_unchecked
+
 
 class SmallDisk:
     """prefix is put in front of the command of the server. The disk covers the folder and begins with a copy of its files."""
@@ -16,7 +18,7 @@ class SmallDisk:
 
     def is_possible(self):
         if subprocess.run([*self.prefix, "true"], capture_output=True, check=False).returncode != 0:
-            print("not checked: a full disk, because this user cannot mount a file system", flush=True)
+            report_unchecked("a full disk, because this user cannot mount a file system")
             return False
         return True
 

@@ -5,6 +5,7 @@ import shutil
 import subprocess
 
 from harness.failing_disks import make_mounts_private
+from harness.unchecked import report_unchecked
 
 VOLUME_MEBIBYTES = 64
 
@@ -17,7 +18,7 @@ def prepare():
     """Returns whether this process can mount a thin disk. Its mounts then end with it, also if it is killed."""
     if os.path.exists("/dev/loop-control") and shutil.which("mkfs.ext4") and make_mounts_private():
         return True
-    print("not checked: a failed sync, because that needs root, loop devices and mkfs.ext4", flush=True)
+    report_unchecked("a failed sync, because that needs root, loop devices and mkfs.ext4")
     return False
 
 

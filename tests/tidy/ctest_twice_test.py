@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """scripts/ctest_twice.sh hides no failure. It runs a small project whose tests fail in different ways at their first try."""
+import os
 import pathlib
 import re
 import subprocess
@@ -55,11 +56,12 @@ def write_project(folder):
     subprocess.run(["cmake", "-S", folder, "-B", folder / "build"], check=True, capture_output=True)
 
 
-def run(folder, tests):
+def run(folder, tests, ci=""):
     """Returns the exit status and the summary lines."""
     for mark in folder.glob("*.tried"):
         mark.unlink()
-    done = subprocess.run([ROOT / "scripts/ctest_twice.sh", folder / "build", "-R", f"^({tests})$"], capture_output=True, text=True)
+    done = subprocess.run([ROOT / "scripts/ctest_twice.sh", folder / "build", "-R", f"^({tests})$"], capture_output=True, text=True,
+                          env={**os.environ, "CI": ci})
     return done.returncode, [line for line in done.stdout.splitlines() if re.match(r"Passed at|Failed:|\d+ passed|No test was", line)]
 
 
@@ -67,6 +69,8 @@ def main():
     with tempfile.TemporaryDirectory() as name:
         write_project(pathlib.Path(name))
         wrong = {tests: got for tests, want in EXPECTED.items() if (got := run(pathlib.Path(name), tests)) != want}
+        in_ci = run(pathlib.Path(name), "good|skipped", ci="true")
+    assert in_ci == (1, ["Failed: skipped", "1 passed, 1 failed"]), in_ci
     for tests, got in wrong.items():
         print(f"{tests}: expected {EXPECTED[tests]}, got {got}")
     return 1 if wrong else 0

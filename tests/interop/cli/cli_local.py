@@ -16,6 +16,7 @@ import tempfile
 import unittest
 
 from harness.cli_runs import BIN, PATIENCE, Terminal, run
+from harness.unchecked import report_unchecked
 from harness.waiting import eventually
 
 LONG = 150  # seconds; a shared machine may be slow to start four servers
@@ -163,6 +164,7 @@ class Local(unittest.TestCase):
         # In a network namespace of its own, where the port can be taken on every address.
         alone = ["unshare", "--net", "sh", "-c"]
         if shutil.which("unshare") is None or subprocess.run([*alone, "ip link set lo up"], capture_output=True).returncode != 0:
+            report_unchecked("a port that the brokers need, because that needs a network namespace and the program ip")
             self.skipTest("network namespaces are not allowed here")
         take = "import socket, sys; s = socket.create_server(('0.0.0.0', 9092)); print(flush=True); sys.stdin.read()"
         script = f"""ip link set lo up; mkfifo {self.folder}/end {self.folder}/taken

@@ -19,6 +19,7 @@ import unittest
 
 from harness.cli_runs import BIN, PATIENCE, Terminal, run
 from harness.free_port import free_port
+from harness.unchecked import report_unchecked
 from harness.waiting import eventually
 
 START_MILLIS = 20
@@ -767,6 +768,7 @@ class Scripts(unittest.TestCase):
         # In a process namespace of its own: other servers of this user must live on.
         alone = ["unshare", "--pid", "--fork", "--mount-proc", "--kill-child"]
         if shutil.which("unshare") is None or subprocess.run([*alone, "true"], capture_output=True).returncode != 0:
+            report_unchecked("the stop scripts, because this user cannot create a process namespace")
             self.skipTest("process namespaces are not allowed here")
         with tempfile.TemporaryDirectory() as folder:
             zk_port, port = free_port(), free_port()

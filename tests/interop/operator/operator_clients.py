@@ -13,6 +13,7 @@ import tempfile
 
 from harness.api_server import DEFINITION, Server
 from harness.paths import ROOT, SUPPORT
+from harness.unchecked import report_unchecked
 
 PACKAGE = "kubernetes==31.0.0"
 
@@ -55,7 +56,7 @@ def python_with_package():
         for command in ([sys.executable, "-m", "venv", cache], [cache / "bin/pip", "install", "--quiet", PACKAGE]):
             done = subprocess.run(command, capture_output=True, text=True, timeout=150)
             if done.returncode != 0:
-                print(f"skipped: {PACKAGE} cannot be had: {done.stderr.strip()[-300:]}")
+                report_unchecked(f"{PACKAGE}, which cannot be installed: {done.stderr.strip()[-300:]}")
                 return None
         (cache / "complete").touch()
     return python
@@ -175,7 +176,7 @@ def main(program):
     found = subprocess.run([SUPPORT / "kubernetes_tools.sh"], capture_output=True, text=True, timeout=150)
     helm = found.stdout.strip() + "/helm" if found.returncode == 0 else None
     if helm is None:
-        print(f"skipped: {found.stderr.strip()}")
+        report_unchecked(f"Helm: {found.stderr.strip()}")
     if not python and not helm:
         return 77
     folder = pathlib.Path(tempfile.mkdtemp(prefix="operator-clients-"))

@@ -21,6 +21,7 @@ import urllib.request
 
 from harness.cluster_life import READY_SECONDS
 from harness.operator_cluster import SKIPPED, Cluster, Operator
+from harness.unchecked import report_unchecked
 from harness.waiting import eventually
 
 BIN = pathlib.Path(sys.argv[1]).resolve()
@@ -158,8 +159,10 @@ class LocalMode(InDirectory):
         self.assertEqual(mode_of(directory), 0o1777)
         self.assertEqual({mode_of(path) for path in directory.iterdir() if path.is_dir()}, {0o700})
 
-    @unittest.skipUnless(os.getuid() == 0, "only root can act as another user")
     def test_api_server_refuses_other_users(self):
+        if os.getuid() != 0:
+            report_unchecked("requests of other users, because that needs root")
+            self.skipTest("only root can act as another user")
         directory, cluster = self.start()
         port = (directory / "api-server.url").read_text().strip().rsplit(":", 1)[1]
 

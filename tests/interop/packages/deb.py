@@ -13,6 +13,7 @@ import tempfile
 from harness import bare_machine
 from harness.kafka_servers import Checks
 from harness.paths import ROOT
+from harness.unchecked import report_unchecked
 
 UNITS = "usr/lib/systemd/system"
 TOPIC = """
@@ -64,6 +65,8 @@ def main():
             # The root has no units of systemd itself.
             faults = [line for line in verified.stderr.splitlines() if "millrace" in line and "sysinit.target" not in line]
             checks.equal("its units are valid", faults, [])
+        else:
+            report_unchecked("the units, because systemd-analyze is not installed")
         user = re.search(r"^millrace:[^:]*:(\d+:\d+):", (root.path / "etc/passwd").read_text(), re.MULTILINE)[1]
         commands = {name: machine.command_of(f"millrace-{name}") for name in ("coordinator", "broker")}
         shown = root.run("bash", "-c", TOPIC.format(**commands), user=user).stdout

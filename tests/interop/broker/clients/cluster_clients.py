@@ -21,6 +21,7 @@ from harness.ensemble import Ensemble
 from harness.kafka_cluster import PARTITIONS, Cluster
 from harness.kafka_servers import Checks, kafka_logging, shorten
 from harness.paths import CLIENT_SOURCES, HARNESS, SUPPORT
+from harness.unchecked import report_unchecked
 from harness.waiting import holds_within
 from harness.zk_servers import SKIPPED, java_command, java_jars
 
@@ -149,7 +150,7 @@ def commands_of(name):
         program, *words = text.split()
         start = start_of(program)
         if start is None:
-            print(f"skipped: {name} cannot be had here", flush=True)
+            report_unchecked(f"{name}, which is not available here")
             return None
         commands.append([*start, *words])
     return commands

@@ -12,6 +12,7 @@ import time
 
 from harness.kafka_servers import Checks
 from harness.paths import TESTS
+from harness.unchecked import report_unchecked
 
 FIXED_RATE, SLOW_DISK = "three brokers, fixed rate of 1000", "slow disk, 10 busy"
 REQUEST = struct.pack(">ii", 4, 0)
@@ -60,7 +61,7 @@ def check_rows(checks, binaries, folder):
                  [goal["goal"] for goal in results["goals"] if goal["holds"] is not None],
                  ["a broker's memory, the highest of all rows, MiB"])
     if "The rows on the slow disk are skipped" in printed.stdout:
-        print("not checked: the slow disk")
+        report_unchecked("the slow disk, which cannot be mounted here")
         return
     (slow,) = results["rows"][SLOW_DISK]["Millrace"]
     checks.check("a write and an acknowledgement wait for the slow disk", min(slow["one write of the disk, ms"], slow["p50 ms"]) >= 1, slow)

@@ -24,6 +24,7 @@ import urllib.request
 
 from harness.free_port import free_port
 from harness.kafka_servers import Broker, Checks, require
+from harness.unchecked import report_unchecked
 from harness.waiting import holds_within
 from harness.zk_client import CREATE, EXISTS, Client, create, read
 from harness.zk_servers import Server
@@ -515,7 +516,7 @@ def check_damaged_broker(server, checks):
 def check_full_disk_broker(coordinator, broker, folder, checks):
     with small_disk(folder / "small-logs", 6) as make_room:
         if make_room is None:
-            print("skipped: the full disk of a broker, nothing can be mounted here")
+            report_unchecked("the full disk of a broker, because nothing can be mounted here")
             return
         zookeeper = Server([coordinator], folder / "zookeeper-2", folder / "zookeeper-2-data", ["tickTime=500"])
         server = Broker([broker], folder / "full-broker", zookeeper.address, 0, ["zookeeper.session.timeout.ms=2000"])

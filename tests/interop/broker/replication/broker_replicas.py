@@ -18,6 +18,7 @@ import tempfile
 
 from harness.kafka_cluster import Cluster
 from harness.kafka_servers import Checks
+from harness.unchecked import report_unchecked
 from harness.waiting import holds_within
 
 
@@ -181,7 +182,7 @@ def can_leave_the_cache(path):
 
 def spare_the_page_cache(cluster, checks):
     if not can_leave_the_cache(cluster.brokers[0].data.parent / "probe"):
-        print("not checked on this file system: a follower releases old pages")
+        report_unchecked("a follower releases old pages, because this file system keeps them")
         return
     cluster.topics("--create", "--topic", "bulk", "--replica-assignment", "1:2", "--config", f"segment.bytes={1 << 30}")
     checks.check("two replicas are in sync", shows(cluster, "bulk", 1, {1, 2}), cluster.partitions("bulk"))
