@@ -29,6 +29,7 @@ from harness.slow_disk import MAKE_FILE_SYSTEM
 from harness.waiting import eventually
 from kafka_load import Connection, delete_topics
 from large_console import report_console
+from local_programs import report_local_programs
 from machine import describe_machine
 from many_topics import report_many_topics
 from operators import measure_operator, report_targets
@@ -288,6 +289,8 @@ class Bench:
         operator_figures = functools.cache(lambda: measure_operator(self.bin))  # one run serves all pairs
         self.alone("operator, 10 clusters", operator_figures)
         if operator_figures.cache_info().currsize and not report_targets(operator_figures()):
+            self.failed = True
+        if self.is_chosen("local programs") and not report_local_programs(self.bin):
             self.failed = True
         if self.is_chosen("many topics") and not report_many_topics(self.bin):
             self.failed = True

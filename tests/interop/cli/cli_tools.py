@@ -10,7 +10,6 @@ import re
 import shutil
 import signal
 import socket
-import statistics
 import subprocess
 import sys
 import tempfile
@@ -19,19 +18,9 @@ import unittest
 
 from harness.cli_runs import BIN, PATIENCE, Terminal, run
 from harness.free_port import free_port
+from harness.tool_names import NAMES
 from harness.unchecked import report_unchecked
 from harness.waiting import eventually
-
-START_MILLIS = 20
-NAMES = ("kafka-topics.sh", "kafka-console-producer.sh", "kafka-console-consumer.sh", "kafka-server-start.sh",
-         "kafka-server-stop.sh", "zookeeper-server-start.sh", "zookeeper-server-stop.sh", "zkServer.sh", "zkCli.sh", "millrace",
-         "kafka-consumer-groups.sh", "kafka-configs.sh", "kafka-get-offsets.sh", "kafka-log-dirs.sh", "kafka-delete-records.sh",
-         "kafka-acls.sh",
-         "kafka-broker-api-versions.sh", "kafka-dump-log.sh", "kafka-reassign-partitions.sh", "kafka-leader-election.sh",
-         "zookeeper-shell.sh", "zookeeper-security-migration.sh", "kafka-cluster.sh", "kafka-producer-perf-test.sh", "kafka-consumer-perf-test.sh", "kafka-e2e-latency.sh",
-         "kafka-delegation-tokens.sh", "kafka-verifiable-producer.sh", "kafka-verifiable-consumer.sh", "kafka-transactions.sh",
-         "kafka-run-class.sh", "kafka-features.sh", "kafka-storage.sh", "kafka-replica-verification.sh",
-         "kafka-streams-application-reset.sh", "kafka-groups.sh", "kafka-share-groups.sh", "kafka-console-share-consumer.sh")
 
 
 class Servers:
@@ -104,18 +93,6 @@ def consume(topic, *words):
 
 
 class Binary(unittest.TestCase):
-    def test_every_tool_starts_at_once(self):
-        # The tools take turns, so that one short stall of the machine does not hit all samples of a tool.
-        samples = {name: [] for name in NAMES}
-        for _ in range(11):
-            for name, times in samples.items():
-                began = time.perf_counter()
-                subprocess.run([BIN / name, "--help"], stdout=subprocess.DEVNULL, check=True)
-                times.append((time.perf_counter() - began) * 1000)
-        for name, times in samples.items():
-            print(f"{name} --help: median {statistics.median(times):.1f} ms")
-            self.assertLess(statistics.median(times), START_MILLIS, name)
-
     def test_a_tool_without_tls_does_not_initialize_openssl(self):
         # Opening this configuration would block, because nothing writes to the pipe.
         pipe = SERVERS.folder / "openssl.cnf"

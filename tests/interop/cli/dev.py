@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""`millrace dev` as a newcomer uses it: its ports, its speed, its data, its end, and what it says when a port is taken.
+"""`millrace dev` as a newcomer uses it: its ports, its data, its end, and what it says when a port is taken.
 
 Usage: dev.py BIN_DIRECTORY. Exit 77 (skipped) where no network of its own can be had.
 """
@@ -15,9 +15,6 @@ import unittest
 
 from harness import bare_machine
 from harness.cli_runs import BIN, PATIENCE, run
-
-READY_MS = 100
-TRIES = 5  # a shared machine may be busy at one start
 
 
 class Dev(unittest.TestCase):
@@ -54,6 +51,7 @@ class Dev(unittest.TestCase):
     def test_a_first_hour(self):
         process, shown = self.start()
         self.assertIn(f"{self.folder}/millrace-dev", shown)
+        self.assertRegex(shown, r"Ready after \d+ ms")
         self.assertRegex(shown, r"Kafka +localhost:9092\n +ZooKeeper +localhost:2181\n")
         sent = run("kafka-console-producer.sh", "--bootstrap-server", "localhost:9092", "--topic", "test", stdin="hello\n")
         self.assertEqual(sent.returncode, 0, sent.stderr)
@@ -75,16 +73,10 @@ class Dev(unittest.TestCase):
         self.assertNotIn("test", run("kafka-topics.sh", "--bootstrap-server", "localhost:9092", "--list").stdout)
         self.end(process)
 
-    def test_it_is_ready_soon(self):
-        # In memory: the disk of a busy machine is not what is measured.
-        folder = tempfile.TemporaryDirectory(prefix="dev-", dir="/dev/shm")
-        self.addCleanup(folder.cleanup)
-        times = []
-        while len(times) < TRIES and (not times or min(times) > READY_MS):
-            process, shown = self.start("--fresh", "--dir", folder.name)
-            times.append(int(re.search(r"Ready after (\d+) ms", shown)[1]))
-            self.end(process)
-        self.assertLessEqual(min(times), READY_MS, f"ready after {times} ms")
+    def test_the_directory_can_be_chosen(self):
+        process, shown = self.start("--fresh", "--dir", f"{self.folder}/chosen")
+        self.assertIn(f"{self.folder}/chosen", shown)
+        self.end(process)
 
     def test_a_port_in_use_is_named_with_its_user(self):
         with socket.socket() as taken:

@@ -392,28 +392,17 @@ def pause(cluster):
     assert not cluster.condition("kcl", "demo", "Paused") and uids(cluster) == before
 
 
-def idle(operator, cluster):
-    """Settled means settled: over more than a whole period nothing is written and next to nothing is done."""
+def idle(cluster):
+    """Settled means settled: over more than a whole period nothing is written."""
     def written():
         return json.loads(cluster.kubectl("get", "--raw", "/api/v1/pods").stdout)["metadata"]["resourceVersion"]
 
-    def cpu_seconds():
-        fields = pathlib.Path(f"/proc/{operator.process.pid}/stat").read_text().rsplit(")", 1)[1].split()
-        return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
-
     def quiet():
-        before, used, began = written(), cpu_seconds(), time.monotonic()
+        before = written()
         time.sleep(11)
-        share = (cpu_seconds() - used) / (time.monotonic() - began)
-        print(f"  {share * 100:.2f} % of a core, {resident_kib(operator)} KiB", flush=True)
-        return written() == before and share < 0.02
+        return written() == before
 
     eventually(quiet, 60, 0.1, what="a period without a write")
-
-
-def resident_kib(operator):
-    status = pathlib.Path(f"/proc/{operator.process.pid}/status").read_text()
-    return int(status.split("VmRSS:")[1].split()[0])
 
 
 def delete_all(operator, cluster):
@@ -426,7 +415,7 @@ def delete_all(operator, cluster):
 
 
 def steps(operator, cluster):
-    everything = [("create", cluster.wait_ready), ("idle", lambda: idle(operator, cluster)),
+    everything = [("create", cluster.wait_ready), ("idle", lambda: idle(cluster)),
                   ("refuse", lambda: refuse_at_apply(cluster)), ("refuse later", lambda: refuse_later(cluster)),
             ("bad setting", lambda: bad_setting(operator, cluster)), ("scale down", lambda: scale_down(cluster)),
             ("roll interrupted", lambda: roll_interrupted(operator, cluster)), ("drift", lambda: drift(cluster)),
