@@ -12,8 +12,6 @@ add_test(NAME sim/ensembles COMMAND sim_test --ensemble --first 1 --seeds 70)
 add_test(NAME sim/replicas COMMAND sim_test --brokers 3 --replicas 3 --first 1 --seeds 40 --expect-replays)
 add_test(NAME sim/transactions COMMAND sim_test --transactions --first 1 --seeds 40)
 add_test(NAME sim/regressions COMMAND sim_test --regressions)
-# In this seed a new replica gets a response that is larger than the window of its connection.
-add_test(NAME sim/large_frame COMMAND sim_test --brokers 3 --replicas 3 --repeated 0 --seed 841185084669)
 add_test(NAME sim/determinism COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/determinism.py $<TARGET_FILE:sim_test> 1 4)
 add_test(NAME sim/negative_control COMMAND sim_test --lying-disks --seeds 20)
 add_test(NAME sim/ensembles_determinism
@@ -28,17 +26,9 @@ function(millrace_short_world name seeds)
   set_tests_properties(sim/${name} PROPERTIES LABELS world TIMEOUT 300)
 endfunction()
 millrace_short_world(retention 4 --storage retention)
-# In this seed a consumer is out of range before the disk has renamed the expired segment.
-add_test(NAME sim/retention_before_rename COMMAND sim_test --storage retention --repeated 0 --seed 841185084748)
-# In this seed followers truncate a segment that has expired and was never committed.
-add_test(NAME sim/retention_and_truncation COMMAND sim_test --storage retention --repeated 0 --seed 705280578056)
-# In this seed a follower registers late and starts its logs anew, which is not a retention check.
-add_test(NAME sim/retention_after_new_start COMMAND sim_test --storage retention --repeated 0 --seed 691)
 millrace_short_world(two_disks 4 --storage two-disks)
 millrace_short_world(missing_files 4 --storage missing-files)
 millrace_short_world(missing_files_transactions 4 --storage missing-files --transactions)
-# In this seed a planned crash hits the deletion of files while the broker is down.
-add_test(NAME sim/missing_files_crash COMMAND sim_test --storage missing-files --repeated 0 --seed 243248369738)
 millrace_short_world(zeroed_pages 6 --storage zeroed-pages)
 millrace_short_world(damaged_batches 3 --storage damaged-batches --transactions)
 millrace_short_world(slow_reads 3 --storage slow-reads)
@@ -53,11 +43,18 @@ millrace_short_world(rollback_queues 1 --storage rollback --queues --transaction
 # The protocols of Kafka 4. With the old protocol, the same late requests must tear a transaction.
 millrace_short_world(transactions_v2 5 --transactions-v2)
 millrace_short_world(consumer_groups 5 --consumer-groups)
-# In this seed a client makes a request between the expiry of its session and the start of the next one.
-add_test(NAME sim/request_after_expiry COMMAND sim_test --consumer-groups --repeated 0 --seed 34)
 millrace_short_world(queues 4 --queues)
 millrace_short_world(features 2 --features --transactions --brokers 3)
 millrace_short_world(queues_transactions 1 --queues --transactions-v2)
+# A rare situation of situations.h, which has to occur in at least one of the seeds.
+function(millrace_situation name situation first seeds)
+  add_test(NAME sim/${name} COMMAND sim_test ${ARGN} --situation ${situation} --repeated 0 --first ${first} --seeds ${seeds})
+endfunction()
+millrace_situation(large_frame large-frame 1 2 --brokers 3 --replicas 3)
+millrace_situation(retention_before_rename start-before-rename 1 1 --storage retention)
+millrace_situation(retention_and_truncation expired-truncation 705280578056 1 --storage retention)
+millrace_situation(missing_files_crash crash-while-down 1 1 --storage missing-files)
+millrace_situation(request_after_expiry request-after-expiry 11 10 --brokers 0)
 add_test(NAME sim/late_requests_negative_control COMMAND sim_test --transactions --late-requests --expect-torn --seeds 10)
 foreach(world transactions-v2 consumer-groups queues)
   string(REPLACE "-" "_" name ${world})

@@ -52,7 +52,8 @@ std::string replay_command(const ScenarioOptions& options) {
         (options.queues ? " --queues" : "") + (options.features ? " --features" : "") +
         (options.brokers < 0 ? "" : fmt::format(" --brokers {}", options.brokers)) +
         (options.replicas < 0 ? "" : fmt::format(" --replicas {}", options.replicas)) +
-        (options.storage.empty() ? "" : " --storage " + options.storage);
+        (options.storage.empty() ? "" : " --storage " + options.storage) +
+        (options.situation.empty() ? "" : " --situation " + options.situation);
     return fmt::format("build/release/tests/sim_test --seed {}{}{}{}{} --verbose", options.seed,
                        options.ensemble ? " --ensemble" : "",
                        options.transactions ? " --transactions" : "",
@@ -67,18 +68,27 @@ Outcome run_seed(const ScenarioOptions& options) {
     return run_scenario(options);
 }
 
+std::string describe(const SituationCounts& situations) {
+    std::string text;
+    for (const auto& [name, count] : situations) {
+        text += fmt::format("; {} {}", name, count);
+    }
+    return text;
+}
+
 bool report(const ScenarioOptions& options, const Outcome& outcome) {
     fmt::print(
         "seed {}: {:.0f} s, {} coordinators, {} leaders, {} brokers, {} elections, {} faults, {} events, hash "
         "{:016x}; acknowledged: {} "
         "writes, {} records, {} commits, {} transactions, {} topics; {} records read, {} watches told, {} sessions "
-        "expired, {} reconfigurations, {} removals{}{}\n",
+        "expired, {} reconfigurations, {} removals{}{}{}\n",
         options.seed, outcome.virtual_seconds, outcome.coordinators, outcome.leaders,
         outcome.brokers, outcome.elections, outcome.faults, outcome.events, outcome.trace_hash,
         outcome.writes_acknowledged, outcome.records_acknowledged, outcome.commits_acknowledged,
         outcome.transactions_committed, outcome.topics_made, outcome.records_consumed,
         outcome.watch_events, outcome.sessions_expired, outcome.reconfigurations, outcome.removals,
-        outcome.details, outcome.violations.empty() ? "" : "; FAILED");
+        outcome.details, describe(outcome.situations),
+        outcome.violations.empty() ? "" : "; FAILED");
     for (std::size_t i = 0; i < std::min(outcome.violations.size(), kViolationsShown); ++i) {
         fmt::print("  {}\n", outcome.violations[i]);
     }
@@ -147,12 +157,14 @@ int run_all(const Arguments& arguments) {
     std::uint64_t failed = 0;
     std::size_t power_losses = 0;
     std::size_t replays = 0;
+    bool has_situation = false;
     for (const std::uint64_t seed : seeds) {
         const ScenarioOptions options = arguments.with_seed(seed);
         const Outcome outcome = run_seed(options);
         failed += passes(options, outcome, run < arguments.repeated) ? 0 : 1;
         power_losses += outcome.power_losses;
         replays += outcome.replays;
+        has_situation = has_situation || outcome.situations.contains(arguments.scenario.situation);
         ++run;
     }
     fmt::print(
@@ -160,6 +172,12 @@ int run_all(const Arguments& arguments) {
         run - failed, run, power_losses, replays, cpu_seconds());
     if (arguments.needs_replays && !arguments.seed && replays == 0) {
         fmt::print("no start needed the records of a journal\n");
+        return 1;
+    }
+    if (!arguments.scenario.situation.empty() && !has_situation) {
+        fmt::print(
+            "the situation {} did not occur; run more seeds, and choose some whose line names it\n",
+            arguments.scenario.situation);
         return 1;
     }
     return failed == 0 ? 0 : 1;
@@ -201,6 +219,9 @@ int main(int argc, char** argv) {
                  "passes when a check reports a torn transaction");
     app.add_flag("--expect-replays", arguments.needs_replays,
                  "a series fails unless some start needs the records of a journal");
+    app.add_option("--situation", scenario.situation,
+                   "provokes a rare situation, and fails unless it occurs in some seed")
+        ->check(CLI::IsMember(millrace::sim::situation_names()));
     app.add_flag("--regressions", arguments.regressions, "the seeds that failed once");
     app.add_flag("--lying-disks", scenario.lying_disks,
                  "disks make nothing durable; passes when a check notices");

@@ -57,6 +57,9 @@ void RemovalChecks::starts_at(const std::string& broker, std::int32_t partition,
         const std::vector<kafka::BatchView> batches = segment.batches();
         const std::int64_t end = batches.empty() ? 0 : batches.back().next_offset().value();
         if (end <= start && is_expired(broker, segment, 0s, is_dropped(segment) ? unwritten : 0)) {
+            if (end > x_workload.deletable_end[partition]) {
+                x_world.situations().count(kStartBeforeRename);
+            }
             x_workload.allow_deletion(partition, end);
         }
     }
@@ -105,8 +108,12 @@ void RemovalChecks::judge(const std::string& broker, const Removal& removal,
             [&](const StoredSegment& other) { return other.base_offset > segment.base_offset; });
     };
     if (removal.kept_bytes == 0 && end > x_workload.deletable_end[partition] &&
-        is_expired(broker, segment, 0s) && has_successor()) {
-        x_workload.allow_deletion(partition, end);
+        is_expired(broker, segment, 0s)) {
+        if (has_successor()) {
+            x_workload.allow_deletion(partition, end);
+        } else {
+            x_world.situations().count(kExpiredTruncation);
+        }
     }
     Batches leaving;
     for (const kafka::BatchView& batch : batches) {

@@ -63,6 +63,7 @@ class Scenario {
     }
 
     Outcome run() {
+        x_world.situations().provoke(x_options.situation);
         add_servers();
         if (x_storage->keeps_znodes()) {
             add_zk_clients();
@@ -129,6 +130,7 @@ class Scenario {
                 .faults = faults,
                 .power_losses = power_losses,
                 .replays = x_journal_checks.replays(),
+                .situations = x_world.situations().counts(),
                 .virtual_seconds = static_cast<double>(x_world.now().since_start.count()) * 1e-9};
     }
 

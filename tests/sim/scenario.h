@@ -6,6 +6,8 @@
 #include <string>
 #include <vector>
 
+#include "tests/sim/situations.h"
+
 namespace millrace::sim {
 
 struct ScenarioOptions {
@@ -21,6 +23,7 @@ struct ScenarioOptions {
     int brokers = -1;              // -1: drawn; none with an ensemble
     int replicas = -1;             // of each partition; -1: drawn
     std::string storage = {};      // the name of a storage scenario; empty: none
+    std::string situation = {};    // the name of a situation to provoke; empty: none
     bool verbose = false;
 };
 
@@ -46,6 +49,7 @@ struct Outcome {
     std::size_t faults = 0;
     std::size_t power_losses = 0;  // of servers that ran
     std::size_t replays = 0;       // of journals with records that a segment lacked
+    SituationCounts situations;
     double virtual_seconds = 0;
 };
 

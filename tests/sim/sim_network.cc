@@ -31,8 +31,8 @@ class SimListener : public runtime::Listener {
     SimNetwork::AcceptCallback x_on_accept;
 };
 
-Fabric::Fabric(EventQueue& events, Trace& trace, std::uint64_t seed)
-    : x_events(events), x_trace(trace), x_random(seed) {
+Fabric::Fabric(EventQueue& events, Trace& trace, Situations& situations, std::uint64_t seed)
+    : x_events(events), x_trace(trace), x_situations(situations), x_random(seed) {
     x_delay_mean_micros = std::array{50, 200, 1'000, 5'000}[x_random.below(4)];
 }
 

@@ -14,6 +14,7 @@
 #include "lib/runtime/network.h"
 #include "tests/sim/event_queue.h"
 #include "tests/sim/sim_loop.h"
+#include "tests/sim/situations.h"
 #include "tests/sim/trace.h"
 
 namespace millrace::sim {
@@ -45,7 +46,7 @@ struct Wire {
 // What lies between the machines.
 class Fabric {
  public:
-    Fabric(EventQueue& events, Trace& trace, std::uint64_t seed);
+    Fabric(EventQueue& events, Trace& trace, Situations& situations, std::uint64_t seed);
 
     // Nothing gets from one machine to the other; the other direction is not touched.
     void cut(const std::string& from, const std::string& to) { x_cuts.emplace(from, to); }
@@ -60,6 +61,7 @@ class Fabric {
 
     EventQueue& events() { return x_events; }
     Random& random() { return x_random; }
+    Situations& situations() { return x_situations; }
     Duration delay(const std::string& from, const std::string& to);
     // A machine with power, whose process may be down (null), or one without.
     void attach(const std::string& host, SimNetwork* network) { x_hosts[host] = network; }
@@ -79,6 +81,7 @@ class Fabric {
 
     EventQueue& x_events;
     Trace& x_trace;
+    Situations& x_situations;
     Random x_random;
     std::map<std::string, SimNetwork*> x_hosts;
     std::set<std::pair<std::string, std::string>> x_cuts;  // from, to

@@ -42,6 +42,12 @@ void SimStream::resume_reading() {
     }
 }
 
+std::size_t SimStream::window_bytes() const {
+    constexpr std::size_t kSmallWindowBytes = 2048;  // many fetch responses are larger
+    return x_network.fabric().situations().is_provoked(kLargeFrame) ? kSmallWindowBytes
+                                                                    : kWindowBytes;
+}
+
 void SimStream::show_later() {
     x_network.loop().post([this, alive = std::weak_ptr(x_alive)] {
         if (!alive.expired()) {
@@ -90,9 +96,10 @@ void SimStream::show() {
         x_rest.erase(x_rest.begin(), x_rest.begin() + static_cast<std::ptrdiff_t>(consumed));
         x_taken -= std::min(x_taken, consumed);
         // A frame can be larger than the window, so an incomplete frame must not keep it full.
-        const bool is_window_full = !x_paused && x_rest.size() - x_taken >= kWindowBytes;
+        const bool is_window_full = !x_paused && x_rest.size() - x_taken >= window_bytes();
         if (is_window_full) {
             x_taken = x_rest.size();
+            x_network.fabric().situations().count(kLargeFrame);
         }
         if (consumed > 0 || is_window_full) {
             window_opened();
@@ -184,7 +191,7 @@ void SimStream::flush() {
     const SimStream* const reader = other().stream;
     const std::size_t on_the_way =
         other().flight_bytes + (reader == nullptr ? 0 : reader->x_rest.size() - reader->x_taken);
-    std::size_t room = kWindowBytes - std::min(kWindowBytes, on_the_way);
+    std::size_t room = window_bytes() - std::min(window_bytes(), on_the_way);
     while (room > 0 && x_queued > 0) {
         if (const Status read = gather(); !read) {
             finish(fail(read.error()), Segment::Kind::reset);

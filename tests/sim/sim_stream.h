@@ -46,6 +46,7 @@ class SimStream : public runtime::Stream {
 
     Wire::End& own() { return x_wire->ends[x_side]; }
     Wire::End& other() { return x_wire->ends[1 - x_side]; }
+    std::size_t window_bytes() const;
     void added(Piece piece);
     void show();
     void show_later();

@@ -270,6 +270,10 @@ class MissingFilesScenario : public WatchedScenario {
             later(100ms, [this, broker] { delete_when_down(broker); });
             return;
         }
+        if (x_world.situations().is_provoked(kCrashWhileDown)) {
+            x_world.crash_in_change(broker, 1, CrashKind::process,
+                                    [this, broker] { x_world.start(broker); });
+        }
         delete_files(broker, draw_endings());
         later(200ms, [this, broker] { x_world.start(broker); });
     }

@@ -37,7 +37,8 @@ struct World::Life {
     std::unique_ptr<Program> program;
 };
 
-World::World(std::uint64_t seed) : x_random(seed), x_fabric(x_events, x_trace, x_random.next()) {}
+World::World(std::uint64_t seed)
+    : x_random(seed), x_fabric(x_events, x_trace, x_situations, x_random.next()) {}
 
 World::~World() {
     for (auto& [name, machine] : x_machines) {
@@ -277,6 +278,7 @@ void World::crash_in_change(const std::string& name, std::uint64_t number, Crash
         x_events.after(0s, [this, name, kind, then] {
             // A scenario may have changed the files while no program ran, and the disk is dead now.
             if (kind == CrashKind::process && !running(name)) {
+                x_situations.count(kCrashWhileDown);
                 disk(name).crash(kind);
             }
             crash(name, kind);

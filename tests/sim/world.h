@@ -12,6 +12,7 @@
 #include "tests/sim/sim_disk.h"
 #include "tests/sim/sim_disk_pool.h"
 #include "tests/sim/sim_network.h"
+#include "tests/sim/situations.h"
 #include "tests/sim/trace.h"
 
 namespace millrace::sim {
@@ -94,6 +95,7 @@ class World {
     // How often the machine has lost its power while its program ran.
     std::size_t power_losses(const std::string& name) const;
     Random& random() { return x_random; }
+    Situations& situations() { return x_situations; }
     Trace& trace() { return x_trace; }
     std::uint64_t trace_hash() const { return x_trace.hash(); }
     void note(const std::string& machine, std::string_view kind, std::string_view text) {
@@ -130,6 +132,7 @@ class World {
     void disk_failed(const std::string& name, DiskFault kind, const std::string& path);
 
     Trace x_trace;
+    Situations x_situations;
     EventQueue x_events;
     Random x_random;
     Fabric x_fabric;

@@ -78,6 +78,7 @@ class ZkClientProgram : public SessionProgram {
  protected:
     void opened() override {
         ++x_session;
+        x_has_expired = false;
         x_watched.clear();
         x_ephemerals.clear();
         x_heard_at = {};
@@ -90,6 +91,10 @@ class ZkClientProgram : public SessionProgram {
 
     void expired() override {
         ++x_workload.expirations;
+        x_has_expired = true;
+        if (x_world.situations().is_provoked(kRequestAfterExpiry)) {
+            loop().post([this] { issue_if_possible(); });
+        }
         x_world.note(x_name, "expired", "");
         // The server heard the request at the earliest when it was sent, and counts from the beginning when it starts again.
         const Duration timeout = client().session_timeout();
@@ -139,6 +144,20 @@ class ZkClientProgram : public SessionProgram {
     static std::string register_path(std::size_t number) { return fmt::format("/w/k{}", number); }
     std::string any_register() { return register_path(loop().random().below(kRegisters)); }
 
+    void issue_if_possible() {
+        if (x_workload.prepared && x_workload.issuing && x_outstanding < kOutstandingMax) {
+            if (x_has_expired) {
+                x_world.situations().count(kRequestAfterExpiry);
+            }
+            // A server that is behind may not have what was prepared.
+            if (x_is_synced) {
+                issue();
+            } else {
+                sync([](zk::ErrorCode) {});
+            }
+        }
+    }
+
     void plan() {
         loop().run_after(std::chrono::microseconds(loop().random().between(500, 60'000)), [this] {
             if (!x_workload.issuing && x_outstanding == 0 && !x_closing) {
@@ -146,14 +165,7 @@ class ZkClientProgram : public SessionProgram {
                 look_again(0);
                 return;
             }
-            if (x_workload.prepared && x_workload.issuing && x_outstanding < kOutstandingMax) {
-                // A server that is behind may not have what was prepared.
-                if (x_is_synced) {
-                    issue();
-                } else {
-                    sync([](zk::ErrorCode) {});
-                }
-            }
+            issue_if_possible();
             plan();
         });
     }
@@ -452,6 +464,7 @@ class ZkClientProgram : public SessionProgram {
     std::map<std::string, std::int32_t> x_versions;
     std::size_t x_outstanding = 0;
     std::uint64_t x_issued = 0;
+    bool x_has_expired = false;  // until the next session begins
     bool x_closing = false;
     // Of the present session.
     std::uint64_t x_session = 0;
