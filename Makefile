@@ -16,7 +16,7 @@ BIN     = build/$(PRESET)/bin
 
 help:
 	@echo "make run      build, start the quickstart on this machine, send messages through it"
-	@echo "make test     build and run every test"
+	@echo "make test     build and run the tests that every change must pass; interop, proof and e2e run the others"
 	@echo "make interop  the long suites: clients, brokers and tests of others on ensembles of ours"
 	@echo "make proof    sanitizers, new seeds, fuzzing, mutants and losses of power; PARTS=\"...\" chooses (docs/testing.md)"
 	@echo "make build    binaries in build/release/bin"
