@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Runs the two commands of the README on a machine that has nothing but Debian 12's base packages and make: a chroot made for it,
 # with a clone of this checkout's HEAD. Needs root and debootstrap. Usage: fresh_machine.sh [TARGET…] (default: run test)
-# With both targets it then checks the figures of the build (docs/performance.md) and the three ways to install.
+# With both targets it then checks the build budget (CONTRIBUTING.md) and the three ways to install.
 # FRESH_DIR is where the chroot is made (default build/fresh). FRESH_CCACHE names a compiler cache to lend it (default: none).
 set -euo pipefail
 cd "$(dirname "$0")/../.."
