@@ -15,6 +15,7 @@ COLUMNS_MAX = 100
 FUNCTION_LINES_MAX = 70
 README_LINES_MAX = 60
 FILES_MAX = 70  # in one directory of the product
+ROOT_README_BYTES_MAX = 6000
 
 # A module is a folder whose CMakeLists.txt declares one, and it may include the modules that the declaration links.
 DECLARATION = re.compile(r"^millrace_(?:module|binary)\(([^)]*)\)", re.MULTILINE)
@@ -71,6 +72,8 @@ class Tree:
         for directory, count in collections.Counter(path.rpartition("/")[0] for path in paths if self.module_of(path)).items():
             if count > FILES_MAX:
                 self.fault(directory, 1, "files", f"{count} files, at most {FILES_MAX}: give the module LAYERS")
+        if "README.md" in paths:
+            self.check_root_readme()
         return self.faults
 
     def read_layers(self, paths):
@@ -154,6 +157,10 @@ class Tree:
                 self.fault(readme, 1, "readme", "every module says what it is, its invariants and what is not in it")
             elif len((self.root / readme).read_text(encoding="utf-8").split("\n")) - 1 > README_LINES_MAX:
                 self.fault(readme, README_LINES_MAX, "readme", f"at most {README_LINES_MAX} lines")
+
+    def check_root_readme(self):
+        if (size := (self.root / "README.md").stat().st_size) > ROOT_README_BYTES_MAX:
+            self.fault("README.md", 1, "readme", f"{size} bytes, at most {ROOT_README_BYTES_MAX}: move details to a page of the manual")
 
     def check_links(self, module, links):
         """A module links only lib/ and its own program, and no link leads back to it. The command line reads the servers' files."""

@@ -81,6 +81,10 @@ class TidyTest(unittest.TestCase):
         self.assertEqual(faults_of(module("operator/api", {"a.h": "#pragma once\n" + line})), ["heavy header"])
         self.assertEqual(faults_of(module("operator/api", {"a.cc": line})), [])
 
+    def test_the_root_readme_is_limited_in_bytes(self):
+        self.assertEqual(faults_of({"README.md": "a" * 6000}), [])
+        self.assertEqual(faults_of({"README.md": "a" * 5999 + "µ"}), ["readme"])
+
     def test_names_guards_and_readmes(self):
         self.assertEqual(faults_of(module("lib/base", {"string_utils.cc": "int a;\n"})), ["name"])
         self.assertEqual(faults_of(module("lib/base", {"a.h": "int a;\n"})), ["guard"])
