@@ -46,6 +46,8 @@ millrace_short_world(consumer_groups 5 --consumer-groups)
 millrace_short_world(queues 4 --queues)
 millrace_short_world(features 2 --features --transactions --brokers 3)
 millrace_short_world(queues_transactions 1 --queues --transactions-v2)
+# In this seed a follower registers late and starts its logs anew, which is not a retention check.
+add_test(NAME sim/retention_after_new_start COMMAND sim_test --storage retention --repeated 0 --seed 691)
 # A rare situation of situations.h, which has to occur in at least one of the seeds.
 function(millrace_situation name situation first seeds)
   add_test(NAME sim/${name} COMMAND sim_test ${ARGN} --situation ${situation} --repeated 0 --first ${first} --seeds ${seeds})
