@@ -177,9 +177,7 @@ bool ClusterState::has_restarted(std::int32_t broker_id, const PartitionInfo& pa
 }
 
 std::vector<std::int32_t> PartitionInfo::missing_replicas() const {
-    const bool is_compared =
-        comparison && state && comparison->leader_epoch() == state->leader_epoch;
-    return is_compared ? comparison->missing() : std::vector<std::int32_t>{};
+    return is_compared() ? comparison->missing() : std::vector<std::int32_t>{};
 }
 
 LogComparison* ClusterState::comparison(const kafka::TopicPartition& at) {

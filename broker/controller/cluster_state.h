@@ -45,6 +45,9 @@ struct PartitionInfo {
     std::vector<std::int32_t> offline = {};
     std::optional<LogComparison> comparison;  // while its election waits for one
 
+    bool is_compared() const {
+        return comparison && state && comparison->leader_epoch() == state->leader_epoch;
+    }
     // The replicas without which the comparison in the present leader epoch cannot elect cleanly.
     std::vector<std::int32_t> missing_replicas() const;
 };

@@ -29,8 +29,10 @@ PartitionOutcome no_candidate(const kafka::TopicPartition& at, ElectionKind kind
 // the other logs still leads. Empty when it does not wait for those, or has not heard all others.
 std::vector<std::int32_t> isr_without_waiting(const PartitionInfo& partition,
                                               const ElectionInput& input,
-                                              const std::vector<std::int32_t>& live_isr) {
-    if (partition.missing_replicas().empty()) {
+                                              const std::vector<std::int32_t>& live_isr,
+                                              bool is_restored) {
+    // After a restore, a comparison also stalls if a replica does not tell and the ISR is down.
+    if (partition.missing_replicas().empty() && !(is_restored && partition.is_compared())) {
         return {};
     }
     // A copy, because its queries are not sent.
@@ -130,10 +132,11 @@ std::optional<PartitionOutcome> ElectionRequests::elect_leader(const kafka::Topi
     }
     is_written = true;
     const bool is_member = std::ranges::count(state.isr, next->leader) > 0;
-    if (!is_preferred && (is_member || x_context.state.is_restored(*partition))) {
+    const bool is_restored = x_context.state.is_restored(*partition);
+    if (!is_preferred && (is_member || is_restored)) {
         // The comparison of logs that is under way elects, unless it waits for replicas that are
         // down.
-        next->isr = isr_without_waiting(*partition, input, next->isr);
+        next->isr = isr_without_waiting(*partition, input, next->isr, is_restored);
         if (next->isr.empty()) {
             return std::nullopt;
         }

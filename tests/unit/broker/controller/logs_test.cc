@@ -123,6 +123,18 @@ TEST_CASE("after a restore an unclean election takes the latest of the logs that
     REQUIRE(cluster.zk.state("t", 0)->leader_epoch == 1'100);
 }
 
+TEST_CASE("after a restore an unclean election also elects among brokers that do not tell") {
+    Outage cluster({1});
+    cluster.raise_floors(kRestored);
+    cluster.start(2);
+    cluster.start(3);
+    cluster.run();
+    Host& host = *cluster.active();
+    host.take(host.controller.elect_leaders(ControlToken(1), ElectionKind::unclean,
+                                            {{"t", kafka::PartitionId(0)}}));
+    REQUIRE(cluster.elected() == Ids{2});
+}
+
 TEST_CASE("a restored partition keeps waiting through a later raise, and loses no replica") {
     Outage cluster({1});
     cluster.logs = {{1, {5}}, {2, {5, 6}}, {3, {5}}};
