@@ -35,7 +35,7 @@ bool is_part_of_transaction(BytesView batch) {
 
 void CoordinatorLogs::append(const kafka::TopicPartition& to, BytesView batch, Duration timeout,
                              Appended then, CoordinatorAppend how) {
-    replica::Partition* partition = x_replicas.find(to.topic, to.partition.value());
+    replica::Partition* partition = x_replicas.find(to);
     if (partition != nullptr && partition->leads() &&
         (partition->log().gate().is_blocked() || x_paused.contains(to))) {
         // The marker of its transaction could overtake a batch that waits. A retry is verified again.
@@ -97,7 +97,7 @@ void CoordinatorLogs::resume(const kafka::TopicPartition& id, bool is_too_late) 
         return;
     }
     x_loop.cancel(paused.mapped().timer);
-    const replica::Partition* partition = x_replicas.find(id.topic, id.partition.value());
+    const replica::Partition* partition = x_replicas.find(id);
     const std::int32_t epoch = partition == nullptr ? -1 : partition->leadership().leader_epoch;
     for (Postponed& waiting : paused.mapped().appends) {
         if (!is_too_late && waiting.leader_epoch == epoch) {
@@ -166,7 +166,7 @@ void CoordinatorLogs::replay(const replica::Partition& partition, Replay replay)
 }
 
 replica::Partition* CoordinatorLogs::partition_of(const Load& load) {
-    replica::Partition* partition = x_replicas.find(load.id.topic, load.id.partition.value());
+    replica::Partition* partition = x_replicas.find(load.id);
     const bool goes_on = partition != nullptr && partition->leads() && !partition->log().failed() &&
                          load.replay.is_wanted();
     return goes_on ? partition : nullptr;

@@ -74,7 +74,7 @@ TransactionVerifier::TransactionVerifier(const Peers& peers, const settings::Bro
 
 const replica::Partition* TransactionVerifier::find_led(
     const kafka::TopicPartition& partition) const {
-    const replica::Partition* held = x_replicas.find(partition.topic, partition.partition.value());
+    const replica::Partition* held = x_replicas.find(partition);
     return held != nullptr && held->leads() ? held : nullptr;
 }
 

@@ -98,7 +98,7 @@ replica::Partition* Queue::partition() {
     if (x_closed_by) {
         return nullptr;
     }
-    replica::Partition* held = x_context.replicas.find(x_name.topic, x_name.partition.value());
+    replica::Partition* held = x_context.replicas.find(x_name);
     const std::int64_t steps =
         held == nullptr ? -1 : std::int64_t{held->leadership().leader_epoch} - x_leader_epoch;
     if (steps < 0 || steps > 1 || !held->leads() || held->log().failed() ||
@@ -261,8 +261,7 @@ void Queue::open(const share_state::State& stored) {
     x_state.emplace(stored.start_offset, stored.batches);
     x_inherited_start.reset();
     x_stored_end = finished_end(stored);
-    const replica::Partition* held =
-        x_context.replicas.find(x_name.topic, x_name.partition.value());
+    const replica::Partition* held = x_context.replicas.find(x_name);
     if (held != nullptr && x_stored_end > held->log().log_end_offset()) {
         ++x_context.loads_beyond_end;
         log_limited(LogLevel::warning, "queue", x_context.loop.now(),

@@ -106,7 +106,7 @@ void Fetcher::pump_at(Instant when) {
 }
 
 Partition* Fetcher::followed_partition(const kafka::TopicPartition& id) {
-    Partition* partition = x_replicas.find(id.topic, id.partition.value());
+    Partition* partition = x_replicas.find(id);
     const bool is_followed = partition != nullptr && !partition->log().failed() &&
                              partition->leadership().leader == x_options.leader_id;
     return is_followed ? partition : nullptr;

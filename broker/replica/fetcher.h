@@ -63,7 +63,7 @@ class Fetcher {
         std::int32_t leader_epoch = -1;
         bool asks_range = false;
         bool is_released = false;
-        bool awaits_log = false;       // until PartitionLog::prepare_append is true
+        bool awaits_log = false;       // until AppendGate::prepare is true
         bool is_behind = true;         // the leader has committed more
         bool has_backlog = false;      // it is behind, or its last response was nearly full
         bool is_listed = false;        // in x_listed

@@ -29,7 +29,7 @@ void HandOver::check() {
     bool must_report = false;
     for (auto at = x_pending.begin(); at != x_pending.end();) {
         auto& [id, pending] = *at;
-        Partition* partition = x_replicas.find(id.topic, id.partition.value());
+        Partition* partition = x_replicas.find(id);
         if (partition != nullptr && partition->leads() && x_loop.now() < pending.deadline) {
             if (partition->can_hand_over() && !std::exchange(pending.is_reported, true)) {
                 must_report = true;

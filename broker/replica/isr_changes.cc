@@ -120,7 +120,7 @@ void IsrChanges::answered(const Proposals& asked,
     }
     for (const auto& [id, waiting] : asked) {
         const auto found = answers.find({waiting.topic_id, id.partition.value()});
-        Partition* partition = x_replicas.find(id.topic, id.partition.value());
+        Partition* partition = x_replicas.find(id);
         // The epochs of a topic that was created again meanwhile can be the same.
         if (partition != nullptr &&
             partition->log().topic_id().value_or(kafka::Uuid{}) == waiting.topic_id) {

@@ -120,9 +120,7 @@ void Repairs::begin(const Partition& partition, const log::SegmentDamage& damage
 }
 
 Partition* Repairs::repaired_partition() {
-    return x_attempt
-               ? x_replicas.find(x_attempt->partition.topic, x_attempt->partition.partition.value())
-               : nullptr;
+    return x_attempt ? x_replicas.find(x_attempt->partition) : nullptr;
 }
 
 // A fetch of this kind gets committed records only, and does not count as a follower's progress.
@@ -203,7 +201,7 @@ void Repairs::end(const Status& status) {
                  attempt.source);
         x_replicas.count_repair();
         // A coordinator that was elected meanwhile may have loaded records that the repair left out.
-        if (Partition* partition = x_replicas.find(id.first.topic, id.first.partition.value());
+        if (Partition* partition = x_replicas.find(id.first);
             partition != nullptr && kafka::is_internal_topic(id.first.topic) &&
             !x_damaged[id].has_handed_over) {
             x_hand_over.begin(*partition);

@@ -25,6 +25,9 @@ class ReplicaSet {
 
     // nullptr: this broker does not hold it.
     Partition* find(std::string_view topic, std::int32_t partition);
+    Partition* find(const kafka::TopicPartition& id) {
+        return find(id.topic, id.partition.value());
+    }
     // Sorted by topic and partition.
     std::vector<Partition*> all();
     std::vector<Partition*> of_topic(const std::string& topic);

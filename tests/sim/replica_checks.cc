@@ -28,7 +28,7 @@ void ReplicaChecks::look(const std::string& machine, broker::server::Node& node)
         if (!topic_id || partition->log().failed()) {
             continue;
         }
-        const Key key{topic_id->to_string(), partition->id().partition};
+        const Key key{topic_id->to_string(), partition->id().partition.value()};
         if (partition->leads()) {
             const std::int32_t epoch = partition->leadership().leader_epoch;
             const auto [leader, is_new] = x_leaders.try_emplace({key, epoch}, node.broker_id());

@@ -132,7 +132,7 @@ bool set_aside(Services& services, const kafka::TopicPartition& id, std::string 
 // Returns false if it has to wait.
 bool set_other_topic_aside(Services& services, const kafka::TopicPartition& id,
                            const kafka::Uuid& topic_id) {
-    const replica::Partition* partition = services.replicas.find(id.topic, id.partition.value());
+    const replica::Partition* partition = services.replicas.find(id);
     if (partition == nullptr || partition->leadership().leader_epoch >= 0 || topic_id.is_zero()) {
         return true;
     }
@@ -160,7 +160,7 @@ void stop_former_topic(Services& services, const replica::Partition& partition) 
 // Only the first leadership of a log from before the start is in doubt (replica/epoch_gate.h).
 bool is_admitted(Services& services, const kafka::TopicPartition& id,
                  const LeaderAndIsrPartition& state) {
-    const replica::Partition* held = services.replicas.find(id.topic, id.partition.value());
+    const replica::Partition* held = services.replicas.find(id);
     if (held == nullptr || held->leadership().leader_epoch >= 0 || held->log().failed()) {
         return true;
     }
@@ -178,21 +178,20 @@ std::optional<ErrorCode> apply(Services& services, const std::string& topic, con
     if (std::ranges::find(state.replicas, services.broker_id) == state.replicas.end()) {
         return ErrorCode::unknown_topic_or_partition;
     }
-    if (!set_other_topic_aside(services, {topic, kafka::PartitionId(state.partition_index)}, id)) {
+    const kafka::TopicPartition at{topic, kafka::PartitionId(state.partition_index)};
+    if (!set_other_topic_aside(services, at, id)) {
         return std::nullopt;
     }
-    if (services.replicas.is_uncreated({topic, kafka::PartitionId(state.partition_index)})) {
-        resign_coordinators(services, {topic, kafka::PartitionId(state.partition_index)},
-                            std::nullopt);
+    if (services.replicas.is_uncreated(at)) {
+        resign_coordinators(services, at, std::nullopt);
     }
-    if (stays_without_log(services, {topic, kafka::PartitionId(state.partition_index)}, state)) {
+    if (stays_without_log(services, at, state)) {
         return ErrorCode::none;
     }
-    if (!is_admitted(services, {topic, kafka::PartitionId(state.partition_index)}, state)) {
+    if (!is_admitted(services, at, state)) {
         return ErrorCode::stale_controller_epoch;
     }
-    const auto partition = services.replicas.obtain(
-        {topic, kafka::PartitionId(state.partition_index)}, id, state.is_new);
+    const auto partition = services.replicas.obtain(at, id, state.is_new);
     if (!partition && partition.error().code == Errc::conflict) {
         // An old tool may have cost the same topic its id (KAFKA-14190). It is served as long as its role stays.
         const replica::Partition& held = *services.replicas.find(topic, state.partition_index);
@@ -353,7 +352,7 @@ void set_aside_later(Services& services, const replica::Partition& partition, Du
                      const std::string& reason) {
     const auto retry = [&services, id = partition.id(), epoch = partition.leadership().leader_epoch,
                         topic_id = partition.log().topic_id(), reason] {
-        const replica::Partition* still = services.replicas.find(id.topic, id.partition.value());
+        const replica::Partition* still = services.replicas.find(id);
         if (still != nullptr && still->leadership().leader_epoch == epoch &&
             still->log().topic_id() == topic_id && !set_aside(services, id, reason)) {
             set_aside_later(services, *still, kMoveEndPause, reason);

@@ -36,8 +36,7 @@ Asked read_asked(const DescribeLogDirsRequest& request) {
 
 // How many offsets a future log is behind the current log; -1 when that is offline.
 std::int64_t lag_of(replica::ReplicaSet& replicas, const log::PartitionLog& future) {
-    const replica::Partition* current =
-        replicas.find(future.partition().topic, future.partition().partition.value());
+    const replica::Partition* current = replicas.find(future.partition());
     return current == nullptr || current->log().failed()
                ? -1
                : std::max<std::int64_t>(current->log().log_end_offset() - future.log_end_offset(),

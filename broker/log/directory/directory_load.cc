@@ -196,10 +196,11 @@ Status DirectoryLoad::open_logs(std::vector<Folder>& folders) {
     const auto open_one = [&](std::size_t index, std::size_t /*thread*/) -> Status {
         Folder& folder = folders[index];
         LogContext context = x_home.log_context();
-        context.save_suspect = [this](const TopicPartition& partition) {
+        context.save_suspect = [&home = x_home](const TopicPartition& partition) {
             Status saved;
-            runtime::run_exclusively(
-                [&] { saved = add_suspects(x_files, x_options.path, {partition}); });
+            runtime::run_exclusively([&] {
+                saved = add_suspects(home.runtime().files, home.options().path, {partition});
+            });
             return saved;
         };
         folder.log = TRY(PartitionLog::open(std::move(context), folder.partition, folder.path,
