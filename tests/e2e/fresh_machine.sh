@@ -50,7 +50,7 @@ fi
 
 git clone -q --no-hardlinks . "$root/root/millrace"
 inside() {
-  chroot "$root" /usr/bin/env -i -C /root HOME=/root PATH=/usr/sbin:/usr/bin:/sbin:/bin TERM=dumb CI=true "$@" </dev/null
+  chroot "$root" /usr/bin/env -i -C /root HOME=/root PATH=/usr/sbin:/usr/bin:/sbin:/bin TERM=dumb "$@" </dev/null
 }
 product_objects() {
   (cd "$root/root/millrace/build/release" && find lib coordinator broker operator cli -name '*.o' -printf '%p %T@\n' | sort)

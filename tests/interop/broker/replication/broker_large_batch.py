@@ -28,7 +28,7 @@ def main(binaries: str) -> int:
         for broker in brokers:
             broker.start()
         leader = brokers[0]
-        eventually(lambda: not errors_of(call(leader, "CreateTopics", 4, topics=[assigned_topic("large", [0, 1])], timeout_ms=10_000)))
+        eventually(lambda: errors_of(call(leader, "CreateTopics", 4, topics=[assigned_topic("large", [0, 1])], timeout_ms=10_000)) <= {36})
         eventually(lambda: partitions_of(leader, "large"))
         topics = [{"name": "large", "partitions": [{"index": 0, "records": message_set()}]}]
         answer = call(leader, "Produce", 1, acks=-1, timeout_ms=15_000, topics=topics)

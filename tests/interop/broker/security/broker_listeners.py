@@ -196,7 +196,8 @@ def main(binaries, java=None):
         cluster.start(controller=0)
         walk = Walk(cluster)
         cluster.tool("kafka-configs.sh", "--alter", "--user", "ann", "--add-config", "SCRAM-SHA-256=[password=ann-secret]")
-        eventually(lambda: cluster.topics("--create", "--topic", "orders", "--replica-assignment", "0:1,1:0", "--config", "min.insync.replicas=1").returncode == 0)
+        eventually(lambda: cluster.topics("--create", "--if-not-exists", "--topic", "orders", "--replica-assignment", "0:1,1:0",
+                                          "--config", "min.insync.replicas=1").returncode == 0)
         for step in walk.add, walk.refuse, walk.port_taken_behind_its_back, walk.advertise_another_name, walk.rename_users, walk.restart, walk.remove:
             step()
         if java:
