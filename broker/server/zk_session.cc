@@ -74,6 +74,8 @@ void ZkSession::connect() {
         x_chroot_client->start();
         make_chroot(0);
     }
+    x_probe.emplace(x_runtime.loop, network, options,
+                    [this](std::int64_t zxid) { rolled_back(zxid); });
     x_client = std::make_unique<zk::Client>(x_runtime.loop, network, std::move(options),
                                             [this](zk::SessionEvent event) { on_session(event); });
     if (x_chroot_client == nullptr) {
@@ -147,6 +149,7 @@ void ZkSession::login_refused() {
 }
 
 void ZkSession::on_session(zk::SessionEvent event) {
+    x_probe->cancel();
     switch (event) {
         case zk::SessionEvent::connected:
             ++x_statistics.connects;
@@ -162,6 +165,7 @@ void ZkSession::on_session(zk::SessionEvent event) {
         case zk::SessionEvent::disconnected:
             ++x_statistics.disconnects;
             log_warning("session", "lost the connection to the coordinators; reconnecting");
+            x_probe->start(*x_client);
             break;
         case zk::SessionEvent::expired:
         case zk::SessionEvent::auth_failed:
@@ -193,13 +197,28 @@ void ZkSession::renew() {
             x_is_renewing = false;
             return;
         }
-        // Requests that are under way are still answered, so their owners keep the client so long.
-        x_client->close([this] {
-            x_is_renewing = false;
-            forget_session();
-            connect_again();
-        });
+        replace_session();
     }));
+}
+
+void ZkSession::rolled_back(std::int64_t zxid) {
+    if (x_stopping || std::exchange(x_is_renewing, true)) {
+        return;
+    }
+    log_warning(
+        "session",
+        "the coordinators have gone back from zxid {:#x} to {:#x}, as after a restore; starting a new session",
+        x_client->last_zxid_seen(), zxid);
+    replace_session();
+}
+
+// Requests that are under way are still answered, so their owners keep the client so long.
+void ZkSession::replace_session() {
+    x_client->close([this] {
+        x_is_renewing = false;
+        forget_session();
+        connect_again();
+    });
 }
 
 void ZkSession::register_broker(std::optional<std::int32_t> stored_broker_id,

@@ -15,6 +15,7 @@
 #include "lib/runtime/life.h"
 #include "lib/runtime/runtime.h"
 #include "lib/zk/client.h"
+#include "lib/zk/rollback_probe.h"
 #include "lib/zk/security.h"
 
 namespace millrace::broker::server {
@@ -87,6 +88,8 @@ class ZkSession {
     void connect();
     void connect_again();
     void login_refused();
+    void rolled_back(std::int64_t zxid);
+    void replace_session();
     void forget_session();
     void make_chroot(std::size_t length);
     void chroot_answered(std::size_t length, zk::ErrorCode error);
@@ -106,6 +109,7 @@ class ZkSession {
     std::unique_ptr<zk::ClientSecurity> x_security;
     std::unique_ptr<zk::Client> x_client;
     std::unique_ptr<zk::Client> x_chroot_client;
+    std::optional<zk::RollbackProbe> x_probe;
     std::unique_ptr<CoordinatorReads> x_reads;
     runtime::TimerId x_connect_timer = runtime::TimerId::none;
     std::shared_ptr<controller::Registration> x_registration;

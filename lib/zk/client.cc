@@ -134,6 +134,9 @@ bool Client::read_only() const {
 std::int64_t Client::session_id() const {
     return x_driver->session().session_id();
 }
+std::int64_t Client::last_zxid_seen() const {
+    return x_driver->session().last_zxid_seen();
+}
 Duration Client::session_timeout() const {
     return x_driver->session().timeout();
 }

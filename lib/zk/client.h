@@ -153,6 +153,8 @@ class Client {
     bool read_only() const;
     // 0 before the first connection.
     std::int64_t session_id() const;
+    // Servers that are behind it refuse the session.
+    std::int64_t last_zxid_seen() const;
     // As the server gave it; what was asked for before the first connection.
     Duration session_timeout() const;
     std::size_t outstanding() const;

@@ -107,6 +107,7 @@ class ClientSession {
     // The server of the present connection has lost the others and serves reads.
     bool read_only() const { return x_is_read_only; }
     std::int64_t session_id() const { return x_session_id; }
+    std::int64_t last_zxid_seen() const { return x_last_zxid; }
     Duration timeout() const { return x_timeout; }
     std::size_t outstanding() const { return x_sent.size() + x_unsent.size(); }
 

@@ -1,7 +1,8 @@
 """Leader epochs never repeat and never go back: broker_epochs.py BINARIES
 
 The controller misses the crash of a leader, a log comes with a later epoch than its partition has, and a snapshot of the coordinators'
-volume is restored whose ISR is out of date, once with a leader that notices it and once with one that does not."""
+volume is restored whose ISR is out of date, once with a leader that notices it, once with one that does not, and once
+below running brokers."""
 import json
 import re
 import shutil
@@ -143,6 +144,27 @@ class Scene:
                           "--delete-config", "millrace.retention.hold").check_returncode()
         self.settle("split", {0, 1, 2})
 
+    def restore_below_running_brokers(self):
+        """The restored coordinator refuses the brokers' sessions, because they have seen a later zxid."""
+        self.create("running", [0, 1, 2])
+        self.write("running", "before")
+        self.copy_coordinator("data", "backup")
+        for number in range(1000):
+            self.tree.create_async(f"/filler-{number}")
+        self.tree.sync("/")
+        remembered = [(broker.data / "millrace-history").read_bytes() for broker in self.cluster.brokers]
+        self.create("seen", [0, 1, 2])
+        eventually(lambda: all((broker.data / "millrace-history").read_bytes() != before
+                               for broker, before in zip(self.cluster.brokers, remembered, strict=True)),
+                   PROGRESS_SECONDS, what="a write of each broker")
+        highest = self.state("running")["leader_epoch"]
+        self.copy_coordinator("backup", "data")
+        eventually(lambda: self.state("running")["leader_epoch"] > highest + STEP // 2, PROGRESS_SECONDS, what="the raise of the epochs")
+        self.settle("running", {0, 1, 2})
+        self.write("running", "after")
+        self.checks.equal("brokers that kept running serve after a restore", self.values("running"), ["before", "after"])
+        self.checks.check("they say why they have a new session", "the coordinators have gone back from zxid" in self.logs())
+
     def stale_snapshot(self):
         """Broker 0 leads in the snapshot, and lacks what was acknowledged afterwards."""
         brokers, coordinator = self.cluster.brokers, self.cluster.zookeeper
@@ -206,6 +228,7 @@ def main(binaries):
             scene.adopted_log()
             scene.stale_snapshot()
             scene.unnoticed_restore()
+            scene.restore_below_running_brokers()
         finally:
             scene.tree.stop()
             if checks.failures or sys.exc_info()[0]:
