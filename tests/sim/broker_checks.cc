@@ -1,6 +1,7 @@
 #include "tests/sim/broker_checks.h"
 
 #include "broker/drivers/transaction_service.h"
+#include "broker/metadata/history.h"
 #include "lib/base/check.h"
 
 namespace millrace::sim {
@@ -77,7 +78,11 @@ void BrokerChecks::compare(const Partition& partition, const Seen& before, const
         return;
     }
     CHECK(latest.leader_epoch >= old.leader_epoch, "a leader epoch never falls");
-    CHECK(latest.partition_epoch >= old.partition_epoch, "a partition epoch never falls");
+    // The partition epoch is the version of a znode, which a restore of the coordinators takes back.
+    const bool was_raised =
+        latest.leader_epoch > old.leader_epoch + broker::controller::kEpochStep / 2;
+    CHECK(was_raised || latest.partition_epoch >= old.partition_epoch,
+          "a partition epoch falls only with a restore");
     CHECK(latest.controller_epoch >= old.controller_epoch, "a controller epoch never falls");
     // A stopped replica knows no leader.
     const bool told_both = old.leader >= 0 && latest.leader >= 0;
