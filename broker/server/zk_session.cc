@@ -209,6 +209,8 @@ void ZkSession::rolled_back(std::int64_t zxid) {
         "session",
         "the coordinators have gone back from zxid {:#x} to {:#x}, as after a restore; starting a new session",
         x_client->last_zxid_seen(), zxid);
+    // The next broker epoch may be lower, and the controller may use it before this broker knows it.
+    x_identity.broker_epoch = 0;
     replace_session();
 }
 

@@ -40,6 +40,9 @@ millrace_short_world(rollback 3 --storage rollback)
 millrace_short_world(rollback_transactions 2 --storage rollback --transactions)
 millrace_short_world(rollback_consumer_groups 1 --storage rollback --consumer-groups)
 millrace_short_world(rollback_queues 1 --storage rollback --queues --transactions-v2)
+# The brokers keep running, and the controller uses a broker's new, lower epoch before the broker knows it.
+add_test(NAME sim/rollback_running COMMAND sim_test --storage rollback --consumer-groups --repeated 0 --seed 682477829391)
+set_tests_properties(sim/rollback_running PROPERTIES TIMEOUT 300)
 # The protocols of Kafka 4. With the old protocol, the same late requests must tear a transaction.
 millrace_short_world(transactions_v2 5 --transactions-v2)
 millrace_short_world(consumer_groups 5 --consumer-groups)
