@@ -6,6 +6,7 @@
 
 #include "broker/cluster/coordinator_security.h"
 #include "broker/metadata/zk_paths.h"
+#include "broker/metadata/zk_records.h"
 #include "broker/server/exit_code.h"
 #include "lib/base/log.h"
 
@@ -74,8 +75,8 @@ void ZkSession::connect() {
         x_chroot_client->start();
         make_chroot(0);
     }
-    x_probe.emplace(x_runtime.loop, network, options,
-                    [this](std::int64_t zxid) { rolled_back(zxid); });
+    x_probe.emplace(x_runtime.loop, network, options, std::string(controller::paths::kClusterId),
+                    [this](const zk::Answer<zk::NodeData>& answer) { rolled_back(answer); });
     x_client = std::make_unique<zk::Client>(x_runtime.loop, network, std::move(options),
                                             [this](zk::SessionEvent event) { on_session(event); });
     if (x_chroot_client == nullptr) {
@@ -201,21 +202,31 @@ void ZkSession::renew() {
     }));
 }
 
-void ZkSession::rolled_back(std::int64_t zxid) {
-    if (x_stopping || std::exchange(x_is_renewing, true)) {
+void ZkSession::rolled_back(const zk::Answer<zk::NodeData>& cluster_id) {
+    if (x_stopping || x_is_renewing) {
+        return;
+    }
+    // A registration would fail and stop the broker, which can still serve its partitions.
+    if (!x_identity.cluster_id.empty() &&
+        controller::decode_cluster_id(cluster_id.value.data).value_or("") !=
+            x_identity.cluster_id) {
+        log_error(
+            "session",
+            "the coordinators at {} do not have the data of cluster {}; restore it. Until then this broker serves with the metadata that it has",
+            settings().coordinators, x_identity.cluster_id);
         return;
     }
     log_warning(
         "session",
         "the coordinators have gone back from zxid {:#x} to {:#x}, as after a restore; starting a new session",
-        x_client->last_zxid_seen(), zxid);
-    // The next broker epoch may be lower, and the controller may use it before this broker knows it.
-    x_identity.broker_epoch = 0;
+        x_client->last_zxid_seen(), cluster_id.zxid);
+    x_is_renewing = true;
     replace_session();
 }
 
 // Requests that are under way are still answered, so their owners keep the client so long.
 void ZkSession::replace_session() {
+    x_probe->cancel();
     x_client->close([this] {
         x_is_renewing = false;
         forget_session();
@@ -284,6 +295,12 @@ void ZkSession::take_step(const controller::RegistrationStep& step) {
 void ZkSession::take_reply(const controller::ZkReply& reply) {
     if (x_registration == nullptr || reply.error == zk::ErrorCode::session_expired) {
         return;  // the next session registers anew
+    }
+    // After a restore the next broker epoch may be lower, and the controller may use it before this
+    // broker knows it.
+    if (const std::int64_t zxid = x_client->last_zxid_seen();
+        zxid > 0 && zxid < x_identity.broker_epoch) {
+        x_identity.broker_epoch = 0;
     }
     auto next = x_registration->answered(reply, x_runtime.loop.now());
     if (next) {

@@ -88,7 +88,7 @@ class ZkSession {
     void connect();
     void connect_again();
     void login_refused();
-    void rolled_back(std::int64_t zxid);
+    void rolled_back(const zk::Answer<zk::NodeData>& cluster_id);
     void replace_session();
     void forget_session();
     void make_chroot(std::size_t length);

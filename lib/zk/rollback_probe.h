@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <string>
 
 #include "lib/runtime/loop.h"
 #include "lib/runtime/network.h"
@@ -15,30 +16,31 @@ namespace millrace::zk {
 
 class RollbackProbe {
  public:
-    // Told the zxid of the ensemble, which is below the one that the client has seen.
-    using OnRollback = std::function<void(std::int64_t zxid)>;
+    // Gets the data of the znode at `path`, or no_node, with a zxid below the one that the client has seen.
+    using OnRollback = std::function<void(const Answer<NodeData>&)>;
 
     RollbackProbe(runtime::Loop& loop, runtime::Network& network, ClientOptions options,
-                  OnRollback on_rollback);
+                  std::string path, OnRollback on_rollback);
     ~RollbackProbe() { x_loop.cancel(x_timer); }
     RollbackProbe(const RollbackProbe&) = delete;
     RollbackProbe& operator=(const RollbackProbe&) = delete;
 
     // The client has lost its connection. The probe begins once its session could have expired, and
-    // goes on until the ensemble answers.
+    // asks again at that interval until it is cancelled.
     void start(const Client& disconnected);
     void cancel();
 
  private:
-    void ask_after(Duration pause);
     void ask();
-    void answered(const Answer<Nothing>& answer);
+    void answered(const Answer<NodeData>& answer);
 
     runtime::Loop& x_loop;
     runtime::Network& x_network;
     ClientOptions x_options;
+    std::string x_path;
     OnRollback x_on_rollback;
-    std::int64_t x_zxid_seen = 0;
+    Duration x_interval{};
+    std::int64_t x_zxid_seen = 0;  // 0 while the probe is idle
     runtime::TimerId x_timer = runtime::TimerId::none;
     std::unique_ptr<Client> x_client;
 };

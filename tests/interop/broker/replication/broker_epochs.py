@@ -145,7 +145,7 @@ class Scene:
         self.settle("split", {0, 1, 2})
 
     def restore_below_running_brokers(self):
-        """The restored coordinator refuses the brokers' sessions, because they have seen a later zxid."""
+        """The restored coordinator refuses the brokers' sessions, because they have seen a later zxid. At first it is empty."""
         self.create("running", [0, 1, 2])
         self.write("running", "before")
         self.copy_coordinator("data", "backup")
@@ -158,11 +158,17 @@ class Scene:
                                for broker, before in zip(self.cluster.brokers, remembered, strict=True)),
                    PROGRESS_SECONDS, what="a write of each broker")
         highest = self.state("running")["leader_epoch"]
+        (self.cluster.zookeeper.folder / "empty").mkdir()
+        self.copy_coordinator("empty", "data")
+        eventually(lambda: all("do not have the data of cluster" in broker.log_text(1 << 30) for broker in self.cluster.brokers),
+                   PROGRESS_SECONDS, what="the error of each broker")
+        self.write("running", "meanwhile")
+        self.checks.equal("the brokers write nothing to empty coordinators", self.tree.get_children("/"), ["zookeeper"])
         self.copy_coordinator("backup", "data")
         eventually(lambda: self.state("running")["leader_epoch"] > highest + STEP // 2, PROGRESS_SECONDS, what="the raise of the epochs")
         self.settle("running", {0, 1, 2})
         self.write("running", "after")
-        self.checks.equal("brokers that kept running serve after a restore", self.values("running"), ["before", "after"])
+        self.checks.equal("brokers that kept running serve after a restore", self.values("running"), ["before", "meanwhile", "after"])
         self.checks.check("they say why they have a new session", "the coordinators have gone back from zxid" in self.logs())
 
     def stale_snapshot(self):
