@@ -121,6 +121,24 @@ TEST_CASE("An audit does not create state that was changed or deleted since it b
     REQUIRE(queue.change.has_value() == !is_reset);
 }
 
+TEST_CASE("A partition whose state was lost is read from its beginning") {
+    Queue queue;
+    queue.join("a");
+    const ShareTopics::Partitions lost = queue.change->partitions;
+    REQUIRE(lost.front().start_offset == -1);
+    queue.finish();
+    std::optional<std::uint64_t> audit;
+    queue.run([&](Step& step) { audit = queue.group->begin_audit(step); });
+    REQUIRE(audit);
+    queue.run(
+        [&](Step& step) { queue.change = queue.group->finish_audit(*audit, lost, true, step); });
+    REQUIRE(queue.change);
+    REQUIRE(queue.change->partitions.size() == lost.size());
+    for (const auto& partition : queue.change->partitions) {
+        REQUIRE(partition.start_offset == 0);
+    }
+}
+
 TEST_CASE("Partitions that are added above the broker's limit wait until there is room") {
     Queue queue;
     queue.join("a");
