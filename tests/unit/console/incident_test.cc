@@ -223,7 +223,7 @@ TEST_CASE_METHOD(Cluster, "An offset beyond the end is reported once a later end
 
 TEST_CASE_METHOD(Cluster, "Records that were deleted unread are lost and are no lag") {
     log("t", 2700, 3000, 3000);
-    commit({{"t", {30, GENERATE(kUnknown, std::int64_t{2970})}}});
+    commit({{"t", {30, GENERATE(as<std::int64_t>(), kUnknown, 2970)}}});
     const json row = show(show_group, {{"id", "g"}})["offsets"]["items"][0];
     REQUIRE(row["lag"] == 300);
     REQUIRE(row["lost"] == 2670);
