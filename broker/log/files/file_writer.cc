@@ -1,5 +1,8 @@
 #include "broker/log/files/file_writer.h"
 
+#include <algorithm>
+#include <ranges>
+
 #include "broker/log/files/log_file.h"
 #include "lib/base/limited_log.h"
 #include "lib/runtime/write_back.h"
@@ -16,7 +19,7 @@ constexpr Duration kStallTime = 50ms;
 
 }  // namespace
 
-// Only the pool touches it while it runs.
+// While it runs, only the pool touches the statuses.
 struct FileWriter::Job {
     std::vector<std::pair<QueuePointer, Status>> queues;
 };
@@ -33,6 +36,9 @@ FileWriter::FileWriter(runtime::Loop& loop, runtime::FileSystem& files, runtime:
 // Queued operations hold their files, and the files hold their queue.
 FileWriter::~FileWriter() {
     x_stalled.insert(x_stalled.end(), x_due.begin(), x_due.end());
+    for (const auto& job : x_jobs) {
+        std::ranges::copy(job->queues | std::views::keys, std::back_inserter(x_stalled));
+    }
     for (const QueuePointer& queue : x_stalled) {
         queue->detach(false);
     }
@@ -76,7 +82,7 @@ void FileWriter::pump_soon() {
 }
 
 void FileWriter::pump() {
-    while (!x_due.empty() && x_jobs < kJobsMax) {
+    while (!x_due.empty() && x_jobs.size() < kJobsMax) {
         auto job = std::make_shared<Job>();
         bool has_work = false;
         for (std::size_t cost = 0; !x_due.empty() && cost < kJobBytes; x_due.pop_front()) {
@@ -90,16 +96,16 @@ void FileWriter::pump() {
         }
         submit(std::move(job), has_work);
     }
-    if (x_jobs == 0 && x_on_idle) {
+    if (x_jobs.empty() && x_on_idle) {
         std::exchange(x_on_idle, nullptr)();
     }
 }
 
 void FileWriter::submit(std::shared_ptr<Job> job, bool has_work) {
-    ++x_jobs;
+    x_jobs.push_back(job);
     runtime::Task then = [job, weak = weak_from_this()] {
         if (const auto self = weak.lock()) {
-            self->finish(*job);
+            self->finish(job);
         }
     };
     if (!has_work) {  // only callbacks are due
@@ -116,9 +122,9 @@ void FileWriter::submit(std::shared_ptr<Job> job, bool has_work) {
         std::move(then));
 }
 
-void FileWriter::finish(const Job& job) {
-    --x_jobs;
-    for (const auto& [queue, status] : job.queues) {
+void FileWriter::finish(const std::shared_ptr<Job>& job) {
+    std::erase(x_jobs, job);
+    for (const auto& [queue, status] : job->queues) {
         queue->x_is_in_job = false;
         if (queue->x_is_due) {
             x_due.push_back(queue);

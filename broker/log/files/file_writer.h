@@ -60,7 +60,7 @@ class FileWriter : public std::enable_shared_from_this<FileWriter> {
     void pump_soon();
     void pump();
     void submit(std::shared_ptr<Job> job, bool has_work);
-    void finish(const Job& job);
+    void finish(const std::shared_ptr<Job>& job);
     void retry_later(const QueuePointer& queue, const Error& error);
 
     runtime::Loop& x_loop;
@@ -74,7 +74,7 @@ class FileWriter : public std::enable_shared_from_this<FileWriter> {
     std::vector<QueuePointer> x_gathered;
     std::vector<QueuePointer> x_stalled;  // they wait for a descriptor
     std::vector<runtime::Task> x_waiters;
-    std::size_t x_jobs = 0;
+    std::vector<std::shared_ptr<Job>> x_jobs;  // the running ones
     std::size_t x_write_backs = 0;
     bool x_is_pump_scheduled = false;
     runtime::Task x_on_idle;

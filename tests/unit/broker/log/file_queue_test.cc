@@ -243,6 +243,25 @@ TEST_CASE("Write-back is due for bytes that no sync has covered") {
     REQUIRE_FALSE(file->take_write_back(true));
 }
 
+TEST_CASE("A writer that ends during a job frees the files of a log that is gone") {
+    World world;
+    REQUIRE(world.files.make_directories("/logs"));
+    auto queue = std::make_shared<FileQueue>(world.writer->open_files(), "/logs");
+    queue->start_queueing(*world.writer, [](const Status&) {});
+    auto file = queue->adopt("0", 0);
+    REQUIRE(file->create());
+    world.loop.run_until_idle();
+    REQUIRE(world.disk.run_one());
+    // The job has run, but the loop has not heard of that yet.
+    add(*file, Bytes(10));
+    queue->detach(true);
+    const std::weak_ptr<FileQueue> watched = std::exchange(queue, nullptr);
+    file.reset();
+    world.writer.reset();
+    world.disk.run_until_idle();
+    REQUIRE(watched.expired());
+}
+
 TEST_CASE("Other threads read and drain while a file is appended to and renamed") {
     std::string folder = std::filesystem::temp_directory_path() / "file_queue_XXXXXX";
     REQUIRE(::mkdtemp(folder.data()) != nullptr);
