@@ -545,7 +545,10 @@ void Node::stop() {
     x_shutdown_epoch = controller_epoch();
     ControlledShutdown::Options options;
     options.broker_id = broker_id();
-    options.broker_epoch = x_session.identity().broker_epoch;
+    // The epoch is 0 between a restore of the coordinators and the next registration.
+    if (const std::int64_t epoch = x_session.identity().broker_epoch; epoch > 0) {
+        options.broker_epoch = epoch;
+    }
     // Without the coordinators there will be no other controller.
     options.attempts = x_session.client().connected() ? settings().controlled_shutdown_attempts : 1;
     options.backoff = settings().controlled_shutdown_backoff;
