@@ -40,9 +40,6 @@ millrace_short_world(rollback 3 --storage rollback)
 millrace_short_world(rollback_transactions 2 --storage rollback --transactions)
 millrace_short_world(rollback_consumer_groups 1 --storage rollback --consumer-groups)
 millrace_short_world(rollback_queues 1 --storage rollback --queues --transactions-v2)
-# The brokers keep running, and the controller uses a broker's new, lower epoch before the broker knows it.
-add_test(NAME sim/rollback_running COMMAND sim_test --storage rollback --consumer-groups --repeated 0 --seed 682477829391)
-set_tests_properties(sim/rollback_running PROPERTIES TIMEOUT 300)
 # The protocols of Kafka 4. With the old protocol, the same late requests must tear a transaction.
 millrace_short_world(transactions_v2 5 --transactions-v2)
 millrace_short_world(consumer_groups 5 --consumer-groups)
@@ -60,6 +57,7 @@ millrace_situation(retention_before_rename start-before-rename 1 1 --storage ret
 millrace_situation(retention_and_truncation expired-truncation 66 1 --storage retention)
 millrace_situation(missing_files_crash crash-while-down 1 1 --storage missing-files)
 millrace_situation(request_after_expiry request-after-expiry 11 10 --brokers 0)
+millrace_situation(rollback_running lower-broker-epoch 682477829391 1 --storage rollback --consumer-groups)
 add_test(NAME sim/late_requests_negative_control COMMAND sim_test --transactions --late-requests --expect-torn --seeds 10)
 foreach(world transactions-v2 consumer-groups queues)
   string(REPLACE "-" "_" name ${world})

@@ -203,7 +203,7 @@ class Scenario {
             const std::string name = fmt::format("broker-{}", id);
             add_server(name, options,
                        broker_program(settings, id, name, x_replica_checks, x_journal_checks,
-                                      first_epoch));
+                                      x_world.situations(), first_epoch));
             x_journal_checks.watch(name);
             x_kafka.bootstrap.push_back({name, kKafkaPort});
         }

@@ -118,7 +118,7 @@ class BrokerProgram : public Program {
  public:
     BrokerProgram(const runtime::Runtime& runtime, Config config,
                   const std::function<void(std::string)>& ended, std::string name,
-                  ReplicaChecks& replica_checks, std::int16_t first_epoch)
+                  ReplicaChecks& replica_checks, Situations& situations, std::int16_t first_epoch)
         : x_loop(runtime.loop),
           x_config(std::move(config)),
           x_node(runtime, x_config,
@@ -126,6 +126,7 @@ class BrokerProgram : public Program {
           x_checks(x_node),
           x_name(std::move(name)),
           x_replica_checks(replica_checks),
+          x_situations(situations),
           x_first_epoch(first_epoch) {
         x_replica_checks.begins(x_name);
     }
@@ -144,6 +145,11 @@ class BrokerProgram : public Program {
         x_replica_checks.note_starts(x_name, x_node);
         if (x_node.services() != nullptr) {
             x_node.services()->transactions.core().set_first_epoch(x_first_epoch);
+            const std::int32_t epoch = x_node.services()->controller_epoch;
+            if (std::exchange(x_controller_epoch, epoch) < epoch &&
+                x_node.services()->broker_epoch() == 0) {
+                x_situations.count(kLowerBrokerEpoch);
+            }
         }
     }
 
@@ -161,7 +167,9 @@ class BrokerProgram : public Program {
     BrokerChecks x_checks;
     std::string x_name;
     ReplicaChecks& x_replica_checks;
+    Situations& x_situations;
     std::int16_t x_first_epoch;
+    std::int32_t x_controller_epoch = 0;  // at the last check
 };
 
 // The journals are so small that they wrap, and are often removed and created again.
@@ -316,21 +324,21 @@ void add_feature_settings(ConfigSource& settings, Random& random, int replicas) 
 }
 
 MakeProgram broker_program(ConfigSource settings, std::int32_t id, std::string name,
-                           ReplicaChecks& replicas, JournalChecks& journals,
+                           ReplicaChecks& replicas, JournalChecks& journals, Situations& situations,
                            std::int16_t first_epoch) {
     settings.entries.push_back({"broker.id", std::to_string(id), 0});
     settings.entries.push_back(
         {"advertised.listeners", fmt::format("PLAINTEXT://{}:{}", name, kKafkaPort), 0});
-    return
-        [settings = std::move(settings), name = std::move(name), &replicas, &journals, first_epoch](
-            const runtime::Runtime& runtime, const std::function<void(std::string)>& ended) {
-            const ConfigSource own = with_journal_settings(settings, runtime.loop.random());
-            auto config = Config::build(broker::settings::schema(), std::span(&own, 1));
-            CHECK(config.has_value(), "the settings of the simulated broker are allowed");
-            journals.before_start(name, java::parse_list(config->text("log.dirs")));
-            return std::make_unique<BrokerProgram>(runtime, std::move(*config), ended, name,
-                                                   replicas, first_epoch);
-        };
+    return [settings = std::move(settings), name = std::move(name), &replicas, &journals,
+            &situations, first_epoch](const runtime::Runtime& runtime,
+                                      const std::function<void(std::string)>& ended) {
+        const ConfigSource own = with_journal_settings(settings, runtime.loop.random());
+        auto config = Config::build(broker::settings::schema(), std::span(&own, 1));
+        CHECK(config.has_value(), "the settings of the simulated broker are allowed");
+        journals.before_start(name, java::parse_list(config->text("log.dirs")));
+        return std::make_unique<BrokerProgram>(runtime, std::move(*config), ended, name, replicas,
+                                               situations, first_epoch);
+    };
 }
 
 bool broker_may_end(const std::string& why) {

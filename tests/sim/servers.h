@@ -29,7 +29,7 @@ void add_feature_settings(ConfigSource& settings, Random& random, int replicas);
 // name: that of the broker's machine. Each start draws other settings for the journal.
 // first_epoch: that of new transactional producer ids.
 MakeProgram broker_program(ConfigSource settings, std::int32_t id, std::string name,
-                           ReplicaChecks& replicas, JournalChecks& journals,
+                           ReplicaChecks& replicas, JournalChecks& journals, Situations& situations,
                            std::int16_t first_epoch);
 // A broker may end when it finds no coordinators, or another session under its id, for too long.
 bool broker_may_end(const std::string& why);

@@ -21,11 +21,14 @@ inline constexpr std::string_view kExpiredTruncation = "expired-truncation";
 inline constexpr std::string_view kCrashWhileDown = "crash-while-down";
 // A client makes a request between the expiry of its session and the start of the next one.
 inline constexpr std::string_view kRequestAfterExpiry = "request-after-expiry";
+// After a restore, a controller uses the new and lower epoch of a broker that has kept running, before
+// that broker knows the epoch.
+inline constexpr std::string_view kLowerBrokerEpoch = "lower-broker-epoch";
 
 inline std::vector<std::string> situation_names() {
-    return {std::string(kLargeFrame), std::string(kStartBeforeRename),
-            std::string(kExpiredTruncation), std::string(kCrashWhileDown),
-            std::string(kRequestAfterExpiry)};
+    return {std::string(kLargeFrame),         std::string(kStartBeforeRename),
+            std::string(kExpiredTruncation),  std::string(kCrashWhileDown),
+            std::string(kRequestAfterExpiry), std::string(kLowerBrokerEpoch)};
 }
 
 // How often each situation has occurred. The keys are the constants of this file.
