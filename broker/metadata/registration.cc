@@ -40,7 +40,11 @@ Registration::Registration(RegistrationOptions options, Random& random)
 
 RegistrationStep Registration::start() {
     x_next_node = 0;
-    return next_persistent();
+    if (x_options.joined_cluster_id.empty()) {
+        return next_persistent();
+    }
+    x_phase = Phase::check_cluster_id;
+    return ZkGet{std::string(paths::kClusterId)};
 }
 
 RegistrationStep Registration::next_persistent() {
@@ -57,6 +61,14 @@ Result<RegistrationStep> Registration::answered(const ZkReply& reply, Instant no
     const bool ok = reply.error == zk::ErrorCode::ok;
     const bool exists = reply.error == zk::ErrorCode::node_exists;
     switch (x_phase) {
+        case Phase::check_cluster_id:
+            if (!ok && reply.error != zk::ErrorCode::no_node) {
+                return zk_failure(reply, "reading the cluster id");
+            }
+            if (decode_cluster_id(reply.data).value_or("") != x_options.joined_cluster_id) {
+                return fail(Errc::not_found, "the cluster id is missing or has changed");
+            }
+            return next_persistent();
         case Phase::persistent_nodes:
             if (!ok && !exists) {
                 return zk_failure(reply, "creating " + paths::persistent()[x_next_node]);

@@ -24,6 +24,7 @@ struct RegistrationOptions {
     BrokerRegistration record;
     std::optional<std::int32_t> stored_broker_id;  // meta.properties
     std::optional<std::string> stored_cluster_id;  // meta.properties
+    std::string joined_cluster_id;                 // of an earlier registration of this process
     std::int64_t session_id = 0;
     std::int64_t previous_session_id = 0;  // of this process; 0: none
     // Kafka gives up at once when another session owns the node of our id, or another broker has our address. This waits for an old
@@ -69,13 +70,14 @@ class Registration {
     RegistrationStep start();
     // The answer to the last call. Fails with conflict when the start must be given up: another cluster id, another
     // broker with our id, ids that disagree; with connection_lost or timed_out when ZooKeeper failed, and start() may be
-    // called again.
+    // called again. The same holds for not_found: the coordinators lack joined_cluster_id, and nothing was written.
     Result<RegistrationStep> answered(const ZkReply& reply, Instant now);
     // The wait is over.
     RegistrationStep resume();
 
  private:
     enum class Phase {
+        check_cluster_id,
         persistent_nodes,
         read_cluster_id,
         create_cluster_parent,

@@ -206,14 +206,11 @@ void ZkSession::rolled_back(const zk::Answer<zk::NodeData>& cluster_id) {
     if (x_stopping || x_is_renewing) {
         return;
     }
-    // A registration would fail and stop the broker, which can still serve its partitions.
+    // The old session is kept, because it may still be valid once the data is restored.
     if (!x_identity.cluster_id.empty() &&
         controller::decode_cluster_id(cluster_id.value.data).value_or("") !=
             x_identity.cluster_id) {
-        log_error(
-            "session",
-            "the coordinators at {} do not have the data of cluster {}; restore it. Until then this broker serves with the metadata that it has",
-            settings().coordinators, x_identity.cluster_id);
+        report_missing_cluster();
         return;
     }
     log_warning(
@@ -222,6 +219,13 @@ void ZkSession::rolled_back(const zk::Answer<zk::NodeData>& cluster_id) {
         x_client->last_zxid_seen(), cluster_id.zxid);
     x_is_renewing = true;
     replace_session();
+}
+
+void ZkSession::report_missing_cluster() const {
+    log_error("session",
+              "the coordinators at {} do not have the data of cluster {}; restore it. Until then "
+              "this broker serves with the metadata that it has",
+              settings().coordinators, x_identity.cluster_id);
 }
 
 // Requests that are under way are still answered, so their owners keep the client so long.
@@ -244,6 +248,7 @@ void ZkSession::register_broker(std::optional<std::int32_t> stored_broker_id,
     options.record = x_hooks.record();
     options.stored_broker_id = stored_broker_id;
     options.stored_cluster_id = std::move(stored_cluster_id);
+    options.joined_cluster_id = x_identity.cluster_id;
     // A stale session with this id expires within its timeout. After twice that, its owner is alive.
     options.conflict_wait_max = 2 * settings().session_timeout;
     options.session_id = x_client->session_id();
@@ -307,8 +312,13 @@ void ZkSession::take_reply(const controller::ZkReply& reply) {
         take_step(*next);
         return;
     }
-    if (next.error().code == Errc::connection_lost || next.error().code == Errc::timed_out) {
-        x_runtime.loop.run_after(kRequestRetry, [this, weak = std::weak_ptr(x_registration)] {
+    const Errc code = next.error().code;
+    if (code == Errc::not_found) {
+        report_missing_cluster();
+    }
+    if (code == Errc::not_found || code == Errc::connection_lost || code == Errc::timed_out) {
+        const Duration pause = code == Errc::not_found ? settings().session_timeout : kRequestRetry;
+        x_runtime.loop.run_after(pause, [this, weak = std::weak_ptr(x_registration)] {
             if (const auto registration = weak.lock()) {
                 take_step(registration->start());
             }

@@ -89,6 +89,7 @@ class ZkSession {
     void connect_again();
     void login_refused();
     void rolled_back(const zk::Answer<zk::NodeData>& cluster_id);
+    void report_missing_cluster() const;
     void replace_session();
     void forget_session();
     void make_chroot(std::size_t length);

@@ -164,11 +164,21 @@ class Scene:
                    PROGRESS_SECONDS, what="the error of each broker")
         self.write("running", "meanwhile")
         self.checks.equal("the brokers write nothing to empty coordinators", self.tree.get_children("/"), ["zookeeper"])
+        # Once its zxid has caught up, the coordinator tells the brokers that their sessions have expired.
+        sessions = [broker.log_text(1 << 30).count("connected to the coordinators") for broker in self.cluster.brokers]
+        for _ in range(3000):
+            self.tree.set_async("/", b"")
+        eventually(lambda: all(broker.log_text(1 << 30).count("connected to the coordinators") > before
+                               for broker, before in zip(self.cluster.brokers, sessions, strict=True)),
+                   PROGRESS_SECONDS, what="a new session of each broker")
+        self.write("running", "later")
+        self.checks.equal("nor do they with a new session", self.tree.get_children("/"), ["zookeeper"])
         self.copy_coordinator("backup", "data")
         eventually(lambda: self.state("running")["leader_epoch"] > highest + STEP // 2, PROGRESS_SECONDS, what="the raise of the epochs")
         self.settle("running", {0, 1, 2})
         self.write("running", "after")
-        self.checks.equal("brokers that kept running serve after a restore", self.values("running"), ["before", "meanwhile", "after"])
+        self.checks.equal("brokers that kept running serve after a restore", self.values("running"),
+                          ["before", "meanwhile", "later", "after"])
         self.checks.check("they say why they have a new session", "the coordinators have gone back from zxid" in self.logs())
 
     def stale_snapshot(self):

@@ -242,4 +242,19 @@ TEST_CASE("an address that another broker has stops the start, when that broker 
     }
 }
 
+TEST_CASE("A broker that has served writes nothing to coordinators without its cluster id") {
+    World world({.broker_id = 1, .joined_cluster_id = "ours"});
+    REQUIRE(std::get<ZkGet>(world.step).path == paths::kClusterId);
+    world.answer(zk::ErrorCode::no_node);
+    REQUIRE(world.failure == "the cluster id is missing or has changed");
+    world.step = world.registration->start();
+    world.answer(zk::ErrorCode::ok, to_bytes(R"({"version":"1","id":"other"})"));
+    REQUIRE(world.failure == "the cluster id is missing or has changed");
+    world.step = world.registration->start();
+    world.answer(zk::ErrorCode::ok, to_bytes(R"({"version":"1","id":"ours"})"));
+    world.with_cluster("ours");
+    world.answer(zk::ErrorCode::ok);
+    REQUIRE(std::get<Registered>(world.step).cluster_id == "ours");
+}
+
 }  // namespace registration_test
