@@ -178,7 +178,7 @@ journal::Figures LogDirectory::journal_figures() const {
     return x_state->journal() ? x_state->journal()->figures() : journal::Figures{};
 }
 std::uint64_t LogDirectory::unwritten_bytes() const {
-    return x_state->writer().budget()->unwritten;
+    return x_state->writer().budget()->unwritten();
 }
 std::size_t LogDirectory::log_count() const {
     return x_state->logs.of(kCurrent).size() + x_state->logs.of(kFuture).size();

@@ -115,7 +115,7 @@ void FileQueue::push_write(LogFile& file, std::uint64_t cuts, std::uint64_t posi
     x_progress.last_shared = is_copy ? x_progress.last_shared : entry.number;
     x_progress.unwritten_bytes += added_bytes;
     if (x_budget) {
-        x_budget->unwritten += added_bytes;
+        x_budget->x_unwritten += added_bytes;
     }
 }
 
@@ -183,7 +183,7 @@ Status FileQueue::drain() {
         x_progress.done = std::max(x_progress.done, next->number);
         x_progress.unwritten_bytes -= next->bytes;
         if (x_budget) {
-            x_budget->unwritten -= next->bytes;
+            x_budget->x_unwritten -= next->bytes;
         }
         status = x_status;  // the queue may have been detached meanwhile
     }
@@ -208,7 +208,7 @@ void FileQueue::give_up(std::vector<Entry> entries, const Error& error) {
     for (const Entry& entry : entries) {
         x_progress.unwritten_bytes -= entry.bytes;
         if (x_budget) {
-            x_budget->unwritten -= entry.bytes;
+            x_budget->x_unwritten -= entry.bytes;
         }
     }
     if (!x_budget) {

@@ -94,7 +94,7 @@ void LogFile::append_copy(std::span<const BytesView> parts, std::size_t bytes) {
         x_memory.push_back({.position = x_size, .bytes = {}, .is_copy = true});
         if (const auto& budget = x_queue->x_budget) {
             x_memory.back().charged = x_buffer.capacity();
-            budget->copied += x_buffer.capacity();
+            budget->x_copied += x_buffer.capacity();
         }
     }
     Piece& piece = x_memory.back();
@@ -246,7 +246,7 @@ void LogFile::trim() {
 void LogFile::drop_pieces(std::size_t first, std::size_t end) {
     for (std::size_t i = first; i < end; ++i) {
         if (x_memory[i].charged > 0) {
-            x_queue->x_budget->copied -= x_memory[i].charged;
+            x_queue->x_budget->x_copied -= x_memory[i].charged;
         }
     }
     x_memory.erase(x_memory.begin() + static_cast<std::ptrdiff_t>(first),

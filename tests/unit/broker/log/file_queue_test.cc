@@ -89,9 +89,9 @@ TEST_CASE("A file reads as after its queued changes, whenever they are performed
     }
     REQUIRE(world.queue->drain());
     REQUIRE((world.files.contents("/logs/" + name) == model));
-    REQUIRE(world.writer->budget()->unwritten == 0);
+    REQUIRE(world.writer->budget()->unwritten() == 0);
     file->drop_cache();
-    REQUIRE(world.writer->budget()->copied == 0);
+    REQUIRE(world.writer->budget()->copied() == 0);
 }
 
 TEST_CASE("A write from before a cut does not count for the bytes that follow the cut") {
@@ -145,7 +145,7 @@ TEST_CASE("The first failure drops all later operations, and every waiter is tol
     world.settle();
     REQUIRE(told == std::vector{Errc::disk_full, Errc::disk_full});
     REQUIRE(world.files.exists("/logs/a"));
-    REQUIRE(world.writer->budget()->unwritten == 0);
+    REQUIRE(world.writer->budget()->unwritten() == 0);
 }
 
 TEST_CASE("Operations keep their order while they wait for a descriptor") {
@@ -201,7 +201,7 @@ TEST_CASE("The cache keeps the last small appends of a file, within the budget")
             add(*file, bytes);
         }
         world.settle();
-        REQUIRE(world.writer->budget()->copied <= MemoryBudget::kCopiedBytesMax / 2);
+        REQUIRE(world.writer->budget()->copied() <= MemoryBudget::kCopiedBytesMax / 2);
     }
     REQUIRE(files.front()->parts(60'000, 60'000, true).file_bytes == 0);
     REQUIRE(files.front()->parts(60'000, 60'000, false).memory.empty());
