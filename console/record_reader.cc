@@ -8,6 +8,7 @@
 #include <set>
 
 #include "console/record_scan.h"
+#include "lib/base/collections.h"
 
 namespace millrace::console {
 namespace {
@@ -193,10 +194,7 @@ void RecordReader::read(const CallPtr& call, bool is_single) {
                     Trouble::invalid,
                     "This page belongs to other partitions. Start from the newest or the oldest records.");
             }
-            std::set<std::int32_t> leaders;
-            for (const Extent& extent : extents) {
-                leaders.insert(extent.leader);
-            }
+            const auto leaders = to_set<std::int32_t>(extents, &Extent::leader);
             std::make_shared<Job>(*this, call, *options, extents)->start(leaders);
         });
 }

@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "console/secrets.h"
+#include "lib/base/collections.h"
 #include "lib/base/java_values.h"
 #include "lib/runtime/count_down.h"
 #include "lib/zk/acl.h"
@@ -169,11 +170,7 @@ void Znodes::show_children(const CallPtr& call) {
 void Znodes::page_children(const CallPtr& call, const std::string& path,
                            std::vector<std::string>& names) {
     std::ranges::sort(names);
-    std::vector<Row> rows;
-    rows.reserve(names.size());
-    for (const std::string& name : names) {
-        rows.push_back({name});
-    }
+    auto rows = to_vector<Row>(names, [](const std::string& name) { return Row{name}; });
     const std::size_t total = call->select(rows);
     const auto items = std::make_shared<json>(json::array());
     runtime::CountDown open;

@@ -8,6 +8,7 @@
 #include <filesystem>
 #include <nlohmann/json.hpp>
 
+#include "lib/base/collections.h"
 #include "lib/base/log.h"
 #include "lib/http/http_client.h"
 #include "lib/runtime/posix_runtime.h"
@@ -92,11 +93,6 @@ int exit_code_of(const Error& error) {
     const bool is_disk = error.code == Errc::io_error || error.code == Errc::disk_full ||
                          error.code == Errc::malformed;
     return error.code == Errc::invalid_argument ? exit_usage : is_disk ? exit_disk : exit_start;
-}
-
-std::string variable(const std::map<std::string, std::string>& variables, const std::string& name) {
-    const auto found = variables.find(name);
-    return found == variables.end() ? "" : found->second;
 }
 
 std::string own_directory() {
@@ -210,9 +206,9 @@ class Process {
         kube::ClientOptions options;
         options.request_timeout = times.renew_deadline / 2;
         x_lease_client = kube::make_api_client(x_runtime, address, options);
-        std::string identity = variable(x_environment, "POD_NAME");
+        std::string identity = value_or(x_environment, "POD_NAME", "");
         if (identity.empty()) {
-            identity = variable(x_environment, "HOSTNAME");
+            identity = value_or(x_environment, "HOSTNAME", "");
         }
         x_election = std::make_unique<kube::LeaderElection>(
             x_runtime.loop, *x_lease_client, own_name(),
@@ -221,12 +217,12 @@ class Process {
 
     // Of the Lease and of the Secret with the key.
     kube::ObjectName own_name() const {
-        const std::string name_space = variable(x_environment, "POD_NAMESPACE");
+        const std::string name_space = value_or(x_environment, "POD_NAMESPACE", "");
         return {name_space.empty() ? kDefaultNamespace : name_space, x_arguments.lease};
     }
 
     void make_config_check() {
-        const std::string directory = variable(x_environment, "TMPDIR");
+        const std::string directory = value_or(x_environment, "TMPDIR", "");
         const std::string scratch =
             x_arguments.is_local()
                 ? x_arguments.local_directory + "/checks"
@@ -417,7 +413,7 @@ int wait_for(const Arguments& arguments) {
         return kProgram.report(address.error(), exit_code_of(address.error()));
     }
     const auto client = kube::make_api_client(runtime, *address, {});
-    const std::string name_space = variable(environment, "POD_NAMESPACE");
+    const std::string name_space = value_or(environment, "POD_NAMESPACE", "");
     posix->on_terminate([&] { posix->stop(exit_start); });
     server::wait_for_resources(
         runtime.loop, *client, name_space.empty() ? kDefaultNamespace : name_space,
@@ -543,7 +539,7 @@ int parse_and_run(int argc, char** argv) {
         return probe(arguments.probe);
     }
     if (arguments.image.empty()) {
-        arguments.image = variable(runtime::read_environment(), "MILLRACE_IMAGE");
+        arguments.image = value_or(runtime::read_environment(), "MILLRACE_IMAGE", "");
     }
     if (arguments.image.empty()) {
         arguments.image = fmt::format("ghcr.io/millrace/millrace:{}", runtime::version());

@@ -3,16 +3,16 @@
 #include <algorithm>
 #include <ranges>
 
+#include "lib/base/collections.h"
+
 namespace millrace::broker::controller {
 
 TopicInfo* ClusterState::topic(std::string_view name) {
-    const auto at = x_topics.find(name);
-    return at == x_topics.end() ? nullptr : &at->second;
+    return find_value(x_topics, name);
 }
 
 const TopicInfo* ClusterState::topic(std::string_view name) const {
-    const auto at = x_topics.find(name);
-    return at == x_topics.end() ? nullptr : &at->second;
+    return find_value(x_topics, name);
 }
 
 const PartitionInfo* ClusterState::partition(const kafka::TopicPartition& at) const {
@@ -20,21 +20,15 @@ const PartitionInfo* ClusterState::partition(const kafka::TopicPartition& at) co
     if (info == nullptr) {
         return nullptr;
     }
-    const auto found = info->partitions.find(at.partition.value());
-    return found == info->partitions.end() ? nullptr : &found->second;
+    return find_value(info->partitions, at.partition.value());
 }
 
 std::set<std::int32_t> ClusterState::live_ids() const {
-    std::set<std::int32_t> ids;
-    for (const auto& [id, broker] : brokers) {
-        ids.insert(id);
-    }
-    return ids;
+    return key_set(brokers);
 }
 
 const std::string* ClusterState::topic_name(const kafka::Uuid& id) const {
-    const auto found = x_names.find(id);
-    return found == x_names.end() ? nullptr : &found->second;
+    return find_value(x_names, id);
 }
 
 const std::set<kafka::TopicPartition>& ClusterState::partitions_on(std::int32_t broker_id) const {

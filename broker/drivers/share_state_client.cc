@@ -4,6 +4,7 @@
 #include <tuple>
 
 #include "broker/drivers/share_state_wire.h"
+#include "lib/base/collections.h"
 #include "lib/base/limited_log.h"
 #include "lib/kafka/topic_name.h"
 
@@ -117,10 +118,8 @@ void ShareStateClient::wait_for_topic(const Jobs& jobs) {
 
 void ShareStateClient::transmit(std::int32_t broker_id, Jobs jobs) {
     kafka::Client* client = x_clients.find(broker_id);
-    std::vector<const share_state::Request*> requests;
-    for (const std::shared_ptr<Job>& job : jobs) {
-        requests.push_back(&job->request);
-    }
+    const auto requests = to_vector<const share_state::Request*>(
+        jobs, [](const std::shared_ptr<Job>& job) { return &job->request; });
     auto answered = [this, jobs = std::move(jobs)](std::vector<share_state::Outcome> outcomes) {
         outcomes.resize(jobs.size(), {ErrorCode::coordinator_not_available});
         for (std::size_t i = 0; i < jobs.size(); ++i) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "lib/base/collections.h"
 #include "lib/kafka/topic_name.h"
 
 namespace millrace::broker::api {
@@ -205,9 +206,7 @@ void TransactionVerifier::ask(const txn::Sender& sender, const Guards& guards, b
                                             : ErrorCode::none;
         const Verdicts verdicts = response ? verdicts_of(*response) : Verdicts{};
         for (const auto& [partition, guard] : guards) {
-            const auto found = verdicts.find(partition);
-            record({partition, producer}, guard,
-                   found == verdicts.end() ? otherwise : found->second);
+            record({partition, producer}, guard, value_or(verdicts, partition, otherwise));
         }
         then();
     };

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "lib/base/check.h"
+#include "lib/base/collections.h"
 #include "lib/base/log.h"
 #include "lib/kafka/versioned.h"
 
@@ -21,13 +22,11 @@ void count_name(std::map<std::string, std::size_t>& counts, const std::string& n
 }  // namespace
 
 ConsumerMember* ConsumerRoster::find(std::string_view id) {
-    const auto found = x_by_id.find(id);
-    return found == x_by_id.end() ? nullptr : found->second;
+    return value_or(x_by_id, id, nullptr);
 }
 
 const ConsumerMember* ConsumerRoster::find(std::string_view id) const {
-    const auto found = x_by_id.find(id);
-    return found == x_by_id.end() ? nullptr : found->second;
+    return value_or(x_by_id, id, nullptr);
 }
 
 ConsumerMember* ConsumerRoster::find_static(const std::optional<std::string>& instance_id) {
@@ -77,10 +76,7 @@ void ConsumerRoster::index(const ConsumerMember& member, bool is_added) {
         return;
     }
     x_classic_count = is_added ? x_classic_count + 1 : x_classic_count - 1;
-    std::set<std::string> names;
-    for (const Protocol& protocol : profile.classic->protocols) {
-        names.insert(protocol.name);
-    }
+    const auto names = to_set<std::string>(profile.classic->protocols, &Protocol::name);
     for (const std::string& name : names) {
         count_name(x_protocol_counts, name, is_added);
     }

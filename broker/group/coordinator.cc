@@ -4,6 +4,7 @@
 
 #include "broker/group/consumer_checks.h"
 #include "lib/base/check.h"
+#include "lib/base/collections.h"
 #include "lib/base/limited_log.h"
 #include "lib/base/text.h"
 
@@ -60,11 +61,8 @@ ErrorCode missing_group_error(const CommitRequest& request, bool transactional, 
 
 // The states or types that a filter of ListGroups names.
 std::set<std::string> normalized_filter(const std::set<std::string>& filter) {
-    std::set<std::string> names;
-    for (const std::string& name : filter) {
-        names.insert(lower_case(trim_text(name)));
-    }
-    return names;
+    return to_set<std::string>(filter,
+                               [](const std::string& name) { return lower_case(trim_text(name)); });
 }
 
 std::string missing_group_message(GroupType type, const std::string& group_id) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "lib/base/check.h"
+#include "lib/base/collections.h"
 
 namespace millrace::broker::group {
 
@@ -16,18 +17,15 @@ BytesView Member::metadata(std::string_view protocol) const {
 }
 
 Member* Roster::find(std::string_view member_id) {
-    const auto at = x_members.find(member_id);
-    return at == x_members.end() ? nullptr : &at->second;
+    return find_value(x_members, member_id);
 }
 
 const Member* Roster::find(std::string_view member_id) const {
-    const auto at = x_members.find(member_id);
-    return at == x_members.end() ? nullptr : &at->second;
+    return find_value(x_members, member_id);
 }
 
 const std::string* Roster::static_member(const std::string& instance_id) const {
-    const auto at = x_static.find(instance_id);
-    return at == x_static.end() ? nullptr : &at->second;
+    return find_value(x_static, instance_id);
 }
 
 Member& Roster::add(Member member) {
@@ -130,8 +128,7 @@ Duration Roster::rebalance_timeout() const {
 
 bool Roster::any_common(const std::vector<Protocol>& protocols) const {
     return std::ranges::any_of(protocols, [this](const Protocol& protocol) {
-        const auto at = x_protocol_counts.find(protocol.name);
-        const int count = at == x_protocol_counts.end() ? 0 : at->second;
+        const int count = value_or(x_protocol_counts, protocol.name, 0);
         return static_cast<std::size_t>(count) == x_members.size();
     });
 }

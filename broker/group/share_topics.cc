@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "lib/base/collections.h"
 #include "lib/kafka/share.h"
 #include "lib/kafka/versioned.h"
 
@@ -45,11 +46,7 @@ Result<ShareTopics> ShareTopics::decode(BytesView value) {
 }
 
 std::set<kafka::Uuid> ShareTopics::ids() const {
-    std::set<kafka::Uuid> all;
-    for (const auto& [id, topic] : x_topics) {
-        all.insert(id);
-    }
-    return all;
+    return key_set(x_topics);
 }
 
 std::size_t ShareTopics::partition_count() const {
@@ -148,10 +145,7 @@ bool ShareTopics::begin(const ShareStateChange& change, const ClusterView& clust
 
 bool ShareTopics::finish(const ShareStateChange& change) {
     using Kind = ShareStateChange::Kind;
-    std::set<kafka::Uuid> complete;
-    for (const ShareStateChange::Partition& item : change.partitions) {
-        complete.insert(item.topic_id);
-    }
+    auto complete = to_set<kafka::Uuid>(change.partitions, &ShareStateChange::Partition::topic_id);
     for (const ShareStateChange::Partition& item : change.partitions) {
         // State with a higher epoch was left by an earlier group of this name, and it can be used.
         if (item.error != ErrorCode::none && item.error != ErrorCode::fenced_state_epoch) {

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "lib/base/collections.h"
+
 namespace millrace::broker::group {
 namespace {
 
@@ -150,20 +152,11 @@ std::map<kafka::Uuid, std::int32_t> Subscriptions::partition_counts(const Cluste
 }
 
 std::set<std::string> Subscriptions::topic_names() const {
-    std::set<std::string> names;
-    for (const auto& [name, topic] : x_topics) {
-        names.insert(names.end(), name);
-    }
-    return names;
+    return key_set(x_topics);
 }
 
 std::vector<std::string> Subscriptions::regexes() const {
-    std::vector<std::string> all;
-    all.reserve(x_regexes.size());
-    for (const auto& [text, regex] : x_regexes) {
-        all.push_back(text);
-    }
-    return all;
+    return key_vector(x_regexes);
 }
 
 const std::vector<std::string>* Subscriptions::matches(const std::string& regex) const {

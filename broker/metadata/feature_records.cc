@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "broker/metadata/zk_paths.h"
+#include "lib/base/collections.h"
 #include "lib/base/java_values.h"
 #include "lib/base/json.h"
 
@@ -73,11 +74,9 @@ Result<kafka::FeatureLevels> levels_in(const nlohmann::json& record, std::string
 }
 
 std::vector<std::int32_t> partitions_in(const nlohmann::json& json) {
-    std::vector<std::int32_t> partitions;
-    for (const nlohmann::json& number : json) {
-        partitions.push_back(static_cast<std::int32_t>(integer_of(number)));
-    }
-    return partitions;
+    return to_vector<std::int32_t>(json, [](const nlohmann::json& number) {
+        return static_cast<std::int32_t>(integer_of(number));
+    });
 }
 
 }  // namespace

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "lib/base/collections.h"
+
 namespace millrace::broker::controller {
 
 using kafka::ErrorCode;
@@ -144,13 +146,11 @@ std::vector<BrokerView> MetadataCache::brokers(const std::string& listener) cons
 }
 
 const CachedTopic* MetadataCache::topic(std::string_view name) const {
-    const auto entry = x_topics.find(name);
-    return entry == x_topics.end() ? nullptr : &entry->second;
+    return find_value(x_topics, name);
 }
 
 const std::string* MetadataCache::topic_name(const kafka::Uuid& id) const {
-    const auto entry = x_names.find(id);
-    return entry == x_names.end() ? nullptr : &entry->second;
+    return find_value(x_names, id);
 }
 
 const CachedPartition* MetadataCache::partition(std::string_view topic_name,
@@ -159,8 +159,7 @@ const CachedPartition* MetadataCache::partition(std::string_view topic_name,
     if (entry == nullptr) {
         return nullptr;
     }
-    const auto found = entry->partitions.find(partition);
-    return found == entry->partitions.end() ? nullptr : &found->second;
+    return find_value(entry->partitions, partition);
 }
 
 std::size_t MetadataCache::partition_count(std::string_view name) const {

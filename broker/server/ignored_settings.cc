@@ -10,6 +10,7 @@
 #include "broker/settings/broker_config.h"
 #include "broker/settings/listener_limits.h"
 #include "broker/settings/table.h"
+#include "lib/base/collections.h"
 #include "lib/base/java_values.h"
 #include "lib/base/text.h"
 #include "lib/runtime/sealed_file_system.h"
@@ -195,11 +196,8 @@ Reason judge_prefixed(const std::string& key, std::string_view value,
 
 // A setting for all listeners has an effect if any of them uses it.
 Reason judge_common(const std::string& key, const std::vector<ListenerView>& views) {
-    std::vector<Reason> reasons;
-    reasons.reserve(views.size());
-    for (const ListenerView& view : views) {
-        reasons.push_back(view.judge_common(key));
-    }
+    const auto reasons =
+        to_vector<Reason>(views, [&](const ListenerView& view) { return view.judge_common(key); });
     return std::ranges::any_of(reasons, &Reason::empty)
                ? ""
                : fmt::format("{}", fmt::join(reasons, "; "));

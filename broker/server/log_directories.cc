@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "broker/log/directory/empty_copies.h"
+#include "lib/base/collections.h"
 #include "lib/base/log.h"
 
 namespace millrace::broker::server {
@@ -99,12 +100,8 @@ void LogDirectories::close_from(std::size_t first, std::function<void(bool all_c
 }
 
 std::vector<log::LogDirectory*> LogDirectories::all() const {
-    std::vector<log::LogDirectory*> directories;
-    directories.reserve(x_directories.size());
-    for (const auto& directory : x_directories) {
-        directories.push_back(directory.get());
-    }
-    return directories;
+    return to_vector<log::LogDirectory*>(x_directories,
+                                         [](const auto& directory) { return directory.get(); });
 }
 
 bool LogDirectories::is_any_online() const {

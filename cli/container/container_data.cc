@@ -6,6 +6,7 @@
 #include <array>
 #include <span>
 
+#include "lib/base/collections.h"
 #include "lib/base/java_values.h"
 
 namespace millrace::cli {
@@ -193,11 +194,9 @@ CoordinatorData directories_of(const Container& container, const DataFolder& fol
 
 // The directories that the images of ZooKeeper may have used.
 std::vector<CoordinatorData> coordinator_choices(const Container& container) {
-    std::vector<CoordinatorData> choices;
-    choices.reserve(kCoordinatorFolders.size());
-    for (const DataFolder& folder : kCoordinatorFolders) {
-        choices.push_back(directories_of(container, folder));
-    }
+    auto choices = to_vector<CoordinatorData>(kCoordinatorFolders, [&](const DataFolder& folder) {
+        return directories_of(container, folder);
+    });
     // wurstmeister/zookeeper has its version in the path.
     constexpr std::string_view kVersioned = "/opt/zookeeper-";
     for (const std::string& mount : container.mounts) {

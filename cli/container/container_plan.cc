@@ -13,6 +13,7 @@
 #include "cli/container/image_variables.h"
 #include "cli/container/mounted_settings.h"
 #include "cli/frame/event_runner.h"
+#include "lib/base/collections.h"
 #include "lib/base/ip_address.h"
 #include "lib/base/java_values.h"
 #include "lib/base/text.h"
@@ -33,10 +34,7 @@ struct ListenerText {
 };
 
 std::string joined(const std::vector<ListenerText>& listeners) {
-    std::vector<std::string> texts;
-    for (const ListenerText& listener : listeners) {
-        texts.push_back(listener.to_string());
-    }
+    const auto texts = to_vector<std::string>(listeners, &ListenerText::to_string);
     return fmt::format("{}", fmt::join(texts, ","));
 }
 
@@ -213,10 +211,9 @@ class Planner {
     }
 
     Result<std::vector<std::string>> topic_command(std::string_view entry) const {
-        std::vector<std::string> parts;
-        for (const std::string_view part : split_text(entry, ':', 4)) {
-            parts.emplace_back(java::trim(part));
-        }
+        const auto parts =
+            to_vector<std::string>(split_text(entry, ':', 4),
+                                   [](const std::string_view part) { return java::trim(part); });
         if (parts.size() < 3) {
             return fail(Errc::invalid_argument,
                         fmt::format("KAFKA_CREATE_TOPICS: '{}' is not of the form "
@@ -266,10 +263,8 @@ class Planner {
     }
 
     Status plan_logins(const std::string& coordinators) {
-        std::vector<std::string> names;
-        for (const ListenerText& listener : TRY(listeners_of("KAFKA_LISTENERS"))) {
-            names.push_back(listener.name);
-        }
+        const auto names =
+            to_vector<std::string>(TRY(listeners_of("KAFKA_LISTENERS")), &ListenerText::name);
         x_plan.afterwards =
             TRY(translate_bitnami_logins(x_variables, names, coordinators, x_container.read_file));
         return {};

@@ -7,6 +7,7 @@
 #include <charconv>
 
 #include "lib/base/check.h"
+#include "lib/base/collections.h"
 #include "lib/base/config.h"
 
 namespace millrace::cli {
@@ -135,10 +136,7 @@ class OptionParser {
     }
 
  private:
-    const Option* of_letter(char letter) const {
-        const auto found = std::ranges::find(x_known, letter, &Option::letter);
-        return found == x_known.end() ? nullptr : &*found;
-    }
+    const Option* of_letter(char letter) const { return find_by(x_known, letter, &Option::letter); }
     bool are_letters(std::string_view word) const {
         return exact(word) == nullptr && std::ranges::all_of(word, [this](char letter) {
                    return of_letter(letter) != nullptr;
@@ -215,8 +213,7 @@ class OptionParser {
     }
 
     const Option* exact(std::string_view name) const {
-        const auto found = std::ranges::find(x_known, name, &Option::name);
-        return found == x_known.end() ? nullptr : &*found;
+        return find_by(x_known, name, &Option::name);
     }
 
     Result<const Option*> find(std::string_view name) const {
@@ -274,13 +271,11 @@ std::string Options::text_or(std::string_view name, std::string_view otherwise) 
 }
 
 std::string Options::spelling(std::string_view name) const {
-    const auto found = x_spellings.find(name);
-    return fmt::format("--{}", found == x_spellings.end() ? name : found->second);
+    return fmt::format("--{}", value_or(x_spellings, name, std::string(name)));
 }
 
 std::vector<std::string> Options::all(std::string_view name) const {
-    const auto found = x_values.find(name);
-    return found == x_values.end() ? std::vector<std::string>{} : found->second;
+    return value_or(x_values, name, {});
 }
 
 Result<std::optional<std::int64_t>> Options::number(std::string_view name, std::int64_t least,

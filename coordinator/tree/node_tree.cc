@@ -6,6 +6,7 @@
 
 #include "coordinator/tree/frozen_view.h"
 #include "lib/base/check.h"
+#include "lib/base/collections.h"
 
 namespace millrace::coordinator::tree {
 
@@ -57,16 +58,11 @@ Node* NodeTree::lookup(std::string_view path) const {
 }
 
 const NodeTree::PathSet* NodeTree::ephemerals(std::int64_t session) const {
-    const auto found = x_ephemerals.find(session);
-    return found == x_ephemerals.end() ? nullptr : &found->second;
+    return find_value(x_ephemerals, session);
 }
 
 std::vector<std::int64_t> NodeTree::ephemeral_owners() const {
-    std::vector<std::int64_t> owners;
-    owners.reserve(x_ephemerals.size());
-    for (const auto& [session, paths] : x_ephemerals) {
-        owners.push_back(session);
-    }
+    auto owners = key_vector(x_ephemerals);
     std::ranges::sort(owners);
     return owners;
 }

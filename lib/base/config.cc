@@ -7,6 +7,7 @@
 #include <cctype>
 
 #include "lib/base/check.h"
+#include "lib/base/collections.h"
 #include "lib/base/java_values.h"
 #include "lib/base/text.h"
 #include "lib/base/unicode.h"
@@ -197,11 +198,7 @@ std::string unknown_key_warning(const ConfigSchema& schema, std::string_view whe
                                where, unicode::excerpt(name.substr(0, at)), sign);
         }
     }
-    std::vector<std::string_view> known;
-    known.reserve(schema.keys.size());
-    for (const ConfigKey& key : schema.keys) {
-        known.push_back(key.name);
-    }
+    const auto known = to_vector<std::string_view>(schema.keys, &ConfigKey::name);
     const auto nearest = nearest_name(name, known);
     return fmt::format("{}: {}: unknown key{}", where, unicode::excerpt(name),
                        nearest ? fmt::format("; did you mean {}?", *nearest) : "");

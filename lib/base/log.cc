@@ -9,6 +9,7 @@
 #include <atomic>
 #include <mutex>
 
+#include "lib/base/collections.h"
 #include "lib/base/log_levels.h"
 #include "lib/base/log_line.h"
 
@@ -29,10 +30,8 @@ bool passes_threshold(LogLevel level, std::string_view component) {
     if (!component_thresholds) {
         return true;
     }
-    const auto own = component_thresholds->by_component.find(component);
-    const LogThreshold lowest = own == component_thresholds->by_component.end()
-                                    ? component_thresholds->others
-                                    : own->second;
+    const LogThreshold lowest =
+        value_or(component_thresholds->by_component, component, component_thresholds->others);
     return lowest && level >= *lowest;
 }
 

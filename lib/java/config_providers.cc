@@ -9,6 +9,7 @@
 #include <filesystem>
 #include <optional>
 
+#include "lib/base/collections.h"
 #include "lib/base/java_values.h"
 #include "lib/base/log.h"
 #include "lib/base/saved_text.h"
@@ -206,8 +207,7 @@ class Resolver {
         if (provider.allowed_variables && !TRY(provider.allowed_variables->matches(name))) {
             return not_allowed(provider, "the environment variable " + name);
         }
-        const auto found = x_sources.environment.find(name);
-        return found == x_sources.environment.end() ? std::nullopt : Value(found->second);
+        return optional_value(x_sources.environment, name);
     }
 
     Result<Value> from_whole_file(const std::string& path) const {
@@ -229,8 +229,7 @@ class Resolver {
                 file->second.emplace(std::move(property.key), std::move(property.value));
             }
         }
-        const auto found = file->second.find(key);
-        return found == file->second.end() ? std::nullopt : Value(found->second);
+        return optional_value(file->second, key);
     }
 
     const ValueSources& x_sources;

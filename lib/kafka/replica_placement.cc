@@ -5,6 +5,8 @@
 #include <string_view>
 #include <utility>
 
+#include "lib/base/collections.h"
+
 namespace millrace::kafka {
 namespace {
 
@@ -35,11 +37,7 @@ std::vector<Place> arrange(const BrokerRacks& brokers) {
 }  // namespace
 
 std::vector<std::int32_t> leader_order(const BrokerRacks& brokers) {
-    std::vector<std::int32_t> order;
-    for (const Place& place : arrange(brokers)) {
-        order.push_back(place.id);
-    }
-    return order;
+    return to_vector<std::int32_t>(arrange(brokers), &Place::id);
 }
 
 std::vector<std::vector<std::int32_t>> place_replicas(const BrokerRacks& brokers,
@@ -47,10 +45,7 @@ std::vector<std::vector<std::int32_t>> place_replicas(const BrokerRacks& brokers
                                                       const Placement& placement) {
     const std::vector<Place> places = arrange(brokers);
     const auto count = static_cast<std::int32_t>(places.size());
-    std::set<std::string_view> racks;
-    for (const Place& place : places) {
-        racks.insert(place.rack);
-    }
+    const auto racks = to_set<std::string_view>(places, &Place::rack);
     std::vector<std::vector<std::int32_t>> placed;
     std::int32_t shift = placement.shift;
     for (std::int32_t i = 0; i < partitions; ++i) {

@@ -2,6 +2,7 @@
 
 #include <fmt/ranges.h>
 
+#include "lib/base/collections.h"
 #include "lib/base/log.h"
 #include "lib/kafka/configs.h"
 #include "lib/rebalance/admin.h"
@@ -124,10 +125,8 @@ class Round : public std::enable_shared_from_this<Round> {
                 self->end_one(fail(found.error()));
                 return;
             }
-            std::set<std::string> own;
-            for (const std::string& path : paths) {
-                own.insert(own_path(*found, path));
-            }
+            const auto own = to_set<std::string>(
+                paths, [&](const std::string& path) { return own_path(*found, path); });
             const rebalance::DirectoryStep step = empty_directories(*found, own, moves_max);
             self->x_answers.drains[id] = drains_of(*found, paths, step.problem);
             rebalance::apply(self->x_link->client(), {.log_moves = {{id, step.moves}}},

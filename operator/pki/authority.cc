@@ -2,6 +2,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "lib/base/collections.h"
 #include "operator/api/take_over.h"
 #include "operator/kube/json_text.h"
 #include "operator/reconcile/cluster/listeners.h"
@@ -85,10 +86,7 @@ class Keeper {
         return x_key->entries.contains(kFormerCertificate) ? drop_former() : renew();
     }
 
-    const Secret* find(const std::string& name) const {
-        const auto found = x_secrets.find(name);
-        return found == x_secrets.end() ? nullptr : &found->second;
-    }
+    const Secret* find(const std::string& name) const { return find_value(x_secrets, name); }
 
     bool is_own(const Secret* secret) const {
         return secret == nullptr || secret->is_own(x_wanted.cluster.name, name_of(x_wanted.role));
@@ -405,8 +403,7 @@ struct Round : std::enable_shared_from_this<Round> {
         if (!secrets.contains(name)) {
             return fail(Errc::not_found, "there is no Secret " + name);
         }
-        const auto found = secrets.find(wanted.names.key);
-        const Secret key = found == secrets.end() ? Secret() : found->second;
+        const Secret key = value_or(secrets, wanted.names.key, {});
         Authority authority{trusted_certificates(secrets.at(name), key), key.entry("ca.key")};
         if (!has_certificate(authority.certificates)) {
             return fail(Errc::malformed,

@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include "lib/base/bytes.h"
+#include "lib/base/collections.h"
 #include "lib/sasl/crypto.h"
 #include "operator/kube/json_text.h"
 #include "operator/pki/cluster_certificates.h"
@@ -94,11 +95,9 @@ std::string awaited_of(const NodeStores& node, const Secrets& secrets, std::stri
 void ask_for_stores(PkiContext& context, const kube::ObjectName& cluster, Role role,
                     std::move_only_function<void(std::vector<NodeStores>)> then) {
     std::vector<PodView> pods = running_pods(context.caches, cluster, role);
-    std::vector<NodeProbe::Question> questions;
-    questions.reserve(pods.size());
-    for (const PodView& pod : pods) {
-        questions.push_back(status_question(context.caches, cluster.name_space, pod));
-    }
+    const auto questions = to_vector<NodeProbe::Question>(pods, [&](const PodView& pod) {
+        return status_question(context.caches, cluster.name_space, pod);
+    });
     context.probe.ask(
         questions, [&context, cluster, pods = std::move(pods),
                     then = std::move(then)](const NodeProbe::Answers& answers) mutable {

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "lib/base/collections.h"
 #include "lib/base/json.h"
 #include "operator/kube/json_text.h"
 #include "operator/reconcile/model/scheduling.h"
@@ -39,10 +40,8 @@ bool names_machines(std::string_view key) {
 std::string label_requirement(const json& expression) {
     const std::string key = text_at(expression, {"key"});
     const std::string relation = text_at(expression, {"operator"});
-    std::vector<std::string> values;
-    for (const json& value : value_at(expression, {"values"})) {
-        values.push_back(text_at(value, {}));
-    }
+    const auto values = to_vector<std::string>(
+        value_at(expression, {"values"}), [](const json& value) { return text_at(value, {}); });
     if (relation == "In" || relation == "NotIn") {
         return fmt::format("{} {} ({})", key, relation == "In" ? "in" : "notin",
                            fmt::join(values, ","));

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "lib/base/collections.h"
 #include "operator/kube/json_text.h"
 #include "operator/reconcile/model/scheduling.h"
 
@@ -40,8 +41,7 @@ std::string by_name(const reconcile::PodView& pod) {
 
 const Machines::Answer* Machines::find(const Query& query, Queries& used) const {
     used.insert(query);
-    const auto found = x_answers.find(query);
-    return found == x_answers.end() ? nullptr : &found->second;
+    return find_value(x_answers, query);
 }
 
 VolumeReach Machines::reach_of(const reconcile::ClaimView& claim, Queries& used) const {
@@ -56,11 +56,10 @@ VolumeReach Machines::reach_of(const reconcile::ClaimView& claim, Queries& used)
     if (volume == nullptr || volume->error) {
         return without(volume);
     }
-    std::vector<const Answer*> lists;
-    lists.reserve(volume->affinity.terms.size());
-    for (const kube::ListScope& term : volume->affinity.terms) {
-        lists.push_back(find({"", term.label_selector, term.field_selector}, used));
-    }
+    const auto lists =
+        to_vector<const Answer*>(volume->affinity.terms, [&](const kube::ListScope& term) {
+            return find({"", term.label_selector, term.field_selector}, used);
+        });
     std::vector<reconcile::MachineView> machines;
     for (const Answer* list : lists) {
         if (list == nullptr || list->error) {

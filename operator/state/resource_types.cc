@@ -1,9 +1,9 @@
 #include "operator/state/resource_types.h"
 
-#include <algorithm>
 #include <vector>
 
 #include "lib/base/check.h"
+#include "lib/base/collections.h"
 #include "operator/api/kinds.h"
 
 namespace millrace::kube_operator::server {
@@ -44,8 +44,7 @@ const std::vector<ResourceType>& known_types() {
 }  // namespace
 
 const ResourceType* find_type(std::string_view kind) {
-    const auto found = std::ranges::find(known_types(), kind, &ResourceType::kind);
-    return found == known_types().end() ? nullptr : &*found;
+    return find_by(known_types(), kind, &ResourceType::kind);
 }
 
 const ResourceType& type_of(std::string_view kind) {

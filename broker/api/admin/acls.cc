@@ -4,6 +4,7 @@
 
 #include "broker/api/call/authorization.h"
 #include "broker/api/call/handlers.h"
+#include "lib/base/collections.h"
 #include "lib/base/log.h"
 #include "lib/kafka/acl_messages.h"
 
@@ -236,10 +237,8 @@ void handle_delete_acls(Services& services, kafka::DeleteAclsRequest request,
         call.respond(response);
         return;
     }
-    std::vector<AclFilter> filters;
-    for (const auto& filter : request.filters) {
-        filters.push_back(kafka::filter_of(filter));
-    }
+    auto filters = to_vector<AclFilter>(
+        request.filters, [](const auto& filter) { return kafka::filter_of(filter); });
     authorization->store.catch_up([authorization, call, filters = std::move(filters)] {
         delete_acls(*authorization, filters, call);
     });

@@ -10,6 +10,7 @@
 #include "broker/drivers/transaction_service.h"
 #include "broker/metadata/zk_paths.h"
 #include "broker/replica/replication.h"
+#include "lib/base/collections.h"
 #include "lib/base/log.h"
 #include "lib/kafka/topic_name.h"
 
@@ -224,10 +225,8 @@ std::optional<ErrorCode> apply(Services& services, const std::string& topic, con
 
 // The settings entities of topics of which this broker holds nothing yet.
 std::vector<std::string> new_topics(const Services& services, const LeaderAndIsrRequest& request) {
-    std::set<std::string> names;
-    for (const LeaderAndIsrPartition& state : request.ungrouped_partition_states) {
-        names.insert(state.topic_name);
-    }
+    auto names =
+        to_set<std::string>(request.ungrouped_partition_states, &LeaderAndIsrPartition::topic_name);
     for (const auto& topic : request.topic_states) {
         names.insert(topic.topic_name);
     }

@@ -6,6 +6,7 @@
 #include "broker/api/call/access.h"
 #include "broker/api/call/config_entries.h"
 #include "broker/api/call/handlers.h"
+#include "lib/base/collections.h"
 #include "lib/kafka/topic_name.h"
 
 namespace millrace::broker::api {
@@ -300,10 +301,8 @@ void answer_describe_topic_partitions(Services& services,
                                       const Call<DescribeTopicPartitionsRequest>& call) {
     PartitionPage page(services, request, call);
     const Access access(services, call);
-    std::set<std::string> named;
-    for (const auto& topic : request.topics) {
-        named.insert(topic.name);
-    }
+    const auto named =
+        to_set<std::string>(request.topics, [](const auto& topic) { return topic.name; });
     const std::string& first = page.start().topic_name;
     if (page.start().partition_index < 0 ||
         (request.cursor && !named.empty() && !named.contains(first))) {

@@ -2,10 +2,9 @@
 
 #include <fmt/format.h>
 
-#include <set>
-
 #include "broker/quota/entity.h"
 #include "broker/settings/group_values.h"
+#include "lib/base/collections.h"
 
 namespace millrace::broker::api {
 namespace {
@@ -126,8 +125,7 @@ bool is_sparse_entity(std::string_view entity) {
 
 std::vector<ConfigEntry> group_config_entries(const settings::BrokerConfig& broker,
                                               const std::string& group_id) {
-    const auto found = broker.group_overrides().find(group_id);
-    const ConfigMap own = found == broker.group_overrides().end() ? ConfigMap() : found->second;
+    const ConfigMap own = value_or(broker.group_overrides(), group_id, {});
     std::vector<ConfigEntry> entries;
     for (const settings::GroupSetting& each : settings::settings_of_groups()) {
         ConfigEntry entry{.name = std::string(each.key.name),
@@ -151,10 +149,7 @@ std::vector<ConfigEntry> group_config_entries(const settings::BrokerConfig& brok
 
 std::vector<ConfigEntry> broker_config_entries(const settings::BrokerConfig& broker) {
     const Config& config = broker.in_force();
-    std::set<std::string> names;
-    for (const auto& [name, value] : config.values()) {
-        names.insert(name);
-    }
+    auto names = key_set(config.values());
     for (const ConfigKey& key : settings::schema().keys) {
         if (is_shown_unset(key)) {
             names.emplace(key.name);

@@ -3,6 +3,7 @@
 
 #include "broker/api/call/access.h"
 #include "broker/api/call/handlers.h"
+#include "lib/base/collections.h"
 
 namespace millrace::broker::api {
 namespace {
@@ -96,10 +97,8 @@ std::vector<std::int64_t> segment_offsets_before(const Services& services,
     }
     const auto count =
         std::min(places.size(), static_cast<std::size_t>(std::max(asked.max_num_offsets, 0)));
-    std::vector<std::int64_t> offsets;
-    for (const log::TimestampAndOffset& place : std::span(places).last(count)) {
-        offsets.push_back(place.offset);
-    }
+    auto offsets =
+        to_vector<std::int64_t>(std::span(places).last(count), &log::TimestampAndOffset::offset);
     if (std::erase_if(offsets, [bound](std::int64_t offset) { return offset > bound; }) > 0) {
         offsets.push_back(bound);
     }

@@ -10,6 +10,7 @@
 #include "cli/kafka/admin/group_options.h"
 #include "cli/kafka/admin/group_reset.h"
 #include "cli/kafka/admin/group_tables.h"
+#include "lib/base/collections.h"
 #include "lib/java/re2_pattern.h"
 
 namespace millrace::cli {
@@ -96,11 +97,7 @@ Result<std::vector<std::string>> groups_of(AdminSession& session, const Options&
     if (!options.has("all-groups")) {
         return options.all("group");
     }
-    std::vector<std::string> names;
-    for (const GroupListing& group : TRY(list_consumer_groups(session))) {
-        names.push_back(group.group);
-    }
-    return names;
+    return to_vector<std::string>(TRY(list_consumer_groups(session)), &GroupListing::group);
 }
 
 struct ListFilters {

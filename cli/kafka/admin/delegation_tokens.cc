@@ -8,6 +8,7 @@
 
 #include "cli/kafka/admin/admin_tool.h"
 #include "lib/base/base64.h"
+#include "lib/base/collections.h"
 #include "lib/base/java_values.h"
 #include "lib/kafka/acl.h"
 #include "lib/kafka/security.h"
@@ -68,11 +69,8 @@ Result<std::vector<Row>> principals_of(const Options& options, std::string_view 
 }
 
 std::string listed(const auto& rows) {
-    std::vector<std::string> names;
-    names.reserve(rows.size());
-    for (const auto& row : rows) {
-        names.push_back(row.principal_type + ":" + row.principal_name);
-    }
+    const auto names = to_vector<std::string>(
+        rows, [](const auto& row) { return row.principal_type + ":" + row.principal_name; });
     return fmt::format("[{}]", fmt::join(names, ", "));
 }
 

@@ -10,6 +10,7 @@
 #include "cli/frame/input_file.h"
 #include "cli/kafka/admin/admin_tool.h"
 #include "cli/kafka/connection/kafka_connection.h"
+#include "lib/base/collections.h"
 #include "lib/base/csv.h"
 #include "lib/base/java_values.h"
 #include "lib/base/unicode.h"
@@ -48,10 +49,7 @@ Result<CommittedOffsets> offsets_at(AdminSession& session,
 
 // Brings offsets that the logs do not have to their nearest end.
 Result<CommittedOffsets> within_logs(AdminSession& session, const CommittedOffsets& wanted) {
-    std::vector<kafka::TopicPartition> partitions;
-    for (const auto& [partition, offset] : wanted) {
-        partitions.push_back(partition);
-    }
+    const auto partitions = key_vector(wanted);
     const CommittedOffsets starts = TRY(offsets_at(session, partitions, kEarliestTimestamp));
     const CommittedOffsets ends = TRY(offsets_at(session, partitions, kLatestTimestamp));
     CommittedOffsets offsets;
@@ -180,11 +178,7 @@ Result<std::vector<kafka::TopicPartition>> scope_of(AdminSession& session, const
         }
         return named;
     }
-    std::vector<kafka::TopicPartition> partitions;
-    for (const auto& [partition, offset] : TRY(read_current())) {
-        partitions.push_back(partition);
-    }
-    return partitions;
+    return key_vector(TRY(read_current()));
 }
 
 // Digits up to the next other letter.

@@ -7,6 +7,7 @@
 
 #include "cli/kafka/admin/acl_backends.h"
 #include "cli/kafka/admin/admin_tool.h"
+#include "lib/base/collections.h"
 #include "lib/base/java_values.h"
 
 namespace millrace::cli {
@@ -121,11 +122,8 @@ std::optional<std::string> acls_misuse(const Options& options) {
 }
 
 std::vector<std::string> trimmed(const Options& options, std::string_view option) {
-    std::vector<std::string> values;
-    for (const std::string& value : options.all(option)) {
-        values.emplace_back(java::trim(value));
-    }
-    return values;
+    return to_vector<std::string>(options.all(option),
+                                  [](const std::string& value) { return java::trim(value); });
 }
 
 Result<std::vector<std::string>> principals(const Options& options, std::string_view option) {

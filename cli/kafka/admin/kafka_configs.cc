@@ -14,6 +14,7 @@
 #include "cli/kafka/admin/scram_users.h"
 #include "cli/kafka/admin/stored_configs.h"
 #include "cli/kafka/connection/feature_advice.h"
+#include "lib/base/collections.h"
 #include "lib/base/java_values.h"
 #include "lib/base/properties.h"
 #include "lib/kafka/configs.h"
@@ -278,10 +279,8 @@ Status check_present(std::vector<std::string> names, const std::vector<std::stri
 
 Status alter_resource(AdminSession& session, const ConfigEntity& entity,
                       const ConfigChanges& changes) {
-    std::vector<std::string> present;
-    for (const auto& config : TRY(configs_of(session, entity, false))) {
-        present.push_back(config.name);
-    }
+    const auto present = to_vector<std::string>(TRY(configs_of(session, entity, false)),
+                                                [](const auto& config) { return config.name; });
     // Kafka 4, which has brought settings of groups, lets one delete a setting that is not set.
     if (entity.type != "groups") {
         TRY(entity.type == "broker-loggers"

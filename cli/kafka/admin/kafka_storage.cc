@@ -11,6 +11,7 @@
 #include "cli/frame/server_process.h"
 #include "cli/kafka/admin/admin_tool.h"
 #include "cli/kafka/connection/client_properties.h"
+#include "lib/base/collections.h"
 #include "lib/base/java_values.h"
 #include "lib/java/config_providers.h"
 #include "lib/kafka/uuid.h"
@@ -65,20 +66,14 @@ Result<MetaProperties> read_entries(const std::string& path) {
     return entries;
 }
 
-std::string value_of(const MetaProperties& entries, const std::string& key,
-                     const std::string& otherwise = "") {
-    const auto found = entries.find(key);
-    return found == entries.end() ? otherwise : found->second;
-}
-
 bool is_for_kraft(const MetaProperties& settings) {
-    return !value_of(settings, "process.roles").empty();
+    return !value_or(settings, "process.roles", "").empty();
 }
 
 std::set<std::string> log_directories(const MetaProperties& settings) {
     const std::string list =
-        value_of(settings, "log.dirs", value_of(settings, "log.dir", "/tmp/kafka-logs")) + "," +
-        value_of(settings, "metadata.log.dir");
+        value_or(settings, "log.dirs", value_or(settings, "log.dir", "/tmp/kafka-logs")) + "," +
+        value_or(settings, "metadata.log.dir", "");
     std::set<std::string> directories;
     for (const std::string_view directory : java::parse_list(list)) {
         if (!directory.empty()) {
@@ -128,7 +123,7 @@ void inspect(const std::string& directory, StorageInfo& info) {
     info.directories.push_back(directory);
     auto metadata = read_metadata(directory);
     const auto differs = [&](const std::string& key) {
-        return value_of(*metadata, key) != value_of(*info.metadata, key);
+        return value_or(*metadata, key, "") != value_or(*info.metadata, key, "");
     };
     if (!metadata) {
         info.problems.push_back(metadata.error().message);

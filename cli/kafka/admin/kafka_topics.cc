@@ -10,6 +10,7 @@
 #include "cli/kafka/admin/topic_options.h"
 #include "cli/kafka/connection/kafka_connection.h"
 #include "cli/kafka/connection/zookeeper_brokers.h"
+#include "lib/base/collections.h"
 #include "lib/java/java_pattern.h"
 #include "lib/kafka/configs.h"
 #include "lib/kafka/topic_name.h"
@@ -108,10 +109,8 @@ Status create_topic(TopicCommand& command) {
 }
 
 Status list_topics(TopicCommand& command) {
-    std::vector<std::string> names;
-    for (const auto& topic : TRY(matching_topics(command))) {
-        names.push_back(topic.name.value_or(""));
-    }
+    const auto names = to_vector<std::string>(
+        TRY(matching_topics(command)), [](const auto& topic) { return topic.name.value_or(""); });
     // Without topics the Java tool prints an empty line since 3.0.
     if (!names.empty() || !command.by_zookeeper()) {
         fmt::print("{}\n", fmt::join(names, "\n"));

@@ -11,6 +11,7 @@
 #include "cli/frame/java_exception.h"
 #include "cli/kafka/admin/admin_tool.h"
 #include "cli/kafka/admin/partition_json.h"
+#include "lib/base/collections.h"
 #include "lib/base/text.h"
 
 namespace millrace::cli {
@@ -69,10 +70,7 @@ Result<PartitionSet> parse_partitions(const std::string& text) {
         }
     }
     if (!repeated.empty()) {
-        std::vector<std::string> names;
-        for (const kafka::TopicPartition& at : repeated) {
-            names.push_back(at.to_string());
-        }
+        const auto names = to_vector<std::string>(repeated, &kafka::TopicPartition::to_string);
         return invalid("Replica election data contains duplicate partitions: [{}]",
                        fmt::join(names, ", "));
     }

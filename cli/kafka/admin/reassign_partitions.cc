@@ -11,6 +11,7 @@
 #include "cli/kafka/admin/config_entities.h"
 #include "cli/kafka/admin/log_dir_moves.h"
 #include "cli/kafka/admin/reassignment_plan.h"
+#include "lib/base/collections.h"
 #include "lib/base/java_values.h"
 
 namespace millrace::cli {
@@ -406,8 +407,7 @@ class Reassigner {
         const Assignments now = TRY(present(topics_of(targets)));
         fmt::print("Status of partition reassignment:\n");
         for (const auto& [partition, target] : targets) {
-            const auto found = now.find(partition);
-            const ReplicaIds replicas = found == now.end() ? ReplicaIds{} : found->second;
+            const ReplicaIds replicas = value_or(now, partition, {});
             if (moving.contains(partition)) {
                 fmt::print("Reassignment of partition {} is still in progress.\n",
                            partition.to_string());
@@ -461,10 +461,7 @@ class Reassigner {
 
     // Of all brokers: nobody knows any more which of them took part.
     Status clear_throttles(const Assignments& targets) {
-        std::set<std::int32_t> ids;
-        for (const auto& [id, rack] : TRY(brokers())) {
-            ids.insert(id);
-        }
+        auto ids = key_set(TRY(brokers()));
         for (const auto& [partition, replicas] : targets) {
             ids.insert(replicas.begin(), replicas.end());
         }

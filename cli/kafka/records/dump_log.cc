@@ -8,6 +8,7 @@
 #include "broker/journal/journal_directory.h"
 #include "cli/kafka/records/internal_records.h"
 #include "cli/kafka/records/load_tools.h"
+#include "lib/base/collections.h"
 #include "lib/base/java_values.h"
 #include "lib/kafka/message_set.h"
 #include "lib/kafka/record.h"
@@ -124,10 +125,7 @@ std::string record_head(const kafka::Record& record, kafka::TimestampType type) 
 
 std::string metadata_text(const kafka::BatchView& batch, const kafka::Record& record,
                           std::int32_t delta) {
-    std::vector<std::string_view> headers;
-    for (const kafka::RecordHeader& header : record.headers) {
-        headers.push_back(header.key);
-    }
+    const auto headers = to_vector<std::string_view>(record.headers, &kafka::RecordHeader::key);
     const std::int32_t sequence = batch.has_sequence() ? batch.base_sequence() + delta : -1;
     return fmt::format(
         " {} sequence: {} headerKeys: [{}]{}", record_head(record, batch.timestamp_type()),

@@ -11,6 +11,7 @@
 #include "cli/kafka/records/load_tools.h"
 #include "cli/kafka/records/perf_report.h"
 #include "cli/kafka/records/replica_comparison.h"
+#include "lib/base/collections.h"
 #include "lib/java/java_pattern.h"
 #include "lib/kafka/produce_fetch.h"
 #include "lib/kafka/record_batch.h"
@@ -132,11 +133,7 @@ class Verifier {
 
     // A partition without a record from the start time on begins at its end.
     Status find_start_offsets() {
-        std::vector<kafka::TopicPartition> open;
-        open.reserve(x_partitions.size());
-        for (const auto& [partition, state] : x_partitions) {
-            open.push_back(partition);
-        }
+        auto open = key_vector(x_partitions);
         for (const std::int64_t time : {x_settings.start_time, kLatestTimestamp}) {
             for (const auto& [partition, found] :
                  x_session.offsets(std::exchange(open, {}), time)) {

@@ -11,6 +11,7 @@
 #include "cli/kafka/records/load_tools.h"
 #include "cli/kafka/records/perf_report.h"
 #include "cli/kafka/records/producer_run.h"
+#include "lib/base/collections.h"
 #include "lib/base/java_values.h"
 #include "lib/base/properties.h"
 
@@ -287,11 +288,7 @@ class ConsumerEvents final : public ConsumerListener {
     }
 
     void on_assigned(const kafka::PartitionFetcher::Starts& starts) override {
-        std::set<kafka::TopicPartition> gained;
-        for (const auto& [partition, start] : starts) {
-            gained.insert(partition);
-        }
-        print_partitions("partitions_assigned", gained);
+        print_partitions("partitions_assigned", key_set(starts));
     }
 
     void on_revoked(const std::set<kafka::TopicPartition>& lost) override {

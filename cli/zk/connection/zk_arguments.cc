@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "cli/frame/options.h"
+#include "lib/base/collections.h"
 
 namespace millrace::cli {
 namespace {
@@ -155,8 +156,7 @@ class ZkArgumentParser {
     }
 
     const ZkOption* find(std::string_view name) const {
-        const auto found = std::ranges::find(x_options.rows, name, &ZkOption::name);
-        return found == x_options.rows.end() ? nullptr : &*found;
+        return find_by(x_options.rows, name, &ZkOption::name);
     }
 
     bool is_option(std::string_view word) const {
@@ -168,10 +168,9 @@ class ZkArgumentParser {
     }
 
     std::string all_options() const {
-        std::vector<std::string> rows;
-        for (const ZkOption& option : x_options.rows) {
-            rows.push_back(fmt::format("-{} {}", option.name, option.doc));
-        }
+        const auto rows = to_vector<std::string>(x_options.rows, [](const ZkOption& option) {
+            return fmt::format("-{} {}", option.name, option.doc);
+        });
         return fmt::format("{}", fmt::join(rows, ", "));
     }
 
@@ -188,8 +187,7 @@ Result<ZkArguments> ZkArguments::parse(const ZkOptions& options,
 }
 
 std::optional<std::string> ZkArguments::value(std::string_view name) const {
-    const auto found = x_values.find(name);
-    return found == x_values.end() ? std::nullopt : std::optional(found->second);
+    return optional_value(x_values, name);
 }
 
 }  // namespace millrace::cli

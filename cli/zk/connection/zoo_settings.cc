@@ -9,6 +9,7 @@
 #include "cli/frame/input_file.h"
 #include "cli/frame/server_process.h"
 #include "coordinator/zab/server_line.h"
+#include "lib/base/collections.h"
 #include "lib/base/ip_address.h"
 #include "lib/base/java_values.h"
 #include "lib/base/saved_text.h"
@@ -29,15 +30,10 @@ Status add_entries(runtime::FileSystem& files, const std::string& path, Entries&
     return {};
 }
 
-std::string value_of(const Entries& entries, std::string_view key) {
-    const auto found = entries.find(key);
-    return found == entries.end() ? "" : found->second;
-}
-
 // What stands behind the semicolon of this server's line; port 0 when nothing does.
 Result<runtime::Endpoint> client_of_line(const Entries& entries, std::string_view myid) {
     const std::string key = fmt::format("server.{}", java::trim(myid));
-    const std::string line = value_of(entries, key);
+    const std::string line = value_or(entries, key, "");
     if (line.empty()) {
         return runtime::Endpoint{};
     }
@@ -50,12 +46,12 @@ Result<runtime::Endpoint> client_of_line(const Entries& entries, std::string_vie
 }
 
 Result<runtime::Endpoint> client_of_port(const Entries& entries, const std::string& key) {
-    const std::string port = value_of(entries, key);
+    const std::string port = value_or(entries, key, "");
     const auto number = java::parse_int32(port);
     if (!number || *number < 0 || *number > UINT16_MAX) {
         return fail(Errc::invalid_argument, fmt::format("{}: '{}' is no port", key, port));
     }
-    return runtime::Endpoint{java_address(value_of(entries, key + "Address")),
+    return runtime::Endpoint{java_address(value_or(entries, key + "Address", "")),
                              static_cast<std::uint16_t>(*number)};
 }
 
@@ -134,8 +130,8 @@ std::string zoo_config_path(const std::string& bin_directory, std::string name) 
 Result<ZooSettings> read_zoo_settings(runtime::FileSystem& files, const std::string& path) {
     Entries entries;
     TRY(add_entries(files, path, entries));
-    ZooSettings settings{.data_directory = value_of(entries, "dataDir"),
-                         .log_directory = value_of(entries, "dataLogDir"),
+    ZooSettings settings{.data_directory = value_or(entries, "dataDir", ""),
+                         .log_directory = value_or(entries, "dataLogDir", ""),
                          .client = {}};
     if (settings.data_directory.empty()) {
         return fail(Errc::invalid_argument, fmt::format("{}: dataDir is not set", path));
@@ -144,7 +140,8 @@ Result<ZooSettings> read_zoo_settings(runtime::FileSystem& files, const std::str
     if (entries.contains("clientPort")) {
         client = client_of_port(entries, "clientPort");
     } else {
-        if (const std::string members = value_of(entries, "dynamicConfigFile"); !members.empty()) {
+        if (const std::string members = value_or(entries, "dynamicConfigFile", "");
+            !members.empty()) {
             TRY(add_entries(files, members, entries));
         }
         const auto myid =

@@ -7,6 +7,7 @@
 
 #include "cli/zk/connection/node_data.h"
 #include "cli/zk/connection/stat_block.h"
+#include "lib/base/collections.h"
 #include "lib/wire/reader.h"
 #include "lib/zk/op_code.h"
 #include "lib/zk/zookeeper.h"
@@ -60,10 +61,8 @@ std::string text_of(const zk::DeleteTxn& txn) {
     return jute_text(txn.path) + '\n';
 }
 std::string text_of(const zk::SetAclTxn& txn) {
-    std::vector<std::string> entries;
-    for (const zk::Acl& acl : txn.acl) {
-        entries.push_back(fmt::format("s{{{}}}", jute_text(acl)));
-    }
+    const auto entries = to_vector<std::string>(
+        txn.acl, [](const zk::Acl& acl) { return fmt::format("s{{{}}}", jute_text(acl)); });
     return fmt::format("{},v{{{}}},{}\n", jute_text(txn.path), fmt::join(entries, ","),
                        txn.version);
 }
@@ -71,10 +70,8 @@ std::string text_of(const zk::CreateSessionTxn& txn) {
     return fmt::format("{}\n", txn.time_out);
 }
 std::string text_of(const zk::CloseSessionTxn& txn) {
-    std::vector<std::string> paths;
-    for (const std::string& path : txn.paths_to_delete) {
-        paths.push_back(jute_text(path));
-    }
+    const auto paths = to_vector<std::string>(
+        txn.paths_to_delete, [](const std::string& path) { return jute_text(path); });
     return fmt::format("v{{{}}}\n", fmt::join(paths, ","));
 }
 std::string text_of(const zk::ErrorTxn& txn) {
@@ -87,10 +84,9 @@ std::string type_name(std::int32_t type) {
 }
 
 std::string text_of(const zk::MultiTxn& multi) {
-    std::vector<std::string> parts;
-    for (const zk::Txn& txn : multi.txns) {
-        parts.push_back(fmt::format("{}:{}", type_name(txn.type), data_text(txn.data)));
-    }
+    const auto parts = to_vector<std::string>(multi.txns, [](const zk::Txn& txn) {
+        return fmt::format("{}:{}", type_name(txn.type), data_text(txn.data));
+    });
     return fmt::format("{}", fmt::join(parts, ";"));
 }
 

@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "lib/base/collections.h"
 #include "lib/kafka/group_records.h"
 #include "lib/kafka/versioned.h"
 
@@ -43,11 +44,7 @@ void ClassicMember::check_partitions() {
     if (x_state != State::member || !x_leads) {
         return;
     }
-    std::vector<std::string> topics;
-    topics.reserve(x_assigned_counts.size());
-    for (const auto& [topic, count] : x_assigned_counts) {
-        topics.push_back(topic);
-    }
+    auto topics = key_vector(x_assigned_counts);
     x_cluster.refresh(std::move(topics), [this, round = x_round](const Status& status) {
         if (status && round == x_round && partition_counts() != x_assigned_counts) {
             rejoin();

@@ -2,17 +2,14 @@
 
 #include <algorithm>
 
+#include "lib/base/collections.h"
+
 namespace millrace::kafka {
 
 namespace {
 
 std::vector<BrokerId> broker_ids(const std::vector<std::int32_t>& numbers) {
-    std::vector<BrokerId> ids;
-    ids.reserve(numbers.size());
-    for (const std::int32_t number : numbers) {
-        ids.emplace_back(number);
-    }
-    return ids;
+    return to_vector<BrokerId>(numbers);
 }
 
 ClusterView::Topic read_topic(const MetadataResponse::Topic& from) {

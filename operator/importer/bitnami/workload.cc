@@ -5,6 +5,7 @@
 #include <charconv>
 #include <nlohmann/json.hpp>
 
+#include "lib/base/collections.h"
 #include "operator/api/kinds.h"
 #include "operator/importer/conversion/sizes.h"
 #include "operator/kube/json_text.h"
@@ -62,8 +63,7 @@ std::vector<std::string> words_of(std::string_view list, std::string_view separa
 
 std::string value_of(const Settings& settings, const std::string& key,
                      const std::string& otherwise) {
-    const auto found = settings.find(key);
-    return found == settings.end() ? otherwise : found->second;
+    return value_or(settings, key, otherwise);
 }
 
 Workload::Workload(const json& set, const json& container, const std::vector<json>& objects,
@@ -100,8 +100,7 @@ const json& Workload::volume_named(std::string_view name) const {
 }
 
 Content Workload::variable(const std::string& name) const {
-    const auto found = x_environment.variables.find(name);
-    return found == x_environment.variables.end() ? Content() : found->second;
+    return value_or(x_environment.variables, name, {});
 }
 
 std::string Workload::init_variable(const std::string& name) const {

@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 #include <optional>
 
+#include "lib/base/collections.h"
 #include "lib/base/text.h"
 #include "operator/importer/strimzi/metadata.h"
 #include "operator/kube/json_text.h"
@@ -131,11 +132,7 @@ std::int64_t replicas_of(const Source& spec) {
 }
 
 void find_node_ids(std::vector<NodePool>& pools, const Source& listeners) {
-    std::vector<NodePool*> as_given;
-    as_given.reserve(pools.size());
-    for (NodePool& pool : pools) {
-        as_given.push_back(&pool);
-    }
+    const auto as_given = to_vector<NodePool*>(pools, [](NodePool& pool) { return &pool; });
     // Strimzi numbers pools that it sees together in the order of their names. It may have seen
     // them one by one, which shows if the listeners fit the order of the input better.
     assign_ids(as_given);

@@ -4,6 +4,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "lib/base/collections.h"
 #include "lib/base/unicode.h"
 #include "operator/kube/json_text.h"
 
@@ -53,11 +54,9 @@ ApiError conflict(const ErrorSubject& subject, const std::string& why) {
 }
 
 ApiError invalid(const ErrorSubject& subject, Causes causes) {
-    std::vector<std::string> lines;
-    lines.reserve(causes.size());
-    for (const Cause& cause : causes) {
-        lines.push_back(fmt::format("{}: {}", cause.field, cause.message));
-    }
+    const auto lines = to_vector<std::string>(causes, [](const Cause& cause) {
+        return fmt::format("{}: {}", cause.field, cause.message);
+    });
     std::string list =
         lines.size() == 1 ? lines.front() : fmt::format("[{}]", fmt::join(lines, ", "));
     const std::string kind =
@@ -121,10 +120,8 @@ Cause invalid_value(std::string field, const nlohmann::json& value, const std::s
 }
 Cause unsupported_value(std::string field, const nlohmann::json& value,
                         const std::vector<std::string>& allowed) {
-    std::vector<std::string> quoted;
-    for (const std::string& one : allowed) {
-        quoted.push_back("\"" + one + "\"");
-    }
+    const auto quoted =
+        to_vector<std::string>(allowed, [](const std::string& one) { return "\"" + one + "\""; });
     return {"FieldValueNotSupported",
             fmt::format("Unsupported value: {}: supported values: {}", shown(value),
                         fmt::join(quoted, ", ")),

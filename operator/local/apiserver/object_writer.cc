@@ -4,6 +4,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "lib/base/collections.h"
 #include "operator/kube/json_text.h"
 #include "operator/local/apiserver/built_in_kinds.h"
 #include "operator/local/apiserver/cel_rules.h"
@@ -158,10 +159,8 @@ ApiStatus ObjectWriter::prune(const WriteRequest& request, nlohmann::json& objec
     if (unknown.empty() || request.unknown_fields == UnknownFields::ignore) {
         return {};
     }
-    std::vector<std::string> lines;
-    for (const std::string& path : unknown) {
-        lines.push_back(fmt::format("unknown field \"{}\"", path));
-    }
+    auto lines = to_vector<std::string>(
+        unknown, [](const std::string& path) { return fmt::format("unknown field \"{}\"", path); });
     if (request.unknown_fields == UnknownFields::warn) {
         if (request.warnings != nullptr) {
             std::ranges::move(lines, std::back_inserter(*request.warnings));

@@ -2,6 +2,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "lib/base/collections.h"
 #include "operator/kube/json_text.h"
 #include "operator/local/apiserver/list_shape.h"
 
@@ -66,10 +67,8 @@ Json without_items(const Json& list, const std::set<std::size_t>& gone) {
 }
 
 Json without_values(const Json& list, const Json& values) {
-    std::set<std::string> texts;
-    for (const Json& value : values) {
-        texts.insert(kube::to_text(value));
-    }
+    const auto texts =
+        to_set<std::string>(values, [](const Json& value) { return kube::to_text(value); });
     Json out = Json::array();
     for (const Json& item : list) {
         if (!texts.contains(kube::to_text(item))) {

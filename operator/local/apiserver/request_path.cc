@@ -1,5 +1,6 @@
 #include "operator/local/apiserver/request_path.h"
 
+#include "lib/base/collections.h"
 #include "lib/base/text.h"
 
 namespace millrace::kube_operator::local {
@@ -116,8 +117,7 @@ BodyForm body_form(std::string_view content_type) {
 
 std::string value_or_empty(const std::map<std::string, std::string>& values,
                            const std::string& name) {
-    const auto found = values.find(name);
-    return found == values.end() ? std::string() : found->second;
+    return value_or(values, name, {});
 }
 
 }  // namespace millrace::kube_operator::local

@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include "lib/base/check.h"
+#include "lib/base/collections.h"
 #include "operator/kube/json_text.h"
 
 namespace millrace::kube_operator::local {
@@ -21,16 +22,13 @@ ObjectKey key_of(const std::string& resource, const nlohmann::json& object) {
 }
 
 std::vector<std::string> owner_uids(const nlohmann::json& object) {
-    std::vector<std::string> uids;
-    for (const nlohmann::json& owner : value_at(object, {"metadata", "ownerReferences"})) {
-        uids.push_back(text_at(owner, {"uid"}));
-    }
-    return uids;
+    return to_vector<std::string>(
+        value_at(object, {"metadata", "ownerReferences"}),
+        [](const nlohmann::json& owner) { return text_at(owner, {"uid"}); });
 }
 
 JsonPtr Store::find(const ObjectKey& key) const {
-    auto found = x_objects.find(key);
-    return found == x_objects.end() ? nullptr : found->second;
+    return value_or(x_objects, key, nullptr);
 }
 
 std::vector<JsonPtr> Store::list(const std::string& resource, const std::string& name_space) const {
@@ -130,8 +128,7 @@ Result<std::vector<Change>> Store::changes_after(std::uint64_t revision) const {
 }
 
 const ObjectKey* Store::key_of_uid(const std::string& uid) const {
-    auto found = x_by_uid.find(uid);
-    return found == x_by_uid.end() ? nullptr : &found->second;
+    return find_value(x_by_uid, uid);
 }
 
 std::vector<ObjectKey> Store::dependents(const std::string& owner_uid) const {

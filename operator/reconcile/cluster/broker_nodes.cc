@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <set>
 
+#include "lib/base/collections.h"
 #include "lib/base/java_values.h"
 #include "operator/reconcile/cluster/derived_names.h"
 #include "operator/reconcile/cluster/feature_levels.h"
@@ -92,10 +93,8 @@ Node wanted_node(const ClusterInput& input, const api::BrokerPool& pool, std::in
 
 // Ids that belong to something now, over the whole cluster.
 std::set<std::int64_t> ids_in_use(const ClusterInput& input) {
-    std::set<std::int64_t> ids;
-    for (const api::ClusterNode& node : input.nodes) {
-        ids.insert(node.spec.node_id);
-    }
+    auto ids = to_set<std::int64_t>(input.nodes,
+                                    [](const api::ClusterNode& node) { return node.spec.node_id; });
     for (const PodView& pod : input.pods) {
         ids.insert(pod.node_id);
     }

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <charconv>
 
+#include "lib/base/collections.h"
 #include "operator/reconcile/cluster/derived_names.h"
 #include "operator/reconcile/cluster/listeners.h"
 #include "operator/reconcile/model/conditions.h"
@@ -124,10 +125,7 @@ void remove_former_routes(const ClusterInput& input, const std::vector<const Nod
 std::optional<api::Condition> unknown_brokers(const ClusterInput& input,
                                               const ListenerSpec& listener,
                                               const std::vector<const Node*>& nodes) {
-    std::set<std::int64_t> known;
-    for (const Node* node : nodes) {
-        known.insert(node->id);
-    }
+    auto known = to_set<std::int64_t>(nodes, [](const Node* node) { return node->id; });
     for (const api::ClusterNode& node : input.nodes) {
         known.insert(node.spec.node_id);
     }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "lib/base/collections.h"
 #include "lib/base/ip_address.h"
 #include "operator/reconcile/cluster/inner_tls.h"
 #include "operator/reconcile/cluster/members.h"
@@ -441,10 +442,7 @@ void plan_ensemble_services(const EnsembleInput& input, EnsemblePlan& plan) {
 
 void plan_member_evictions(const EnsembleInput& input, std::span<const Node> members,
                            EnsemblePlan& plan) {
-    std::set<std::string> names;
-    for (const Node& node : members) {
-        names.insert(node.name());
-    }
+    auto names = to_set<std::string>(members, [](const Node& node) { return node.name(); });
     plan_budget({client_service(input.ensemble), std::move(names), input.pods, input.nodes,
                  [&] { return eviction_blocker(input, members); },
                  input.ensemble.metadata.generation, input.environment.now},

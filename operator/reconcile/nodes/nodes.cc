@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <tuple>
 
+#include "lib/base/collections.h"
 #include "operator/reconcile/model/conditions.h"
 #include "operator/reconcile/model/progress.h"
 #include "operator/reconcile/model/scheduling.h"
@@ -21,8 +22,7 @@ namespace millrace::kube_operator::reconcile {
 using resources::Node;
 
 const PodView* find_pod(const std::vector<PodView>& pods, const std::string& name) {
-    const auto found = std::ranges::find(pods, name, &PodView::name);
-    return found == pods.end() ? nullptr : &*found;
+    return find_by(pods, name, &PodView::name);
 }
 
 const api::ClusterNode* find_record(const std::vector<api::ClusterNode>& records,
@@ -33,8 +33,7 @@ const api::ClusterNode* find_record(const std::vector<api::ClusterNode>& records
 }
 
 std::string restart_request(const api::Metadata& resource) {
-    const auto found = resource.annotations.find(std::string(api::kAnnotationRestart));
-    return found == resource.annotations.end() ? "" : found->second;
+    return value_or(resource.annotations, std::string(api::kAnnotationRestart), "");
 }
 
 bool is_cut_off(const PodView& pod, WallTime now) {
@@ -73,8 +72,7 @@ bool is_stuck(const PodView& pod) {
 
 // node: one of resources::per_claim. Null when it is not there yet.
 const ClaimView* find_claim(const Node& node, const NodeKnowledge& known) {
-    const auto found = known.claims.find(resources::claim_name(node));
-    return found == known.claims.end() ? nullptr : &found->second;
+    return find_value(known.claims, resources::claim_name(node));
 }
 
 std::vector<Node> all_claims(const std::vector<Node>& nodes) {

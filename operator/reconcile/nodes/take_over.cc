@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "lib/base/collections.h"
 #include "operator/reconcile/model/conditions.h"
 #include "operator/resources/existing_claims.h"
 
@@ -183,10 +184,7 @@ Adoption adoption_of(const TakeOverRequest& request, const ListedClaim& listed,
         return adoption;
     }
     // With these marks the ensemble begins with the listed members, and never starts an empty tree.
-    std::set<std::int64_t> members;
-    for (const ListedClaim& other : request.claims) {
-        members.insert(other.node_id);
-    }
+    const auto members = to_set<std::int64_t>(request.claims, &ListedClaim::node_id);
     adoption.annotations[std::string(resources::kAnnotationDataSince)] = to_iso8601(now);
     adoption.annotations[std::string(resources::kAnnotationMembers)] =
         fmt::format("{}", fmt::join(members, ","));
@@ -338,8 +336,7 @@ void fit_member_to_claims(const NodeKnowledge& known, Node& node,
                           std::map<std::string, std::string>& settings) {
     node.volumes.clear();
     for (const auto& [id, existing] : node.existing_claims) {
-        const auto found = known.claims.find(existing.name);
-        const ClaimView claim = found == known.claims.end() ? ClaimView() : found->second;
+        const ClaimView claim = value_or(known.claims, existing.name, {});
         if (id != 0) {
             node.volumes.push_back({.claim = {id, claim.size, claim.storage_class}});
             settings["dataLogDir"] = resources::mount_path(id);

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "lib/base/collections.h"
 #include "operator/reconcile/model/conditions.h"
 
 namespace millrace::kube_operator::reconcile {
@@ -160,9 +161,7 @@ std::string mend(const TopicInput& input, const std::vector<api::TopicDrift>& dr
             change_replicas(input, actions);
         } else {
             // An empty value is one too: whether the key is there decides.
-            const auto wanted = settings.find(item.key);
-            alter.changes[item.key] =
-                wanted == settings.end() ? std::nullopt : std::optional(wanted->second);
+            alter.changes[item.key] = optional_value(settings, item.key);
         }
     }
     if (!alter.changes.empty()) {
@@ -319,10 +318,7 @@ void plan_present(const TopicInput& input, TopicPlan& plan, api::Condition& read
     plan.status.replicas = observed.replicas;
     plan.status.adopted_config = adopted_config(input);
     plan.status.drift = drift_of(input.topic.spec, wanted_config(input), observed);
-    std::vector<std::string> keys;
-    for (const api::TopicDrift& item : plan.status.drift) {
-        keys.push_back(item.key);
-    }
+    const auto keys = to_vector<std::string>(plan.status.drift, &api::TopicDrift::key);
     plan.status.drift_summary = keys.empty() ? "-" : fmt::format("{}", fmt::join(keys, ","));
     ready = condition("Ready", true, "InSync", "the topic is as declared");
     if (keys.empty()) {
