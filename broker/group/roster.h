@@ -41,7 +41,6 @@ class Roster {
     Members& members() { return x_members; }
     bool empty() const { return x_members.empty(); }
     std::size_t size() const { return x_members.size(); }
-    std::size_t static_count() const { return x_static.size(); }
     Member* find(std::string_view member_id);
     const Member* find(std::string_view member_id) const;
     // The member id that an instance id stands for.

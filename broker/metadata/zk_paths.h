@@ -25,7 +25,6 @@ constexpr std::string_view kConfigChanges = "/config/changes";
 constexpr std::string_view kConfigChangePrefix = "/config/changes/config_change_";
 constexpr std::string_view kProducerIdBlock = "/latest_producer_id_block";
 constexpr std::string_view kFeature = "/feature";
-constexpr std::string_view kMigration = "/migration";
 // Only Millrace has this one.
 constexpr std::string_view kHistory = "/cluster/millrace_history";
 // Only Millrace has these two, and only once a feature level was raised.

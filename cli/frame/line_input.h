@@ -31,7 +31,6 @@ class LineInput final : private runtime::Watched {
     // While paused no lines come, save those of the piece at hand.
     void pause() { x_paused = true; }
     void resume();
-    bool paused() const { return x_paused; }
     bool ended() const { return x_ended; }
 
  private:

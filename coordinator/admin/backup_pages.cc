@@ -14,7 +14,6 @@ namespace {
 using runtime::AdminReply;
 using runtime::AdminRequest;
 using runtime::AdminResponse;
-using Json = nlohmann::ordered_json;
 using Reply = std::shared_ptr<AdminReply>;
 
 // Recovery removes a file of this name that a crash has left.

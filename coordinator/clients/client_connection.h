@@ -57,7 +57,6 @@ class ClientConnection final : public runtime::StreamHandler {
     tree::WatcherId id() const { return x_id; }
     std::int64_t session() const { return x_session; }
     std::int32_t timeout_ms() const { return x_timeout_ms; }
-    const tree::Identities& identities() const { return x_identities; }
     // An IPv6 address is spelled as Java spells it.
     const runtime::Endpoint& peer() const { return x_peer; }
     // Whether it has TLS, and whether the client has shown a certificate.

@@ -187,7 +187,6 @@ Status Recovery::replay_txn(const TxnLogReader& reader, const tree::TxnEntry& en
     }
     x_result.zxid = std::max(x_result.zxid, zxid);
     ++x_result.txns_replayed;
-    x_result.log_bytes_replayed += reader.position() - reader.record_offset();
     compare_digest(entry);
     if (x_options.on_txn) {
         x_options.on_txn(entry);

@@ -30,7 +30,6 @@ struct Recovered {
         0;  // the last one applied; -1 for an empty directory that must not be trusted
     std::int64_t snapshot_zxid = 0;  // where replay began
     std::uint64_t txns_replayed = 0;
-    std::uint64_t log_bytes_replayed = 0;
     std::uint64_t digest_mismatches = 0;
 };
 

@@ -305,10 +305,6 @@ std::string_view parent_of(std::string_view path) {
     return slash == 0 ? path.substr(0, 1) : path.substr(0, slash);
 }
 
-std::string_view name_in(std::string_view path) {
-    return path.substr(path.rfind('/') + 1);
-}
-
 bool PreOrder::operator()(std::string_view left, std::string_view right) const {
     // A slash ends a name, so it sorts below every byte a name may hold.
     const auto rank = [](char c) {

@@ -160,7 +160,6 @@ class Node {
 
 // "/a/b" -> "/a"; "/a" -> "/". The path must not be the root's.
 std::string_view parent_of(std::string_view path);
-std::string_view name_in(std::string_view path);
 
 // The order in which a snapshot stands: parents before children, siblings by bytes.
 struct PreOrder {

@@ -20,7 +20,6 @@ struct VersionRange {
 
     bool operator==(const VersionRange&) const = default;
     bool contains(int version) const { return first <= version && version <= last; }
-    bool covers(VersionRange other) const { return first <= other.first && other.last <= last; }
     bool empty() const { return first > last; }
     VersionRange intersect(VersionRange other) const;
 };

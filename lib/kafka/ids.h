@@ -17,32 +17,21 @@ using PartitionId = StrongId<struct PartitionIdTag, std::int32_t>;
 using Offset = StrongId<struct OffsetTag, std::int64_t>;
 // Counts the leaders of one partition.
 using LeaderEpoch = StrongId<struct LeaderEpochTag, std::int32_t>;
-// Version of the znode that holds a partition's state; counts every change of leader or ISR.
-using PartitionEpoch = StrongId<struct PartitionEpochTag, std::int32_t>;
-// Counts the controllers of a cluster.
-using ControllerEpoch = StrongId<struct ControllerEpochTag, std::int32_t>;
-// czxid of the znode under which a broker is registered: differs for every life of a broker.
-using BrokerEpoch = StrongId<struct BrokerEpochTag, std::int64_t>;
 using ProducerId = StrongId<struct ProducerIdTag, std::int64_t>;
 using ProducerEpoch = StrongId<struct ProducerEpochTag, std::int16_t>;
 // Leader epoch of the partition of an internal topic that a coordinator is made of.
 using CoordinatorEpoch = StrongId<struct CoordinatorEpochTag, std::int32_t>;
-// Counts the rebalances of a group.
-using Generation = StrongId<struct GenerationTag, std::int32_t>;
 
 // The protocol's "none".
 inline constexpr BrokerId kNoBroker{-1};
-inline constexpr Offset kNoOffset{-1};
 inline constexpr LeaderEpoch kNoLeaderEpoch{-1};
-inline constexpr BrokerEpoch kNoBrokerEpoch{-1};
 inline constexpr ProducerId kNoProducerId{-1};
 inline constexpr ProducerEpoch kNoProducerEpoch{-1};
 inline constexpr std::int32_t kNoSequence = -1;
 inline constexpr std::int64_t kNoTimestamp = -1;
 
-// Sentinels of LeaderAndIsr, UpdateMetadata and StopReplica.
+// A sentinel of LeaderAndIsr, UpdateMetadata and StopReplica.
 inline constexpr BrokerId kLeaderDuringDelete{-2};
-inline constexpr LeaderEpoch kEpochDuringDelete{-2};
 
 struct TopicPartition {
     std::string topic;

@@ -106,11 +106,6 @@ void Histogram::observe(double value) {
     x_total += 1;
 }
 
-std::vector<double> latency_bounds_seconds() {
-    return {0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025,
-            0.05,   0.1,     0.25,   0.5,   1,      2.5,   10};
-}
-
 struct Metrics::State {
     std::map<std::string, Family> families;
     std::size_t series_count = 0;

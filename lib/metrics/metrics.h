@@ -49,9 +49,6 @@ class Histogram {
     std::uint64_t x_total = 0;
 };
 
-// From 100 µs to 10 s, for requests and syncs.
-std::vector<double> latency_bounds_seconds();
-
 enum class MetricKind { counter, gauge };
 
 struct MetricSample {

@@ -18,20 +18,6 @@ constexpr std::array<std::pair<char, std::int32_t>, 5> kLetters = {{{'c', Permis
                                                                     {'w', Permission::kWrite},
                                                                     {'a', Permission::kAdmin}}};
 
-Result<Acl> parse_entry(std::string_view text) {
-    const std::size_t first = text.find(':');
-    const std::size_t last = text.rfind(':');
-    if (first == std::string_view::npos || first == last) {
-        return fail(Errc::invalid_argument,
-                    fmt::format("{} does not have the form scheme:id:perm", text));
-    }
-    Acl acl;
-    acl.id.scheme = text.substr(0, first);
-    acl.id.id = text.substr(first + 1, last - first - 1);
-    acl.perms = TRY(parse_permissions(text.substr(last + 1)));
-    return acl;
-}
-
 }  // namespace
 
 Id world_anyone() {
@@ -73,18 +59,6 @@ Result<std::int32_t> parse_permissions(std::string_view letters) {
         permissions |= it->second;
     }
     return permissions;
-}
-
-Result<std::vector<Acl>> parse_acl(std::string_view text) {
-    std::vector<Acl> entries;
-    while (true) {
-        const std::size_t comma = text.find(',');
-        entries.push_back(TRY(parse_entry(text.substr(0, comma))));
-        if (comma == std::string_view::npos) {
-            return entries;
-        }
-        text.remove_prefix(comma + 1);
-    }
 }
 
 }  // namespace millrace::zk

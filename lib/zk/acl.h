@@ -43,8 +43,4 @@ std::string permissions_text(std::int32_t permissions);
 // Letters in any order. Errors: invalid_argument, for any other letter.
 Result<std::int32_t> parse_permissions(std::string_view letters);
 
-// "scheme:id:letters", several with commas between, as zkCli's setAcl takes them; an id may have colons.
-// Errors: invalid_argument.
-Result<std::vector<Acl>> parse_acl(std::string_view text);
-
 }  // namespace millrace::zk

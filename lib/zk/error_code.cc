@@ -66,8 +66,4 @@ std::string_view message_of(ErrorCode code) {
     return text == nullptr ? "Unknown error" : text->message;
 }
 
-bool is_known(ErrorCode code) {
-    return find_code(code) != nullptr;
-}
-
 }  // namespace millrace::zk

@@ -47,7 +47,4 @@ std::string_view name_of(ErrorCode code);
 // What Java's tools print behind "KeeperErrorCode = ", e.g. "Directory not empty".
 std::string_view message_of(ErrorCode code);
 
-// True for the numbers above; a peer may send others.
-bool is_known(ErrorCode code);
-
 }  // namespace millrace::zk

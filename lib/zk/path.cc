@@ -108,10 +108,6 @@ std::string_view parent_of(std::string_view path) {
     return slash == 0 ? path.substr(0, 1) : path.substr(0, slash);
 }
 
-std::string_view name_of_node(std::string_view path) {
-    return path.substr(path.rfind('/') + 1);
-}
-
 std::string join_path(std::string_view parent, std::string_view name) {
     return fmt::format("{}/{}", parent == "/" ? "" : parent, name);
 }

@@ -21,9 +21,6 @@ std::string replace_malformed(std::string_view path);
 // "/a/b" -> "/a", "/a" -> "/", "/" -> "". The path must start with '/'.
 std::string_view parent_of(std::string_view path);
 
-// "/a/b" -> "b", "/" -> "".
-std::string_view name_of_node(std::string_view path);
-
 // ("/a", "b") -> "/a/b"; ("/", "b") -> "/b".
 std::string join_path(std::string_view parent, std::string_view name);
 

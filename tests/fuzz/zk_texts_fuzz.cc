@@ -1,5 +1,4 @@
-// Texts of clients and users of ZooKeeper. The first byte chooses: a path, an access list, a connect string.
-#include <fmt/format.h>
+// Texts of clients and users of ZooKeeper. The first byte chooses: a path, permissions, a connect string.
 
 #include "lib/base/check.h"
 #include "lib/zk/acl.h"
@@ -19,7 +18,7 @@ void check_path(std::string_view path) {
     // A valid path is also one for a sequential create, and it is put together again from its parts.
     CHECK(validate_path(path, true));
     if (path != "/") {
-        CHECK(join_path(parent_of(path), name_of_node(path)) == path);
+        CHECK(join_path(parent_of(path), path.substr(path.rfind('/') + 1)) == path);
         CHECK(validate_path(parent_of(path)) && is_at_or_below(parent_of(path), path));
         CHECK(validate_path(sequential_path(path, 7)));
         CHECK(strip_chroot(path, add_chroot(path, "/a/b")) == "/a/b");
@@ -27,18 +26,11 @@ void check_path(std::string_view path) {
     CHECK(strip_chroot("/c", add_chroot("/c", path)) == path);
 }
 
-void check_acl(std::string_view text) {
-    const Result<std::vector<Acl>> list = parse_acl(text);
-    if (!list) {
-        return;
+void check_permissions(std::string_view text) {
+    if (const Result<std::int32_t> permissions = parse_permissions(text)) {
+        const Result<std::int32_t> copy = parse_permissions(permissions_text(*permissions));
+        CHECK(copy && *copy == *permissions, "permissions changed on their way through text");
     }
-    std::string again;
-    for (const Acl& one : *list) {
-        again += fmt::format("{}{}:{}:{}", again.empty() ? "" : ",", one.id.scheme, one.id.id,
-                             permissions_text(one.perms));
-    }
-    const Result<std::vector<Acl>> copy = parse_acl(again);
-    CHECK(copy && *copy == *list, "an access list changed on its way through text");
 }
 
 void check_servers(std::string_view text) {
@@ -66,7 +58,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
             millrace::zk::check_path(input.text());
             break;
         case 1:
-            millrace::zk::check_acl(input.text());
+            millrace::zk::check_permissions(input.text());
             break;
         default:
             millrace::zk::check_servers(input.text());

@@ -11,7 +11,6 @@ namespace millrace::broker::api {
 namespace {
 
 using kafka::ErrorCode;
-using kafka::TopicPartition;
 
 constexpr std::int16_t kMemberEpochsFrom = 9;     // OffsetCommit
 constexpr std::int16_t kOffsetTopicIdsFrom = 10;  // OffsetCommit and OffsetFetch

@@ -51,8 +51,7 @@ class PartitionFetcher {
     void add(const Starts& starts);
     // Stops reading these partitions. The others keep their positions.
     void remove(const std::set<TopicPartition>& partitions);
-    // While paused no new fetch starts.
-    void pause() { x_paused = true; }
+    // No new fetch starts between a record that was not taken and this call.
     void resume();
 
     // The next offset of every partition that has one: what a group commits.

@@ -145,8 +145,7 @@ class Import {
                            x_options.takes_over, outcome.resources);
             for (const NodePool& pool : cluster.pools) {
                 if (pool.has_brokers) {
-                    outcome.node_ids[cluster.namespace_name + "/" + pool.name] = {
-                        pool.ids, pool.ids_are_guessed};
+                    outcome.node_ids[cluster.namespace_name + "/" + pool.name] = pool.ids;
                 }
             }
         }

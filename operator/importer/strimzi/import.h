@@ -17,19 +17,14 @@ struct Options {
     bool takes_over = false;
 };
 
-struct NodeIds {
-    std::vector<std::int64_t> ids;
-    bool are_guessed = false;
-};
-
 // Notes and errors have the form "Kind name: path: text".
 struct Outcome {
     std::vector<nlohmann::json> resources;
     std::vector<std::string> notes;        // one for each field that was changed or left out
     std::vector<std::string> errors;       // if there are any, the resources must not be applied
     std::vector<conversion::Loss> losses;  // of a take-over
-    std::map<std::string, NodeIds>
-        node_ids;  // Strimzi's IDs, by "namespace/name" of the BrokerPool
+    // Strimzi's IDs, by "namespace/name" of the BrokerPool
+    std::map<std::string, std::vector<std::int64_t>> node_ids;
 };
 
 // `objects` are those of kube::parse_manifest. Pass the outcome to check_resources.

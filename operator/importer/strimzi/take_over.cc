@@ -280,8 +280,7 @@ void add_take_over(const std::vector<json>& objects, Outcome& outcome) {
                 pool != nullptr &&
                 kube::text_at(*pool, {"metadata", "labels", "strimzi.io/cluster"}) == cluster;
             take_over.adapt_pool(is_own ? pool : nullptr,
-                                 outcome.node_ids[name.name_space + "/" + name.name].ids,
-                                 made["spec"]);
+                                 outcome.node_ids[name.name_space + "/" + name.name], made["spec"]);
         }
     }
 }

@@ -9,7 +9,6 @@ namespace millrace::kube_operator::local {
 namespace {
 
 using Json = nlohmann::json;
-using kube::value_at;
 
 constexpr const char* kMetadataName = "io.k8s.apimachinery.pkg.apis.meta.v1.ObjectMeta";
 

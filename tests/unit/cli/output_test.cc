@@ -77,7 +77,8 @@ TEST_CASE("a stat is eleven lines, ids in hexadecimal digits") {
 }
 
 TEST_CASE("an ACL is two lines for each entry") {
-    REQUIRE(acl_lines(*zk::parse_acl("world:anyone:cdrwa")) == "'world,'anyone\n: cdrwa\n");
+    REQUIRE(acl_lines(std::vector<zk::Acl>{{zk::Permission::kAll, zk::world_anyone()}}) ==
+            "'world,'anyone\n: cdrwa\n");
 }
 
 TEST_CASE("the event of a watch is a block of its own") {

@@ -252,7 +252,10 @@ TEST_CASE("metrics are written in the text format, sorted by name") {
 TEST_CASE("the process tells its own figures, and promtool finds no fault") {
     Metrics metrics("b");
     metrics.counter("m_requests_total", "Requests.", {{"api", "Fetch"}}).add();
-    metrics.histogram("m_request_duration_seconds", "Time of a request.", latency_bounds_seconds())
+    metrics
+        .histogram("m_request_duration_seconds", "Time of a request.",
+                   {0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25,
+                    0.5, 1, 2.5, 10})
         .observe(3ms);
     const std::string text = metrics.to_prometheus_text();
     for (const std::string_view name :

@@ -27,19 +27,5 @@ TEST_CASE("permissions are written in the order of zkCli and read in any") {
     REQUIRE(parse_permissions("rx").error().code == Errc::invalid_argument);
 }
 
-TEST_CASE("the text of an ACL may have colons in its id") {
-    const auto acl = parse_acl("world:anyone:r,digest:user:hash=:cdrwa,ip:fe80::1:w");
-    REQUIRE(acl.has_value());
-    REQUIRE(*acl == std::vector<Acl>{{Permission::kRead, {"world", "anyone"}},
-                                     {Permission::kAll, {"digest", "user:hash="}},
-                                     {Permission::kWrite, {"ip", "fe80::1"}}});
-}
-
-TEST_CASE("the text of an ACL needs a scheme, an id and permissions") {
-    REQUIRE(parse_acl("world:r").error().code == Errc::invalid_argument);
-    REQUIRE(parse_acl("").error().code == Errc::invalid_argument);
-    REQUIRE(parse_acl("world:anyone:r,").error().code == Errc::invalid_argument);
-}
-
 }  // namespace
 }  // namespace millrace::zk::acl_test

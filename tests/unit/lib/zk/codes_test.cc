@@ -19,8 +19,6 @@ TEST_CASE("an error code has Java's name and Java's message") {
     REQUIRE(name_of(ErrorCode::throttled_op) == "ThrottledOp");
     REQUIRE(message_of(ErrorCode::not_empty) == "Directory not empty");
     REQUIRE(name_of(static_cast<ErrorCode>(-99)) == "Unknown");
-    REQUIRE_FALSE(is_known(static_cast<ErrorCode>(-126)));
-    REQUIRE(is_known(ErrorCode::ok));
 }
 
 TEST_CASE("an operation code is known or not, and has the protocol's name") {

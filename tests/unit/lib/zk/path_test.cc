@@ -63,13 +63,11 @@ TEST_CASE("the message of an invalid path names the reason and the place") {
             "invalid path \"/a/\": trailing slash at byte 3");
 }
 
-TEST_CASE("parent and name take a path apart, and join puts it together") {
+TEST_CASE("parent takes the last name from a path, and join adds one") {
     REQUIRE(parent_of("/a/b") == "/a");
     REQUIRE(parent_of("/a") == "/");
     REQUIRE(parent_of("/").empty());
     REQUIRE(parent_of("relative").empty());
-    REQUIRE(name_of_node("/a/b") == "b");
-    REQUIRE(name_of_node("/").empty());
     REQUIRE(join_path("/a", "b") == "/a/b");
     REQUIRE(join_path("/", "b") == "/b");
 }
