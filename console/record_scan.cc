@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <nlohmann/json.hpp>
 
 #include "lib/base/text.h"
@@ -59,12 +58,11 @@ std::string cursor_text(const std::vector<std::int64_t>& offsets) {
 std::optional<std::vector<std::int64_t>> parse_cursor(std::string_view text) {
     std::vector<std::int64_t> offsets;
     for (const std::string_view part : split_text(text, '.', RecordScan::kPartitionsMax)) {
-        const auto [rest, error] =
-            std::from_chars(part.data(), part.data() + part.size(), offsets.emplace_back(), 16);
-        if (error != std::errc() || rest != part.data() + part.size() ||
-            offsets.back() < kUnknown) {
+        const auto offset = parse_integer<std::int64_t>(part, 16);
+        if (!offset || *offset < kUnknown) {
             return std::nullopt;
         }
+        offsets.push_back(*offset);
     }
     return offsets;
 }

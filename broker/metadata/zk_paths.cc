@@ -4,6 +4,8 @@
 
 #include <cctype>
 
+#include "lib/base/text.h"
+
 namespace millrace::broker::controller::paths {
 namespace {
 
@@ -11,14 +13,6 @@ namespace {
 bool is_plain(char letter) {
     return std::isalnum(static_cast<unsigned char>(letter)) != 0 || letter == '.' ||
            letter == '-' || letter == '_';
-}
-
-int hex_value(char digit) {
-    if (digit >= '0' && digit <= '9') {
-        return digit - '0';
-    }
-    const int lower = std::tolower(static_cast<unsigned char>(digit));
-    return lower >= 'a' && lower <= 'f' ? lower - 'a' + 10 : -1;
 }
 
 }  // namespace
@@ -101,10 +95,11 @@ std::string sanitize(std::string_view name) {
 std::string unsanitize(std::string_view name) {
     std::string text;
     for (std::size_t i = 0; i < name.size(); ++i) {
-        const bool escaped = name[i] == '%' && i + 2 < name.size() && hex_value(name[i + 1]) >= 0 &&
-                             hex_value(name[i + 2]) >= 0;
-        if (escaped) {
-            text += static_cast<char>(hex_value(name[i + 1]) * 16 + hex_value(name[i + 2]));
+        const bool may_be_escape = name[i] == '%' && i + 2 < name.size();
+        const auto byte =
+            may_be_escape ? parse_integer<unsigned char>(name.substr(i + 1, 2), 16) : std::nullopt;
+        if (byte) {
+            text += static_cast<char>(*byte);
             i += 2;
         } else {
             text += name[i] == '+' ? ' ' : name[i];

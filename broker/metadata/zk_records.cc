@@ -2,11 +2,11 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <nlohmann/json.hpp>
 
 #include "lib/base/ip_address.h"
 #include "lib/base/json.h"
+#include "lib/base/text.h"
 
 namespace millrace::broker::controller {
 namespace {
@@ -48,11 +48,7 @@ std::optional<std::int64_t> number(const ParsedJson& json) {
     if (!json.is_string()) {
         return std::nullopt;
     }
-    const std::string& text = json.get_ref<const std::string&>();
-    std::int64_t value = 0;
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-    return error == std::errc() && end == text.data() + text.size() ? std::optional(value)
-                                                                    : std::nullopt;
+    return parse_integer<std::int64_t>(json.get_ref<const std::string&>());
 }
 
 std::optional<std::int64_t> number(const ParsedJson& json, const char* field) {
@@ -89,13 +85,6 @@ std::optional<std::vector<std::int32_t>> broker_list(const ParsedJson& json) {
     return ids;
 }
 
-std::optional<std::int32_t> digits(std::string_view value) {
-    std::int32_t result = 0;
-    const auto [end, error] = std::from_chars(value.data(), value.data() + value.size(), result);
-    return error == std::errc() && end == value.data() + value.size() ? std::optional(result)
-                                                                      : std::nullopt;
-}
-
 MillraceMark millrace_mark(const ParsedJson& json) {
     MillraceMark mark{text(json, "version").value_or("")};
     for (const kafka::FeatureInfo& info : kafka::kFeatures) {
@@ -112,7 +101,7 @@ std::optional<Endpoint> endpoint_of(std::string_view value) {
     if (scheme == std::string_view::npos || colon < scheme + 3) {
         return std::nullopt;
     }
-    const std::optional<std::int32_t> port = digits(value.substr(colon + 1));
+    const std::optional<std::int32_t> port = parse_integer<std::int32_t>(value.substr(colon + 1));
     std::string_view host = value.substr(scheme + 3, colon - scheme - 3);
     if (host.size() >= 2 && host.front() == '[' && host.back() == ']') {
         host = host.substr(1, host.size() - 2);
@@ -138,7 +127,7 @@ std::optional<ReplicaLists> replica_lists(const ParsedJson& json, const char* fi
         return at == json.end() ? std::optional(lists) : std::nullopt;
     }
     for (const auto& [key, value] : at->items()) {
-        const std::optional<std::int32_t> partition = digits(key);
+        const std::optional<std::int32_t> partition = parse_integer<std::int32_t>(key);
         std::optional<std::vector<std::int32_t>> replicas = broker_list(value);
         if (!partition || !replicas) {
             return std::nullopt;
@@ -282,8 +271,8 @@ bool is_controller_epoch_marked(BytesView bytes) {
 }
 
 Result<std::int32_t> decode_controller_epoch(BytesView bytes) {
-    const std::optional<std::int32_t> epoch =
-        digits(as_text(bytes.first(bytes.size() - (is_controller_epoch_marked(bytes) ? 1 : 0))));
+    const std::optional<std::int32_t> epoch = parse_integer<std::int32_t>(
+        as_text(bytes.first(bytes.size() - (is_controller_epoch_marked(bytes) ? 1 : 0))));
     if (!epoch) {
         return fail(Errc::malformed, "the controller epoch is not a number");
     }

@@ -3,8 +3,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <tuple>
+
+#include "lib/base/text.h"
 
 namespace millrace::broker::share_state {
 namespace {
@@ -75,12 +76,11 @@ std::optional<Key> Key::parse(std::string_view text) {
         return std::nullopt;
     }
     const Result<kafka::Uuid> id = kafka::Uuid::parse(text.substr(first + 1, second - first - 1));
-    std::int32_t number = 0;
-    const auto parsed = std::from_chars(text.begin() + second + 1, text.end(), number);
-    if (!id || parsed.ec != std::errc() || parsed.ptr != text.end()) {
+    const auto number = parse_integer<std::int32_t>(text.substr(second + 1));
+    if (!id || !number) {
         return std::nullopt;
     }
-    return Key{std::string(text.substr(0, first)), *id, number};
+    return Key{std::string(text.substr(0, first)), *id, *number};
 }
 
 bool are_valid(std::span<const StateBatch> batches) {

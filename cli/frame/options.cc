@@ -4,11 +4,11 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 
 #include "lib/base/check.h"
 #include "lib/base/collections.h"
 #include "lib/base/config.h"
+#include "lib/base/text.h"
 
 namespace millrace::cli {
 namespace {
@@ -284,18 +284,16 @@ Result<std::optional<std::int64_t>> Options::number(std::string_view name, std::
     if (!given) {
         return std::optional<std::int64_t>{};
     }
-    std::int64_t value = 0;
-    const char* const end = given->data() + given->size();
-    const auto [at, error] = std::from_chars(given->data(), end, value);
-    if (error != std::errc{} || at != end) {
+    const auto value = parse_integer<std::int64_t>(*given);
+    if (!value) {
         return fail(Errc::invalid_argument,
                     fmt::format("Cannot parse argument '{}' of option {}", *given, name));
     }
-    if (value < least || value > greatest) {
+    if (*value < least || *value > greatest) {
         return fail(Errc::invalid_argument,
-                    fmt::format("--{} is {}, allowed are {} to {}", name, value, least, greatest));
+                    fmt::format("--{} is {}, allowed are {} to {}", name, *value, least, greatest));
     }
-    return std::optional(value);
+    return value;
 }
 
 std::string half_width(std::string_view text) {

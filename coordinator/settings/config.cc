@@ -13,6 +13,7 @@
 #include "lib/base/ip_address.h"
 #include "lib/base/java_encoding.h"
 #include "lib/base/java_values.h"
+#include "lib/base/text.h"
 
 namespace millrace::coordinator {
 
@@ -113,18 +114,6 @@ Result<Property> parse_pair(std::string_view text, std::string_view origin) {
                     .line = 0};
 }
 
-std::vector<std::string_view> words_of(std::string_view text) {
-    std::vector<std::string_view> words;
-    while (!text.empty()) {
-        const std::size_t end = text.find_first_of(" \t\n");
-        if (end != 0) {
-            words.push_back(text.substr(0, end));
-        }
-        text = end == std::string_view::npos ? std::string_view() : text.substr(end + 1);
-    }
-    return words;
-}
-
 constexpr std::string_view kExtraLines = "ZOO_CFG_EXTRA";
 
 // ZOO_SERVERS and ZOO_CFG_EXTRA hold lines separated by blanks.
@@ -132,7 +121,7 @@ Status add_lines(std::string_view name, std::string_view lines,
                  std::vector<ConfigSource>& sources) {
     const std::string origin = fmt::format("environment {}", name);
     ConfigSource source{.name = {}, .entries = {}, .origin = origin};
-    for (const std::string_view line : words_of(lines)) {
+    for (const std::string& line : words_of(lines, " \t\n")) {
         source.entries.push_back(TRY(parse_pair(line, origin)));
     }
     sources.push_back(std::move(source));
@@ -150,11 +139,11 @@ Status add_jvm_flags(std::string_view name, std::string_view flags,
                      std::vector<ConfigSource>& sources) {
     const std::string origin = fmt::format("environment {}", name);
     ConfigSource source{.name = {}, .entries = {}, .origin = origin};
-    for (const std::string_view word : words_of(flags)) {
+    for (const std::string& word : words_of(flags, " \t\n")) {
         if (!word.starts_with("-D")) {
             continue;
         }
-        const std::string_view property = word.substr(2);
+        const std::string_view property = std::string_view(word).substr(2);
         const bool ours = std::ranges::any_of(
             kJvmProperties, [&](std::string_view name) { return property.starts_with(name); });
         if (ours) {

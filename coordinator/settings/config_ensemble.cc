@@ -5,7 +5,6 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <filesystem>
 #include <ranges>
 
@@ -13,6 +12,7 @@
 #include "coordinator/settings/config_values.h"
 #include "lib/base/java_values.h"
 #include "lib/base/saved_text.h"
+#include "lib/base/text.h"
 #include "lib/runtime/directory_spelling.h"
 #include "lib/runtime/sealed_file_system.h"
 
@@ -61,11 +61,7 @@ std::string dynamic_file(const Config& config) {
 std::int64_t version_in_name(std::string_view path) {
     const std::size_t dot = path.rfind('.');
     const std::string_view end = path.substr(dot == std::string_view::npos ? path.size() : dot + 1);
-    std::int64_t version = 0;
-    const auto [stop, error] = std::from_chars(end.data(), end.data() + end.size(), version, 16);
-    return error == std::errc() && stop == end.data() + end.size()
-               ? std::max<std::int64_t>(version, 0)
-               : 0;
+    return std::max<std::int64_t>(parse_integer<std::int64_t>(end, 16).value_or(0), 0);
 }
 
 Status add_dynamic_file(Config& config, const std::string& path, runtime::FileSystem& files) {

@@ -8,6 +8,7 @@
 #include "coordinator/quorum/quorum_login.h"
 #include "coordinator/settings/config.h"
 #include "coordinator/settings/config_values.h"
+#include "lib/base/text.h"
 #include "lib/runtime/sealed_file_system.h"
 #include "lib/sasl/digest_md5.h"
 #include "lib/sasl/gssapi.h"
@@ -36,17 +37,7 @@ bool has_kerberos(const Section& section) {
 }
 
 // Bitnami's lists have commas, semicolons or blanks between their elements.
-std::vector<std::string> split_list(std::string_view text) {
-    std::vector<std::string> words;
-    while (!text.empty()) {
-        const std::string_view word = text.substr(0, text.find_first_of(",; "));
-        if (!word.empty()) {
-            words.emplace_back(word);
-        }
-        text.remove_prefix(std::min(word.size() + 1, text.size()));
-    }
-    return words;
-}
+constexpr std::string_view kListSeparators = ",; ";
 
 class SecurityReader {
  public:
@@ -117,8 +108,10 @@ class SecurityReader {
         if (x_jaas.contains(section)) {
             return {};
         }
-        const std::vector<std::string> users = split_list(variable(prefix + "_USERS"));
-        const std::vector<std::string> passwords = split_list(variable(prefix + "_PASSWORDS"));
+        const std::vector<std::string> users =
+            words_of(variable(prefix + "_USERS"), kListSeparators);
+        const std::vector<std::string> passwords =
+            words_of(variable(prefix + "_PASSWORDS"), kListSeparators);
         if (users.empty() || users.size() != passwords.size()) {
             return fail(
                 Errc::invalid_argument,

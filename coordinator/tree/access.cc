@@ -1,12 +1,12 @@
 #include "coordinator/tree/access.h"
 
 #include <algorithm>
-#include <charconv>
 #include <cstdint>
 #include <set>
 #include <tuple>
 
 #include "lib/base/ip_address.h"
+#include "lib/base/text.h"
 
 namespace millrace::coordinator::tree {
 
@@ -17,16 +17,6 @@ struct IpPattern {
     std::size_t bits = 0;
 };
 
-std::optional<unsigned> parse_number(std::string_view text, unsigned max) {
-    unsigned value = 0;
-    const char* end = text.data() + text.size();
-    const auto [at, error] = std::from_chars(text.data(), end, value);
-    if (text.empty() || error != std::errc() || at != end || value > max) {
-        return std::nullopt;
-    }
-    return value;
-}
-
 std::optional<IpPattern> parse_pattern(std::string_view text) {
     const std::size_t slash = text.find('/');
     auto address = parse_ip_address(text.substr(0, slash));
@@ -36,8 +26,8 @@ std::optional<IpPattern> parse_pattern(std::string_view text) {
     IpPattern pattern{.address = std::move(*address)};
     pattern.bits = pattern.address.size() * 8;
     if (slash != std::string_view::npos) {
-        const auto bits = parse_number(text.substr(slash + 1), static_cast<unsigned>(pattern.bits));
-        if (!bits) {
+        const auto bits = parse_integer<unsigned>(text.substr(slash + 1));
+        if (!bits || *bits > pattern.bits) {
             return std::nullopt;
         }
         pattern.bits = *bits;

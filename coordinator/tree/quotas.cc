@@ -2,9 +2,8 @@
 
 #include <fmt/format.h>
 
-#include <charconv>
-
 #include "lib/base/check.h"
+#include "lib/base/text.h"
 
 namespace millrace::coordinator::tree {
 
@@ -39,14 +38,11 @@ QuotaFigures QuotaFigures::parse(std::string_view text) {
         if (equals == std::string_view::npos) {
             return {};
         }
-        const std::string_view digits = pair.substr(equals + 1);
-        std::int64_t value = 0;
-        const auto [at, error] =
-            std::from_chars(digits.data(), digits.data() + digits.size(), value);
-        if (error != std::errc() || at != digits.data() + digits.size()) {
+        const auto value = parse_integer<std::int64_t>(pair.substr(equals + 1));
+        if (!value) {
             return {};
         }
-        figures.x_values.insert_or_assign(std::string(pair.substr(0, equals)), value);
+        figures.x_values.insert_or_assign(std::string(pair.substr(0, equals)), *value);
     }
     return figures;
 }

@@ -31,7 +31,4 @@ inline std::string to_text(BytesView bytes) {
 // Lower-case hexadecimal digits, two for each byte.
 std::string to_hex(BytesView bytes);
 
-// Reads hexadecimal digits; blanks between them are skipped. Other characters and odd counts give an empty result.
-Bytes from_hex(std::string_view digits);
-
 }  // namespace millrace

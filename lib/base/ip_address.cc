@@ -4,22 +4,13 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
+
+#include "lib/base/text.h"
 
 namespace millrace {
 namespace {
 
 constexpr std::size_t kIpv6Bytes = 16;
-
-std::optional<unsigned> parse_address_part(std::string_view text, unsigned max, int base = 10) {
-    unsigned value = 0;
-    const char* end = text.end();
-    const auto [at, error] = std::from_chars(text.begin(), end, value, base);
-    if (text.empty() || error != std::errc() || at != end || value > max) {
-        return std::nullopt;
-    }
-    return value;
-}
 
 std::optional<IpAddress> parse_ipv4(std::string_view text) {
     IpAddress address;
@@ -28,11 +19,11 @@ std::optional<IpAddress> parse_ipv4(std::string_view text) {
         if (dot == std::string_view::npos) {
             return std::nullopt;
         }
-        const auto value = parse_address_part(text.substr(0, dot), 255);
+        const auto value = parse_integer<std::uint8_t>(text.substr(0, dot));
         if (!value) {
             return std::nullopt;
         }
-        address.push_back(static_cast<std::uint8_t>(*value));
+        address.push_back(*value);
         text.remove_prefix(std::min(dot + 1, text.size()));
     }
     return address;
@@ -52,7 +43,7 @@ std::optional<IpAddress> parse_ipv6_groups(std::string_view text) {
             bytes.insert(bytes.end(), tail->begin(), tail->end());
             return bytes;
         }
-        const auto value = parse_address_part(group, 0xffff, 16);
+        const auto value = parse_integer<std::uint16_t>(group, 16);
         if (!value || colon + 1 == text.size()) {
             return std::nullopt;
         }

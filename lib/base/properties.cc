@@ -3,11 +3,11 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <map>
 #include <optional>
 
 #include "lib/base/saved_text.h"
+#include "lib/base/text.h"
 #include "lib/base/unicode.h"
 
 namespace millrace {
@@ -26,12 +26,7 @@ std::string_view without_leading_blanks(std::string_view text) {
 
 // The four digits behind "\u"; nothing when they are not four hexadecimal digits.
 std::optional<std::uint32_t> code_unit(std::string_view digits) {
-    std::uint32_t unit = 0;
-    const char* const begin = digits.data();
-    const char* const end = begin + digits.size();
-    const auto [at, error] = std::from_chars(begin, end, unit, 16);
-    return digits.size() == 4 && error == std::errc() && at == end ? std::optional(unit)
-                                                                   : std::nullopt;
+    return digits.size() == 4 ? parse_integer<std::uint32_t>(digits, 16) : std::nullopt;
 }
 
 bool is_high_surrogate(std::uint32_t unit) {

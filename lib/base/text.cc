@@ -1,5 +1,7 @@
 #include "lib/base/text.h"
 
+#include <algorithm>
+
 namespace millrace {
 namespace {
 
@@ -37,6 +39,18 @@ std::vector<std::string_view> split_text(std::string_view text, char separator,
     }
     parts.push_back(text);
     return parts;
+}
+
+std::vector<std::string> words_of(std::string_view text, std::string_view separators) {
+    std::vector<std::string> words;
+    while (!text.empty()) {
+        const std::size_t end = std::min(text.find_first_of(separators), text.size());
+        if (end > 0) {
+            words.emplace_back(text.substr(0, end));
+        }
+        text.remove_prefix(std::min(end + 1, text.size()));
+    }
+    return words;
 }
 
 std::string lower_case(std::string_view text) {

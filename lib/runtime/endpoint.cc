@@ -1,8 +1,7 @@
 #include <fmt/format.h>
 
-#include <charconv>
-
 #include "lib/base/ip_address.h"
+#include "lib/base/text.h"
 #include "lib/runtime/network.h"
 
 namespace millrace::runtime {
@@ -31,13 +30,11 @@ Result<Endpoint> Endpoint::parse(std::string_view text) {
     if (has_odd || has_colon != bracketed || (bracketed && host.empty())) {
         return wrong();
     }
-    std::uint16_t port = 0;
-    const char* const end = digits.data() + digits.size();
-    const auto [stop, error] = std::from_chars(digits.data(), end, port);
-    if (digits.empty() || error != std::errc() || stop != end) {
+    const auto port = parse_integer<std::uint16_t>(digits);
+    if (!port) {
         return wrong();
     }
-    return Endpoint{std::string(host), port};
+    return Endpoint{std::string(host), *port};
 }
 
 }  // namespace millrace::runtime

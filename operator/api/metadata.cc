@@ -2,21 +2,11 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <chrono>
 
+#include "lib/base/text.h"
+
 namespace millrace::kube_operator::api {
-namespace {
-
-std::optional<int> number_at(std::string_view text, std::size_t from, std::size_t count) {
-    int value = 0;
-    const char* first = text.data() + from;
-    const auto read = std::from_chars(first, first + count, value);
-    return read.ec == std::errc() && read.ptr == first + count ? std::optional(value)
-                                                               : std::nullopt;
-}
-
-}  // namespace
 
 std::optional<WallTime> parse_time(std::string_view text) {
     constexpr std::size_t kShortest = 20;
@@ -26,7 +16,8 @@ std::optional<WallTime> parse_time(std::string_view text) {
     std::array<int, 6> parts{};
     constexpr std::array<std::size_t, 6> kStarts = {0, 5, 8, 11, 14, 17};
     for (std::size_t i = 0; i < parts.size(); ++i) {
-        const std::optional<int> value = number_at(text, kStarts[i], i == 0 ? 4 : 2);
+        const std::optional<int> value =
+            parse_integer<int>(text.substr(kStarts[i], i == 0 ? 4 : 2));
         if (!value) {
             return std::nullopt;
         }

@@ -10,6 +10,7 @@
 #include "lib/zk/connect.h"
 #include "tests/fuzz/fuzz_input.h"
 #include "tests/support/admin_pages.h"
+#include "tests/support/hex.h"
 #include "tests/support/manual_loop.h"
 #include "tests/support/memory_file_system.h"
 #include "tests/support/wire_network.h"

@@ -7,6 +7,7 @@
 
 #include "lib/base/bytes.h"
 #include "lib/base/check.h"
+#include "tests/support/hex.h"
 #include "tests/support/source_directory.h"
 
 namespace millrace::testing {

@@ -2,50 +2,23 @@
 
 #include <fmt/format.h>
 
-#include <charconv>
 #include <limits>
 
 #include "broker/journal/journal_directory.h"
 #include "broker/log/format/file_names.h"
 #include "lib/base/log.h"
 #include "lib/base/properties.h"
+#include "lib/base/text.h"
 #include "lib/runtime/file_rights.h"
 
 namespace millrace::broker::log {
-
-namespace {
-
-std::vector<std::string> words_of(std::string_view line) {
-    std::vector<std::string> words;
-    std::size_t from = 0;
-    while (from < line.size()) {
-        const std::size_t blank = line.find_first_of(" \t\r", from);
-        const std::size_t to = blank == std::string_view::npos ? line.size() : blank;
-        if (to > from) {
-            words.emplace_back(line.substr(from, to - from));
-        }
-        from = to + 1;
-    }
-    return words;
-}
-
-}  // namespace
-
-std::optional<std::int64_t> parse_decimal(std::string_view text) {
-    std::int64_t value = 0;
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-    if (error != std::errc{} || end != text.data() + text.size()) {
-        return std::nullopt;
-    }
-    return value;
-}
 
 Result<std::vector<std::vector<std::string>>> checkpoint_lines(std::string_view text,
                                                                std::size_t words) {
     std::vector<std::vector<std::string>> lines;
     for (std::size_t from = 0; from < text.size();) {
         const std::size_t end = std::min(text.find('\n', from), text.size());
-        std::vector<std::string> line = words_of(text.substr(from, end - from));
+        std::vector<std::string> line = words_of(text.substr(from, end - from), " \t\r");
         if (!line.empty()) {
             lines.push_back(std::move(line));
         }
@@ -55,7 +28,7 @@ Result<std::vector<std::vector<std::string>>> checkpoint_lines(std::string_view 
         return lines;
     }
     if (lines.size() < 2 || lines[0] != std::vector<std::string>{"0"} || lines[1].size() != 1 ||
-        parse_decimal(lines[1][0]) != static_cast<std::int64_t>(lines.size() - 2)) {
+        parse_integer<std::int64_t>(lines[1][0]) != static_cast<std::int64_t>(lines.size() - 2)) {
         return fail(Errc::malformed, "a checkpoint without a right version and count");
     }
     lines.erase(lines.begin(), lines.begin() + 2);
@@ -89,8 +62,8 @@ std::string encode_offset_checkpoint(const OffsetCheckpoint& offsets) {
 Result<OffsetCheckpoint> decode_offset_checkpoint(std::string_view text) {
     OffsetCheckpoint offsets;
     for (const std::vector<std::string>& line : TRY(checkpoint_lines(text, 3))) {
-        const auto partition = parse_decimal(line[1]);
-        const auto offset = parse_decimal(line[2]);
+        const auto partition = parse_integer<std::int64_t>(line[1]);
+        const auto offset = parse_integer<std::int64_t>(line[2]);
         if (!partition || !offset || *partition < 0 ||
             *partition > std::numeric_limits<std::int32_t>::max()) {
             return fail(Errc::malformed, "a checkpoint line that is not: topic partition offset");
@@ -184,11 +157,7 @@ std::string encode_partition_metadata(const kafka::Uuid& topic_id) {
 }
 
 Result<kafka::Uuid> decode_partition_metadata(std::string_view text) {
-    const std::vector<std::string> words = words_of([&] {
-        std::string flat(text);
-        std::ranges::replace(flat, '\n', ' ');
-        return flat;
-    }());
+    const std::vector<std::string> words = words_of(text, " \t\r\n");
     if (words.size() != 4 || words[0] != "version:" || words[1] != "0" || words[2] != "topic_id:") {
         return fail(Errc::malformed, "partition.metadata does not follow its format");
     }
@@ -214,7 +183,7 @@ Result<MetaProperties> decode_meta_properties(std::string_view text) {
     MetaProperties meta;
     for (const Property& property : TRY(parse_properties(journal::without_mark(text)))) {
         if (property.key == "broker.id") {
-            const auto id = parse_decimal(property.value);
+            const auto id = parse_integer<std::int64_t>(property.value);
             if (!id || *id < 0 || *id > std::numeric_limits<std::int32_t>::max()) {
                 return fail(Errc::malformed, "meta.properties: broker.id is no id");
             }

@@ -35,7 +35,6 @@ using OffsetCheckpoint = std::map<TopicPartition, std::int64_t>;
 // The lines behind version and count, split at blanks into so many words. Errors: malformed.
 Result<std::vector<std::vector<std::string>>> checkpoint_lines(std::string_view text,
                                                                std::size_t words);
-std::optional<std::int64_t> parse_decimal(std::string_view text);
 
 // "0", count, "topic partition offset" a line. An empty text is an empty checkpoint.
 // Builds the text of such a file. A partition must be added only once.

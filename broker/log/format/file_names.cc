@@ -3,9 +3,9 @@
 #include <fmt/format.h>
 
 #include <array>
-#include <charconv>
 
 #include "lib/base/bytes.h"
+#include "lib/base/text.h"
 
 namespace millrace::broker::log {
 
@@ -20,12 +20,8 @@ constexpr std::string_view kFutureFolderSuffix = "-future";
 
 template <class Integer>
 std::optional<Integer> parse_number(std::string_view text) {
-    Integer value = 0;
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-    if (error != std::errc{} || end != text.data() + text.size() || value < 0) {
-        return std::nullopt;
-    }
-    return value;
+    const auto value = parse_integer<Integer>(text);
+    return value && *value >= 0 ? value : std::nullopt;
 }
 
 std::string unique_folder_name(const TopicPartition& partition, const kafka::Uuid& unique,

@@ -6,6 +6,7 @@
 
 #include "broker/log/format/checkpoints.h"
 #include "lib/base/check.h"
+#include "lib/base/text.h"
 
 namespace millrace::broker::log {
 
@@ -107,8 +108,8 @@ std::string encode_leader_epochs(const LeaderEpochs& epochs) {
 Result<LeaderEpochs> decode_leader_epochs(std::string_view text) {
     LeaderEpochs epochs;
     for (const std::vector<std::string>& line : TRY(checkpoint_lines(text, 2))) {
-        const auto epoch = parse_decimal(line[0]);
-        const auto start = parse_decimal(line[1]);
+        const auto epoch = parse_integer<std::int64_t>(line[0]);
+        const auto start = parse_integer<std::int64_t>(line[1]);
         const bool rises =
             epochs.entries().empty() || (epoch && start && *epoch > epochs.entries().back().epoch &&
                                          *start > epochs.entries().back().start_offset);

@@ -4,11 +4,11 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 
 #include "cli/kafka/admin/admin_tool.h"
 #include "cli/kafka/connection/kafka_connection.h"
 #include "lib/base/java_values.h"
+#include "lib/base/text.h"
 
 namespace millrace::cli {
 namespace {
@@ -119,12 +119,11 @@ std::optional<std::string> missing_argument(const Options& options) {
 }
 
 Result<std::int32_t> parse_broker(std::string_view text) {
-    std::int32_t broker = 0;
-    const auto [at, error] = std::from_chars(text.data(), text.data() + text.size(), broker);
-    if (error != std::errc{} || at != text.data() + text.size()) {
+    const auto broker = parse_integer<std::int32_t>(text);
+    if (!broker) {
         return invalid("For input string: \"{}\"", text);
     }
-    return broker;
+    return *broker;
 }
 
 // Cuts the next part off the text.

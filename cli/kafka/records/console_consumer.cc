@@ -4,13 +4,13 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 
 #include "cli/kafka/connection/kafka_connection.h"
 #include "cli/kafka/records/consumer_run.h"
 #include "cli/kafka/records/load_tools.h"
 #include "cli/kafka/records/record_output.h"
 #include "cli/kafka/records/record_printer.h"
+#include "lib/base/text.h"
 
 namespace millrace::cli {
 namespace {
@@ -154,9 +154,8 @@ Result<std::int64_t> start_offset(const Options& options) {
     if (text == "latest") {
         return kLatestTimestamp;
     }
-    std::int64_t offset = -1;
-    const auto [at, error] = std::from_chars(text.data(), text.data() + text.size(), offset);
-    if (error != std::errc{} || at != text.data() + text.size() || offset < 0) {
+    const std::int64_t offset = parse_integer<std::int64_t>(text).value_or(-1);
+    if (offset < 0) {
         return fail(Errc::invalid_argument,
                     fmt::format("The provided offset value '{}' is incorrect. Valid values are "
                                 "'earliest', 'latest', or a non-negative long.",

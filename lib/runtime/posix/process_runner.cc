@@ -10,7 +10,6 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <filesystem>
 #include <map>
 #include <mutex>
@@ -18,6 +17,7 @@
 #include <thread>
 
 #include "lib/base/check.h"
+#include "lib/base/text.h"
 #include "lib/runtime/posix/owned_descriptor.h"
 #include "lib/runtime/posix/posix_error.h"
 #include "lib/runtime/process.h"
@@ -71,11 +71,8 @@ std::vector<int> all_pids() {
     std::vector<int> pids;
     std::error_code error;
     for (const auto& entry : std::filesystem::directory_iterator("/proc", error)) {
-        const std::string name = entry.path().filename();
-        int pid = 0;
-        const auto [end, wrong] = std::from_chars(name.data(), name.data() + name.size(), pid);
-        if (wrong == std::errc() && end == name.data() + name.size()) {
-            pids.push_back(pid);
+        if (const auto pid = parse_integer<int>(entry.path().filename().string())) {
+            pids.push_back(*pid);
         }
     }
     return pids;

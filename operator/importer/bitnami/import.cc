@@ -6,6 +6,7 @@
 #include <set>
 #include <utility>
 
+#include "lib/base/text.h"
 #include "operator/importer/bitnami/kafka.h"
 #include "operator/importer/bitnami/settings.h"
 #include "operator/importer/bitnami/zookeeper.h"

@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "lib/base/collections.h"
+#include "lib/base/text.h"
 #include "operator/api/kinds.h"
 #include "operator/importer/conversion/sizes.h"
 #include "operator/kube/json_text.h"
@@ -48,18 +49,6 @@ void keep_file_owner(const json& pod, const json& container, json& spec) {
 }
 
 }  // namespace
-
-std::vector<std::string> words_of(std::string_view list, std::string_view separators) {
-    std::vector<std::string> words;
-    while (!list.empty()) {
-        const std::size_t end = std::min(list.find_first_of(separators), list.size());
-        if (end > 0) {
-            words.emplace_back(list.substr(0, end));
-        }
-        list.remove_prefix(std::min(end + 1, list.size()));
-    }
-    return words;
-}
 
 std::string value_of(const Settings& settings, const std::string& key,
                      const std::string& otherwise) {

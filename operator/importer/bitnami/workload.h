@@ -88,7 +88,4 @@ class Workload {
 std::string value_of(const Settings& settings, const std::string& key,
                      const std::string& otherwise = "");
 
-// The words of a list, without empty ones.
-std::vector<std::string> words_of(std::string_view list, std::string_view separators);
-
 }  // namespace millrace::kube_operator::bitnami

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <nlohmann/json.hpp>
 #include <optional>
 
@@ -21,11 +20,8 @@ constexpr std::int64_t kDefaultRangeEnd = 999;
 constexpr std::int64_t kSpareIds = 100;  // a pool has at most this many brokers
 
 std::optional<std::int64_t> read_id(std::string_view text) {
-    text = trim_text(text);
-    std::int32_t id = 0;
-    const auto read = std::from_chars(text.data(), text.data() + text.size(), id);
-    const bool is_id = read.ec == std::errc() && read.ptr == text.data() + text.size() && id >= 0;
-    return is_id ? std::optional<std::int64_t>(id) : std::nullopt;
+    const std::int32_t id = parse_integer<std::int32_t>(trim_text(text)).value_or(-1);
+    return id >= 0 ? std::optional<std::int64_t>(id) : std::nullopt;
 }
 
 // The ranges of an annotation such as "[3, 10-20, 9-5]". Empty if it is not of that form.

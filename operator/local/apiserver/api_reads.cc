@@ -1,6 +1,7 @@
 // GET, LIST, WATCH and logs of ApiCore.
 #include <nlohmann/json.hpp>
 
+#include "lib/base/text.h"
 #include "operator/api/metadata.h"
 #include "operator/kube/json_text.h"
 #include "operator/local/apiserver/api_call.h"
@@ -23,7 +24,7 @@ TableObjects rows_of(const std::string& include) {
 ApiResult<std::optional<WallTime>> log_since(const std::string& seconds, const std::string& time,
                                              WallTime now) {
     constexpr std::int64_t kMillisPerSecond = 1000;
-    const std::optional<std::int64_t> age = decimal_number<std::int64_t>(seconds);
+    const std::optional<std::int64_t> age = parse_integer<std::int64_t>(seconds);
     const std::optional<WallTime> moment = time.empty() ? std::nullopt : api::parse_time(time);
     const bool wrong =
         (!seconds.empty() && (!age || *age < 1)) || (!time.empty() && !moment) || (age && moment);
@@ -123,7 +124,7 @@ ApiResult<ApiOutcome> ApiCore::watch(const Call& call) const {
     start.name_space = call.path.name_space;
     start.selection = API_TRY(selection(call));
     start.resource_version = call.query("resourceVersion");
-    if (!start.resource_version.empty() && !decimal_number<std::int64_t>(start.resource_version)) {
+    if (!start.resource_version.empty() && !parse_integer<std::int64_t>(start.resource_version)) {
         return refuse(bad_request("invalid resource version " + start.resource_version));
     }
     start.form = call.form;
@@ -134,7 +135,7 @@ ApiResult<ApiOutcome> ApiCore::watch(const Call& call) const {
         start.initial_events_end = start.bookmarks;
     }
     start.timeout_seconds = std::clamp<std::int64_t>(
-        decimal_number<std::int64_t>(call.query("timeoutSeconds")).value_or(kTimeoutDefault), 1,
+        parse_integer<std::int64_t>(call.query("timeoutSeconds")).value_or(kTimeoutDefault), 1,
         kTimeoutMax);
     return start;
 }
@@ -169,8 +170,8 @@ ApiResult<ApiOutcome> ApiCore::log(const Call& call) const {
     start.follow = call.flag("follow");
     start.timestamps = call.flag("timestamps");
     start.since = API_TRY(log_since(call.query("sinceSeconds"), call.query("sinceTime"), call.now));
-    start.tail_lines = decimal_number<std::int64_t>(call.query("tailLines"));
-    start.limit_bytes = decimal_number<std::int64_t>(call.query("limitBytes")).value_or(0);
+    start.tail_lines = parse_integer<std::int64_t>(call.query("tailLines"));
+    start.limit_bytes = parse_integer<std::int64_t>(call.query("limitBytes")).value_or(0);
     return start;
 }
 

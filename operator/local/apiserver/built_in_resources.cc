@@ -142,11 +142,6 @@ constexpr auto kSelectable = std::to_array<std::pair<std::string_view, std::stri
     {"Secret", "type"},
 });
 
-std::vector<std::string> words_of(std::string_view text) {
-    const std::vector<std::string_view> words = split_text(text, ' ');
-    return {words.begin(), text.empty() ? words.begin() : words.end()};
-}
-
 std::vector<PrinterColumn> columns_of(std::string_view kind) {
     std::vector<PrinterColumn> columns;
     // The columns of an Event begin with its age, and its name comes last.
@@ -181,12 +176,12 @@ std::vector<ResourceInfo> built_in_resources() {
         info.handling = (row.traits & kAbsent) != 0   ? Handling::absent
                         : (row.traits & kReview) != 0 ? Handling::review
                                                       : Handling::stored;
-        info.short_names = words_of(row.short_names);
-        info.categories = words_of(row.categories);
+        info.short_names = words_of(row.short_names, " ");
+        info.categories = words_of(row.categories, " ");
         info.columns = columns_of(info.kind);
         for (const auto& [kind, fields] : kSelectable) {
             if (kind == info.kind) {
-                info.selectable = words_of(fields);
+                info.selectable = words_of(fields, " ");
             }
         }
     }

@@ -2,6 +2,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "lib/base/text.h"
 #include "operator/kube/json_text.h"
 #include "operator/local/apiserver/request_path.h"
 
@@ -12,7 +13,7 @@ namespace {
 ApiResult<PageRequest> read_token(const std::string& token, const std::string& resource) {
     const std::size_t colon = token.find(':');
     const std::size_t slash = token.find('/');
-    const auto revision = decimal_number<std::uint64_t>(token.substr(0, colon));
+    const auto revision = parse_integer<std::uint64_t>(token.substr(0, colon));
     if (!revision || colon == std::string::npos || slash == std::string::npos || slash < colon) {
         return refuse(bad_request("continue key is not valid: " + token));
     }
@@ -36,7 +37,7 @@ ApiResult<PageRequest> read_page(const std::map<std::string, std::string>& query
                      "list result. Start a new list without the continue parameter."));
         }
     } else if (!version.empty()) {
-        const auto asked = decimal_number<std::uint64_t>(version);
+        const auto asked = parse_integer<std::uint64_t>(version);
         if (!asked) {
             return refuse(bad_request("invalid resource version " + version));
         }
@@ -50,7 +51,7 @@ ApiResult<PageRequest> read_page(const std::map<std::string, std::string>& query
     }
     const std::string limit = value_or_empty(query, "limit");
     if (!limit.empty()) {
-        const auto count = decimal_number<std::uint64_t>(limit);
+        const auto count = parse_integer<std::uint64_t>(limit);
         if (!count) {
             return refuse(bad_request("invalid limit " + limit));
         }

@@ -1,7 +1,6 @@
 // URLs and headers of requests, taken apart. Pure.
 #pragma once
 
-#include <charconv>
 #include <map>
 #include <optional>
 #include <string>
@@ -28,15 +27,6 @@ std::vector<std::string> split_segments(std::string_view path);
 // The value of a header or of a query parameter, or an empty string if it is absent.
 std::string value_or_empty(const std::map<std::string, std::string>& values,
                            const std::string& name);
-
-// Returns nullopt unless the whole text is a decimal number that fits the type.
-template <class Number>
-std::optional<Number> decimal_number(std::string_view text) {
-    Number value = 0;
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-    return error == std::errc() && end == text.data() + text.size() ? std::optional(value)
-                                                                    : std::nullopt;
-}
 
 // The form in which a client wants its answer.
 enum class AnswerForm { json, table, partial, discovery, none };

@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include "lib/base/log.h"
+#include "lib/base/text.h"
 #include "operator/kube/json_text.h"
 #include "operator/local/apiserver/request_path.h"
 
@@ -51,10 +52,10 @@ std::string address_for(const Store& store, std::uint16_t port) {
 
 std::optional<ForwardedPort> ForwardedPort::parse(std::string_view text) {
     const std::size_t colon = text.find(':');
-    const auto local = decimal_number<std::uint16_t>(text.substr(0, colon));
+    const auto local = parse_integer<std::uint16_t>(text.substr(0, colon));
     const auto pod = colon == std::string_view::npos
                          ? local
-                         : decimal_number<std::uint16_t>(text.substr(colon + 1));
+                         : parse_integer<std::uint16_t>(text.substr(colon + 1));
     const ForwardedPort port{local.value_or(0), pod.value_or(0)};
     return port.local != 0 && port.pod != 0 ? std::optional(port) : std::nullopt;
 }

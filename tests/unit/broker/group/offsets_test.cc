@@ -1,6 +1,7 @@
 // Committed offsets: what a commit writes, when it counts, what forgets it.
 #include "broker/group/coordinator.h"
 #include "tests/support/fixed_cluster.h"
+#include "tests/support/hex.h"
 
 namespace offsets_test {
 

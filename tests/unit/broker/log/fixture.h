@@ -16,6 +16,7 @@
 #include "broker/log/partition/log_retention.h"
 #include "broker/log/partition/partition_log.h"
 #include "lib/kafka/record.h"
+#include "tests/support/hex.h"
 #include "tests/support/log_reader.h"
 #include "tests/support/manual_loop.h"
 #include "tests/support/memory_file_system.h"

@@ -4,6 +4,7 @@
 #include "broker/log/format/file_names.h"
 #include "broker/log/format/leader_epochs.h"
 #include "broker/log/format/producer_state.h"
+#include "tests/support/hex.h"
 #include "tests/unit/broker/log/fixture.h"
 
 namespace formats_test {

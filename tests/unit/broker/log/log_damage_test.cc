@@ -2,6 +2,7 @@
 #include "broker/log/format/batch_header.h"
 #include "broker/log/format/file_names.h"
 #include "lib/kafka/message_set.h"
+#include "tests/support/hex.h"
 #include "tests/unit/broker/log/fixture.h"
 
 namespace log_damage_test {

@@ -1,6 +1,7 @@
 // Appending to a partition and reading from it.
 #include "broker/log/format/batch_header.h"
 #include "lib/kafka/message_set.h"
+#include "tests/support/hex.h"
 #include "tests/unit/broker/log/fixture.h"
 
 namespace partition_log_test {

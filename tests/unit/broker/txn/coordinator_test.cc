@@ -2,6 +2,7 @@
 #include <catch2/catch.hpp>
 
 #include "broker/txn/coordinator.h"
+#include "tests/support/hex.h"
 
 namespace coordinator_test {
 

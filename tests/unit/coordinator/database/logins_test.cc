@@ -5,6 +5,7 @@
 #include "coordinator/quorum/quorum_login.h"
 #include "lib/sasl/digest_md5.h"
 #include "lib/sasl/kerberos_rules.h"
+#include "tests/support/hex.h"
 
 namespace millrace::coordinator::server::logins_test {
 namespace {

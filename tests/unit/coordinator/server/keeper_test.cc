@@ -2,6 +2,7 @@
 #include "coordinator/clients/keeper.h"
 
 #include "coordinator/tree/prepare.h"
+#include "tests/support/hex.h"
 #include "tests/unit/coordinator/server/fixture.h"
 
 namespace millrace::coordinator::server::keeper_test {

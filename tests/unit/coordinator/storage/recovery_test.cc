@@ -7,6 +7,7 @@
 #include "coordinator/storage/txn_log_writer.h"
 #include "coordinator/storage/unfinished_snapshot.h"
 #include "tests/support/golden_file.h"
+#include "tests/support/hex.h"
 #include "tests/support/manual_loop.h"
 #include "tests/support/memory_file_system.h"
 #include "tests/support/silent_network.h"

@@ -4,6 +4,7 @@
 #include "coordinator/storage/snapshot_writer.h"
 #include "coordinator/storage/txn_log_writer.h"
 #include "tests/support/golden_file.h"
+#include "tests/support/hex.h"
 #include "tests/support/manual_loop.h"
 #include "tests/support/silent_network.h"
 #include "tests/unit/coordinator/storage/history.h"

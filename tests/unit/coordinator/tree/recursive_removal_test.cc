@@ -1,5 +1,6 @@
 // The limits of Keeper's recursive removal, and its effect on quotas.
 #include "coordinator/tree/keeper_protocol.h"
+#include "tests/support/hex.h"
 #include "tests/unit/coordinator/tree/world.h"
 
 namespace millrace::coordinator::tree::recursive_removal_test {

@@ -3,6 +3,7 @@
 
 #include "coordinator/zab/quorum_view.h"
 #include "tests/support/golden_file.h"
+#include "tests/support/hex.h"
 
 namespace notification_test {
 

@@ -6,6 +6,7 @@
 #include "coordinator/zab/zxid.h"
 #include "lib/zk/op_code.h"
 #include "tests/support/golden_file.h"
+#include "tests/support/hex.h"
 
 namespace packets_test {
 

@@ -2,6 +2,7 @@
 #include "tests/golden/codegen/probe.h"
 #include "tests/golden/codegen/samples.h"
 #include "tests/support/codec_probe.h"
+#include "tests/support/hex.h"
 
 namespace millrace::kafka::emitted_test {
 namespace {

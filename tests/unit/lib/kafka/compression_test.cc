@@ -2,6 +2,7 @@
 
 #include "lib/base/random.h"
 #include "lib/kafka/compression.h"
+#include "tests/support/hex.h"
 
 namespace compression_test {
 

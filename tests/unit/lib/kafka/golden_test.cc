@@ -9,6 +9,7 @@
 #include "lib/kafka/request_frame.h"
 #include "lib/kafka/response_of.h"
 #include "lib/kafka/versioned.h"
+#include "tests/support/hex.h"
 #include "tests/support/source_directory.h"
 
 namespace golden_test {

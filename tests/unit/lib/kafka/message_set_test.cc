@@ -4,6 +4,7 @@
 #include <catch2/catch.hpp>
 
 #include "lib/kafka/lz4_header.h"
+#include "tests/support/hex.h"
 
 namespace message_set_test {
 

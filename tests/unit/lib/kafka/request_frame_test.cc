@@ -6,6 +6,7 @@
 #include "lib/kafka/response_of.h"
 #include "lib/kafka/unwritable.h"
 #include "lib/kafka/versioned.h"
+#include "tests/support/hex.h"
 
 namespace request_frame_test {
 

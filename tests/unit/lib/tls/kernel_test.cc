@@ -2,6 +2,7 @@
 #include "lib/runtime/kernel_tls.h"
 #include "lib/tls/openssl.h"
 #include "lib/tls/stream.h"
+#include "tests/support/hex.h"
 #include "tests/support/manual_loop.h"
 #include "tests/support/memory_file_system.h"
 #include "tests/support/wire_network.h"

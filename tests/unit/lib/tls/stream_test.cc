@@ -3,6 +3,7 @@
 #include "lib/runtime/posix/thread_disk_pool.h"
 #include "lib/runtime/threaded_network.h"
 #include "lib/tls/network.h"
+#include "tests/support/hex.h"
 #include "tests/unit/lib/runtime/frame_echo.h"
 #include "tests/unit/lib/runtime/turns.h"
 #include "tests/unit/lib/tls/fixture.h"

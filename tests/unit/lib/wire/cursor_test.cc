@@ -1,5 +1,6 @@
 #include "lib/wire/reader.h"
 #include "lib/wire/writer.h"
+#include "tests/support/hex.h"
 
 namespace millrace::wire::cursor_test {
 

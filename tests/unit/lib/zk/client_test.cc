@@ -1,6 +1,7 @@
 #include "lib/zk/client.h"
 #include "lib/sasl/digest_md5.h"
 #include "lib/zk/multi.h"
+#include "tests/support/hex.h"
 #include "tests/support/manual_loop.h"
 #include "tests/support/scripted_network.h"
 #include "tests/support/zk_frames.h"

@@ -3,6 +3,7 @@
 #include "lib/zk/error_code.h"
 #include "lib/zk/op_code.h"
 #include "lib/zk/zookeeper.h"
+#include "tests/support/hex.h"
 
 namespace millrace::zk::codes_test {
 namespace {

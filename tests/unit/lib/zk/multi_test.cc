@@ -1,5 +1,7 @@
 #include "lib/zk/multi.h"
 
+#include "tests/support/hex.h"
+
 namespace millrace::zk::multi_test {
 namespace {
 

@@ -1,6 +1,7 @@
 // The first frames of a connection, and the password of a session.
 #include "lib/zk/connect.h"
 #include "lib/zk/session_password.h"
+#include "tests/support/hex.h"
 
 namespace millrace::zk::session_test {
 namespace {

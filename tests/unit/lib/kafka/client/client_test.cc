@@ -4,6 +4,7 @@
 #include "lib/kafka/error_code.h"
 #include "lib/sasl/plain.h"
 #include "tests/support/fake_brokers.h"
+#include "tests/support/hex.h"
 
 namespace client_test {
 
