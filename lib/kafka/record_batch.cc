@@ -14,7 +14,6 @@ namespace {
 
 // Where the fields of a batch lie; those that only BatchView reads stand there.
 constexpr std::size_t kLengthAt = 8;
-constexpr std::size_t kLeaderEpochAt = 12;
 constexpr std::size_t kMagicAt = 16;
 constexpr std::size_t kMaxTimestampAt = 35;
 constexpr std::size_t kProducerIdAt = 43;
@@ -152,16 +151,6 @@ bool BatchReader::next() {
     x_batch = *batch;
     x_rest = x_rest.subspan(batch->size());
     return true;
-}
-
-void set_base_offset(std::span<std::byte> batch, Offset offset) {
-    CHECK(batch.size() >= kBatchHeaderSize, "a whole header is there");
-    store(batch, 0, offset.value());
-}
-
-void set_partition_leader_epoch(std::span<std::byte> batch, LeaderEpoch epoch) {
-    CHECK(batch.size() >= kBatchHeaderSize, "a whole header is there");
-    store(batch, kLeaderEpochAt, epoch.value());
 }
 
 void set_producer(std::span<std::byte> batch, ProducerId producer, ProducerEpoch epoch,

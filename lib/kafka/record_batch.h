@@ -111,10 +111,6 @@ class BatchReader {
     Status x_status;
 };
 
-// Fields that a leader sets without touching the checksum. batch holds a whole header of magic 2.
-void set_base_offset(std::span<std::byte> batch, Offset offset);
-void set_partition_leader_epoch(std::span<std::byte> batch, LeaderEpoch epoch);
-
 // Sets whose batch it is and the checksum anew; batch is a whole batch of magic 2.
 void set_producer(std::span<std::byte> batch, ProducerId producer, ProducerEpoch epoch,
                   std::int32_t base_sequence);

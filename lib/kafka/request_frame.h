@@ -57,14 +57,6 @@ wire::Writer response_frame(const RequestHeader& to, const Response& response) {
     return frame;
 }
 
-template <class Request>
-Bytes request_frame(const RequestHeader& header, const Request& request) {
-    wire::Writer frame = begin_request(header);
-    request.encode(frame, header.version);
-    finish_frame(frame);
-    return frame.take();
-}
-
 struct ResponseFrame {
     std::int32_t correlation_id = 0;
     wire::Reader body;  // borrows the frame

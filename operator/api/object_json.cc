@@ -221,14 +221,6 @@ class FieldWriter : public FieldVisitor {
 
 }  // namespace
 
-Status read_fields(std::string_view json_object, const Describe& describe) {
-    const json root = json_or_null(json_object);
-    if (!root.is_object()) {
-        return fail(Errc::malformed, "not a JSON object");
-    }
-    return read_parsed_fields(root, describe);
-}
-
 Status read_parsed_fields(const json& object, const Describe& describe) {
     FieldReader reader(object);
     describe(reader);

@@ -14,9 +14,8 @@ namespace millrace::kube_operator::api {
 
 using Describe = std::function<void(FieldVisitor&)>;
 
-// Reads one JSON object. Errors: malformed, with the path of the field.
-Status read_fields(std::string_view json_object, const Describe& describe);
-// The same for an object that is parsed already. Any other value counts as an empty object.
+// Reads one JSON object. Any other value counts as an empty object.
+// Errors: malformed, with the path of the field.
 Status read_parsed_fields(const nlohmann::json& object, const Describe& describe);
 
 // The described struct as a JSON object; absent texts, numbers and empty lists and maps are left out.

@@ -5,6 +5,7 @@
 #include "broker/replica/hand_over.h"
 #include "lib/kafka/message_set.h"
 #include "lib/kafka/record.h"
+#include "tests/support/kafka_bytes.h"
 #include "tests/support/log_reader.h"
 #include "tests/support/lone_broker.h"
 

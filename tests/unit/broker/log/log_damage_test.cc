@@ -3,6 +3,7 @@
 #include "broker/log/format/file_names.h"
 #include "lib/kafka/message_set.h"
 #include "tests/support/hex.h"
+#include "tests/support/kafka_bytes.h"
 #include "tests/unit/broker/log/fixture.h"
 
 namespace log_damage_test {

@@ -3,6 +3,7 @@
 
 #include "broker/log/format/compaction_plan.h"
 #include "lib/kafka/message_set.h"
+#include "tests/support/kafka_bytes.h"
 #include "tests/unit/broker/log/fixture.h"
 
 namespace survivors_test {

@@ -6,6 +6,7 @@
 #include "lib/kafka/response_of.h"
 #include "lib/sasl/oauth_bearer.h"
 #include "lib/sasl/plain.h"
+#include "tests/support/kafka_bytes.h"
 
 namespace millrace::broker::server::authenticator_test {
 namespace {

@@ -8,6 +8,7 @@
 #include "lib/runtime/epoll/epoll_network.h"
 #include "lib/runtime/epoll/socket.h"
 #include "lib/runtime/threaded_network.h"
+#include "tests/support/kafka_bytes.h"
 #include "tests/support/lone_broker.h"
 #include "tests/support/wire_network.h"
 #include "tests/unit/lib/runtime/turns.h"

@@ -4,6 +4,7 @@
 #include "broker/api/records/produce_scan.h"
 #include "broker/network/connection.h"
 #include "lib/kafka/record.h"
+#include "tests/support/kafka_bytes.h"
 #include "tests/support/lone_broker.h"
 #include "tests/support/wire_network.h"
 

@@ -10,6 +10,7 @@
 #include "lib/kafka/response_of.h"
 #include "lib/kafka/versioned.h"
 #include "tests/support/hex.h"
+#include "tests/support/kafka_bytes.h"
 #include "tests/support/source_directory.h"
 
 namespace golden_test {

@@ -2,6 +2,7 @@
 
 #include "lib/kafka/record.h"
 #include "lib/kafka/record_scan.h"
+#include "tests/support/kafka_bytes.h"
 
 namespace record_batch_test {
 

@@ -6,6 +6,7 @@
 #include "operator/api/kafka_topic.h"
 #include "operator/api/kinds.h"
 #include "operator/api/object_json.h"
+#include "tests/support/read_fields.h"
 
 namespace millrace::kube_operator::api::config_field_test {
 

@@ -5,6 +5,7 @@
 #include "operator/api/kafka_cluster.h"
 #include "operator/api/object_json.h"
 #include "operator/api/shared_fields.h"
+#include "tests/support/read_fields.h"
 
 namespace millrace::kube_operator::api::kinds_test {
 

@@ -5,6 +5,7 @@
 #include "operator/api/object_json.h"
 #include "operator/resources/objects.h"
 #include "operator/resources/pod_template.h"
+#include "tests/support/read_fields.h"
 
 namespace millrace::kube_operator::resources::templates_test {
 namespace {
