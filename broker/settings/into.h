@@ -23,13 +23,7 @@ Field field_from(std::string_view text, std::int64_t unit_ms) {
     if constexpr (std::is_same_v<Field, std::string>) {
         return std::string(text);
     } else if constexpr (std::is_same_v<Field, std::vector<std::string>>) {
-        std::vector<std::string> parts;
-        for (const std::string_view part : java::parse_list(text)) {
-            if (!part.empty()) {
-                parts.emplace_back(part);
-            }
-        }
-        return parts;
+        return java::list_elements(text);
     } else if constexpr (std::is_same_v<Field, bool>) {
         return text == "true";
     } else if constexpr (std::is_same_v<Field, double>) {

@@ -16,13 +16,7 @@ using Commands = std::vector<std::vector<std::string>>;
 std::vector<std::string> take_list(Variables& variables, const std::string& name) {
     std::string text = take_variable(variables, name);
     std::ranges::replace_if(text, [](char c) { return c == ';' || c == ' '; }, ',');
-    std::vector<std::string> elements;
-    for (const std::string_view element : java::parse_list(text)) {
-        if (!element.empty()) {
-            elements.emplace_back(element);
-        }
-    }
-    return elements;
+    return java::list_elements(text);
 }
 
 // A quoted string of JAAS, escaped once more as the value of a property.

@@ -23,13 +23,7 @@ bool is_below_root(std::string_view path) {
 
 QuotaFigures QuotaFigures::parse(std::string_view text) {
     QuotaFigures figures;
-    while (!text.empty()) {
-        const std::size_t end = text.find_first_of(",;");
-        std::string_view pair = text.substr(0, end);
-        text = end == std::string_view::npos ? std::string_view() : text.substr(end + 1);
-        if (pair.empty()) {
-            continue;
-        }
+    for (std::string_view pair : words_of(text, ",;")) {
         // Java's own text has one behind the bytes when more follows.
         while (pair.ends_with('=')) {
             pair.remove_suffix(1);

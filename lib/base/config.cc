@@ -17,16 +17,6 @@ namespace {
 
 constexpr std::string_view kDefault = "default";
 
-std::vector<std::string> split_list(std::string_view text) {
-    std::vector<std::string> parts;
-    for (const std::string_view part : java::parse_list(text)) {
-        if (!part.empty()) {
-            parts.emplace_back(part);
-        }
-    }
-    return parts;
-}
-
 std::string_view type_name(KeyType type) {
     switch (type) {
         case KeyType::text:
@@ -121,7 +111,7 @@ Result<std::string> read_typed(const ConfigKey& key, std::string_view text) {
         case KeyType::real:
             return read_number(key, text, java::parse_double(text));
         case KeyType::list:
-            for (const std::string& part : split_list(text)) {
+            for (const std::string& part : java::list_elements(text)) {
                 TRY(check_allowed(key, part));
             }
             return fmt::format("{}", fmt::join(java::parse_list(text), ","));
@@ -376,7 +366,7 @@ double Config::real(std::string_view key) const {
 }
 
 std::vector<std::string> Config::list(std::string_view key) const {
-    return split_list(text(key));
+    return java::list_elements(text(key));
 }
 
 std::map<std::string, ConfigValue> Config::family(std::string_view prefix) const {

@@ -6,6 +6,8 @@
 #include <cmath>
 #include <limits>
 
+#include "lib/base/text.h"
+
 namespace millrace::java {
 namespace {
 
@@ -122,17 +124,19 @@ std::optional<bool> parse_boolean(std::string_view text) {
 }
 
 std::vector<std::string_view> parse_list(std::string_view text) {
-    std::vector<std::string_view> parts;
-    text = trim(text);
-    while (!text.empty()) {
-        const std::size_t comma = text.find(',');
-        parts.push_back(trim(text.substr(0, comma)));
-        if (comma == std::string_view::npos) {
-            break;
-        }
-        text.remove_prefix(comma + 1);
-        if (text.empty()) {
-            parts.emplace_back();
+    if (trim(text).empty()) {
+        return {};
+    }
+    std::vector<std::string_view> parts = split_text(text, ',');
+    std::ranges::transform(parts, parts.begin(), trim);
+    return parts;
+}
+
+std::vector<std::string> list_elements(std::string_view text) {
+    std::vector<std::string> parts;
+    for (const std::string_view part : parse_list(text)) {
+        if (!part.empty()) {
+            parts.emplace_back(part);
         }
     }
     return parts;

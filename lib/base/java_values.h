@@ -29,6 +29,8 @@ std::optional<bool> parse_boolean(std::string_view text);
 
 // ConfigDef's lists: elements between commas, each trimmed; an empty text is an empty list.
 std::vector<std::string_view> parse_list(std::string_view text);
+// The same without the empty elements.
+std::vector<std::string> list_elements(std::string_view text);
 
 // Numbers as toString() writes them: 5, 0.5, 1.0, 1.0E10.
 std::string to_text(std::int32_t value);

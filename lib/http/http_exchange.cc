@@ -7,6 +7,7 @@
 
 #include <chrono>
 
+#include "lib/base/text.h"
 #include "lib/runtime/network.h"
 #include "lib/runtime/posix/posix_file_system.h"
 
@@ -150,11 +151,7 @@ HttpResponse head_of(const httplib::Response& response) {
     HttpResponse head;
     head.status = response.status;
     for (const auto& [name, value] : response.headers) {
-        std::string lower(name);
-        for (char& c : lower) {
-            c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-        }
-        const auto [found, fresh] = head.headers.try_emplace(lower, value);
+        const auto [found, fresh] = head.headers.try_emplace(lower_case(name), value);
         if (!fresh) {
             found->second += ", " + value;
         }

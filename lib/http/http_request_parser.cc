@@ -167,10 +167,8 @@ void HttpRequestParser::read_target(std::string_view target) {
         return;
     }
     x_request.path = *path;
-    std::string_view query = target.substr(std::min(question + 1, target.size()));
-    while (!query.empty()) {
-        const std::string_view part = query.substr(0, std::min(query.find('&'), query.size()));
-        query.remove_prefix(std::min(part.size() + 1, query.size()));
+    const std::string_view query = target.substr(std::min(question + 1, target.size()));
+    for (const std::string_view part : words_of(query, "&")) {
         const std::size_t equals = std::min(part.find('='), part.size());
         const auto name = percent_decode(part.substr(0, equals), true);
         const auto value = percent_decode(part.substr(std::min(equals + 1, part.size())), true);
@@ -178,9 +176,7 @@ void HttpRequestParser::read_target(std::string_view target) {
             refuse(400, "malformed percent sign in the query");
             return;
         }
-        if (!part.empty()) {
-            x_request.query[*name] = *value;
-        }
+        x_request.query[*name] = *value;
     }
 }
 

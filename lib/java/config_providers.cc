@@ -13,6 +13,7 @@
 #include "lib/base/java_values.h"
 #include "lib/base/log.h"
 #include "lib/base/saved_text.h"
+#include "lib/base/text.h"
 #include "lib/base/unicode.h"
 #include "lib/java/java_pattern.h"
 
@@ -289,16 +290,14 @@ std::string hide_provided_values(std::string message, std::span<const ConfigSour
                 entry.key.ends_with("jaas.config")) {
                 continue;
             }
-            std::string_view rest = java::trim(entry.value);
-            if (rest.size() >= kPartBytesMin) {
-                hide_word(message, rest);
+            const std::string_view value = java::trim(entry.value);
+            if (value.size() >= kPartBytesMin) {
+                hide_word(message, value);
             }
-            while (!rest.empty()) {
-                const std::string_view part = rest.substr(0, rest.find_first_of(",:;/= \t\r\n"));
+            for (const std::string& part : words_of(value, ",:;/= \t\r\n")) {
                 if (part.size() >= kPartBytesMin) {
                     hide_word(message, part);
                 }
-                rest.remove_prefix(std::min(rest.size(), part.size() + 1));
             }
         }
     }

@@ -11,6 +11,8 @@
 #include <optional>
 #include <vector>
 
+#include "lib/base/text.h"
+
 namespace millrace::kafka {
 namespace {
 
@@ -423,9 +425,7 @@ Result<JavaPattern> topic_filter(std::string_view text) {
     std::string expression(text);
     std::erase(expression, ' ');
     std::ranges::replace(expression, ',', '|');
-    const std::size_t begin = std::min(expression.find_first_not_of("\"'"), expression.size());
-    const std::size_t end = expression.find_last_not_of("\"'") + 1;
-    expression = expression.substr(begin, end > begin ? end - begin : 0);
+    expression = std::string(trim_text(expression, "\"'"));
     auto pattern = JavaPattern::compile(expression);
     if (!pattern) {
         return fail(Errc::invalid_argument, fmt::format("{} is an invalid regex.", expression));

@@ -4,6 +4,7 @@
 #include <cctype>
 
 #include "lib/base/java_values.h"
+#include "lib/base/text.h"
 
 namespace millrace::kafka {
 namespace {
@@ -142,16 +143,14 @@ std::optional<Principal> parse_principal(std::string_view text) {
 
 std::optional<std::vector<Principal>> parse_principals(std::string_view text) {
     std::vector<Principal> principals;
-    while (!text.empty()) {
-        const std::size_t end = std::min(text.find(';'), text.size());
-        if (const std::string_view part = java::trim(text.substr(0, end)); !part.empty()) {
+    for (const std::string_view entry : split_text(text, ';')) {
+        if (const std::string_view part = java::trim(entry); !part.empty()) {
             auto principal = parse_principal(part);
             if (!principal) {
                 return std::nullopt;
             }
             principals.push_back(std::move(*principal));
         }
-        text.remove_prefix(std::min(end + 1, text.size()));
     }
     return principals;
 }

@@ -6,6 +6,7 @@
 
 #include "lib/base/base64.h"
 #include "lib/base/java_values.h"
+#include "lib/base/text.h"
 #include "lib/sasl/crypto.h"
 #include "lib/sasl/text.h"
 
@@ -33,10 +34,7 @@ class Directives {
             if (equals == std::string_view::npos) {
                 return fail(Errc::malformed, "the token is not one of DIGEST-MD5");
             }
-            std::string name(java::trim(rest.substr(0, equals)));
-            for (char& c : name) {
-                c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-            }
+            const std::string name = lower_case(java::trim(rest.substr(0, equals)));
             rest.remove_prefix(equals + 1);
             std::string value = TRY(read_value(rest));
             // A server may offer several realms; the first one is taken.

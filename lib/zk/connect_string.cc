@@ -48,10 +48,8 @@ Result<ConnectString> ConnectString::parse(std::string_view text) {
             result.chroot = chroot;
         }
     }
-    while (!text.empty()) {
-        const std::size_t comma = text.find(',');
-        const std::string_view server = trim_text(text.substr(0, comma));
-        text = comma == std::string_view::npos ? std::string_view() : text.substr(comma + 1);
+    for (const std::string_view part : split_text(text, ',')) {
+        const std::string_view server = trim_text(part);
         if (server.empty()) {
             continue;
         }

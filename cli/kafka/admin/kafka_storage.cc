@@ -74,13 +74,7 @@ std::set<std::string> log_directories(const MetaProperties& settings) {
     const std::string list =
         value_or(settings, "log.dirs", value_or(settings, "log.dir", "/tmp/kafka-logs")) + "," +
         value_or(settings, "metadata.log.dir", "");
-    std::set<std::string> directories;
-    for (const std::string_view directory : java::parse_list(list)) {
-        if (!directory.empty()) {
-            directories.emplace(directory);
-        }
-    }
-    return directories;
+    return to_set<std::string>(java::list_elements(list));
 }
 
 // The known keys of a meta.properties file. The error is the problem to show.

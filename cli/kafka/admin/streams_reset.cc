@@ -72,11 +72,7 @@ using PartitionList = std::vector<kafka::TopicPartition>;
 Names list_option(const Options& options, std::string_view name) {
     Names names;
     for (const std::string& list : options.all(name)) {
-        for (const std::string_view item : java::parse_list(list)) {
-            if (!item.empty()) {
-                names.emplace_back(item);
-            }
-        }
+        std::ranges::move(java::list_elements(list), std::back_inserter(names));
     }
     return names;
 }

@@ -8,6 +8,7 @@
 #include "cli/zk/connection/zk_requests.h"
 #include "cli/zk/shell/zk_commands.h"
 #include "lib/base/java_values.h"
+#include "lib/base/text.h"
 #include "lib/zk/path.h"
 
 namespace millrace::cli {
@@ -44,9 +45,7 @@ class QuotaNumbers {
  public:
     static QuotaNumbers parse(std::string_view text) {
         QuotaNumbers numbers;
-        while (!text.empty()) {
-            const std::string_view pair = text.substr(0, text.find_first_of(",;"));
-            text.remove_prefix(std::min(text.size(), pair.size() + 1));
+        for (const std::string_view pair : words_of(text, ",;")) {
             const std::string_view name = pair.substr(0, pair.find('='));
             std::string_view value = pair.substr(std::min(pair.size(), name.size() + 1));
             value = value.substr(0, value.find('='));

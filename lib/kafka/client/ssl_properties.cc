@@ -8,21 +8,6 @@
 #include "lib/sasl/jvm_flags.h"
 
 namespace millrace::kafka {
-namespace {
-
-std::vector<std::string> elements_of(std::string_view list) {
-    std::vector<std::string> elements;
-    while (!list.empty()) {
-        const std::string_view element = list.substr(0, list.find(','));
-        list.remove_prefix(std::min(list.size(), element.size() + 1));
-        if (!java::trim(element).empty()) {
-            elements.emplace_back(java::trim(element));
-        }
-    }
-    return elements;
-}
-
-}  // namespace
 
 Result<tls::Settings> read_ssl_properties(const FindProperty& find) {
     const auto text = [&find](std::string_view key) { return find(key).value_or(""); };
@@ -60,9 +45,9 @@ Result<tls::Settings> read_ssl_properties(const FindProperty& find) {
         .key_store = {text("ssl.keystore.location"), key + chain, find("ssl.keystore.password")},
         .key_password = find("ssl.key.password"),
         .trust_store = trusted.empty() ? sasl::jvm_trust_store(sasl::kafka_jvm_flags()) : trusted,
-        .crl_paths = elements_of(text("millrace.ssl.crl.location")),
-        .protocols = elements_of(text("ssl.enabled.protocols")),
-        .cipher_suites = elements_of(text("ssl.cipher.suites")),
+        .crl_paths = java::list_elements(text("millrace.ssl.crl.location")),
+        .protocols = java::list_elements(text("ssl.enabled.protocols")),
+        .cipher_suites = java::list_elements(text("ssl.cipher.suites")),
         .verify_server_name = !check.empty()};
 }
 
