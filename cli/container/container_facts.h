@@ -1,6 +1,7 @@
 // What the entry point knows about its container: the input of every decision in this module.
 #pragma once
 
+#include <algorithm>
 #include <functional>
 #include <map>
 #include <optional>
@@ -30,6 +31,10 @@ inline std::string_view value_of(const Variables& variables, const std::string& 
 
 inline bool has_value(const Variables& variables, const std::string& name) {
     return !value_of(variables, name).empty();
+}
+
+inline bool has_any_of(const Variables& variables, std::initializer_list<const char*> names) {
+    return std::ranges::any_of(names, [&](const char* name) { return has_value(variables, name); });
 }
 
 // Sets a variable that is not set or is empty. An empty value sets nothing.

@@ -40,25 +40,20 @@ void name_servers(Variables& variables) {
     variables["ZOO_SERVERS"] = named;
 }
 
-bool has_any_variable(const Variables& variables, std::initializer_list<const char*> names) {
-    return std::ranges::any_of(names, [&](const char* name) { return has_value(variables, name); });
-}
-
 Image guess_coordinator_image(const Container& container, const Variables& variables) {
     const auto versioned = container.mounts.lower_bound("/opt/zookeeper-");
     if (versioned != container.mounts.end() && versioned->starts_with("/opt/zookeeper-")) {
         return Image::wurstmeister;
     }
     if (container.has_mount_in("/bitnami") ||
-        has_any_variable(variables,
-                         {"ALLOW_ANONYMOUS_LOGIN", "ZOO_ENABLE_AUTH", "ZOO_SERVER_ID"})) {
+        has_any_of(variables, {"ALLOW_ANONYMOUS_LOGIN", "ZOO_ENABLE_AUTH", "ZOO_SERVER_ID"})) {
         return Image::bitnami;
     }
-    if (has_any_variable(variables, {"ZOOKEEPER_CLIENT_PORT", "ZOOKEEPER_SECURE_CLIENT_PORT",
-                                     "ZOOKEEPER_SERVERS"})) {
+    if (has_any_of(variables, {"ZOOKEEPER_CLIENT_PORT", "ZOOKEEPER_SECURE_CLIENT_PORT",
+                               "ZOOKEEPER_SERVERS"})) {
         return Image::confluent;
     }
-    const bool is_official = has_any_variable(variables, {"ZOO_MY_ID", "ZOO_SERVERS"}) ||
+    const bool is_official = has_any_of(variables, {"ZOO_MY_ID", "ZOO_SERVERS"}) ||
                              container.has_mount_in("/data") || container.has_mount_in("/conf");
     return is_official ? Image::official : Image::unknown;
 }

@@ -13,10 +13,6 @@
 namespace millrace::cli {
 namespace {
 
-bool has_any_of(const Variables& variables, std::initializer_list<const char*> names) {
-    return std::ranges::any_of(names, [&](const char* name) { return has_value(variables, name); });
-}
-
 bool has_prefix(const Variables& variables, const std::string& prefix) {
     const auto first = variables.lower_bound(prefix);
     return first != variables.end() && first->first.starts_with(prefix);

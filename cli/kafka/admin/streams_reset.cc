@@ -187,7 +187,7 @@ class OffsetPlanner {
              {{.partition_index = partition.partition.value(), .timestamp = kLatestTimestamp}}});
         const auto response =
             TRY(x_session.ask_since(kFirstListWithIsolation, kafka::LeaderOf{partition}, request));
-        if (partition_error(response) != kafka::ErrorCode::none) {
+        if (kafka::partition_error(response) != kafka::ErrorCode::none) {
             return fail(Errc::conflict, fmt::format("{}: the leader gave no last stable offset",
                                                     partition.to_string()));
         }

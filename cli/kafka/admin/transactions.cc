@@ -103,8 +103,9 @@ Result<Producers> producers_of(AdminSession& session, const Options& options,
     request.topics.push_back({at.topic, {at.partition.value()}});
     const kafka::Target whom =
         broker == kafka::kNoBroker ? kafka::Target(kafka::LeaderOf{at}) : broker;
-    const auto response = TRY(session.ask(whom, request, {.error_of = partition_error}));
-    TRY(succeeded(partition_error(response), "describe producers for partition " + at.to_string()));
+    const auto response = TRY(session.ask(whom, request, {.error_of = kafka::partition_error}));
+    TRY(succeeded(kafka::partition_error(response),
+                  "describe producers for partition " + at.to_string()));
     return response.topics[0].partitions[0].active_producers;
 }
 
@@ -299,7 +300,7 @@ Result<Table> abort_transaction(AdminSession& session, const Options& options) {
                                .coordinator_epoch = std::max(producer.coordinator_epoch, 0)});
     const auto error_of = [](const kafka::WriteTxnMarkersResponse& answer) {
         return answer.markers.empty() ? ErrorCode::unknown_server_error
-                                      : partition_error(answer.markers[0]);
+                                      : kafka::partition_error(answer.markers[0]);
     };
     const auto response = TRY(session.ask(kafka::LeaderOf{at}, request, {.error_of = error_of}));
     TRY(succeeded(error_of(response), "abort the transaction on " + at.to_string()));

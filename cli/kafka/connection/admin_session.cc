@@ -23,7 +23,7 @@ Result<FoundOffset> read_offset(const Result<kafka::ListOffsetsResponse>& respon
     if (!response) {
         return fail(response.error());
     }
-    const kafka::ErrorCode code = partition_error(*response);
+    const kafka::ErrorCode code = kafka::partition_error(*response);
     if (code != kafka::ErrorCode::none) {
         return fail(Errc::invalid_argument, std::string(kafka::message_of(code)));
     }
@@ -135,7 +135,7 @@ Offsets AdminSession::offsets(const std::vector<kafka::TopicPartition>& partitio
              {{.partition_index = partition.partition.value(), .timestamp = timestamp}}});
         Plan<kafka::ListOffsetsRequest> plan;
         plan.versions.least = least_version(timestamp);
-        plan.error_of = partition_error;
+        plan.error_of = kafka::partition_error;
         x_cluster->call<kafka::ListOffsetsRequest>(
             kafka::LeaderOf{partition}, std::move(request),
             [&, partition](const Result<kafka::ListOffsetsResponse>& response) {

@@ -27,14 +27,6 @@ using Offsets = std::map<kafka::TopicPartition, Result<FoundOffset>>;
 using Reassignments =
     std::map<kafka::TopicPartition, kafka::ListPartitionReassignmentsResponse::Topic::Partition>;
 
-// The error of a response, or of a part of one, whose `topics` hold one partition.
-template <class Response>
-kafka::ErrorCode partition_error(const Response& response) {
-    return response.topics.empty() || response.topics[0].partitions.empty()
-               ? kafka::ErrorCode::unknown_server_error
-               : kafka::top_error(response.topics[0].partitions[0]);
-}
-
 class AdminSession {
  public:
     // By --bootstrap-server, or the brokers that --zookeeper knows, and the file of --command-config or --admin.config. call_time: of one question with its retries, instead of what the

@@ -52,6 +52,14 @@ ErrorCode top_error(const Response& response) {
     }
 }
 
+// The error of a response, or of a part of one, whose `topics` hold one partition.
+template <class Response>
+ErrorCode partition_error(const Response& response) {
+    return response.topics.empty() || response.topics[0].partitions.empty()
+               ? ErrorCode::unknown_server_error
+               : top_error(response.topics[0].partitions[0]);
+}
+
 // All on one loop. Callbacks never run inside call, and none runs after the destructor.
 class ClusterClient {
  public:

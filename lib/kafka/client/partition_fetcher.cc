@@ -14,13 +14,6 @@ constexpr Duration kRefreshDelay = 200ms;
 constexpr std::int64_t kLatest = -1;
 constexpr std::int64_t kEarliest = -2;
 
-ErrorCode list_error(const ListOffsetsResponse& response) {
-    if (response.topics.empty() || response.topics.front().partitions.empty()) {
-        return ErrorCode::unknown_server_error;
-    }
-    return error_from_wire(response.topics.front().partitions.front().error_code);
-}
-
 }  // namespace
 
 // Which transactions of a fetched stretch were aborted (Kafka 3.9: Fetch, aborted_transactions).
@@ -166,7 +159,7 @@ void PartitionFetcher::look_up(const TopicPartition& partition) {
     item.timestamp = state.wanted;
     ClusterClient::Plan<ListOffsetsRequest> plan;
     plan.versions.least = x_options.committed_only ? 2 : 1;
-    plan.error_of = list_error;
+    plan.error_of = partition_error<ListOffsetsResponse>;
     x_cluster.call<ListOffsetsRequest>(
         LeaderOf{partition}, std::move(request),
         [this, partition, assignment = x_assignment](Result<ListOffsetsResponse> response) {
@@ -185,7 +178,7 @@ void PartitionFetcher::looked_up(const TopicPartition& partition,
         x_events.on_failure(response.error());
         return;
     }
-    const ErrorCode code = list_error(*response);
+    const ErrorCode code = partition_error(*response);
     if (code != ErrorCode::none) {
         x_events.on_failure({Errc::invalid_argument,
                              fmt::format("{}: {}", partition.to_string(), message_of(code))});

@@ -20,13 +20,6 @@ ErrorCode topic_error(const MetadataResponse& response) {
                                    : error_from_wire(response.topics.front().error_code);
 }
 
-ErrorCode partition_error(const ProduceResponse& response) {
-    if (response.topics.empty() || response.topics.front().partitions.empty()) {
-        return ErrorCode::unknown_server_error;
-    }
-    return error_from_wire(response.topics.front().partitions.front().error_code);
-}
-
 // That of the partition which has failed the request.
 ErrorCode adding_error(const AddPartitionsToTxnResponse& response) {
     for (const auto& topic : response.results_by_topic_v3_and_below) {
@@ -419,7 +412,7 @@ void Producer::transmit(std::size_t index) {
     }
     ClusterClient::Plan<ProduceRequest> plan;
     plan.versions.least = kFirstWithBatches;
-    plan.error_of = partition_error;
+    plan.error_of = partition_error<ProduceResponse>;
     plan.retries_most = x_options.retries_most;
     // The bytes live in `closed` until the answer, longer than any encoding of the request.
     x_cluster.call<ProduceRequest>(
