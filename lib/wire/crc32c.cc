@@ -8,7 +8,6 @@
 #include <arm_acle.h>
 #endif
 
-#include <array>
 #include <cstring>
 
 namespace millrace::wire {
@@ -16,20 +15,6 @@ namespace {
 
 // Below this many bytes, one stream of CRC instructions is faster than ISA-L's set-up.
 constexpr std::size_t kFoldingFrom = 2048;
-
-constexpr std::array<std::uint32_t, 256> make_table() {
-    std::array<std::uint32_t, 256> table{};
-    for (std::uint32_t i = 0; i < 256; ++i) {
-        std::uint32_t value = i;
-        for (int bit = 0; bit < 8; ++bit) {
-            value = (value >> 1) ^ ((value & 1) != 0 ? 0x82f63b78U : 0U);
-        }
-        table[i] = value;
-    }
-    return table;
-}
-
-constexpr std::array<std::uint32_t, 256> kTable = make_table();
 
 // The -march option in cmake/toolchain.cmake guarantees these instructions.
 #if defined(__x86_64__)
@@ -65,14 +50,6 @@ std::uint32_t crc32c_instructions(BytesView bytes, std::uint32_t state) {
 }
 
 }  // namespace
-
-std::uint32_t crc32c_portable(BytesView bytes, std::uint32_t previous) {
-    std::uint32_t state = ~previous;
-    for (const std::byte b : bytes) {
-        state = (state >> 8) ^ kTable[(state ^ std::to_integer<std::uint32_t>(b)) & 0xff];
-    }
-    return ~state;
-}
 
 std::uint32_t crc32c(BytesView bytes, std::uint32_t previous) {
     if (bytes.size() < kFoldingFrom) {

@@ -11,7 +11,4 @@ namespace millrace::wire {
 // CRC instructions of x86-64 or arm64 up to 2 KiB, and ISA-L's folding above.
 std::uint32_t crc32c(BytesView bytes, std::uint32_t previous = 0);
 
-// The table-driven form, kept callable so that tests compare the two.
-std::uint32_t crc32c_portable(BytesView bytes, std::uint32_t previous = 0);
-
 }  // namespace millrace::wire

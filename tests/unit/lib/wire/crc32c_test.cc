@@ -4,6 +4,18 @@
 
 namespace millrace::wire::crc32c_test {
 
+// The definition, bit by bit.
+std::uint32_t crc32c_portable(BytesView bytes, std::uint32_t previous = 0) {
+    std::uint32_t state = ~previous;
+    for (const std::byte b : bytes) {
+        state ^= std::to_integer<std::uint32_t>(b);
+        for (int bit = 0; bit < 8; ++bit) {
+            state = (state >> 1) ^ ((state & 1) != 0 ? 0x82f63b78U : 0U);
+        }
+    }
+    return ~state;
+}
+
 TEST_CASE("crc32c of the check string of RFC 3720") {
     REQUIRE(crc32c(as_bytes("123456789")) == 0xe3069283U);
     REQUIRE(crc32c_portable(as_bytes("123456789")) == 0xe3069283U);
