@@ -82,17 +82,13 @@ Result<std::vector<ConfigSource>> load_sources(runtime::FileSystem& files,
         if (!bytes) {
             return fail(Errc::invalid_argument, bytes.error().message);
         }
-        auto entries = parse_properties(as_text(*bytes));
-        if (!entries) {
-            return fail(entries.error().code,
-                        fmt::format("{}: {}", arguments.config_file, entries.error().message));
-        }
+        auto entries = TRY(with_context(arguments.config_file, parse_properties(as_text(*bytes))));
         for (const std::string& warning :
              encoding_warnings(arguments.config_file, as_text(*bytes))) {
             log_warning("config", "{}", warning);
         }
         sources.push_back(
-            {.name = arguments.config_file, .entries = std::move(*entries), .origin = ""});
+            {.name = arguments.config_file, .entries = std::move(entries), .origin = ""});
     }
     ConfigSource overrides{.name = "", .entries = {}, .origin = "--override"};
     for (const std::string& text : arguments.overrides) {

@@ -26,12 +26,9 @@ Status translate_confluent(Variables& variables, const Container::ReadFile& read
     for (const char* secret : {"KEY", "KEYSTORE", "TRUSTSTORE"}) {
         const std::string name = fmt::format("KAFKA_SSL_{}_CREDENTIALS", secret);
         if (const std::string file = take_variable(variables, name); !file.empty()) {
-            const auto password = read_file(std::string(kSecrets) + file);
-            if (!password) {
-                return fail(Errc::invalid_argument,
-                            fmt::format("{}: {}", name, password.error().message));
-            }
-            variables[fmt::format("KAFKA_SSL_{}_PASSWORD", secret)] = java::trim(*password);
+            const auto password = TRY(with_context(name, read_file(std::string(kSecrets) + file),
+                                                   Errc::invalid_argument));
+            variables[fmt::format("KAFKA_SSL_{}_PASSWORD", secret)] = java::trim(password);
         }
     }
     return {};

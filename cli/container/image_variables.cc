@@ -150,13 +150,10 @@ Status read_variable_files(const Container& container, Variables& variables) {
         if (!is_read_from_file(name)) {
             continue;
         }
-        const auto content = container.read_file(path);
-        if (!content) {
-            return fail(Errc::invalid_argument,
-                        fmt::format("{}: {}", variable, content.error().message));
-        }
+        const auto content =
+            TRY(with_context(variable, container.read_file(path), Errc::invalid_argument));
         variables.erase(variable);
-        variables[name] = without_last_line_ends(*content);
+        variables[name] = without_last_line_ends(content);
     }
     return {};
 }

@@ -114,20 +114,18 @@ Result<MountedSettings> read_mounted_settings(const Container& container, Image 
     if (file.path.empty()) {
         return mounted;
     }
-    const auto entries = parse_properties(TRY(container.read_file(file.path)));
-    if (!entries) {
-        return fail(Errc::invalid_argument,
-                    fmt::format("{}: {}", file.path, entries.error().message));
-    }
+    const std::string text = TRY(container.read_file(file.path));
+    const auto entries =
+        TRY(with_context(file.path, parse_properties(text), Errc::invalid_argument));
     const bool is_debeziums = file.path == kDebeziumFile;
     const bool is_kraft = has_value(variables, "KAFKA_PROCESS_ROLES") ||
-                          std::ranges::any_of(*entries, [](const Property& entry) {
+                          std::ranges::any_of(entries, [](const Property& entry) {
                               return entry.key == "process.roles" && !entry.value.empty();
                           });
     if (!is_kraft && !is_debeziums) {
         mounted.arguments = {file.path};
     }
-    for (const Property& entry : *entries) {
+    for (const Property& entry : entries) {
         const std::string name = variable_of_key(entry.key);
         if (entry.key == "log.dirs") {
             mounted.log_directories = is_debeziums ? "" : java::trim(entry.value);

@@ -25,11 +25,7 @@ std::pair<std::string, std::string> split_pair(std::string_view text);
 template <class Parser>
 auto parse_input_file(const std::string& path, Parser parse) -> decltype(parse(std::string())) {
     const std::string bytes = TRY(read_input_file(path));
-    auto parsed = parse(bytes);
-    if (!parsed) {
-        return fail(parsed.error().code, fmt::format("{}: {}", path, parsed.error().message));
-    }
-    return parsed;
+    return with_context(path, parse(bytes));
 }
 
 }  // namespace millrace::cli

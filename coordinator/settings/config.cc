@@ -464,16 +464,13 @@ Result<Config> read_config(const ConfigInput& input) {
     TRY(add_environment(input, sources));
     std::vector<std::string> warnings;
     if (!input.file_name.empty()) {
-        auto entries = parse_properties(input.file_text);
-        if (!entries) {
-            return fail(Errc::invalid_argument,
-                        fmt::format("{}: {}", input.file_name, entries.error().message));
-        }
-        TRY(refuse_broker_file(input.file_name, *entries));
-        warnings = drop_members(sources, *entries);
+        auto entries = TRY(with_context(input.file_name, parse_properties(input.file_text),
+                                        Errc::invalid_argument));
+        TRY(refuse_broker_file(input.file_name, entries));
+        warnings = drop_members(sources, entries);
         std::ranges::move(encoding_warnings(input.file_name, input.file_text),
                           std::back_inserter(warnings));
-        sources.push_back({.name = input.file_name, .entries = std::move(*entries), .origin = {}});
+        sources.push_back({.name = input.file_name, .entries = std::move(entries), .origin = {}});
     }
     for (const std::string& property : input.properties) {
         Property entry = TRY(parse_pair(property, "-D"));

@@ -77,11 +77,8 @@ Status add_dynamic_file(Config& config, const std::string& path, runtime::FileSy
                       fmt::format("{}; allowed: a file of server.N lines", text.error().message),
                       runtime::refusal_code(text.error()));
     }
-    Result<std::vector<Property>> entries = parse_properties(*text);
-    if (!entries) {
-        return fail(Errc::invalid_argument, fmt::format("{}: {}", path, entries.error().message));
-    }
-    for (const Property& entry : *entries) {
+    auto entries = TRY(with_context(path, parse_properties(*text), Errc::invalid_argument));
+    for (const Property& entry : entries) {
         if (!is_of_view(entry.key)) {
             return fail(
                 Errc::invalid_argument,
@@ -90,7 +87,7 @@ Status add_dynamic_file(Config& config, const std::string& path, runtime::FileSy
                     path, entry.line, entry.key));
         }
     }
-    return add_layer(config, {.name = path, .entries = std::move(*entries), .origin = {}});
+    return add_layer(config, {.name = path, .entries = std::move(entries), .origin = {}});
 }
 
 // The view's errors begin with the line at fault, where there is one: "server.2=a:1: why", "server.2 is in no group". They get the
@@ -263,11 +260,8 @@ Status add_named_files(Config& config, runtime::FileSystem& files) {
         return is_absent(text.error()) ? Status()
                                        : fail(Errc::invalid_argument, text.error().message);
     }
-    Result<std::string> number = decode_saved_value(*text);
-    if (!number) {
-        return fail(Errc::invalid_argument, fmt::format("{}: {}", path, number.error().message));
-    }
-    Property id{.key = "serverId", .value = std::move(*number), .line = 1};
+    auto number = TRY(with_context(path, decode_saved_value(*text), Errc::invalid_argument));
+    Property id{.key = "serverId", .value = std::move(number), .line = 1};
     return add_layer(config, {.name = path, .entries = {std::move(id)}, .origin = {}});
 }
 

@@ -2,7 +2,9 @@
 #pragma once
 
 #include <expected>
+#include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 
 namespace millrace {
@@ -54,6 +56,16 @@ inline std::unexpected<Error> fail(Errc code, std::string message) {
 }
 inline std::unexpected<Error> fail(Error error) {
     return std::unexpected<Error>(std::move(error));
+}
+
+// Puts `where` and a colon before the message of an error. `code`, if given, replaces its code.
+template <class T>
+Result<T> with_context(std::string_view where, Result<T> result, std::optional<Errc> code = {}) {
+    if (result) {
+        return result;
+    }
+    const Error& error = result.error();
+    return fail(code.value_or(error.code), std::string(where) + ": " + error.message);
 }
 
 }  // namespace millrace

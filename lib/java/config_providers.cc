@@ -271,10 +271,7 @@ Status resolve_variables(std::span<ConfigSource> layers, const ValueSources& sou
     TRY(resolver.declare_providers(settings));
     for (ConfigSource& layer : layers) {
         for (Property& entry : layer.entries) {
-            if (const Status done = resolver.resolve(entry); !done) {
-                return fail(done.error().code,
-                            fmt::format("{}: {}", entry.key, done.error().message));
-            }
+            TRY(with_context(entry.key, resolver.resolve(entry)));
         }
     }
     return {};

@@ -75,16 +75,13 @@ Result<std::vector<ManifestObject>> read_manifests(runtime::FileSystem& files,
         if (!bytes) {
             return fail(Errc::invalid_argument, bytes.error().message);
         }
-        Result<std::vector<json>> objects = kube::parse_manifest(as_text(*bytes));
-        if (!objects) {
-            return fail(Errc::invalid_argument,
-                        fmt::format("{}: {}", path, objects.error().message));
-        }
-        if (objects->empty()) {
+        auto objects =
+            TRY(with_context(path, kube::parse_manifest(as_text(*bytes)), Errc::invalid_argument));
+        if (objects.empty()) {
             return fail(Errc::invalid_argument,
                         fmt::format("{}: the file contains no resource", path));
         }
-        for (json& object : *objects) {
+        for (json& object : objects) {
             ManifestObject manifest = TRY(manifest_of(path, std::move(object)));
             const kube::ObjectName name = kube::name_of(*manifest.object);
             if (manifest.type.kind == "Namespace") {

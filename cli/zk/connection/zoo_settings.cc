@@ -37,12 +37,9 @@ Result<runtime::Endpoint> client_of_line(const Entries& entries, std::string_vie
     if (line.empty()) {
         return runtime::Endpoint{};
     }
-    const auto server = coordinator::zab::QuorumServer::parse(0, line);
-    if (!server) {
-        return fail(server.error().code, fmt::format("{}: {}", key, server.error().message));
-    }
-    return server->client ? runtime::Endpoint{server->client->host, server->client->port}
-                          : runtime::Endpoint{};
+    const auto server = TRY(with_context(key, coordinator::zab::QuorumServer::parse(0, line)));
+    return server.client ? runtime::Endpoint{server.client->host, server.client->port}
+                         : runtime::Endpoint{};
 }
 
 Result<runtime::Endpoint> client_of_port(const Entries& entries, const std::string& key) {
@@ -60,11 +57,7 @@ Result<runtime::Endpoint> client_of_port(const Entries& entries, const std::stri
 Result<std::vector<Property>> read_property_file(runtime::FileSystem& files,
                                                  const std::string& path) {
     const Bytes bytes = TRY(files.read_file(path, kPropertiesBytesMax));
-    auto entries = parse_properties(as_text(bytes));
-    if (!entries) {
-        return fail(entries.error().code, fmt::format("{}: {}", path, entries.error().message));
-    }
-    return entries;
+    return with_context(path, parse_properties(as_text(bytes)));
 }
 
 void take_config_folder(std::vector<std::string>& words) {

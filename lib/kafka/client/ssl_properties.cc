@@ -12,9 +12,7 @@ namespace millrace::kafka {
 Result<tls::Settings> read_ssl_properties(const FindProperty& find) {
     const auto text = [&find](std::string_view key) { return find(key).value_or(""); };
     for (const std::string_view key : {"ssl.keystore.type", "ssl.truststore.type"}) {
-        if (const Status known = tls::check_store_type(text(key)); !known) {
-            return fail(known.error().code, fmt::format("{}: {}", key, known.error().message));
-        }
+        TRY(with_context(key, tls::check_store_type(text(key))));
     }
     const std::string key = text("ssl.keystore.key");
     const std::string chain = text("ssl.keystore.certificate.chain");
