@@ -3,7 +3,6 @@
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
-#include <cstdio>
 
 #include "broker/admin/admin.h"
 #include "broker/admin/metrics.h"

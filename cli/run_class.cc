@@ -1,7 +1,6 @@
 // kafka-run-class.sh: runs the tool or the server that replaces a Java class.
 #include <fmt/format.h>
 
-#include <algorithm>
 #include <array>
 #include <cstdlib>
 

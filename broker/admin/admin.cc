@@ -4,7 +4,6 @@
 
 #include "broker/settings/cordon.h"
 #include "lib/runtime/version.h"
-#include "lib/zk/security.h"
 
 namespace millrace::broker::server {
 namespace {

@@ -2,8 +2,6 @@
 
 #include <span>
 
-#include "broker/controller/reassignment.h"
-
 namespace millrace::broker::server {
 
 using controller::PartitionOutcome;

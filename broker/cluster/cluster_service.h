@@ -3,7 +3,6 @@
 #pragma once
 
 #include <functional>
-#include <memory>
 #include <string>
 #include <vector>
 
@@ -14,7 +13,6 @@
 #include "broker/cluster/dynamic_configs.h"
 #include "broker/cluster/producer_id_blocks.h"
 #include "broker/cluster/topic_admin.h"
-#include "broker/metadata/topic_writes.h"
 
 namespace millrace::broker::server {
 

@@ -3,7 +3,6 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <set>
 
 #include "broker/api/call/config_entries.h"
 #include "broker/metadata/zk_paths.h"

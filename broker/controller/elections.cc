@@ -1,7 +1,5 @@
 #include "broker/controller/elections.h"
 
-#include <algorithm>
-
 namespace millrace::broker::controller {
 namespace {
 

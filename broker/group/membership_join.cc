@@ -1,5 +1,4 @@
 // Who may join, and what a join does to the group.
-#include <algorithm>
 
 #include "broker/group/membership.h"
 #include "lib/base/check.h"

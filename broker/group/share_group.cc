@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "broker/group/consumer_checks.h"
 #include "broker/group/consumer_records.h"
 #include "broker/group/share_limits.h"
 #include "lib/base/limited_log.h"

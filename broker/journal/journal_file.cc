@@ -1,7 +1,6 @@
 #include "broker/journal/journal_file.h"
 
 #include <algorithm>
-#include <memory>
 
 #include "broker/journal/journal_directory.h"
 #include "lib/runtime/descriptors.h"

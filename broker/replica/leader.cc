@@ -1,7 +1,6 @@
 #include "broker/replica/leader.h"
 
 #include <algorithm>
-#include <functional>
 #include <iterator>
 #include <tuple>
 

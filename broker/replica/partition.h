@@ -15,7 +15,6 @@
 #include "broker/replica/leader.h"
 #include "broker/replica/statistics.h"
 #include "lib/kafka/error_code.h"
-#include "lib/kafka/uuid.h"
 
 namespace millrace::broker::replica {
 

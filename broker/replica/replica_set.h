@@ -1,7 +1,6 @@
 // All partitions of one broker over its log directories.
 #pragma once
 
-#include <functional>
 #include <map>
 #include <memory>
 #include <span>

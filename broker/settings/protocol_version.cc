@@ -5,8 +5,6 @@
 #include <optional>
 #include <utility>
 
-#include "lib/base/java_values.h"
-
 namespace millrace::broker::settings {
 namespace {
 

@@ -17,7 +17,6 @@
 #include "lib/base/ip_address.h"
 #include "lib/base/java_values.h"
 #include "lib/base/text.h"
-#include "lib/runtime/network.h"
 
 namespace millrace::cli {
 namespace {

@@ -1,9 +1,5 @@
 #include "cli/frame/command.h"
 
-#include <fmt/format.h>
-
-#include <cstdio>
-
 #include "lib/runtime/version.h"
 
 namespace millrace::cli {

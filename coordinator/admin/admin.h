@@ -1,8 +1,6 @@
 // The calls of ZooKeeper's AdminServer below /commands, as JSON.
 #pragma once
 
-#include <string>
-
 #include <nlohmann/json_fwd.hpp>
 
 #include "lib/http/admin_http.h"

@@ -10,7 +10,6 @@
 #include "coordinator/admin/tables.h"
 #include "coordinator/server/node.h"
 #include "lib/base/unicode.h"
-#include "lib/runtime/version.h"
 
 namespace millrace::coordinator::server {
 

@@ -1,7 +1,5 @@
 #include "coordinator/clients/client_connection.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 
 #include "coordinator/clients/audit.h"
@@ -10,7 +8,6 @@
 #include "coordinator/clients/operation_letters.h"
 #include "coordinator/clients/reads.h"
 #include "coordinator/clients/write_answers.h"
-#include "lib/base/check.h"
 #include "lib/base/ip_address.h"
 #include "lib/base/limited_log.h"
 #include "lib/wire/fixed_writer.h"

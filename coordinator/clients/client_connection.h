@@ -6,7 +6,6 @@
 #include <deque>
 #include <memory>
 #include <optional>
-#include <string>
 
 #include "coordinator/clients/client_output.h"
 #include "coordinator/database/statistics.h"
@@ -17,7 +16,6 @@
 #include "lib/sasl/mechanism.h"
 #include "lib/zk/connect.h"
 #include "lib/zk/error_code.h"
-#include "lib/zk/op_code.h"
 
 namespace millrace::coordinator::server {
 

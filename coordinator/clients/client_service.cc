@@ -1,7 +1,5 @@
 #include "coordinator/clients/client_service.h"
 
-#include <algorithm>
-
 #include "coordinator/clients/audit.h"
 #include "lib/base/check.h"
 #include "lib/base/ip_address.h"

@@ -8,7 +8,6 @@
 #include <functional>
 #include <map>
 #include <memory>
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -21,7 +20,6 @@
 #include "coordinator/tree/sessions.h"
 #include "coordinator/tree/watches.h"
 #include "lib/runtime/life.h"
-#include "lib/runtime/runtime.h"
 
 namespace millrace::coordinator::server {
 

@@ -9,7 +9,6 @@
 #include "coordinator/tree/keeper_protocol.h"
 #include "coordinator/tree/node_tree.h"
 #include "coordinator/tree/write_op.h"
-#include "lib/zk/error_code.h"
 
 namespace millrace::coordinator::server {
 

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "lib/base/check.h"
 #include "lib/base/limited_log.h"
 #include "lib/base/log.h"
 

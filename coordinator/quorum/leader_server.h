@@ -6,10 +6,8 @@
 #include <deque>
 #include <expected>
 #include <functional>
-#include <memory>
 #include <optional>
 #include <string>
-#include <vector>
 
 #include "coordinator/clients/client_service.h"
 #include "coordinator/clients/request_processor.h"

@@ -1,7 +1,6 @@
 // The part of a follower that serves observers in place of its leader (observerMasterPort): their connections, and what their clients ask.
 #pragma once
 
-#include <memory>
 #include <vector>
 
 #include "coordinator/quorum/learner_port.h"

@@ -2,7 +2,6 @@
 
 #include "coordinator/clients/audit.h"
 #include "coordinator/database/logins.h"
-#include "lib/base/check.h"
 #include "lib/base/ip_address.h"
 #include "lib/base/log.h"
 #include "lib/tls/handshake_gate.h"

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
 
 #include "coordinator/settings/config_ensemble.h"
 #include "coordinator/settings/config_security.h"

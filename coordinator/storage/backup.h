@@ -1,11 +1,9 @@
 // A snapshot that an operator brings, as a file under any name, becomes the state of a server.
 #pragma once
 
-#include <cstdint>
 #include <memory>
 #include <string>
 
-#include "coordinator/storage/file_names.h"
 #include "coordinator/storage/snapshot_encoder.h"
 #include "coordinator/tree/node_tree.h"
 #include "lib/runtime/file_system.h"

@@ -1,7 +1,6 @@
 #include "coordinator/storage/epochs.h"
 
 #include <algorithm>
-#include <optional>
 
 #include "lib/base/java_values.h"
 #include "lib/base/log.h"

@@ -1,7 +1,6 @@
 // Deletes snapshots and logs that recovery needs no more (autopurge, zkCleanup.sh).
 #pragma once
 
-#include <cstdint>
 #include <string>
 #include <vector>
 

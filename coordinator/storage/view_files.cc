@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <array>
-#include <memory>
 
 #include "lib/base/log.h"
 #include "lib/base/properties.h"

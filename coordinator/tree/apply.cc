@@ -6,7 +6,6 @@
 
 #include "coordinator/tree/frozen_view.h"
 #include "coordinator/tree/node_tree.h"
-#include "lib/base/check.h"
 #include "lib/zk/error_code.h"
 
 namespace millrace::coordinator::tree {

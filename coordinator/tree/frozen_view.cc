@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "lib/base/check.h"
-
 namespace millrace::coordinator::tree {
 
 namespace {

@@ -6,7 +6,6 @@
 #include <algorithm>
 #include <ranges>
 
-#include "coordinator/zab/zxid.h"
 #include "lib/base/check.h"
 
 namespace millrace::coordinator::zab {

@@ -6,7 +6,6 @@
 #include <array>
 
 #include "coordinator/zab/history.h"
-#include "coordinator/zab/zxid.h"
 #include "lib/base/check.h"
 #include "lib/zk/op_code.h"
 

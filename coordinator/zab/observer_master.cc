@@ -2,8 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
-
 #include "coordinator/zab/zxid.h"
 
 namespace millrace::coordinator::zab {

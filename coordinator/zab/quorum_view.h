@@ -9,7 +9,6 @@
 #include <span>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "coordinator/tree/txn.h"
 #include "coordinator/zab/server_line.h"

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <array>
-#include <cctype>
 
 #include "lib/base/check.h"
 #include "lib/base/collections.h"

@@ -1,7 +1,6 @@
 // From lines to a resolved Schema: statements, names and their scopes. Field attributes are read in field_parser.cc.
 #include <fmt/format.h>
 
-#include <algorithm>
 #include <array>
 #include <map>
 

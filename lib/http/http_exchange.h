@@ -5,9 +5,7 @@
 #include <functional>
 #include <memory>
 #include <mutex>
-#include <optional>
 #include <string_view>
-#include <vector>
 
 #include "lib/http/http_client.h"
 

@@ -9,7 +9,6 @@
 #include <array>
 #include <cctype>
 #include <optional>
-#include <vector>
 
 #include "lib/base/text.h"
 

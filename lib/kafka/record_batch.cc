@@ -6,7 +6,6 @@
 
 #include "lib/base/check.h"
 #include "lib/wire/crc32c.h"
-#include "lib/wire/reader.h"
 
 namespace millrace::kafka {
 

@@ -1,7 +1,6 @@
 #include "lib/kafka/uuid.h"
 
 #include <algorithm>
-#include <string>
 
 #include "lib/base/base64.h"
 #include "lib/base/bytes.h"

@@ -4,11 +4,8 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
-#include <memory>
 #include <string_view>
 
-#include "lib/base/result.h"
 #include "lib/runtime/loop.h"
 
 namespace millrace::runtime {

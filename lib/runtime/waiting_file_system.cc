@@ -6,7 +6,6 @@
 #include <thread>
 
 #include "lib/base/log.h"
-#include "lib/base/time.h"
 #include "lib/runtime/direct_files.h"
 
 namespace millrace::runtime {

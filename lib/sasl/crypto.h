@@ -2,7 +2,6 @@
 // since the mechanisms splice them into text.
 #pragma once
 
-#include <optional>
 #include <string>
 #include <string_view>
 

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cctype>
 
 #include "lib/base/text.h"
 #include "lib/runtime/life.h"

@@ -15,7 +15,6 @@
 #include "lib/base/base64.h"
 #include "lib/base/json.h"
 #include "lib/base/text.h"
-#include "lib/sasl/crypto.h"
 #include "lib/sasl/text.h"
 
 namespace millrace::sasl {

@@ -4,7 +4,6 @@
 #include <re2/re2.h>
 
 #include <algorithm>
-#include <cctype>
 
 #include "lib/base/java_values.h"
 #include "lib/base/text.h"

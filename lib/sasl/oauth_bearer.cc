@@ -9,7 +9,6 @@
 #include "lib/base/base64.h"
 #include "lib/base/java_values.h"
 #include "lib/base/text.h"
-#include "lib/sasl/crypto.h"
 #include "lib/sasl/jwt.h"
 #include "lib/sasl/text.h"
 

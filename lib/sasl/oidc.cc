@@ -10,7 +10,6 @@
 #include "lib/base/log.h"
 #include "lib/base/text.h"
 #include "lib/http/http_client.h"
-#include "lib/sasl/crypto.h"
 #include "lib/sasl/jwt.h"
 #include "lib/sasl/text.h"
 #include "lib/tls/trust_store.h"

@@ -4,7 +4,6 @@
 #include <array>
 #include <bit>
 #include <concepts>
-#include <cstdint>
 #include <cstring>
 
 #include "lib/base/bytes.h"

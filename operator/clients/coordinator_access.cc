@@ -6,7 +6,6 @@
 #include "operator/kube/json_text.h"
 #include "operator/pki/cluster_certificates.h"
 #include "operator/reconcile/cluster/inner_tls.h"
-#include "operator/state/resource_reader.h"
 
 namespace millrace::kube_operator::server {
 namespace {

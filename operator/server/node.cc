@@ -4,7 +4,6 @@
 
 #include "lib/base/check.h"
 #include "lib/base/log.h"
-#include "operator/clients/topic_watches.h"
 #include "operator/kube/acting_client.h"
 #include "operator/kube/json_text.h"
 #include "operator/server/touched_keys.h"

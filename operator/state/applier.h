@@ -7,7 +7,6 @@
 #include <vector>
 
 #include "operator/kube/events.h"
-#include "operator/reconcile/model/plan.h"
 #include "operator/state/apply_memory.h"
 #include "operator/state/caches.h"
 

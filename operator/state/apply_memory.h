@@ -1,7 +1,6 @@
 // What was applied last, so that applying it again can be left out: with nothing to change, the operator writes nothing. Pure.
 #pragma once
 
-#include <cstdint>
 #include <map>
 #include <nlohmann/json_fwd.hpp>
 #include <string>

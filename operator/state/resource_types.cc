@@ -1,7 +1,5 @@
 #include "operator/state/resource_types.h"
 
-#include <vector>
-
 #include "lib/base/check.h"
 #include "lib/base/collections.h"
 #include "operator/api/kinds.h"

@@ -2,7 +2,6 @@
 
 #include "broker/api/call/access.h"
 #include "broker/api/call/handlers.h"
-#include "broker/drivers/group_service.h"
 #include "broker/drivers/share_service.h"
 #include "broker/drivers/transaction_service.h"
 #include "lib/base/log.h"

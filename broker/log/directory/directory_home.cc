@@ -5,7 +5,6 @@
 #include <algorithm>
 
 #include "broker/log/format/checkpoints.h"
-#include "broker/log/format/file_names.h"
 #include "lib/base/log.h"
 
 namespace millrace::broker::log {

@@ -1,7 +1,5 @@
 #include "broker/log/directory/directory_load.h"
 
-#include <fmt/format.h>
-
 #include <set>
 
 #include "broker/log/directory/journal_replay.h"

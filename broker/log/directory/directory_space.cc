@@ -1,6 +1,5 @@
 #include "broker/log/directory/directory_space.h"
 
-#include <algorithm>
 #include <utility>
 
 namespace millrace::broker::log {

@@ -5,7 +5,6 @@
 #include <cstdint>
 #include <map>
 #include <set>
-#include <vector>
 
 #include "broker/log/format/log_config.h"
 #include "lib/runtime/loop.h"

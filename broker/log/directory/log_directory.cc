@@ -5,7 +5,6 @@
 #include "broker/log/directory/directory_load.h"
 #include "broker/log/directory/remote_topics.h"
 #include "broker/log/directory/retention_checks.h"
-#include "broker/log/format/file_names.h"
 #include "broker/log/partition/log_parts.h"
 #include "lib/base/check.h"
 #include "lib/kafka/topic_name.h"

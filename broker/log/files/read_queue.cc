@@ -1,7 +1,6 @@
 #include "broker/log/files/read_queue.h"
 
 #include <algorithm>
-#include <utility>
 #include <vector>
 
 namespace millrace::broker::log {

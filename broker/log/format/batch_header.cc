@@ -4,7 +4,6 @@
 #include <zlib.h>
 
 #include <algorithm>
-#include <limits>
 
 #include "broker/log/format/epoch_check.h"
 #include "lib/wire/crc32c.h"

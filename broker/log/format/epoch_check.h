@@ -5,8 +5,6 @@
 // the epoch of a partition has fallen, that file has forgotten all later epochs.
 #pragma once
 
-#include <optional>
-
 #include "broker/log/format/batch_header.h"
 #include "broker/log/format/leader_epochs.h"
 

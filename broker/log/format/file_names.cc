@@ -2,8 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <array>
-
 #include "lib/base/bytes.h"
 #include "lib/base/text.h"
 

@@ -2,11 +2,9 @@
 #pragma once
 
 #include <algorithm>
-#include <compare>
 #include <cstdint>
 #include <limits>
 #include <optional>
-#include <string>
 
 #include "lib/kafka/compression.h"
 #include "lib/kafka/ids.h"

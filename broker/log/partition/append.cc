@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include "broker/log/partition/log_parts.h"
-#include "lib/base/check.h"
 #include "lib/kafka/record_batch.h"
 #include "lib/wire/crc32c.h"
 

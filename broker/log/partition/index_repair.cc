@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "broker/log/format/file_names.h"
-#include "broker/log/partition/replay.h"
 #include "broker/log/segment/segment_walk.h"
 #include "lib/base/log.h"
 

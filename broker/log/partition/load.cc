@@ -1,16 +1,12 @@
 #include "broker/log/partition/load.h"
 
-#include <fmt/format.h>
-
 #include "broker/log/format/checkpoints.h"
-#include "broker/log/format/file_names.h"
 #include "broker/log/partition/cut.h"
 #include "broker/log/partition/index_repair.h"
 #include "broker/log/partition/recovery.h"
 #include "broker/log/partition/replay.h"
 #include "broker/log/partition/stray.h"
 #include "broker/log/segment/segment_walk.h"
-#include "lib/base/check.h"
 #include "lib/base/log.h"
 
 namespace millrace::broker::log {

@@ -6,7 +6,6 @@
 #include "broker/log/format/file_names.h"
 #include "broker/log/partition/cut.h"
 #include "broker/log/partition/index_repair.h"
-#include "broker/log/partition/replay.h"
 #include "broker/log/partition/stray.h"
 #include "broker/log/segment/segment_walk.h"
 #include "lib/base/log.h"

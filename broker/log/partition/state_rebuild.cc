@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <ranges>
 
-#include "broker/log/format/file_names.h"
 #include "broker/log/partition/index_repair.h"
 #include "broker/log/partition/replay.h"
 

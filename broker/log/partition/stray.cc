@@ -5,7 +5,6 @@
 #include "broker/log/format/file_names.h"
 #include "broker/log/segment/segment_walk.h"
 #include "lib/base/log.h"
-#include "lib/base/random.h"
 
 namespace millrace::broker::log {
 

@@ -2,7 +2,6 @@
 // is absent, or empty to say that none is missing.
 #pragma once
 
-#include <optional>
 #include <string>
 #include <vector>
 

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
 
 #include "cli/kafka/admin/admin_tool.h"
 #include "lib/base/java_values.h"

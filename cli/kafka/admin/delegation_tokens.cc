@@ -12,7 +12,6 @@
 #include "lib/base/java_values.h"
 #include "lib/kafka/acl.h"
 #include "lib/kafka/security.h"
-#include "lib/sasl/crypto.h"
 
 namespace millrace::cli {
 namespace {

@@ -1,7 +1,5 @@
 #include "cli/kafka/admin/group_admin.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <cctype>
 

@@ -10,7 +10,6 @@
 #include "cli/frame/input_file.h"
 #include "cli/frame/server_process.h"
 #include "cli/kafka/admin/admin_tool.h"
-#include "cli/kafka/connection/client_properties.h"
 #include "lib/base/collections.h"
 #include "lib/base/java_values.h"
 #include "lib/java/config_providers.h"

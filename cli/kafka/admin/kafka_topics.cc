@@ -1,19 +1,16 @@
 // kafka-topics.sh: create, list, describe, alter and delete topics through a broker.
 #include <fmt/format.h>
 
-#include <cstdio>
 #include <utility>
 
 #include "cli/kafka/admin/admin_tool.h"
 #include "cli/kafka/admin/config_entities.h"
 #include "cli/kafka/admin/topic_lines.h"
 #include "cli/kafka/admin/topic_options.h"
-#include "cli/kafka/connection/kafka_connection.h"
 #include "cli/kafka/connection/zookeeper_brokers.h"
 #include "lib/base/collections.h"
 #include "lib/java/java_pattern.h"
 #include "lib/kafka/configs.h"
-#include "lib/kafka/topic_name.h"
 
 namespace millrace::cli {
 namespace {

@@ -3,7 +3,6 @@
 #include <fmt/ranges.h>
 
 #include <array>
-#include <cstdio>
 #include <nlohmann/json.hpp>
 #include <set>
 

@@ -3,8 +3,6 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include <cstdio>
-
 #include "cli/kafka/admin/admin_tool.h"
 
 namespace millrace::cli {

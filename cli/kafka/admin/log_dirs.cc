@@ -3,7 +3,6 @@
 
 #include <algorithm>
 #include <array>
-#include <cstdio>
 
 #include "cli/frame/java_exception.h"
 #include "cli/kafka/admin/admin_tool.h"

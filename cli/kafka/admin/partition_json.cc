@@ -1,7 +1,5 @@
 #include "cli/kafka/admin/partition_json.h"
 
-#include <fmt/format.h>
-
 #include <nlohmann/json.hpp>
 #include <utility>
 

@@ -6,7 +6,6 @@
 #include <array>
 
 #include "cli/kafka/admin/admin_tool.h"
-#include "cli/kafka/connection/kafka_connection.h"
 #include "lib/base/java_values.h"
 #include "lib/base/text.h"
 

@@ -1,7 +1,6 @@
 // A cluster that a command asks one question after the other.
 #pragma once
 
-#include <functional>
 #include <map>
 #include <memory>
 #include <optional>

@@ -6,7 +6,6 @@
 #include <array>
 #include <cstdio>
 
-#include "cli/frame/input_file.h"
 #include "cli/frame/server_process.h"
 #include "lib/base/java_encoding.h"
 #include "lib/base/java_values.h"

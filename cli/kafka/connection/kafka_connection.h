@@ -1,7 +1,6 @@
 // How the Kafka tools reach a cluster.
 #pragma once
 
-#include <span>
 #include <string>
 #include <string_view>
 #include <vector>

@@ -7,7 +7,6 @@
 
 #include "cli/frame/event_runner.h"
 #include "cli/frame/line_input.h"
-#include "cli/kafka/connection/kafka_connection.h"
 #include "cli/kafka/records/line_format.h"
 #include "cli/kafka/records/load_tools.h"
 #include "cli/kafka/records/producer_run.h"

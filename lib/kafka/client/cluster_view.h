@@ -1,7 +1,6 @@
 // What a client knows of a cluster: the brokers and leaders that Metadata responses told.
 #pragma once
 
-#include <cstdint>
 #include <map>
 #include <optional>
 #include <string>

@@ -1,7 +1,6 @@
 #include "lib/kafka/client/share_consumer.h"
 
 #include <algorithm>
-#include <memory>
 #include <utility>
 
 namespace millrace::kafka {

@@ -1,8 +1,6 @@
 // A listening TCP socket on an EpollLoop.
 #pragma once
 
-#include <memory>
-
 #include "lib/runtime/epoll/epoll_loop.h"
 #include "lib/runtime/epoll/socket.h"
 #include "lib/runtime/network.h"

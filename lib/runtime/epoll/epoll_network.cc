@@ -1,6 +1,5 @@
 #include "lib/runtime/epoll/epoll_network.h"
 
-#include <fmt/format.h>
 #include <netinet/in.h>
 
 #include "lib/base/ip_address.h"

@@ -5,7 +5,6 @@
 
 #include <algorithm>
 #include <array>
-#include <utility>
 
 #include "lib/base/text.h"
 #include "lib/base/unicode.h"

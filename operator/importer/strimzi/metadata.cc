@@ -1,7 +1,5 @@
 #include "operator/importer/strimzi/metadata.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <array>
 #include <nlohmann/json.hpp>

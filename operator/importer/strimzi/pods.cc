@@ -1,7 +1,5 @@
 #include "operator/importer/strimzi/pods.h"
 
-#include <fmt/format.h>
-
 #include <nlohmann/json.hpp>
 
 #include "lib/base/text.h"

@@ -2,7 +2,6 @@
 // owns; time is handed in.
 #pragma once
 
-#include <memory>
 #include <string>
 #include <variant>
 

@@ -5,7 +5,6 @@
 #include "lib/base/log.h"
 #include "lib/base/text.h"
 #include "operator/kube/json_text.h"
-#include "operator/local/apiserver/request_path.h"
 
 namespace millrace::kube_operator::local {
 namespace {

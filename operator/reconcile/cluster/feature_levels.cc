@@ -1,7 +1,5 @@
 #include "operator/reconcile/cluster/feature_levels.h"
 
-#include <algorithm>
-
 #include "operator/reconcile/model/conditions.h"
 
 namespace millrace::kube_operator::reconcile {

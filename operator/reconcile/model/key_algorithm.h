@@ -5,7 +5,6 @@
 #include <map>
 #include <set>
 #include <string>
-#include <vector>
 
 #include "operator/api/certificates.h"
 #include "operator/resources/node.h"
