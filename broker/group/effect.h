@@ -46,7 +46,4 @@ using Effect = std::variant<Respond, Append>;
 
 void append_effects(std::vector<Effect>& to, std::vector<Effect> more);
 
-// One line for logs and test transcripts.
-std::string to_string(const Effect& effect);
-
 }  // namespace millrace::broker::group
