@@ -1,4 +1,4 @@
-// The bodies of multi (14) and multiRead (22): a sequence of MultiHeader and record, ended by a header with done set.
+// The bodies of multi (14) and multiRead (22) for a client: a sequence of MultiHeader and record, ended by a header with done set.
 #pragma once
 
 #include <variant>
@@ -28,8 +28,6 @@ struct MultiOperation {
 struct MultiRequest {
     std::vector<MultiOperation> operations;
 
-    // Errors: malformed, also for a type that no multi has and for reads and writes in one request.
-    static Result<MultiRequest> decode(wire::Reader& reader);
     // An operation whose type does not fit its record is a broken invariant.
     void encode(wire::Writer& writer) const;
     bool operator==(const MultiRequest&) const = default;
@@ -52,7 +50,6 @@ struct MultiResponse {
     std::vector<MultiResult> results;
 
     static Result<MultiResponse> decode(wire::Reader& reader);
-    void encode(wire::Writer& writer) const;
     bool operator==(const MultiResponse&) const = default;
 };
 

@@ -4,7 +4,7 @@
 #include "lib/wire/reader.h"
 #include "lib/wire/writer.h"
 #include "lib/zk/connect.h"
-#include "lib/zk/multi.h"
+#include "tests/support/zk_multi.h"
 
 namespace millrace::zk {
 namespace {
@@ -29,9 +29,9 @@ void check_input(BytesView input) {
     const std::uint8_t choice = reader.uint8() % 4;
     const BytesView frame = input.subspan(reader.position());
     if (choice == 0) {
-        check_frame<MultiRequest>(frame);
+        check_frame<ServedMultiRequest>(frame);
     } else if (choice == 1) {
-        check_frame<MultiResponse>(frame);
+        check_frame<ServedMultiResponse>(frame);
     } else if (choice == 2) {
         check_frame<ConnectRequestFrame>(frame);
     } else {

@@ -5,6 +5,7 @@
 #include "tests/support/manual_loop.h"
 #include "tests/support/scripted_network.h"
 #include "tests/support/zk_frames.h"
+#include "tests/support/zk_multi.h"
 
 namespace millrace::zk::client_test {
 namespace {
@@ -429,10 +430,10 @@ TEST_CASE("a multi tells what became of each operation") {
                       [&](Answer<MultiResults> answer) { told = std::move(answer); });
     const auto requests = rig.requests();
     wire::Reader in(requests[0].body);
-    const MultiRequest request = MultiRequest::decode(in).value();
+    const MultiRequest request = ServedMultiRequest::decode(in).value();
     REQUIRE(request.operations.size() == 4);
     REQUIRE(request.operations[0].type == OpCode::create);
-    MultiResponse response;
+    ServedMultiResponse response;
     response.results = {{OpCode::create, ErrorCode::ok, CreateResponse{"/a"}},
                         {OpCode::set_data, ErrorCode::ok, SetDataResponse{}},
                         {OpCode::check, ErrorCode::ok, {}},
@@ -448,7 +449,7 @@ TEST_CASE("a failed multi answers with the error of the operation that failed") 
     Answer<MultiResults> told;
     rig.client->multi({CheckOp{"/a"}, CheckOp{"/b", 4}, DeleteOp{"/c"}},
                       [&](Answer<MultiResults> answer) { told = std::move(answer); });
-    MultiResponse response;
+    ServedMultiResponse response;
     response.results = {{OpCode::error, ErrorCode::ok, {}},
                         {OpCode::error, ErrorCode::bad_version, {}},
                         {OpCode::error, ErrorCode::runtime_inconsistency, {}}};
