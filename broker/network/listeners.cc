@@ -6,6 +6,7 @@
 
 #include "lib/base/ip_address.h"
 #include "lib/base/java_values.h"
+#include "lib/base/text.h"
 
 namespace millrace::broker::server {
 namespace {
@@ -31,11 +32,7 @@ std::unexpected<Error> refuse(const Config& config, std::string_view key, std::s
 }
 
 std::string in_capitals(std::string_view text) {
-    std::string capitals(java::trim(text));
-    std::ranges::transform(capitals, capitals.begin(), [](char c) {
-        return c >= 'a' && c <= 'z' ? static_cast<char>(c - 32) : c;
-    });
-    return capitals;
+    return upper_case(java::trim(text));
 }
 
 // "NAME://host:port"

@@ -20,6 +20,7 @@
 #include "lib/base/java_values.h"
 #include "lib/runtime/posix/posix_error.h"
 #include "lib/runtime/posix/posix_file_system.h"
+#include "lib/runtime/program.h"
 
 namespace millrace::cli {
 namespace {
@@ -244,7 +245,7 @@ Container describe_container(const Invocation& invocation) {
         }
         return std::move(result.found);
     };
-    return {.environment = own_environment(),
+    return {.environment = runtime::read_environment(),
             .words = invocation.words,
             .host_name = host.data(),
             .mounts = mounts,

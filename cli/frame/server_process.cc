@@ -151,14 +151,6 @@ std::string from_environment(const char* name, std::string_view otherwise) {
     return std::string(value == nullptr || *value == '\0' ? otherwise : value);
 }
 
-std::map<std::string, std::string> own_environment() {
-    std::map<std::string, std::string> variables;
-    for (char** entry = environ; *entry != nullptr; ++entry) {
-        variables.insert(split_pair(*entry));
-    }
-    return variables;
-}
-
 std::vector<int> own_processes(std::string_view program) {
     std::vector<int> pids;
     std::error_code error;

@@ -47,8 +47,6 @@ std::vector<char*> pointers_to(std::vector<std::string>& words);
 
 // The value of a variable, or `otherwise` if it is not set or is empty.
 std::string from_environment(const char* name, std::string_view otherwise = "");
-// The variables that this process was given.
-std::map<std::string, std::string> own_environment();
 
 // Processes of this user that run a program of this file name, wherever it lies.
 std::vector<int> own_processes(std::string_view program);

@@ -19,6 +19,7 @@
 #include "cli/kube/local_mode.h"
 #include "lib/base/text.h"
 #include "lib/runtime/process.h"
+#include "lib/runtime/program.h"
 
 namespace millrace::cli {
 namespace {
@@ -149,7 +150,7 @@ class LocalCluster {
                 x_forwarded.push_back(port);
             }
         }
-        options.environment = own_environment();
+        options.environment = runtime::read_environment();
         options.output_path = log_path();
         x_started = x_runner.loop().now();
         x_operator = TRY(

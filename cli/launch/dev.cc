@@ -21,6 +21,7 @@
 #include "lib/runtime/local_users.h"
 #include "lib/runtime/posix/posix_error.h"
 #include "lib/runtime/process.h"
+#include "lib/runtime/program.h"
 
 namespace millrace::cli {
 namespace {
@@ -235,7 +236,7 @@ class DevServers {
         runtime::ProcessOptions options;
         options.argv = {fmt::format("{}/{}", x_invocation.bin_directory, server.program)};
         options.argv.insert(options.argv.end(), arguments.begin(), arguments.end());
-        options.environment = own_environment();
+        options.environment = runtime::read_environment();
         options.output_path = server.log_path;
         std::error_code ignored;
         fs::rename(server.log_path, server.log_path + ".1", ignored);

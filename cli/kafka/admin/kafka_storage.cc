@@ -14,6 +14,7 @@
 #include "lib/base/java_values.h"
 #include "lib/java/config_providers.h"
 #include "lib/kafka/uuid.h"
+#include "lib/runtime/program.h"
 
 namespace millrace::cli {
 namespace {
@@ -57,7 +58,7 @@ Result<MetaProperties> read_entries(const std::string& path) {
         return parse_properties(broker::journal::without_mark(text));
     }));
     std::array layers{ConfigSource{.name = path, .entries = std::move(parsed), .origin = ""}};
-    TRY(kafka::resolve_variables(layers, {read_text_file, own_environment()}));
+    TRY(kafka::resolve_variables(layers, {read_text_file, runtime::read_environment()}));
     MetaProperties entries;
     for (const Property& entry : layers.front().entries) {
         entries[entry.key] = java::trim(entry.value);

@@ -12,6 +12,7 @@
 #include "lib/base/properties.h"
 #include "lib/java/config_providers.h"
 #include "lib/kafka/client/assignors.h"
+#include "lib/runtime/program.h"
 
 namespace millrace::cli {
 namespace {
@@ -332,7 +333,7 @@ Result<std::vector<ConfigSource>> layers_of(const PropertySources& sources) {
         pairs.entries.push_back({std::move(key), std::move(value), 0});
     }
     layers.push_back(std::move(pairs));
-    TRY(kafka::resolve_variables(layers, {read_text_file, own_environment()}));
+    TRY(kafka::resolve_variables(layers, {read_text_file, runtime::read_environment()}));
     return layers;
 }
 

@@ -2,6 +2,7 @@
 // CustomResourceDefinitions").
 #include <nlohmann/json.hpp>
 
+#include "operator/api/names.h"
 #include "operator/kube/json_text.h"
 #include "operator/local/apiserver/cel_rules.h"
 #include "operator/local/apiserver/resource_registry.h"
@@ -13,13 +14,6 @@ namespace {
 using kube::text_at;
 using kube::value_at;
 
-bool dns_label(std::string_view text) {
-    return !text.empty() && text.size() <= 63 && text.front() != '-' && text.back() != '-' &&
-           std::ranges::all_of(text, [](char c) {
-               return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '-';
-           });
-}
-
 void check_names(const nlohmann::json& definition, Causes& causes) {
     const std::string group = text_at(definition, {"spec", "group"});
     const std::string plural = text_at(definition, {"spec", "names", "plural"});
@@ -27,7 +21,7 @@ void check_names(const nlohmann::json& definition, Causes& causes) {
         causes.push_back(
             invalid_value("spec.group", group, "should be a domain with at least one dot"));
     }
-    if (!dns_label(plural)) {
+    if (!api::is_dns_label(plural)) {
         causes.push_back(required_value("spec.names.plural"));
     }
     if (text_at(definition, {"spec", "names", "kind"}).empty()) {
@@ -44,7 +38,7 @@ void check_names(const nlohmann::json& definition, Causes& causes) {
 }
 
 void check_version(const nlohmann::json& version, const std::string& where, Causes& causes) {
-    if (!dns_label(text_at(version, {"name"}))) {
+    if (!api::is_dns_label(text_at(version, {"name"}))) {
         causes.push_back(required_value(where + ".name"));
     }
     const nlohmann::json& schema = value_at(version, {"schema", "openAPIV3Schema"});

@@ -1,9 +1,8 @@
 #include "operator/local/kubelet/pod_volumes.h"
 
-#include <openssl/evp.h>
-
 #include <nlohmann/json.hpp>
 
+#include "lib/base/base64.h"
 #include "operator/kube/json_text.h"
 
 namespace millrace::kube_operator::local {
@@ -16,17 +15,7 @@ using kube::value_at;
 constexpr std::size_t kFileMax = 4 << 20;
 
 std::string decoded(const std::string& base64) {
-    std::string out(base64.size(), '\0');
-    const int size = EVP_DecodeBlock(reinterpret_cast<unsigned char*>(out.data()),
-                                     reinterpret_cast<const unsigned char*>(base64.data()),
-                                     static_cast<int>(base64.size()));
-    if (size < 0) {
-        return {};
-    }
-    // The library counts the padding as bytes.
-    const std::size_t padding = base64.ends_with("==") ? 2 : base64.ends_with('=') ? 1 : 0;
-    out.resize(static_cast<std::size_t>(size) - padding);
-    return out;
+    return from_base64(base64).value_or("");
 }
 
 // Whether a file's text is configuration, whose paths and addresses mean the pod's own.
