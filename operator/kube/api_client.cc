@@ -150,7 +150,7 @@ class HttpWatch final : public Watch {
         if (line.empty() || x_failure) {
             return;
         }
-        Result<WatchEvent> event = x_decoder.take_line(line);
+        Result<WatchEvent> event = decode_watch_line(line);
         if (!event) {
             // The stream is still calling; it is ended from its own end or when this watch goes.
             x_failure = std::move(event).error();
@@ -173,7 +173,6 @@ class HttpWatch final : public Watch {
     }
 
     WatchHandler x_handler;
-    WatchDecoder x_decoder;
     std::optional<Error> x_failure;
     std::unique_ptr<runtime::HttpStream> x_stream;
 };

@@ -22,7 +22,7 @@ Error watch_error(const nlohmann::json& status) {
 
 }  // namespace
 
-Result<WatchEvent> WatchDecoder::take_line(std::string_view line) {
+Result<WatchEvent> decode_watch_line(std::string_view line) {
     nlohmann::json event = TRY(parse_json(line));
     const std::string type = text_at(event, {"type"});
     if (!value_at(event, {"object"}).is_object()) {
@@ -39,11 +39,9 @@ Result<WatchEvent> WatchDecoder::take_line(std::string_view line) {
     if (found == kTypes.end()) {
         return fail(Errc::malformed, fmt::format("unknown type of watch event '{}'", type));
     }
-    std::string version = text_at(object, {"metadata", "resourceVersion"});
-    if (version.empty()) {
+    if (text_at(object, {"metadata", "resourceVersion"}).empty()) {
         return fail(Errc::malformed, "a watch event without a resource version");
     }
-    x_resource_version = std::move(version);
     object["metadata"].erase("managedFields");  // saves the informer a copy
     return WatchEvent{static_cast<WatchEventKind>(found - kTypes.begin()),
                       std::make_shared<const nlohmann::json>(std::move(object))};

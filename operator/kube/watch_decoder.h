@@ -13,17 +13,8 @@ struct WatchEvent {
     JsonPtr object;
 };
 
-class WatchDecoder {
- public:
-    // Errors are final: not_found when the server says 410 (its history does not reach back), busy for other Status objects,
-    // malformed.
-    Result<WatchEvent> take_line(std::string_view line);
-
-    // The newest resource version seen in an event or a bookmark; empty before the first.
-    const std::string& resource_version() const { return x_resource_version; }
-
- private:
-    std::string x_resource_version;
-};
+// Errors are final: not_found when the server says 410 (its history does not reach back), busy for other Status objects,
+// malformed.
+Result<WatchEvent> decode_watch_line(std::string_view line);
 
 }  // namespace millrace::kube_operator::kube

@@ -113,9 +113,8 @@ void check_managed(const Parts& parts) {
 }
 
 void check_watch(const Parts& parts) {
-    kube::WatchDecoder decoder;
     for (const std::string_view line : parts) {
-        if (!decoder.take_line(line)) {
+        if (!kube::decode_watch_line(line)) {
             return;
         }
     }
