@@ -136,10 +136,6 @@ std::vector<std::int64_t> Sessions::expire(Instant now, std::size_t count_max) {
     return due;
 }
 
-std::optional<Instant> Sessions::next_expiry() const {
-    return x_buckets.empty() ? std::nullopt : std::optional(x_buckets.begin()->first);
-}
-
 std::map<Instant, std::vector<std::int64_t>> Sessions::by_expiry() const {
     std::map<Instant, std::vector<std::int64_t>> result;
     for (const auto& [expiry, ids] : x_buckets) {

@@ -59,8 +59,6 @@ class Sessions {
 
     // Sessions whose time is up, so many at most; ordered by id and marked as closing.
     std::vector<std::int64_t> expire(Instant now, std::size_t count_max = SIZE_MAX);
-    // When expire should be called next; nothing without sessions.
-    std::optional<Instant> next_expiry() const;
 
     // Expiry times and the sessions under each, for the dump command.
     std::map<Instant, std::vector<std::int64_t>> by_expiry() const;

@@ -249,11 +249,6 @@ Result<ForwardedRequest> ForwardedRequest::decode(BytesView data) {
     return request;
 }
 
-void Activation::encode(wire::Writer& out) const {
-    out.int64(designated_leader);
-    out.bytes(transaction);
-}
-
 Result<Activation> Activation::decode(BytesView data) {
     wire::Reader reader(data);
     Activation activation;

@@ -127,7 +127,6 @@ struct Activation {
     std::int64_t designated_leader = 0;
     BytesView transaction;  // borrowed; INFORMANDACTIVATE only
 
-    void encode(wire::Writer& out) const;
     // Errors: malformed.
     static Result<Activation> decode(BytesView data);
 };

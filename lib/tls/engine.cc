@@ -327,7 +327,6 @@ Result<bool> Engine::handshake(BytesView& input) {
 
 Session Engine::session() const {
     Session session{.protocol = SSL_get_version(x_ssl.get()),
-                    .cipher_suite = SSL_CIPHER_standard_name(SSL_get_current_cipher(x_ssl.get())),
                     .resumed = SSL_session_reused(x_ssl.get()) == 1};
     if (const X509* const peer = SSL_get0_peer_certificate(x_ssl.get())) {
         session.peer = describe(peer);

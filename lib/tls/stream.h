@@ -17,7 +17,6 @@ class HandshakeGate;
 // What a handshake has settled.
 struct Session {
     std::string protocol;             // "TLSv1.3"
-    std::string cipher_suite;         // the IANA name
     std::optional<Certificate> peer;  // verified; absent when a client showed none
     bool resumed = false;
 };

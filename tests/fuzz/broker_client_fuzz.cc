@@ -127,7 +127,10 @@ class World {
         } else if (what == 1) {
             receive_frame(client, input.piece());
         } else if (what == 2 || what == 3 || what == 6) {
-            const auto apis = api::served_apis();
+            std::vector<kafka::ApiInfo> apis(kafka::all_apis().begin(), kafka::all_apis().end());
+            std::erase_if(apis, [](const kafka::ApiInfo& info) {
+                return !api::is_listed(info, kafka::FeatureLevels::highest());
+            });
             const kafka::ApiInfo& asked = apis[input.byte() % apis.size()];
             const auto versions =
                 static_cast<std::size_t>(asked.max_version - asked.min_version) + 1;

@@ -223,16 +223,6 @@ void run_with_quota(const Served& served, Services& services,
 
 }  // namespace
 
-std::vector<kafka::ApiInfo> served_apis() {
-    std::vector<kafka::ApiInfo> apis;
-    for (const kafka::ApiInfo& api : kafka::all_apis()) {
-        if (find_served(api.key) != nullptr) {
-            apis.push_back(api);
-        }
-    }
-    return apis;
-}
-
 bool is_listed(const kafka::ApiInfo& api, const kafka::FeatureLevels& levels) {
     const Served* served = find_served(api.key);
     return served != nullptr && (served->listed == Listed::always || levels.is_any_raised());

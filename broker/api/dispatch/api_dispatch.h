@@ -10,8 +10,6 @@
 
 namespace millrace::broker::api {
 
-// The APIs this broker serves, ascending by key.
-std::vector<kafka::ApiInfo> served_apis();
 // Whether ApiVersions names the API in a cluster with these levels.
 bool is_listed(const kafka::ApiInfo& api, const kafka::FeatureLevels& levels);
 

@@ -48,9 +48,6 @@ void ClusterView::merge(const MetadataResponse& response) {
                                                static_cast<std::uint16_t>(broker.port)};
     }
     x_controller = BrokerId(response.controller_id);
-    if (response.cluster_id) {
-        x_cluster_id = response.cluster_id;
-    }
     if (x_topics.size() + response.topics.size() > kTopicsMax) {
         x_topics.clear();
     }

@@ -45,7 +45,6 @@ class ClusterView {
     void merge(const MetadataResponse& response);
 
     const std::map<BrokerId, runtime::Endpoint>& brokers() const { return x_brokers; }
-    const std::optional<std::string>& cluster_id() const { return x_cluster_id; }
     BrokerId controller() const { return x_controller; }
     void forget_controller() { x_controller = kNoBroker; }
     void forget_topic(const std::string& topic);
@@ -67,7 +66,6 @@ class ClusterView {
 
  private:
     std::map<BrokerId, runtime::Endpoint> x_brokers;
-    std::optional<std::string> x_cluster_id;
     BrokerId x_controller = kNoBroker;
     std::map<std::string, Topic> x_topics;
 };

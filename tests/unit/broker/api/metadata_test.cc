@@ -52,10 +52,13 @@ TEST_CASE("Metadata on a listener that no broker advertises does not wait") {
 }
 
 TEST_CASE("ApiVersions names DescribeTopicPartitions only while a level is raised") {
-    for (const kafka::ApiInfo& served : broker::api::served_apis()) {
-        REQUIRE(broker::api::is_listed(served, kafka::FeatureLevels::highest()));
-        REQUIRE(broker::api::is_listed(served, kafka::FeatureLevels()) ==
-                (served.key != kafka::DescribeTopicPartitionsRequest::kApiKey));
+    for (const kafka::ApiInfo& info : kafka::all_apis()) {
+        const bool is_listed_when_raised =
+            broker::api::is_listed(info, kafka::FeatureLevels::highest());
+        const bool is_listed_at_zero = broker::api::is_listed(info, kafka::FeatureLevels());
+        const bool needs_level = info.key == kafka::DescribeTopicPartitionsRequest::kApiKey;
+        REQUIRE((is_listed_when_raised || !needs_level));
+        REQUIRE(is_listed_at_zero == (is_listed_when_raised && !needs_level));
     }
 }
 

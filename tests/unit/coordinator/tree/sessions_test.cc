@@ -36,7 +36,6 @@ TEST_CASE("the first id has the server in its top byte and rises with time") {
 TEST_CASE("a session expires at the tick after its timeout, not before (5.4)") {
     Sessions sessions = make_sessions();
     sessions.add(kSession, 5'000, at(1s));
-    REQUIRE(sessions.next_expiry() == at(8s));
     REQUIRE(sessions.expire(at(7'999ms)).empty());
     REQUIRE(sessions.expire(at(8s)) == std::vector<std::int64_t>{kSession});
     REQUIRE(sessions.expire(at(20s)).empty());
@@ -60,7 +59,6 @@ TEST_CASE("a closing session takes no requests and does not expire") {
     REQUIRE_FALSE(sessions.touch(kSession, at(1s)));
     REQUIRE_FALSE(sessions.resume(kSession, 4'000, at(1s)));
     REQUIRE(sessions.expire(at(60s)).empty());
-    REQUIRE_FALSE(sessions.next_expiry().has_value());
     sessions.remove(kSession);
     REQUIRE(sessions.size() == 0);
     sessions.invariants();

@@ -37,7 +37,8 @@ inline Bytes transaction(std::int64_t zxid, tree::TxnType type = tree::TxnType::
 inline Bytes activation(std::int64_t zxid, ServerId leader = 1) {
     wire::Writer out;
     const Bytes data = transaction(zxid, tree::TxnType::reconfig);
-    Activation{.designated_leader = leader, .transaction = data}.encode(out);
+    out.int64(leader);
+    out.bytes(data);
     return out.take();
 }
 

@@ -184,7 +184,6 @@ TEST_CASE("a bootstrap address that refuses is passed over") {
     world.loop.advance(2s);
     REQUIRE(status.has_value());
     REQUIRE(world.client->view().brokers().size() == 2);
-    REQUIRE(world.client->view().cluster_id() == "c");
 }
 
 TEST_CASE("calls that fail together do not return to the address that refuses") {
