@@ -4,6 +4,7 @@
 #include <span>
 
 #include "broker/drivers/group_service.h"
+#include "lib/base/collections.h"
 #include "lib/base/log.h"
 #include "lib/java/re2_pattern.h"
 
@@ -38,11 +39,7 @@ std::vector<std::string> names_matching(const std::string& regex,
 void RegexResolver::resolve(Offload& threads, group::RegexJob job, MayDescribe may_describe) {
     std::shared_ptr<const Names> names = x_names.lock();
     if (names == nullptr || x_names_version != x_metadata.topics_version()) {
-        Names all;
-        for (const auto& [name, topic] : x_metadata.topics()) {
-            all.push_back(name);
-        }
-        x_names = names = std::make_shared<const Names>(std::move(all));
+        x_names = names = std::make_shared<const Names>(key_vector(x_metadata.topics()));
         x_names_version = x_metadata.topics_version();
     }
     std::shared_ptr<Job>& entry = x_jobs[job.group_id];

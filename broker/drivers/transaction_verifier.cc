@@ -31,11 +31,7 @@ Verdicts verdicts_of(const kafka::AddPartitionsToTxnResponse& response) {
 }
 
 txn::Partitions partitions_of(const std::map<kafka::TopicPartition, std::uint64_t>& guards) {
-    txn::Partitions partitions;
-    for (const auto& [partition, guard] : guards) {
-        partitions.insert(partition);
-    }
-    return partitions;
+    return key_set(guards);
 }
 
 bool is_final(ErrorCode verdict) {

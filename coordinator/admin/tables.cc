@@ -4,17 +4,12 @@
 
 #include "coordinator/admin/monitor.h"
 #include "coordinator/server/node.h"
+#include "lib/base/collections.h"
 #include "lib/runtime/version.h"
 
 namespace millrace::coordinator::server {
 
 namespace {
-
-std::int64_t session_of(const std::map<tree::WatcherId, std::int64_t>& sessions,
-                        tree::WatcherId watcher) {
-    const auto found = sessions.find(watcher);
-    return found == sessions.end() ? 0 : found->second;
-}
 
 std::map<tree::WatcherId, std::int64_t> sessions_of(Node& node) {
     std::map<tree::WatcherId, std::int64_t> sessions;
@@ -88,7 +83,7 @@ std::map<std::int64_t, std::set<std::string>> watched_by_session(Node& node) {
     const auto sessions = sessions_of(node);
     std::map<std::int64_t, std::set<std::string>> result;
     for (const auto& [watcher, paths] : node.clients().watches().by_watcher()) {
-        result[session_of(sessions, watcher)].insert(paths.begin(), paths.end());
+        result[value_or(sessions, watcher, 0)].insert(paths.begin(), paths.end());
     }
     return result;
 }
@@ -98,7 +93,7 @@ std::map<std::string, std::set<std::int64_t>> watched_by_path(Node& node) {
     std::map<std::string, std::set<std::int64_t>> result;
     for (const auto& [path, watchers] : node.clients().watches().by_path()) {
         for (const tree::WatcherId watcher : watchers) {
-            result[path].insert(session_of(sessions, watcher));
+            result[path].insert(value_or(sessions, watcher, 0));
         }
     }
     return result;

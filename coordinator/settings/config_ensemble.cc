@@ -45,11 +45,7 @@ bool is_absent(const Error& error) {
 }
 
 Result<std::string> read_text(runtime::FileSystem& files, const std::string& path) {
-    const Result<Bytes> bytes = files.read_file(path, kPropertiesBytesMax);
-    if (!bytes) {
-        return fail(bytes.error());
-    }
-    return to_text(*bytes);
+    return to_text(TRY(files.read_file(path, kPropertiesBytesMax)));
 }
 
 // Empty: the servers stand in zoo.cfg itself.

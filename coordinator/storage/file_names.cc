@@ -1,8 +1,9 @@
 #include "coordinator/storage/file_names.h"
 
 #include <algorithm>
-#include <charconv>
 #include <optional>
+
+#include "lib/base/text.h"
 
 namespace millrace::coordinator::storage {
 namespace {
@@ -12,13 +13,8 @@ constexpr std::string_view kSnapshotPrefix = "snapshot.";
 
 // A zxid is unsigned in file names and signed everywhere else.
 std::optional<std::int64_t> parse_zxid(std::string_view digits) {
-    std::uint64_t value = 0;
-    const char* end = digits.data() + digits.size();
-    const auto [stopped, error] = std::from_chars(digits.data(), end, value, 16);
-    if (error != std::errc{} || stopped != end) {
-        return std::nullopt;
-    }
-    return static_cast<std::int64_t>(value);
+    const auto value = parse_integer<std::uint64_t>(digits, 16);
+    return value ? std::optional(static_cast<std::int64_t>(*value)) : std::nullopt;
 }
 
 constexpr std::array<std::pair<std::string_view, SnapshotCompression>, 2> kSuffixes{

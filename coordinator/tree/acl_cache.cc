@@ -18,10 +18,6 @@ const Bytes& open_acl_bytes() {
     return bytes;
 }
 
-bool same(BytesView left, BytesView right) {
-    return std::ranges::equal(left, right);
-}
-
 }  // namespace
 
 Bytes encode_acl(const AclList& acl) {
@@ -62,7 +58,7 @@ const AclList& open_acl() {
 }
 
 Result<AclId> AclCache::intern(BytesView encoded) {
-    if (same(encoded, open_acl_bytes())) {
+    if (std::ranges::equal(encoded, open_acl_bytes())) {
         return kOpenAcl;
     }
     const auto known = x_by_bytes.find(as_text(encoded));

@@ -3,11 +3,10 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include <charconv>
-
 #include "lib/base/check.h"
 #include "lib/base/ip_address.h"
 #include "lib/base/java_values.h"
+#include "lib/base/text.h"
 
 namespace millrace::coordinator::zab {
 namespace {
@@ -34,12 +33,8 @@ bool is_of_view(std::string_view key) {
 }
 
 std::optional<std::int64_t> parse_version(std::string_view text) {
-    text = java::trim(text);
-    std::int64_t version = 0;
-    const char* const end = text.data() + text.size();
-    const auto [stop, error] = std::from_chars(text.data(), end, version, 16);
-    return error == std::errc() && stop == end && version >= 0 ? std::optional(version)
-                                                               : std::nullopt;
+    const auto version = parse_integer<std::int64_t>(java::trim(text), 16);
+    return version && *version >= 0 ? version : std::nullopt;
 }
 
 }  // namespace

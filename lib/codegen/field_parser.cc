@@ -6,6 +6,8 @@
 #include <array>
 #include <charconv>
 
+#include "lib/base/text.h"
+
 namespace millrace::codegen {
 namespace {
 
@@ -219,12 +221,8 @@ bool is_field_name(std::string_view word) {
 }
 
 std::optional<int> parse_number(std::string_view word) {
-    int value = 0;
-    const auto [end, error] = std::from_chars(word.data(), word.data() + word.size(), value);
-    if (error != std::errc() || end != word.data() + word.size() || value < 0 || value > kOpenEnd) {
-        return std::nullopt;
-    }
-    return value;
+    const std::optional<int> value = parse_integer<int>(word);
+    return value && *value >= 0 && *value <= kOpenEnd ? value : std::nullopt;
 }
 
 std::optional<VersionRange> parse_versions(std::string_view word) {

@@ -6,6 +6,8 @@
 #include <cmath>
 #include <ranges>
 
+#include "lib/base/collections.h"
+
 namespace millrace::rebalance {
 namespace {
 
@@ -407,10 +409,7 @@ class Planner {
         std::vector<Move> all;
         for (const Placement& placement : x_placements) {
             const Partition& present = *placement.present;
-            BrokerIds to;
-            for (const Host* host : placement.hosts) {
-                to.push_back(host->id);
-            }
+            auto to = to_vector<std::int32_t>(placement.hosts, &Host::id);
             const bool needs_election = may_change_leader(placement) &&
                                         present.leader != to.front() &&
                                         contains(present.isr, to.front());

@@ -16,13 +16,11 @@ namespace millrace::broker::log {
 Result<std::vector<std::vector<std::string>>> checkpoint_lines(std::string_view text,
                                                                std::size_t words) {
     std::vector<std::vector<std::string>> lines;
-    for (std::size_t from = 0; from < text.size();) {
-        const std::size_t end = std::min(text.find('\n', from), text.size());
-        std::vector<std::string> line = words_of(text.substr(from, end - from), " \t\r");
+    for (const std::string_view row : split_text(text, '\n')) {
+        std::vector<std::string> line = words_of(row, " \t\r");
         if (!line.empty()) {
             lines.push_back(std::move(line));
         }
-        from = end + 1;
     }
     if (lines.empty()) {
         return lines;

@@ -32,14 +32,8 @@ JsonPtr Store::find(const ObjectKey& key) const {
 }
 
 std::vector<JsonPtr> Store::list(const std::string& resource, const std::string& name_space) const {
-    std::vector<JsonPtr> out;
-    for (auto it = x_objects.lower_bound(ObjectKey{resource, name_space, ""});
-         it != x_objects.end() && it->first.resource == resource &&
-         (name_space.empty() || it->first.name_space == name_space);
-         ++it) {
-        out.push_back(it->second);
-    }
-    return out;
+    return to_vector<JsonPtr>(keys(resource, name_space),
+                              [this](const ObjectKey& key) { return find(key); });
 }
 
 std::vector<ObjectKey> Store::keys(const std::string& resource,
