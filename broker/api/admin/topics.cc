@@ -11,10 +11,6 @@ namespace {
 
 using kafka::ErrorCode;
 
-std::optional<std::string> text_or_null(const std::string& message) {
-    return message.empty() ? std::nullopt : std::optional(message);
-}
-
 // Applies controller_mutation_rate to a number of partitions. Versions before strict_from do not know THROTTLING_QUOTA_EXCEEDED (KIP-599).
 template <class Request>
 std::function<bool(std::size_t)> mutation_quota(Services& services, const Call<Request>& call,
@@ -127,7 +123,7 @@ kafka::CreateTopicsResponse creation_answer(Services& services,
         auto& answer = response.topics.emplace_back();
         answer.name = outcome.topic;
         answer.error_code = wire_code(outcome.error);
-        answer.error_message = text_or_null(outcome.message);
+        answer.error_message = message_or_null(outcome.message);
         if (!access.has(AclOperation::describe_configs, ResourceType::topic, outcome.topic)) {
             if (outcome.error == ErrorCode::none ||
                 outcome.error == ErrorCode::topic_authorization_failed) {
@@ -151,7 +147,7 @@ Response partitions_answer(const std::vector<TopicOutcome>& outcomes) {
     Response response;
     for (const TopicOutcome& outcome : outcomes) {
         response.results.push_back(
-            {outcome.topic, wire_code(outcome.error), text_or_null(outcome.message)});
+            {outcome.topic, wire_code(outcome.error), message_or_null(outcome.message)});
     }
     return response;
 }
@@ -315,7 +311,7 @@ void handle_delete_topics(Services& services, kafka::DeleteTopicsRequest request
                 {.name = nameless ? std::nullopt : std::optional(outcome.topic),
                  .topic_id = outcome.topic_id,
                  .error_code = wire_code(outcome.error),
-                 .error_message = text_or_null(outcome.message)});
+                 .error_message = message_or_null(outcome.message)});
         }
         call.respond(response);
     };

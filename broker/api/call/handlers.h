@@ -128,6 +128,11 @@ constexpr std::int16_t wire_code(kafka::ErrorCode error) {
     return static_cast<std::int16_t>(error);
 }
 
+// The error message that a response carries.
+inline std::optional<std::string> message_or_null(std::string message) {
+    return message.empty() ? std::nullopt : std::optional(std::move(message));
+}
+
 // A partition that this broker may serve, or the error to answer.
 struct ServedPartition {
     replica::Partition* partition = nullptr;

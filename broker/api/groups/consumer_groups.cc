@@ -14,10 +14,6 @@ namespace {
 using kafka::ErrorCode;
 using DescribedConsumerGroup = kafka::ConsumerGroupDescribeResponse::Group;
 
-std::optional<std::string> message_or_null(std::string message) {
-    return message.empty() ? std::nullopt : std::optional(std::move(message));
-}
-
 ErrorCode check_heartbeat_rights(const Access& access,
                                  const kafka::ConsumerGroupHeartbeatRequest& request) {
     if (!access.may(AclOperation::read, ResourceType::group, request.group_id)) {
