@@ -1,7 +1,6 @@
 // Servers as processes: run in the place of this one, as a daemon, found by their program, ended.
 #pragma once
 
-#include <map>
 #include <string>
 #include <string_view>
 #include <vector>

@@ -1,7 +1,6 @@
 // Lines of a watch answer to events. Pure: knows nothing of connections. Each line is one JSON object {"type", "object"}.
 #pragma once
 
-#include <string>
 #include <string_view>
 
 #include "operator/kube/client.h"

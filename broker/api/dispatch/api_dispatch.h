@@ -2,7 +2,6 @@
 #pragma once
 
 #include <memory>
-#include <vector>
 
 #include "broker/api/call/exchange.h"
 #include "broker/api/call/services.h"

@@ -8,7 +8,6 @@
 
 #include "broker/journal/journal_directory.h"
 #include "cli/frame/input_file.h"
-#include "cli/frame/server_process.h"
 #include "cli/kafka/admin/admin_tool.h"
 #include "lib/base/collections.h"
 #include "lib/base/java_values.h"
