@@ -15,10 +15,6 @@ namespace {
 // A group that changes its coordinator is missing from the lists for a moment.
 constexpr int kTimesUnlistedMax = 2;
 
-bool has_id(const Ids& ids, std::int32_t id) {
-    return std::ranges::find(ids, id) != ids.end();
-}
-
 void append(Series& series, double value, std::size_t points_max) {
     if (series.size() >= points_max) {
         series.erase(series.begin(), series.end() - static_cast<std::ptrdiff_t>(points_max - 1));
@@ -76,7 +72,7 @@ void take_size(Partition& partition, std::int32_t broker, std::int64_t size, Ins
     if (partition.leader == broker) {
         partition.size.read(size, now);
     }
-    if (has_id(partition.adding, broker)) {
+    if (std::ranges::count(partition.adding, broker) > 0) {
         partition.copied[broker] = size;
     } else {
         partition.copied.erase(broker);
@@ -100,7 +96,7 @@ void take_offset(Partition& partition, OffsetKind kind, std::int64_t offset, Ins
 }  // namespace
 
 bool Partition::is_out_of_sync(std::int32_t replica) const {
-    return !has_id(isr, replica) && !has_id(adding, replica);
+    return std::ranges::count(isr, replica) == 0 && std::ranges::count(adding, replica) == 0;
 }
 
 bool Partition::is_under_replicated() const {

@@ -22,14 +22,13 @@ bool take_sign(std::string_view& text) {
 template <class T>
 std::optional<T> whole_number(std::string_view text, int base) {
     const bool negative = take_sign(text);
-    std::uint64_t value = 0;
-    const auto [at, error] = std::from_chars(text.data(), text.data() + text.size(), value, base);
+    const auto value = parse_integer<std::uint64_t>(text, base);
     const auto most =
         static_cast<std::uint64_t>(std::numeric_limits<T>::max()) + (negative ? 1 : 0);
-    if (text.empty() || error != std::errc() || at != text.data() + text.size() || value > most) {
+    if (!value || *value > most) {
         return std::nullopt;
     }
-    return static_cast<T>(negative ? 0 - value : value);
+    return static_cast<T>(negative ? 0 - *value : *value);
 }
 
 // Takes "0x" off the front; what follows is a number in hexadecimal digits with a binary exponent.

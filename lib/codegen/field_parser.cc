@@ -99,18 +99,15 @@ bool fits(std::string_view text) {
     const bool negative = text.starts_with('-');
     const std::string_view digits = text.substr(negative ? 1 : 0);
     const bool hex = digits.starts_with("0x");
-    std::uint64_t magnitude = 0;
-    const char* first = digits.data() + (hex ? 2 : 0);
-    const char* last = digits.data() + digits.size();
-    const auto [end, error] = std::from_chars(first, last, magnitude, hex ? 16 : 10);
-    if (error != std::errc() || end != last) {
+    const auto magnitude = parse_integer<std::uint64_t>(digits.substr(hex ? 2 : 0), hex ? 16 : 10);
+    if (!magnitude) {
         return false;
     }
     if (!negative) {
-        return std::in_range<T>(magnitude);
+        return std::in_range<T>(*magnitude);
     }
-    return magnitude <= static_cast<std::uint64_t>(INT64_MAX) &&
-           std::in_range<T>(-static_cast<std::int64_t>(magnitude));
+    return *magnitude <= static_cast<std::uint64_t>(INT64_MAX) &&
+           std::in_range<T>(-static_cast<std::int64_t>(*magnitude));
 }
 
 bool is_decimal(std::string_view text) {

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <cmath>
 #include <cstdlib>
 #include <nlohmann/json.hpp>
@@ -42,15 +41,12 @@ std::optional<Json> read_integer(std::string_view text) {
             break;
         }
     }
-    std::uint64_t size = 0;
-    const char* last = digits.end();
-    const auto read = std::from_chars(digits.begin(), last, size, base);
+    const auto size = parse_integer<std::uint64_t>(digits, base);
     const bool is_negative = text.starts_with('-');
-    if (read.ec != std::errc() || read.ptr != last ||
-        size > std::uint64_t{INT64_MAX} + (is_negative ? 1 : 0)) {
+    if (!size || *size > std::uint64_t{INT64_MAX} + (is_negative ? 1 : 0)) {
         return std::nullopt;
     }
-    return static_cast<std::int64_t>(is_negative ? 0 - size : size);
+    return static_cast<std::int64_t>(is_negative ? 0 - *size : *size);
 }
 
 std::optional<Json> read_real(const std::string& text) {
