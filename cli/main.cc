@@ -6,7 +6,6 @@
 #include <array>
 #include <cstdio>
 #include <exception>
-#include <filesystem>
 #include <variant>
 
 #include "cli/frame/command.h"
@@ -17,6 +16,7 @@
 #include "cli/zk/connection/zoo_settings.h"
 #include "lib/base/config.h"
 #include "lib/base/log.h"
+#include "lib/runtime/program.h"
 #include "lib/runtime/version.h"
 
 namespace millrace::cli {
@@ -153,13 +153,6 @@ int unknown_command(std::string_view word) {
     return exit_usage;
 }
 
-// Where the binary itself lies, whatever link it was called by.
-std::string bin_directory() {
-    std::error_code error;
-    const auto path = std::filesystem::read_symlink("/proc/self/exe", error);
-    return error ? "." : path.parent_path().string();
-}
-
 int run(const std::string& called, std::vector<std::string> words) {
     std::string_view name = called;
     name.remove_prefix(std::min(name.size(), name.rfind('/') + 1));
@@ -195,7 +188,7 @@ int run(const std::string& called, std::vector<std::string> words) {
         take_config_folder(words);
     }
     configure_log(LogLevel::error, LogFormat::text);
-    const Invocation invocation{program, std::move(words), bin_directory()};
+    const Invocation invocation{program, std::move(words), runtime::program_directory()};
     const Result<int> code =
         std::visit([&](auto command) -> Result<int> { return command(invocation); }, row->run);
     return code ? *code : failure(invocation, code.error().message);

@@ -5,7 +5,6 @@
 
 #include <CLI/CLI.hpp>
 #include <cstdio>
-#include <filesystem>
 #include <nlohmann/json.hpp>
 
 #include "lib/base/collections.h"
@@ -95,12 +94,6 @@ int exit_code_of(const Error& error) {
     return error.code == Errc::invalid_argument ? exit_usage : is_disk ? exit_disk : exit_start;
 }
 
-std::string own_directory() {
-    std::error_code failed;
-    const std::filesystem::path self = std::filesystem::read_symlink("/proc/self/exe", failed);
-    return failed ? "." : self.parent_path().string();
-}
-
 Result<kube::ApiServerAddress> parse_server(std::string_view url) {
     constexpr std::string_view kScheme = "http://";
     if (!url.starts_with(kScheme)) {
@@ -167,8 +160,9 @@ class Process {
         kube::ApiServerAddress address;
         if (x_arguments.is_local()) {
             x_local = std::make_unique<server::LocalCluster>(
-                x_runtime, server::LocalOptions{x_arguments.local_directory, x_arguments.port,
-                                                own_directory(), TRY(forwarded_ports())});
+                x_runtime,
+                server::LocalOptions{x_arguments.local_directory, x_arguments.port,
+                                     runtime::program_directory(), TRY(forwarded_ports())});
             TRY(x_local->start());
             address = x_local->address();
         } else if (!x_arguments.server.empty()) {
@@ -230,7 +224,8 @@ class Process {
                               ::getpid());
         x_runner = runtime::make_process_runner(x_runtime.loop);
         x_config_check = std::make_unique<server::ConfigCheck>(
-            x_runtime, *x_runner, server::ConfigCheckOptions{own_directory(), scratch});
+            x_runtime, *x_runner,
+            server::ConfigCheckOptions{runtime::program_directory(), scratch});
     }
 
     void make_node() {

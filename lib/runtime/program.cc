@@ -5,6 +5,7 @@
 
 #include <cstdio>
 #include <exception>
+#include <filesystem>
 
 #include "lib/base/log.h"
 
@@ -20,6 +21,12 @@ std::map<std::string, std::string> read_environment() {
         }
     }
     return variables;
+}
+
+std::string program_directory() {
+    std::error_code error;
+    const auto path = std::filesystem::read_symlink("/proc/self/exe", error);
+    return error ? "." : path.parent_path().string();
 }
 
 int Program::run(int (*body)(int, char**), int argc, char** argv) const {

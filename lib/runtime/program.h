@@ -11,6 +11,8 @@ namespace millrace::runtime {
 
 // Returns all environment variables of this process.
 std::map<std::string, std::string> read_environment();
+// Where the binary itself lies, whatever link it was called by.
+std::string program_directory();
 
 struct Program {
     std::string_view name;
