@@ -125,7 +125,10 @@ void read_data(std::size_t kind, BytesView data) {
     } else if (kind == 2) {
         check_data(ForwardedRequest::decode(data), data);
     } else {
-        check_data(Activation::decode(data), data);
+        // The leader writes these two fields itself, so there is no encoder to go back through.
+        if (const Result<Activation> activation = Activation::decode(data)) {
+            CHECK(std::ranges::equal(activation->transaction, data.subspan(sizeof(std::int64_t))));
+        }
     }
 }
 

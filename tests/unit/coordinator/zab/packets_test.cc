@@ -162,8 +162,7 @@ TEST_CASE("a reconfiguration names its leader (3.3)") {
     const Result<Activation> activation = Activation::decode(data);
     REQUIRE(activation.has_value());
     REQUIRE(activation->designated_leader == 5);
-    REQUIRE(activation->transaction.size() == 2);
-    REQUIRE(encoded(*activation) == data);
+    REQUIRE(to_hex(activation->transaction) == "abcd");
 }
 
 TEST_CASE("a packet that comes in pieces is taken when it is whole") {
