@@ -14,7 +14,9 @@ using kube::value_at;
 
 constexpr std::size_t kFileMax = 4 << 20;
 
-std::string decoded(const std::string& base64) {
+// Kubernetes ignores line ends in these values.
+std::string decoded(std::string base64) {
+    std::erase_if(base64, [](char c) { return c == '\r' || c == '\n'; });
     return from_base64(base64).value_or("");
 }
 
