@@ -32,8 +32,14 @@ JsonPtr Store::find(const ObjectKey& key) const {
 }
 
 std::vector<JsonPtr> Store::list(const std::string& resource, const std::string& name_space) const {
-    return to_vector<JsonPtr>(keys(resource, name_space),
-                              [this](const ObjectKey& key) { return find(key); });
+    std::vector<JsonPtr> out;
+    for (auto it = x_objects.lower_bound(ObjectKey{resource, name_space, ""});
+         it != x_objects.end() && it->first.resource == resource &&
+         (name_space.empty() || it->first.name_space == name_space);
+         ++it) {
+        out.push_back(it->second);
+    }
+    return out;
 }
 
 std::vector<ObjectKey> Store::keys(const std::string& resource,
