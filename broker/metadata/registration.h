@@ -74,6 +74,8 @@ class Registration {
     Result<RegistrationStep> answered(const ZkReply& reply, Instant now);
     // The wait is over.
     RegistrationStep resume();
+    // The coordinators have not shown joined_cluster_id yet, so nothing may be written to them.
+    bool doubts_cluster() const { return x_phase == Phase::check_cluster_id; }
 
  private:
     enum class Phase {

@@ -350,7 +350,7 @@ void ZkSession::update_registration() {
 
 void ZkSession::notify_directory_failure() {
     // An unregistered broker need not report: it gets all its partitions again when it registers.
-    if (x_registration == nullptr || x_abandoned) {
+    if (x_registration == nullptr || x_registration->doubts_cluster() || x_abandoned) {
         return;
     }
     x_client->create(

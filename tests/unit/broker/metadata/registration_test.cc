@@ -249,9 +249,11 @@ TEST_CASE("A broker that has served writes nothing to coordinators without its c
     REQUIRE(world.failure == "the cluster id is missing or has changed");
     world.step = world.registration->start();
     world.answer(zk::ErrorCode::ok, to_bytes(R"({"version":"1","id":"other"})"));
+    REQUIRE(world.registration->doubts_cluster());
     REQUIRE(world.failure == "the cluster id is missing or has changed");
     world.step = world.registration->start();
     world.answer(zk::ErrorCode::ok, to_bytes(R"({"version":"1","id":"ours"})"));
+    REQUIRE_FALSE(world.registration->doubts_cluster());
     world.with_cluster("ours");
     world.answer(zk::ErrorCode::ok);
     REQUIRE(std::get<Registered>(world.step).cluster_id == "ours");
