@@ -234,18 +234,26 @@ void CheckpointWriter::release(std::vector<runtime::Task> waiting) {
                              }));
 }
 
-void CheckpointWriter::save_recovery_points_paced(std::size_t log_count) {
-    if (std::exchange(x_is_pacing, true)) {
+void CheckpointWriter::save_paced(std::string_view name, std::size_t log_count) {
+    if (!x_pacing.insert(name).second) {
         return;
     }
     // The pause begins behind the writes in flight, so that a slow disk collects no queue of them.
-    when_idle(while_working([this, log_count] {
+    when_idle(while_working([this, name, log_count] {
         x_runtime.loop.run_after(kPausePerLog * static_cast<std::int64_t>(log_count),
-                                 while_working([this] {
-                                     x_is_pacing = false;
-                                     save(std::array{kRecoveryPointFile});
+                                 while_working([this, name] {
+                                     x_pacing.erase(name);
+                                     save(std::array{name});
                                  }));
     }));
+}
+
+void CheckpointWriter::save_compaction(std::size_t log_count) {
+    if (log_count <= kLogsWithoutPause) {
+        save(std::array{kCleanerFile});
+    } else {
+        save_paced(kCleanerFile, log_count);
+    }
 }
 
 void CheckpointWriter::when_idle(runtime::Task then) {

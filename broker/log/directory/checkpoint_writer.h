@@ -52,8 +52,10 @@ class CheckpointWriter {
     // Saves the recovery points and the other files at the end of this turn, and calls then when
     // they are durable.
     void save_recovery_points(runtime::Task then);
-    // Saves the recovery points after a pause that grows with the number of logs, as the cost does.
-    void save_recovery_points_paced(std::size_t log_count);
+    // Saves a file after a pause that grows with the number of logs, as the cost does.
+    void save_paced(std::string_view name, std::size_t log_count);
+    // Saves where the compactions have ended. With many logs that is paced.
+    void save_compaction(std::size_t log_count);
     // Calls then when the writes that have begun are over.
     void when_idle(runtime::Task then);
 
@@ -73,7 +75,7 @@ class CheckpointWriter {
     std::set<std::string_view> x_postponed;            // files that wait for a descriptor
     std::vector<runtime::Task> x_waiting;              // for the recovery points of this turn
     bool x_saves_all = false;                          // at the end of this turn
-    bool x_is_pacing = false;
+    std::set<std::string_view> x_pacing;
     // The entries of each leaving log by file name. Logs of the same name leave in order.
     std::multimap<TopicPartition, std::map<std::string_view, std::int64_t>> x_leaving;
     std::set<TopicPartition> x_removed;              // logs whose entries are still in the files

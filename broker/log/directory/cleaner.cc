@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 #include <set>
+#include <utility>
 
 #include "broker/log/partition/compaction.h"
 #include "lib/base/log.h"
@@ -43,6 +44,7 @@ struct Cleaner::State {
     std::weak_ptr<State> self;
     CleanerConfig config;
     runtime::TimerId timer = runtime::TimerId::none;
+    std::vector<Candidate> due;  // at the last survey, with the dirtiest log at the end
     std::set<TopicPartition> running;
     std::set<TopicPartition> loading;
     std::map<std::string, std::vector<runtime::DiskLane>> free_lanes;  // by log directory
@@ -54,7 +56,9 @@ struct Cleaner::State {
     void look();
     void release();
     void forget_failures();
-    std::optional<Candidate> dirtiest();
+    std::optional<CompactionPlan> plan_of(const LogDirectory& directory, PartitionLog& log);
+    void survey();
+    void start_due();
     void load_times(PartitionLog& log);
     void compact(const Candidate& next);
     Duration pause_after(std::uint64_t bytes);
@@ -68,14 +72,15 @@ void Cleaner::State::look() {
         return;
     }
     forget_failures();
-    while (static_cast<std::int64_t>(running.size()) < config.threads) {
-        const auto next = dirtiest();
-        if (!next || hold) {
-            break;
-        }
-        compact(*next);
-    }
     const std::int64_t pause_ms = std::max<std::int64_t>(config.pause_ms, 1);
+    // A survey visits every log, so one survey serves all logs that it finds, for at most one pause.
+    if (!hold && to_millis(runtime.loop.now() - figures.looked_at) < pause_ms) {
+        start_due();
+    }
+    if (std::cmp_less(running.size(), config.threads)) {
+        survey();
+        start_due();
+    }
     timer = runtime.loop.run_after(std::chrono::milliseconds(pause_ms), [weak = self] {
         if (const auto alive = weak.lock()) {
             alive->look();
@@ -109,32 +114,54 @@ void Cleaner::State::forget_failures() {
     });
 }
 
-std::optional<Cleaner::State::Candidate> Cleaner::State::dirtiest() {
-    std::optional<Candidate> best;
+// Returns nothing for a log that cannot be compacted now.
+std::optional<CompactionPlan> Cleaner::State::plan_of(const LogDirectory& directory,
+                                                      PartitionLog& log) {
+    if (!log.config().cleanup_compact || log.failed() ||
+        log.parts().claims().has(SegmentClaims::Purpose::move) ||
+        log.parts().claims().is_rewriting() || running.contains(log.partition()) ||
+        failed.contains(log.partition()) || !directory.is_assigned(log)) {
+        return std::nullopt;
+    }
+    const CompactionPlan plan = compaction_plan_of(log.parts());
+    if (plan.lacks_times) {
+        load_times(log);
+    }
+    return plan;
+}
+
+void Cleaner::State::survey() {
+    due.clear();
     figures.looked_at = runtime.loop.now();
     figures.dirty_ratio_max = 0;
     figures.overdue_ms_max = 0;
     for (LogDirectory* directory : directories) {
         for (PartitionLog* log : directory->all()) {
-            if (!log->config().cleanup_compact || log->failed() ||
-                log->parts().claims().has(SegmentClaims::Purpose::move) ||
-                log->parts().claims().is_rewriting() || running.contains(log->partition()) ||
-                failed.contains(log->partition()) || !directory->is_assigned(*log)) {
+            const auto plan = plan_of(*directory, *log);
+            if (!plan) {
                 continue;
             }
-            const CompactionPlan plan = compaction_plan_of(log->parts());
-            if (plan.lacks_times) {
-                load_times(*log);
-            }
-            figures.dirty_ratio_max = std::max(figures.dirty_ratio_max, plan.dirty_ratio());
-            figures.overdue_ms_max = std::max(figures.overdue_ms_max, plan.overdue_ms);
-            if (plan.is_due(log->config()) &&
-                (!best || plan.dirty_ratio() > best->plan.dirty_ratio())) {
-                best = Candidate{directory, log->partition(), plan};
+            figures.dirty_ratio_max = std::max(figures.dirty_ratio_max, plan->dirty_ratio());
+            figures.overdue_ms_max = std::max(figures.overdue_ms_max, plan->overdue_ms);
+            if (!hold && plan->is_due(log->config())) {
+                due.push_back({directory, log->partition(), *plan});
             }
         }
     }
-    return best;
+    std::ranges::sort(due, {}, [](const Candidate& one) { return one.plan.dirty_ratio(); });
+}
+
+// A log may have changed since the survey, so it is planned again.
+void Cleaner::State::start_due() {
+    while (!due.empty() && std::cmp_less(running.size(), config.threads)) {
+        const Candidate next = std::move(due.back());
+        due.pop_back();
+        PartitionLog* log = next.directory->find(next.partition);
+        const auto plan = log == nullptr ? std::nullopt : plan_of(*next.directory, *log);
+        if (plan && plan->is_due(log->config())) {
+            compact({next.directory, next.partition, *plan});
+        }
+    }
 }
 
 // The next look uses them.

@@ -63,7 +63,7 @@ LogContext DirectoryHome::log_context() {
         if (then) {
             x_checkpoints.save_recovery_points(std::move(then));
         } else {
-            x_checkpoints.save_recovery_points_paced(x_logs.count());
+            x_checkpoints.save_paced(kRecoveryPointFile, x_logs.count());
         }
     };
     return {.loop = x_runtime.loop,

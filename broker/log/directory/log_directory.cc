@@ -297,7 +297,7 @@ void LogDirectory::save_checkpoints(runtime::Task then) {
 
 void LogDirectory::save_compaction() {
     if (x_state->is_working()) {
-        x_state->checkpoints().save(std::array{kCleanerFile});
+        x_state->checkpoints().save_compaction(log_count());
     }
 }
 
