@@ -35,6 +35,8 @@ class File {
     virtual bool read_cached_at(std::uint64_t /*offset*/, std::span<std::byte> /*buffer*/) {
         return false;
     }
+    // Whether the page cache is known to have all of a range. It reads nothing.
+    virtual bool is_cached(std::uint64_t /*offset*/, std::uint64_t /*size*/) { return false; }
     // A stream calls this on its own thread before it sends a range of at most 1 MiB. False means
     // that the range is being loaded in the background, and the stream must ask again shortly.
     virtual bool prepare_to_send(std::uint64_t /*offset*/, std::uint64_t /*size*/,

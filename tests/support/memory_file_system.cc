@@ -86,6 +86,10 @@ class MemoryFile : public File {
         return count;
     }
 
+    bool is_cached(std::uint64_t offset, std::uint64_t size) override {
+        return !x_files.x_is_cold && offset + size <= x_node->bytes.size();
+    }
+
     bool read_cached_at(std::uint64_t offset, std::span<std::byte> buffer) override {
         if (x_files.x_is_cold || !alive() || offset + buffer.size() > x_node->bytes.size()) {
             return false;

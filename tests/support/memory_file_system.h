@@ -45,7 +45,7 @@ class MemoryFileSystem : public runtime::FileSystem {
     // What free_bytes answers. Writes do not change it.
     void set_free_bytes(std::uint64_t bytes) { x_free_bytes = bytes; }
 
-    // While this is set, nothing is in the page cache, so read_cached_at always fails.
+    // While this is set, nothing is in the page cache, so is_cached and read_cached_at always fail.
     void set_cold(bool is_cold) { x_is_cold = is_cold; }
 
     // A write to the file fails after it was accepted. As on Linux, each open file hears of that at its next sync, once.

@@ -136,10 +136,16 @@ Result<BytesView> BatchCursor::window(std::uint64_t position, std::size_t size) 
     const bool inside = position >= x_buffer_at && position + size <= x_buffer_at + x_buffer.size();
     if (!inside) {
         const std::uint64_t wanted = std::max<std::uint64_t>(size, x_window_bytes);
-        x_buffer.resize(std::min(wanted, x_limit - position));
-        const std::size_t count = TRY(x_file->read_at(position, x_buffer));
-        x_buffer.resize(count);
+        // The start of a batch that the last window has cut off is not read again.
+        const std::uint64_t end = x_buffer_at + x_buffer.size();
+        const std::size_t kept = position >= x_buffer_at && position < end ? end - position : 0;
+        std::shift_left(x_buffer.begin(), x_buffer.end(),
+                        static_cast<std::ptrdiff_t>(x_buffer.size() - kept));
         x_buffer_at = position;
+        x_buffer.resize(std::min(wanted, x_limit - position));
+        const auto count = x_file->read_at(position + kept, std::span(x_buffer).subspan(kept));
+        x_buffer.resize(kept + count.value_or(0));
+        TRY(count);
     }
     const std::size_t from = position - x_buffer_at;
     return BytesView(x_buffer).subspan(from, std::min(size, x_buffer.size() - from));

@@ -14,6 +14,7 @@ struct ReadRequest {
     std::uint32_t max_bytes = 0;
     bool whole_batch_min = false;  // yield the first batch even when it is above max_bytes
     bool always_check = false;     // also what was written a moment ago
+    bool shares_checks = false;    // a long range that another read has just verified is trusted
 };
 
 // A stretch of whole batches in a file.

@@ -15,9 +15,11 @@ constexpr std::int64_t kTailMillis = 1000;
 constexpr std::uint64_t kTailBytes = 8 << 20;
 constexpr std::int64_t kTailTimestampMillis = 60'000;  // allows for the producer's queue and clock
 // A larger read of old records asks the disk for all its bytes at once. The kernel's own read-ahead
-// would begin with several small requests, and the syncs of producers would wait behind them.
+// would begin with several small requests, and the syncs of producers would wait behind them. A
+// consumer that reads on is left to that read-ahead, which takes less CPU time for its larger pages.
 constexpr std::uint64_t kReadAheadBytesMin = 128 << 10;
-constexpr std::size_t kVerifiedWindowBytesMax = 256 << 10;
+constexpr std::uint64_t kSharedCheckBytesMin = 256 << 10;
+constexpr std::size_t kVerifiedWindowBytesMax = 128 << 10;
 // A view stops after the index that exceeds it.
 constexpr std::size_t kRebuiltIndexBytesMax = 1 << 20;
 
@@ -145,6 +147,41 @@ bool needs_check(const LogView& view, const Start& start) {
                                *start.timestamp > now + kTailTimestampMillis);
 }
 
+// Returns the position up to which the batches from the start on are known to be intact and cached.
+// It runs before the search for the end of the read, so that the file is read in order. Damage only
+// ends the walk; LogView::verify reports it.
+Result<std::uint64_t> verify_ahead(const LogView& view, const Start& start, std::uint64_t bytes) {
+    const Segment& segment = *start.segment->second;
+    const std::uint64_t limit = std::min(start.position + bytes, segment.size());
+    const VerifiedRanges::Moment now{view.source().now_millis, view.segments().generation()};
+    const VerifiedRanges::Boundary first{start.position, start.base_offset};
+    const std::lock_guard lock(segment.checks().verifying);
+    VerifiedRanges::Boundary end = segment.checks().ranges.trusted_end(first, limit, now);
+    const std::uint64_t trusted_bytes = std::min(end.position, limit) - start.position;
+    if (const auto file = segment.log_file()->opened();
+        trusted_bytes > 0 && (file == nullptr || !file->is_cached(start.position, trusted_bytes))) {
+        segment.checks().ranges = {};  // what is read from the disk again is verified again
+        end = first;
+    }
+    const std::uint64_t from = end.position;
+    if (from < limit && start.timestamp) {
+        segment.log_file()->read_ahead(from, limit - from + kBatchHeaderBytes);
+    }
+    BatchCursor cursor(segment.log_file(), from, segment.size(), kVerifiedWindowBytesMax);
+    cursor.expect_offsets(end.offset, view.segments().end_of(start.segment));
+    cursor.expect_epochs(view.source().epochs);
+    cursor.verify_checksums();
+    while (end.position < limit) {
+        const auto header = TRY(cursor.next_intact());
+        if (!header) {
+            break;
+        }
+        end = {cursor.position(), header->next_offset()};
+    }
+    segment.checks().ranges.add(from, end, now);
+    return std::min(end.position, limit);  // the pages behind the limit may have been evicted
+}
+
 ReadResult nothing_at(std::int64_t offset) {
     ReadResult result;
     result.end_offset = offset;
@@ -255,7 +292,12 @@ Result<ReadResult> LogView::read(const ReadRequest& request) {
         return nothing_at(request.offset);
     }
     Segment& segment = *start->segment->second;
-    if (may_block() && request.always_check && request.max_bytes >= kReadAheadBytesMin) {
+    std::uint64_t verified_end = 0;
+    if (may_block() && request.always_check && request.shares_checks && !segment.damage() &&
+        std::min<std::uint64_t>(request.max_bytes, segment.size() - start->position) >=
+            kSharedCheckBytesMin) {
+        verified_end = TRY(verify_ahead(*this, *start, request.max_bytes));
+    } else if (may_block() && request.always_check && request.max_bytes >= kReadAheadBytesMin) {
         segment.log_file()->read_ahead(start->position, request.max_bytes + kBatchHeaderBytes);
     }
     Stop stop = TRY(stop_at_bound(*this, start->segment, bound));
@@ -283,6 +325,7 @@ Result<ReadResult> LogView::read(const ReadRequest& request) {
     if (!segment.damage() && !is_catching_up) {
         segments().positions().note({stop.offset, result.segment_base_offset, stop.position});
     }
+    result.needs_check &= stop.position > verified_end;
     return result;
 }
 

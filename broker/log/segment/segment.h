@@ -13,6 +13,7 @@
 #include "broker/log/segment/offset_index.h"
 #include "broker/log/segment/time_index.h"
 #include "broker/log/segment/txn_index.h"
+#include "broker/log/segment/verified_ranges.h"
 
 namespace millrace::broker::log {
 
@@ -42,6 +43,13 @@ struct BatchPieces {
     BatchHeader header;
     BytesView first;  // the bytes that were patched; may be empty
     BytesView rest;
+};
+
+// A segment shares this with its copies. Only read threads take the lock, and they hold it while
+// they verify, so that a reader of the same range waits for the result instead of verifying too.
+struct SharedChecks {
+    runtime::Mutex verifying;
+    VerifiedRanges ranges;
 };
 
 class Segment {
@@ -102,6 +110,7 @@ class Segment {
     Error note_damage(const BatchFault& fault);
     // For damage that lies below the log start.
     void forget_damage() { x_damage.reset(); }
+    SharedChecks& checks() const { return *x_checks; }
     // The bytes at the start of the file that this process has not written.
     std::uint64_t found_bytes() const { return x_found.log_bytes; }
 
@@ -194,6 +203,7 @@ class Segment {
     std::int64_t x_modified_millis = 0;
     std::int64_t x_created_millis = -1;
     std::optional<BatchFault> x_damage;
+    std::shared_ptr<SharedChecks> x_checks = std::make_shared<SharedChecks>();
     std::int64_t x_once_indexed = -1;  // the last offset in an index that did not fit the file
 };
 

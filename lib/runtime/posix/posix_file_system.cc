@@ -20,6 +20,7 @@
 #include "lib/base/check.h"
 #include "lib/runtime/direct_files.h"
 #include "lib/runtime/loop_monitor.h"
+#include "lib/runtime/page_advice.h"
 #include "lib/runtime/posix/owned_descriptor.h"
 #include "lib/runtime/posix/posix_error.h"
 #include "lib/runtime/volume.h"
@@ -122,6 +123,10 @@ class PosixFile final : public File {
         const ssize_t count =
             ::preadv2(x_descriptor.get(), &into, 1, static_cast<off_t>(offset), RWF_NOWAIT);
         return std::cmp_equal(count, buffer.size());
+    }
+
+    bool is_cached(std::uint64_t offset, std::uint64_t size) override {
+        return are_pages_cached(x_descriptor.get(), offset, size);
     }
 
     Status write_at(std::uint64_t offset, BytesView bytes) override {

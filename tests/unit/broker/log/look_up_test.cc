@@ -93,6 +93,76 @@ TEST_CASE("A short, fresh stretch is verified on the loop if it is cached", "[lo
     REQUIRE(reader.read_fresh(request).error().code == Errc::malformed);
 }
 
+TEST_CASE("Consumers share the check of a long range for a few seconds", "[look_up]") {
+    LogWorld world;
+    world.fill(200);
+    world.loop.advance(FreshOffsets::kAgeMax + 1ms);
+    RecordRequest request{.range = {0, 200, 600'000, true, false, true}};
+    const Records intact = world.read(request).value();
+    REQUIRE(intact.end_offset > 100);
+    REQUIRE((*world.files.open("/logs/t-0/00000000000000000000.log", runtime::OpenMode::read_write))
+                ->write_at(50 * (intact.size / static_cast<std::uint64_t>(intact.end_offset)) + 100,
+                           as_bytes("!")));
+    world.loop.advance(std::chrono::milliseconds(VerifiedRanges::kTrustMillis - 1));
+    REQUIRE(world.read(request)->end_offset == intact.end_offset);
+
+    SECTION("until the time is up") {
+        world.loop.advance(1ms);
+    }
+    SECTION("while the pages are cached") {
+        world.files.set_cold(true);
+    }
+    SECTION("until the log is truncated") {
+        REQUIRE(world.truncate(*world.log, 190));
+    }
+    SECTION("but not with other readers") {
+        request.range.shares_checks = false;
+    }
+    SECTION("but not for a short range") {
+        request.range = {40, 200, 100'000, true, false, true};
+    }
+    REQUIRE(world.read(request)->end_offset == 50);
+    REQUIRE_FALSE(world.log->damage().empty());
+}
+
+TEST_CASE("A shared check ends where its batches end", "[look_up]") {
+    LogWorld world;
+    world.fill(200);
+    world.loop.advance(FreshOffsets::kAgeMax + 1ms);
+    const Records first = world.read({.range = {0, 200, 300'000, true, false, true}}).value();
+    const auto batch_bytes = first.size / static_cast<std::uint64_t>(first.end_offset);
+    const std::int64_t damaged = first.end_offset + GENERATE(1, 2, 30);
+    REQUIRE((*world.files.open("/logs/t-0/00000000000000000000.log", runtime::OpenMode::read_write))
+                ->write_at(static_cast<std::uint64_t>(damaged) * batch_bytes + 100, as_bytes("!")));
+    const std::int64_t from = GENERATE_COPY(std::int64_t{0}, first.end_offset);
+    REQUIRE(world.read({.range = {from, 200, 600'000, true, false, true}})->end_offset == damaged);
+}
+
+TEST_CASE("A batch above the limit of a read is not trusted", "[look_up]") {
+    LogWorld world;
+    REQUIRE(append(*world.log, make_batch({.value_bytes = 900'000})).ok());
+    world.settle();
+    world.loop.advance(FreshOffsets::kAgeMax + 1ms);
+    const RecordRequest request{.range = {0, 1, 300'000, true, false, true}};
+    REQUIRE(world.read(request)->end_offset == 1);
+    REQUIRE((*world.files.open("/logs/t-0/00000000000000000000.log", runtime::OpenMode::read_write))
+                ->write_at(800'000, as_bytes("!")));
+    REQUIRE(world.read(request).error().code == Errc::malformed);
+}
+
+TEST_CASE("Verified ranges join, and expire by the time of their first check", "[look_up]") {
+    VerifiedRanges ranges;
+    ranges.add(0, {100, 10}, {0, 1});
+    ranges.add(100, {200, 20}, {900, 1});
+    ranges.add(200, {300, 30}, {1800, 1});
+    ranges.add(400, {500, 50}, {1800, 1});
+    REQUIRE(ranges.trusted_end({50, 5}, 1000, {4999, 1}).offset == 30);
+    REQUIRE(ranges.trusted_end({150, 15}, 1000, {5000, 1}).offset == 15);
+    REQUIRE(ranges.trusted_end({200, 20}, 1000, {5000, 1}).offset == 30);
+    REQUIRE(ranges.trusted_end({0, 0}, 1000, {-5000, 1}).offset == 0);
+    REQUIRE(ranges.trusted_end({0, 0}, 1000, {0, 2}).offset == 0);
+}
+
 TEST_CASE("A view that is overtaken by a truncation reports no damage", "[look_up]") {
     LogWorld world;
     world.fill(20);

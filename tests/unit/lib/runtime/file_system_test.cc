@@ -43,6 +43,14 @@ TEST_CASE_METHOD(FileSystemFixture,
     REQUIRE(::unlink(at("t-2").c_str()) == 0);
 }
 
+TEST_CASE_METHOD(FileSystemFixture, "a range is cached only if all its pages are") {
+    const auto file = *files->open(at("log"), OpenMode::create_new);
+    REQUIRE(file->write_at(0, Bytes(200'000)));
+    REQUIRE(file->truncate(64 << 20));  // the hole has no pages
+    REQUIRE(file->is_cached(5'000, 195'000));
+    REQUIRE_FALSE(file->is_cached(5'000, 32 << 20));
+}
+
 TEST_CASE_METHOD(FileSystemFixture, "readers see direct writes where those are called coherent") {
     const auto waiting = make_waiting_file_system(make_posix_file_system());
     const auto reader = *files->open(at("log"), OpenMode::create_new);
