@@ -15,8 +15,12 @@ target_link_libraries(acl_bench PRIVATE millrace_flags fmt::fmt broker_acl lib_r
 millrace_precompiled(acl_bench)
 target_compile_options(acl_bench PRIVATE -fPIC)
 add_executable(produce_load produce_load.cc)
-target_link_libraries(produce_load PRIVATE millrace_flags fmt::fmt)
-set_target_properties(zk_bench kafka_bench tree_bench acl_bench produce_load PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
+target_link_libraries(produce_load PRIVATE millrace_flags fmt::fmt lib_wire)
+add_executable(write_floor write_floor.c)
+target_compile_options(write_floor PRIVATE -O2 -Wall -Wextra -Werror)
+target_link_libraries(write_floor PRIVATE PkgConfig::isal Threads::Threads)
+set_target_properties(zk_bench kafka_bench tree_bench acl_bench produce_load write_floor
+  PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 
 if(NOT CMAKE_CROSSCOMPILING)
   pkg_check_modules(fuse3 REQUIRED IMPORTED_TARGET fuse3)

@@ -7,19 +7,24 @@ import resource
 import time
 from collections.abc import Callable
 
+import everyday_loads
 import goals
 import group_loads
 import loads
+from floor import FloorBed
 from harness.slow_disk import NoSlowDisk, slow_disk
 from machine import disk_bound, file_system_of
 from processes import warm_up
-from testbed import KAFKA_4, KAFKAS, OURS, UNSYNCED, Layout, Testbed
+from testbed import BASELINE, FLOOR, KAFKA_4, KAFKAS, OURS, UNSYNCED, Layout, Testbed
 
 SLOW_DISK_MEBIBYTES = 6144
 FIXED_RATES = (1000, 10_000, 50_000, 100_000, 150_000, 200_000)
 TUNING = ("num.replica.fetchers=2", "socket.send.buffer.bytes=-1", "socket.receive.buffer.bytes=-1",
           "replica.socket.receive.buffer.bytes=-1")
-THREE, TUNED, ONE, SLOW = Layout(3), Layout(3, settings=TUNING, heap="3g"), Layout(1), Layout(1, slow_disk=True)
+REPLICATED_OFFSETS = ("offsets.topic.replication.factor=3",)  # Kafka's default, which the harness lowers
+NEW, THREE = Layout(3), Layout(3, settings=REPLICATED_OFFSETS)
+ENCRYPTED = Layout(3, settings=(*REPLICATED_OFFSETS, "ssl.cipher.suites=TLS_AES_128_GCM_SHA256"), tls=True)  # Java would choose AES-256
+TUNED, ONE, SLOW = Layout(3, settings=TUNING, heap="3g"), Layout(1, settings=("log.cleaner.backoff.ms=200",)), Layout(1, slow_disk=True)
 WITH_FEATURES = Layout(3, settings=group_loads.SETTINGS)
 THREADED = Layout(1, settings=("num.network.threads=2",))
 
@@ -29,33 +34,57 @@ class Row:
     title: str
     layout: Layout
     load: Callable
-    systems: tuple = (OURS, *KAFKAS)
+    systems: tuple = (OURS, BASELINE, *KAFKAS)
     warm_up_seconds: int = 40  # at most, for each Java system
     quiet_rounds: int = 1  # under a light load, the compilers can rest for one round and then go on
+    is_cold: bool = False  # each measurement has new brokers, without a warm-up
 
 
 def full_rate(messages, in_flight, seconds=5, **options):
     return functools.partial(loads.full_rate, messages=messages, in_flight=in_flight, seconds=seconds, **options)
 
 
+def everyday(title, layout, load, warm_up_seconds=20, **options):
+    return Row(title, layout, functools.partial(load, **options), warm_up_seconds=warm_up_seconds)
+
+
+def from_the_start(title, systems, **options):
+    return Row(title, NEW, functools.partial(everyday_loads.from_the_start, **options), systems, is_cold=True)
+
+
 # Neighbouring rows with the same layout share their brokers, so the JVMs stay warm. The rows with cold data leave their topics behind.
 ROWS = [
-    Row(goals.THREE_BROKERS, THREE, full_rate(128, 2, seconds=10), (OURS, UNSYNCED, *KAFKAS), 240),
+    from_the_start(goals.FROM_THE_START, (OURS,), seconds=32),
+    from_the_start("new brokers, five minutes", (OURS, BASELINE, *KAFKAS), seconds=300),
+    from_the_start("new brokers, beside a deletion", (OURS, BASELINE, *KAFKAS), seconds=60, deleted_bytes=2_000_000_000),
+    Row(goals.THREE_BROKERS, THREE, full_rate(128, 2), (OURS, BASELINE, FLOOR, UNSYNCED, *KAFKAS), 240),
+    everyday(goals.SMALL_PRODUCERS, THREE, everyday_loads.small_producers),
     *(Row(f"three brokers, {codec}", THREE, full_rate(128, 2, codec=codec)) for codec in ("lz4", "zstd")),
     Row("three brokers, batches of 16 KiB", THREE, full_rate(16, 5)),
     *(Row(f"three brokers, fixed rate of {rate}", THREE, functools.partial(loads.fixed_rate, rate=rate), warm_up_seconds=20)
       for rate in FIXED_RATES),
+    # These rows leave idle partitions behind, which would cost Kafka more than us in the rows above.
+    everyday(goals.END_TO_END, THREE, everyday_loads.end_to_end, 10),
+    everyday(goals.TAIL, THREE, everyday_loads.tail, groups=5),
+    everyday(goals.OFFSET_COMMITS, THREE, everyday_loads.offset_commits),
+    everyday(goals.TRANSACTIONS, THREE, everyday_loads.transactions),
     Row("three tuned brokers", TUNED, full_rate(128, 2, seconds=10), warm_up_seconds=240),
+    everyday(goals.TLS, ENCRYPTED, everyday_loads.tls_everywhere, 60),
     Row(group_loads.CHANGING_GROUP, WITH_FEATURES, group_loads.changing_group, (OURS, KAFKA_4), 900, quiet_rounds=3),
     Row(group_loads.QUEUE, WITH_FEATURES, group_loads.queue, (OURS, KAFKA_4), 900, quiet_rounds=3),
     Row("one broker, 100 B", ONE, full_rate(1000, 2, size=100), (OURS, UNSYNCED, *KAFKAS), 90),
+    everyday(goals.COMPACTION, ONE, everyday_loads.compaction),
+    everyday(goals.FULL_FETCHES, ONE, everyday_loads.full_fetches),
+    *(everyday(title, ONE, everyday_loads.catch_up, 5, groups=groups, from_disk=from_disk)
+      for title, (groups, from_disk) in goals.CATCHING_UP.items()),
+    Row(goals.SMALL_BATCHES, THREADED, full_rate(1, 5, seconds=3), (OURS, BASELINE, UNSYNCED)),
     Row(goals.STATE_LOOP, THREADED, full_rate(16, 5), (OURS, UNSYNCED)),
-    *(Row(f"one broker with threads, batches of {size} KiB", THREADED, full_rate(size, 5), (OURS, UNSYNCED)) for size in (1, 128)),
-    Row(goals.BUSY_PARTITIONS, SLOW, functools.partial(loads.busy_partitions, partitions=500)),
+    Row("one broker with threads, batches of 128 KiB", THREADED, full_rate(128, 5), (OURS, UNSYNCED)),
+    Row(goals.BUSY_PARTITIONS, SLOW, functools.partial(loads.busy_partitions, partitions=500), (OURS, BASELINE)),
     *(Row(f"slow disk, {count} busy", SLOW, functools.partial(loads.busy_partitions, partitions=count), (OURS,)) for count in (1, 10, 100)),
     Row(goals.LARGE_BATCHES, SLOW, loads.large_batches, (OURS,)),
-    Row(goals.COLD_READERS, SLOW, loads.cold_readers, (OURS, UNSYNCED, *KAFKAS)),
-    Row(goals.SEARCH, SLOW, loads.search_by_time, warm_up_seconds=0),
+    Row(goals.COLD_READERS, SLOW, loads.cold_readers, (OURS, UNSYNCED, *KAFKAS), 10),
+    Row(goals.SEARCH, SLOW, loads.search_by_time, (OURS, *KAFKAS), 0),
 ]
 
 
@@ -77,10 +106,11 @@ class Comparison:
         if is_chosen(row.title):
             systems = row.systems
         elif self.options.headline and row.title in goals.ROWS:
-            systems = [system for system in row.systems if system is OURS or (system in KAFKAS and row.title in goals.ROWS_WITH_KAFKA)]
+            systems = [system for system in row.systems if system is not UNSYNCED]
         else:
             systems = ()
-        return [system for system in systems if not (self.options.ours and system in KAFKAS)]
+        left_out = [*(KAFKAS if self.options.ours else ()), *(() if self.options.baseline else (BASELINE,))]
+        return [system for system in systems if system not in left_out]
 
     def run(self, is_chosen):
         """Returns whether no row failed."""
@@ -101,7 +131,8 @@ class Comparison:
     def bed(self, system, layout):
         if system not in self.beds:
             with contextlib.ExitStack() as stack:
-                self.beds[system] = Testbed(stack, self.options, system, layout, self.disk), stack.pop_all()
+                bed = FloorBed(stack, self.options) if system is FLOOR else Testbed(stack, self.options, system, layout, self.disk)
+                self.beds[system] = bed, stack.pop_all()
         return self.beds[system][0]
 
     def stop(self, system):
@@ -112,19 +143,29 @@ class Comparison:
         for system in list(self.beds):
             self.stop(system)
 
+    def warm_rounds(self, row, system):
+        bed = self.bed(system, row.layout)
+        with contextlib.closing(row.load(bed)) as rounds:
+            for figures in rounds:
+                yield figures | {goals.PEAK_MEMORY: bed.take_peak_rss_mib()}
+
+    def cold_rounds(self, row, system):
+        while True:
+            figures = next(self.warm_rounds(row, system))
+            self.stop(system)
+            yield figures
+
     def rounds(self, row, system):
         """Yields once when the system is warm, and then the figures of each pair. After a failure it ends, and so do the brokers."""
         try:
-            bed = self.bed(system, row.layout)
-            rounds = row.load(bed)
-            if not self.options.quick:
+            rounds = self.cold_rounds(row, system) if row.is_cold else self.warm_rounds(row, system)
+            if not self.options.quick and not row.is_cold:
                 began = time.monotonic()
                 warm_up(rounds, self.options.warm_up or row.warm_up_seconds, row.quiet_rounds)
-                if bed.is_java:
+                if system in KAFKAS:
                     print(f"({row.title}: {system.name} warmed up for {time.monotonic() - began:.0f} s)", flush=True)
             yield {}
-            for figures in rounds:
-                yield figures | {goals.PEAK_MEMORY: bed.take_peak_rss_mib()}
+            yield from rounds
         except Exception as error:  # whatever it is, the other systems and rows are still worth having
             self.succeeded = False
             print(f"\n{row.title} FAILED ({system.name}): {type(error).__name__}: {error}", flush=True)
@@ -140,9 +181,11 @@ class Comparison:
             self.add_disk_bound([figures for figures in pair.values() if loads.STORED in figures])
             for system, figures in pair.items():
                 self.results.add(row.title, system.name, figures)
-        self.results.print_row(row.title, OURS.name, [system.name for system in KAFKAS])
-        if self.beds:
-            print(f"  (on {file_system_of(self.logs())}; the row took {time.monotonic() - began:.0f} s)", flush=True)
+        for of_system in rounds.values():
+            of_system.close()
+        self.results.print_row(row.title, OURS.name, [system.name for system in (BASELINE, FLOOR, *KAFKAS)])
+        place = f"on {file_system_of(self.logs())}; " if self.beds else ""
+        print(f"  ({place}the row took {time.monotonic() - began:.0f} s)", flush=True)
 
     def logs(self):
         """A directory on the disk that all brokers use."""

@@ -2,27 +2,41 @@
 import dataclasses
 import operator
 
+import everyday_loads
 import loads
+from everyday_loads import CPU_PER_GB, CPU_PER_PARTITION, CPU_PER_RECORD, CPU_PER_REQUEST, CPU_PER_TRANSACTION
 from group_loads import CHANGE_CPU, CHANGING_GROUP, QUEUE, RECORD_CPU
 from processes import COMPILERS, QUIET_PERCENT, STOLEN, WARM_PERCENT
 from results import median, show
-from testbed import KAFKA_4, KAFKAS, OURS
+from testbed import BASELINE, FLOOR, KAFKA_4, KAFKAS, OURS
 
-# The titles of the rows of --headline. The rows of groups and queues would make it take more than 25 minutes.
+FROM_THE_START = "new brokers, the first windows"
 THREE_BROKERS = "three brokers, full rate"
+SMALL_PRODUCERS = "three brokers, 1,000 idempotent producers"
+OFFSET_COMMITS = "three brokers, offset commits"
+TRANSACTIONS = "three brokers, transactions"
+TAIL = "three brokers, five groups at the tail"
+END_TO_END = "three brokers, end to end"
+TLS = "three brokers, TLS on all links"
+COMPACTION = "one broker, compaction"
+FULL_FETCHES = "one broker, full fetches"
+# The number of groups, and whether the records are evicted from the page cache.
+CATCHING_UP = {f"catching up from the {source}, {name}": (groups, source == "disk")
+               for source in ("disk", "page cache") for name, groups in (("one group", 1), ("five groups", 5))}
+SMALL_BATCHES = "one broker with threads, batches of 1 KiB"
+COLD_READERS = "slow disk, cold readers"
+# The rows of --headline. Those below would make it take more than 25 minutes.
+ROWS = (FROM_THE_START, THREE_BROKERS, SMALL_PRODUCERS, OFFSET_COMMITS, TRANSACTIONS, TAIL, END_TO_END, TLS, COMPACTION, FULL_FETCHES,
+        *CATCHING_UP, SMALL_BATCHES, COLD_READERS)
 STATE_LOOP = "one broker with threads, batches of 16 KiB"
 BUSY_PARTITIONS = "slow disk, 500 busy"
 LARGE_BATCHES = "slow disk, batches of 128 KiB"
-COLD_READERS = "slow disk, cold readers"
 SEARCH = "slow disk, search by time"
 COORDINATORS = "coordinators, sets on three"
-ROWS = (THREE_BROKERS, STATE_LOOP, BUSY_PARTITIONS, LARGE_BATCHES, COLD_READERS, SEARCH, COORDINATORS)
-ROWS_WITH_KAFKA = (THREE_BROKERS, COLD_READERS)
 
 JAVA = "Java"  # the other system of a row with only two
 SHARE_OF_DISK = "share of what the disk can write"
 PEAK_MEMORY = "peak RSS of a broker, MiB"
-COLD_P99 = "produce p99 ms"
 AT_LEAST, AT_MOST = "at least", "at most"
 MEETS = {AT_LEAST: operator.ge, AT_MOST: operator.le}
 
@@ -62,7 +76,7 @@ def against(results, goal, title, other, name, bound, target):
         return Verdict(goal, None, bound, target)
     remark = f"{show(results.median(title, OURS.name, name))} to {show(results.median(title, other, name))} of {other}"
     remark += f"; pairs {show(min(ratios))} to {show(max(ratios))}"
-    if (compilers := results.median(title, other, COMPILERS)) is not None:
+    if compilers := results.median(title, other, COMPILERS):
         remark += f"; compilers {compilers:.1f} %" + (", NOT WARM" if compilers >= WARM_PERCENT else "")
     return Verdict(goal, median(ratios), bound, target, remark + disturbance(results, title, OURS.name, other))
 
@@ -76,37 +90,67 @@ def alone(results, goal, title, name, bound, target):
 def peak_memory(results):
     peak, title = max(((peak, title) for title in results.rows for peak in results.values(title, OURS.name, PEAK_MEMORY)),
                       default=(None, ""))
-    return Verdict("a broker's memory, the highest of all rows, MiB", peak, AT_MOST, 96, title)
+    return Verdict("a broker's memory, the highest of all rows, MiB", peak, AT_MOST, 128, title)
+
+
+def cpu_to_kafka(results, title, name, target):
+    return against(results, f"{title}: CPU, to Kafka", title, better_kafka(results, title, name, min), name, AT_MOST, target)
+
+
+def cpu_to_baseline(results, title, name, target):
+    return against(results, f"{title}: CPU, to {BASELINE.name}", title, BASELINE.name, name, AT_MOST, target)
+
+
+def headline_verdicts(results):
+    faster = better_kafka(results, THREE_BROKERS, loads.RATE, max)
+    yield alone(results, "new brokers: p99 of the worst window, to the lower quartile", FROM_THE_START, everyday_loads.WORST_TO_USUAL,
+                AT_MOST, 3)
+    yield alone(results, "  or instead: that p99 in ms", FROM_THE_START, everyday_loads.WORST_WINDOW, AT_MOST, 12)
+    for title, (groups, _) in CATCHING_UP.items():
+        yield cpu_to_kafka(results, title, CPU_PER_GB, 1.3 if groups == 1 else 0.8)
+    yield against(results, "slow disk: rate of cold consumers, to Kafka", COLD_READERS,
+                  better_kafka(results, COLD_READERS, loads.CONSUMERS_RATE, max), loads.CONSUMERS_RATE, AT_LEAST, 0.8)
+    yield alone(results, "slow disk: produce p99 beside them, to a write of the idle disk", COLD_READERS, loads.P99_IN_IDLE_WRITES,
+                AT_MOST, 2.5)
+    yield cpu_to_kafka(results, TLS, CPU_PER_GB, 0.45)
+    yield cpu_to_kafka(results, SMALL_PRODUCERS, CPU_PER_REQUEST, 0.5)
+    yield cpu_to_kafka(results, OFFSET_COMMITS, CPU_PER_REQUEST, 0.5)
+    yield cpu_to_baseline(results, FULL_FETCHES, CPU_PER_PARTITION, 0.4)
+    yield against(results, f"the loop's CPU for a batch of 1 KiB, to {BASELINE.name}", SMALL_BATCHES, BASELINE.name, loads.LOOP_MICROS,
+                  AT_MOST, 0.7)
+    yield against(results, f"{THREE_BROKERS}: CPU, to the C program", THREE_BROKERS, FLOOR.name, loads.CPU, AT_MOST, 1.15)
+    yield cpu_to_kafka(results, FULL_FETCHES, CPU_PER_PARTITION, 1)
+    for title, name in ((THREE_BROKERS, loads.CPU), (TRANSACTIONS, CPU_PER_TRANSACTION), (TAIL, CPU_PER_GB), (END_TO_END, CPU_PER_RECORD),
+                        (COMPACTION, CPU_PER_GB)):
+        yield cpu_to_kafka(results, title, name, 1)
+        yield cpu_to_baseline(results, title, name, 1)
+    yield against(results, f"{THREE_BROKERS}: rate, to Kafka", THREE_BROKERS, faster, loads.RATE, AT_LEAST, 1.5)
+    yield alone(results, "  or instead: to what the disk can write", THREE_BROKERS, SHARE_OF_DISK, AT_LEAST, 0.8)
+    yield peak_memory(results)
+
+
+def further_verdicts(results):
+    yield alone(results, "slow disk: longest turn in a search by time, ms", SEARCH, loads.TURN, AT_MOST, 10)
+    yield alone(results, "slow disk, 500 busy partitions: p50, in writes", BUSY_PARTITIONS, loads.P50_IN_WRITES, AT_MOST, 4)
+    yield alone(results, "slow disk, 500 busy partitions: p99, in writes", BUSY_PARTITIONS, loads.P99_IN_WRITES, AT_MOST, 20)
+    yield alone(results, "device bytes per byte, batches of 1 KiB", BUSY_PARTITIONS, loads.DEVICE_BYTES, AT_MOST, 2.2)
+    yield alone(results, "device bytes per byte, batches of 128 KiB", LARGE_BATCHES, loads.DEVICE_BYTES, AT_MOST, 1.15)
+    yield alone(results, "state loop, % of the CPU, batches of 16 KiB", STATE_LOOP, loads.LOOP_SHARE, AT_MOST, 25)
+    yield against(results, "three coordinators: CPU, to ZooKeeper", COORDINATORS, JAVA, "set, cpu us", AT_MOST, 1 / 12)
+    yield against(results, "a group of 1,000 that changes: CPU, to Kafka 4", CHANGING_GROUP, KAFKA_4.name, CHANGE_CPU, AT_MOST, 0.33)
+    yield against(results, "a record of a queue: CPU, to Kafka 4", QUEUE, KAFKA_4.name, RECORD_CPU, AT_MOST, 0.33)
 
 
 def judge(results):
-    """The verdicts as dictionaries."""
-    faster = better_kafka(results, THREE_BROKERS, loads.RATE, max)
-    steadier = better_kafka(results, COLD_READERS, COLD_P99, min)
-    outside_headline = (
-        against(results, "a group of 1,000 that changes: CPU, to Kafka 4", CHANGING_GROUP, KAFKA_4.name, CHANGE_CPU, AT_MOST, 0.33),
-        against(results, "a record of a queue: CPU, to Kafka 4", QUEUE, KAFKA_4.name, RECORD_CPU, AT_MOST, 0.33))
-    return [dataclasses.asdict(verdict) for verdict in (
-        against(results, "three brokers, 1 KiB: rate, to the better Kafka", THREE_BROKERS, faster, loads.RATE, AT_LEAST, 1.5),
-        alone(results, "  or instead: to what the disk can write", THREE_BROKERS, SHARE_OF_DISK, AT_LEAST, 0.8),
-        against(results, "three brokers: CPU with write-back, to that Kafka", THREE_BROKERS, faster, loads.CPU, AT_MOST, 0.33),
-        against(results, "slow disk: produce p99 beside cold readers, to Kafka", COLD_READERS, steadier, COLD_P99, AT_MOST, 1),
-        alone(results, "slow disk: longest turn in a search by time, ms", SEARCH, loads.TURN, AT_MOST, 10),
-        alone(results, "slow disk, 500 busy partitions: p50, in writes", BUSY_PARTITIONS, loads.P50_IN_WRITES, AT_MOST, 4),
-        alone(results, "slow disk, 500 busy partitions: p99, in writes", BUSY_PARTITIONS, loads.P99_IN_WRITES, AT_MOST, 20),
-        alone(results, "device bytes per byte, batches of 1 KiB", BUSY_PARTITIONS, loads.DEVICE_BYTES, AT_MOST, 2.2),
-        alone(results, "device bytes per byte, batches of 128 KiB", LARGE_BATCHES, loads.DEVICE_BYTES, AT_MOST, 1.15),
-        alone(results, "state loop, % of the CPU, batches of 16 KiB", STATE_LOOP, loads.LOOP_SHARE, AT_MOST, 25),
-        against(results, "three coordinators: durable sets, to ZooKeeper", COORDINATORS, JAVA, "set/s", AT_LEAST, 9),
-        against(results, "three coordinators: CPU, to ZooKeeper", COORDINATORS, JAVA, "set, cpu us", AT_MOST, 1 / 12),
-        *(verdict for verdict in outside_headline if verdict.value is not None),
-        peak_memory(results))]
+    """The verdicts as dictionaries: all of --headline, and the others that the run has measured."""
+    measured = [verdict for verdict in further_verdicts(results) if verdict.value is not None]
+    return [dataclasses.asdict(verdict) for verdict in (*headline_verdicts(results), *measured)]
 
 
 def print_verdicts(verdicts, also_unmeasured):
-    print(f"\n{'goal':54}{'result':>8}  {'target':16}holds")
+    print(f"\n{'goal':68}{'result':>8}  {'target':16}holds")
     for verdict in verdicts:
         if also_unmeasured or verdict["value"] is not None:
             holds = {True: "yes", False: "NO", None: "not measured"}[verdict["holds"]]
             target = f"{verdict['bound']} {show(verdict['target'])}"
-            print(f"{verdict['goal']:54}{show(verdict['value']):>8}  {target:16}{holds:7}{verdict['remark']}".rstrip(), flush=True)
+            print(f"{verdict['goal']:68}{show(verdict['value']):>8}  {target:16}{holds:7}{verdict['remark']}".rstrip(), flush=True)

@@ -1,6 +1,8 @@
 // Load on a Kafka cluster through librdkafka.
 // Usage: kafka_bench produce|consume BOOTSTRAP TOPIC MESSAGES BYTES. Prints "messages_per_second seconds".
 // kafka_bench transact BOOTSTRAP TOPIC SECONDS BYTES commits transactions of 100 messages and prints the microseconds of each commit.
+// kafka_bench follow BOOTSTRAP TOPIC MESSAGES FIRST reads a topic as a new group. It prints "ready" after FIRST messages, and exits after
+// MESSAGES more. Further arguments KEY=VALUE are settings of librdkafka for produce and follow.
 #include <fmt/format.h>
 #include <librdkafka/rdkafka.h>
 
@@ -21,6 +23,7 @@ struct Settings {
     std::string topic;
     std::uint64_t messages = 0;
     std::size_t bytes = 0;
+    std::vector<std::string> overrides;
 };
 
 [[noreturn]] void give_up(const std::string& why) {
@@ -32,6 +35,13 @@ void set(rd_kafka_conf_t* conf, const char* key, const std::string& value) {
     char error[256];
     if (rd_kafka_conf_set(conf, key, value.c_str(), error, sizeof error) != RD_KAFKA_CONF_OK) {
         give_up(error);
+    }
+}
+
+void override_settings(rd_kafka_conf_t* conf, const Settings& settings) {
+    for (const std::string& line : settings.overrides) {
+        const std::size_t equals = line.find('=');
+        set(conf, line.substr(0, equals).c_str(), line.substr(equals + 1));
     }
 }
 
@@ -69,6 +79,7 @@ double produce(const Settings& settings) {
     set(conf, "queue.buffering.max.messages", "500000");
     set(conf, "queue.buffering.max.kbytes", "1000000");
     set(conf, "acks", "1");
+    override_settings(conf, settings);
     rd_kafka_conf_set_dr_msg_cb(conf, on_delivery);
     rd_kafka_t* client = make(RD_KAFKA_PRODUCER, conf);
     rd_kafka_topic_t* topic = rd_kafka_topic_new(client, settings.topic.c_str(), nullptr);
@@ -129,6 +140,34 @@ double consume(const Settings& settings) {
     return seconds;
 }
 
+void follow(const Settings& settings, std::uint64_t first) {
+    constexpr int kPatienceMs = 60'000;
+    rd_kafka_conf_t* conf = rd_kafka_conf_new();
+    set(conf, "bootstrap.servers", settings.bootstrap);
+    set(conf, "group.id", fmt::format("bench-{}", ::getpid()));
+    set(conf, "auto.offset.reset", "earliest");
+    override_settings(conf, settings);
+    rd_kafka_t* client = make(RD_KAFKA_CONSUMER, conf);
+    rd_kafka_poll_set_consumer(client);
+    rd_kafka_topic_partition_list_t* topics = rd_kafka_topic_partition_list_new(1);
+    rd_kafka_topic_partition_list_add(topics, settings.topic.c_str(), RD_KAFKA_PARTITION_UA);
+    rd_kafka_subscribe(client, topics);
+    rd_kafka_topic_partition_list_destroy(topics);
+    for (std::uint64_t got = 0; got < first + settings.messages;) {
+        rd_kafka_message_t* message = rd_kafka_consumer_poll(client, kPatienceMs);
+        if (message == nullptr) {
+            give_up(fmt::format("no more messages came after {}", got));
+        }
+        if (message->err == RD_KAFKA_RESP_ERR_NO_ERROR && ++got == first) {
+            fmt::print("ready\n");
+            std::fflush(stdout);
+        }
+        rd_kafka_message_destroy(message);
+    }
+    rd_kafka_consumer_close(client);
+    rd_kafka_destroy(client);
+}
+
 void expect_none(rd_kafka_error_t* error) {
     if (error != nullptr) {
         give_up(rd_kafka_error_string(error));
@@ -179,14 +218,22 @@ void transact(const Settings& settings, double seconds) {
 }  // namespace
 
 int main(int argc, char** argv) {
-    if (argc != 6) {
+    if (argc < 6) {
         fmt::print(
             stderr,
-            "usage: kafka_bench produce|consume|transact BOOTSTRAP TOPIC MESSAGES|SECONDS BYTES\n");
+            "usage: kafka_bench produce|consume|transact|follow BOOTSTRAP TOPIC MESSAGES|SECONDS "
+            "BYTES|FIRST [KEY=VALUE...]\n");
         return 2;
     }
-    const Settings settings{argv[2], argv[3], std::strtoull(argv[4], nullptr, 10),
-                            std::strtoull(argv[5], nullptr, 10)};
+    const Settings settings{argv[2],
+                            argv[3],
+                            std::strtoull(argv[4], nullptr, 10),
+                            std::strtoull(argv[5], nullptr, 10),
+                            {argv + 6, argv + argc}};
+    if (std::string(argv[1]) == "follow") {
+        follow(settings, settings.bytes);
+        return 0;
+    }
     if (std::string(argv[1]) == "transact") {
         transact(settings, std::strtod(argv[4], nullptr));
         return 0;

@@ -24,13 +24,16 @@ RATE = "msg/s"
 STORED = "MB/s of all replicas"
 CPU = "CPU s/GB, with write-back"
 LOOP_SHARE = "state loop, % of CPU"
+LOOP_MICROS = "state loop, us a request"
+CONSUMERS_RATE = "consumers, MB/s"
+P99_IN_IDLE_WRITES = "produce p99, to that of the idle disk"
 DEVICE_BYTES = "device bytes per byte"
 P50_IN_WRITES, P99_IN_WRITES = "p50, in writes of the disk", "p99, in writes of the disk"
 TURN = "longest turn of the loop, ms"
 
 
 def replicas_on(bed):
-    return SPREAD if len(bed.brokers) == 3 else [[0]] * PARTITIONS
+    return SPREAD if bed.copies == 3 else [[0]] * PARTITIONS
 
 
 def side_figures(bed, load, usage):
@@ -40,7 +43,7 @@ def side_figures(bed, load, usage):
 
 
 def thread_shares(bed, usage):
-    if bed.is_java:
+    if not bed.has_state_loop:
         return {}
     # The first thread of the coordinator counts too, but it is almost idle.
     shares = {name: 100 * seconds / usage.servers for name, seconds in usage.by_name.items()}
@@ -61,8 +64,9 @@ def full_rate(bed, messages, in_flight, seconds, size=MESSAGE_BYTES, codec=None)
         count = load.requests * messages
         gigabytes = count * size / 1e9
         yield {RATE: count / load.seconds, "msg/s, up to a final sync": count / (load.seconds + sync_seconds),
-               STORED: load.requests * batch_bytes * len(bed.brokers) / load.seconds / 1e6,
+               STORED: load.requests * batch_bytes * bed.copies / load.seconds / 1e6,
                "CPU s/GB of the servers": usage.servers / gigabytes, CPU: (usage.servers + usage.kernel + sync_cpu) / gigabytes,
+               **({LOOP_MICROS: usage.by_name["main"] / load.requests * 1e6} if bed.has_state_loop else {}),
                **load.latencies(), **({"compression ratio": messages * size / batch_bytes} if codec else {}),
                **side_figures(bed, load, usage), **thread_shares(bed, usage)}
 
@@ -84,7 +88,7 @@ def fixed_rate(bed, rate):
             load = bed.send(streams, bed.seconds(5), 5, rate / messages, lead_in=bed.seconds(5) / 5)
             usage = meter.stop()
         achieved = load.requests * messages / load.seconds
-        yield {"offered msg/s": rate, RATE: achieved, STORED: achieved * MESSAGE_BYTES * len(bed.brokers) / 1e6, **load.latencies(),
+        yield {"offered msg/s": rate, RATE: achieved, STORED: achieved * MESSAGE_BYTES * bed.copies / 1e6, **load.latencies(),
                "servers, % of a core": 100 * usage.servers / usage.seconds, **side_figures(bed, load, usage)}
 
 
@@ -141,10 +145,10 @@ def beside_probe(bed, streams, seconds, work):
 
 
 def idle_disk_latency(bed):
-    """What the disk alone takes for durable writes at the producer's rate, without a broker and without readers."""
+    """The p99 in ms that the disk alone takes for durable writes at the producer's rate, without a broker and without readers."""
     bed.write_back()
     times = write_times(bed.logs, PROBE_RATE * (1 if bed.options.quick else 5), 1 / PROBE_RATE)
-    return {"one write of the idle disk, p99 ms": statistics.quantiles(times, n=100, method="inclusive")[-1] * 1000}
+    return statistics.quantiles(times, n=100, method="inclusive")[-1] * 1000
 
 
 def cold_readers(bed):
@@ -167,12 +171,13 @@ def cold_readers(bed):
         began = time.monotonic()
         with concurrent.futures.ThreadPoolExecutor(READERS) as threads:
             total = sum(threads.map(read, [range(at, WIDTH, READERS) for at in range(READERS)], [probe] * READERS))
-        return {"consumers, MB/s": total / (time.monotonic() - began) / 1e6}
+        return {CONSUMERS_RATE: total / (time.monotonic() - began) / 1e6}
 
     while True:
-        reference = {} if bed.is_java else idle_disk_latency(bed)
+        idle = None if bed.is_java else idle_disk_latency(bed)
         bed.write_back()
-        yield beside_probe(bed, bed.streams(probed, 1, 1), bed.seconds(8), read_all) | reference
+        figures = beside_probe(bed, bed.streams(probed, 1, 1), bed.seconds(8), read_all)
+        yield figures | ({"one write of the idle disk, p99 ms": idle, P99_IN_IDLE_WRITES: figures["produce p99 ms"] / idle} if idle else {})
 
 
 def longest_turn(bed, until):

@@ -73,9 +73,12 @@ class Usage:
         return max(self.seconds * os.cpu_count() - self.idle - self.stolen - self.servers - self.kernel - self.clients, 0)
 
     @property
+    def compilers(self):
+        return sum(seconds for name, seconds in self.by_name.items() if name.startswith(("C1 Compiler", "C2 Compiler")))
+
+    @property
     def compiler_percent(self):
-        compilers = sum(seconds for name, seconds in self.by_name.items() if name.startswith(("C1 Compiler", "C2 Compiler")))
-        return 100 * compilers / self.servers
+        return 100 * self.compilers / self.servers
 
     @property
     def stolen_percent(self):

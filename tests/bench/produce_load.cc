@@ -1,7 +1,10 @@
-// Sends prebuilt Produce requests of version 7 from one thread, so that the processors are left to
-// the brokers. The requests come from the standard input: for each connection a port and a size as
-// big-endian int32, and then that many bytes of frames. Each connection repeats its frames.
+// Sends prebuilt requests from one thread, so that the processors are left to the brokers. They are
+// Produce requests of version 7 or OffsetCommit requests of version 2, and come from the standard
+// input: for each connection a port and a size as big-endian int32, and then that many bytes of
+// frames. Each connection repeats its frames. If it has a single batch with a producer id, that
+// batch gets the next sequence number each time.
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <array>
@@ -11,6 +14,7 @@
 #include <cstring>
 #include <ctime>
 #include <deque>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -23,6 +27,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "lib/wire/crc32c.h"
+
 namespace {
 
 constexpr std::string_view kUsage =
@@ -31,10 +37,19 @@ constexpr std::string_view kUsage =
   IN_FLIGHT  requests that each connection may have outstanding
   RATE       requests per second of all connections together; 0 sends as fast as possible
   REQUESTS   stops early after this many requests; 0 sets no limit
-At a fixed rate, a latency counts from the time at which the request was due. Prints JSON.
+At a fixed rate, a latency counts from the time at which the request was due. Prints JSON,
+which has the p99 of each window of 4 s too.
 )";
 
 constexpr double kResponseTimeoutSeconds = 120;
+constexpr double kWindowSeconds = 4;
+constexpr std::size_t kProduce = 0;
+// Positions in a record batch.
+constexpr std::size_t kChecksumAt = 17;
+constexpr std::size_t kCheckedFrom = 21;
+constexpr std::size_t kProducerIdAt = 43;
+constexpr std::size_t kSequenceAt = 53;
+constexpr std::size_t kCountAt = 57;
 
 [[noreturn]] void fail(std::string_view why) {
     fmt::print(stderr, "produce_load: {}\n", why);
@@ -77,7 +92,31 @@ std::size_t frame_size(std::string_view bytes) {
     return 4 + take_number(bytes, 4);
 }
 
-void check_response(std::string_view frame) {
+std::size_t number_at(std::string_view bytes, std::size_t position, std::size_t size) {
+    take(bytes, position);
+    return take_number(bytes, size);
+}
+
+void put_int32(std::string& bytes, std::size_t position, std::size_t number) {
+    for (std::size_t i = 0; i < 4; ++i) {
+        bytes.at(position + i) = static_cast<char>(number >> (24 - 8 * i));
+    }
+}
+
+// Where the batch starts, if the frames are one Produce request with one batch that has a producer id.
+std::optional<std::size_t> find_idempotent_batch(std::string_view frames) {
+    std::string_view rest = frames;
+    take(rest, 12);                    // length, key, version and correlation id
+    take(rest, take_number(rest, 2));  // client id
+    take(rest, 12);                    // no transactional id, acks, time-out and number of topics
+    take(rest, take_number(rest, 2));  // topic
+    take(rest, 8);                     // number of partitions and partition
+    const std::size_t size = take_number(rest, 4);
+    const bool is_found = size == rest.size() && number_at(rest, kProducerIdAt, 1) < 0x80;
+    return is_found ? std::optional(frames.size() - size) : std::nullopt;
+}
+
+void check_response(std::string_view frame, bool is_produce) {
     take(frame, 8);  // length and correlation id
     for (std::size_t topics = take_number(frame, 4); topics > 0; --topics) {
         const std::string_view topic = take(frame, take_number(frame, 2));
@@ -86,7 +125,7 @@ void check_response(std::string_view frame) {
             if (const auto error = static_cast<std::int16_t>(take_number(frame, 2)); error != 0) {
                 fail(fmt::format("{}-{} answered with error {}", topic, partition, error));
             }
-            take(frame, 24);  // base offset, append time and log start offset
+            take(frame, is_produce ? 24 : 0);  // base offset, append time and log start offset
         }
     }
 }
@@ -99,7 +138,10 @@ struct Sample {
 class Connection {
  public:
     Connection(std::uint16_t port, std::string_view frames)
-        : x_socket(::socket(AF_INET, SOCK_STREAM, 0)), x_frames(frames) {
+        : x_socket(::socket(AF_INET, SOCK_STREAM, 0)),
+          x_frames(frames),
+          x_is_produce(number_at(frames, 4, 2) == kProduce),
+          x_idempotent_batch(x_is_produce ? find_idempotent_batch(frames) : std::nullopt) {
         const sockaddr_in address{.sin_family = AF_INET,
                                   .sin_port = htons(port),
                                   .sin_addr = {.s_addr = htonl(INADDR_LOOPBACK)}};
@@ -121,6 +163,9 @@ class Connection {
     void begin_request(double due) {
         if (x_next_frames.empty()) {
             x_next_frames = x_frames;
+        }
+        if (x_idempotent_batch) {
+            number_batch(*x_idempotent_batch);
         }
         x_unsent = take(x_next_frames, frame_size(x_next_frames));
         x_due_times.push_back(due);
@@ -151,7 +196,7 @@ class Connection {
             if (x_due_times.empty()) {
                 fail("the broker sent a response without a request");
             }
-            check_response(take(rest, frame_size(rest)));
+            check_response(take(rest, frame_size(rest)), x_is_produce);
             samples.push_back({x_due_times.front(), received});
             x_due_times.pop_front();
         }
@@ -159,8 +204,16 @@ class Connection {
     }
 
  private:
+    void number_batch(std::size_t at) {
+        put_int32(x_frames, at + kSequenceAt, x_begun * number_at(x_frames, at + kCountAt, 4));
+        const std::string_view checked = std::string_view(x_frames).substr(at + kCheckedFrom);
+        put_int32(x_frames, at + kChecksumAt, millrace::wire::crc32c(millrace::as_bytes(checked)));
+    }
+
     int x_socket;
-    std::string_view x_frames;
+    std::string x_frames;
+    bool x_is_produce;
+    std::optional<std::size_t> x_idempotent_batch;
     std::string_view x_next_frames;
     std::string_view x_unsent;
     std::size_t x_begun = 0;
@@ -175,6 +228,10 @@ struct Settings {
     double rate = 0;
     std::size_t requests = 0;
 };
+
+double percentile(const std::vector<double>& sorted, std::size_t per_mille) {
+    return sorted[std::min(sorted.size() * per_mille / 1000, sorted.size() - 1)];
+}
 
 class Load {
  public:
@@ -268,23 +325,30 @@ class Load {
             add_unsent_requests();
         }
         std::vector<double> latencies;
+        std::map<std::size_t, std::vector<double>> windows;
         for (const Sample& sample : x_samples) {
             if (sample.due >= x_began + x_settings.lead_in) {
                 latencies.push_back(sample.answered - sample.due);
+                windows[static_cast<std::size_t>((sample.due - x_began) / kWindowSeconds)]
+                    .push_back(latencies.back());
             }
         }
         if (latencies.empty()) {
             fail("no request was due after the lead-in");
         }
         std::ranges::sort(latencies);
-        const auto percentile = [&latencies](std::size_t per_mille) {
-            return latencies[std::min(latencies.size() * per_mille / 1000, latencies.size() - 1)];
-        };
+        std::vector<double> window_p99;
+        for (auto& [number, window] : windows) {
+            std::ranges::sort(window);
+            window_p99.push_back(percentile(window, 990));
+        }
         fmt::print(R"({{"requests": {}, "unsent": {}, "seconds": {}, "cpu_seconds": {}, )"
-                   R"("p50": {}, "p99": {}, "p999": {}, "longest": {}}})"
+                   R"("p50": {}, "p99": {}, "p999": {}, "longest": {}, "window_p99": [{}]}})"
                    "\n",
-                   x_begun, x_samples.size() - x_begun, seconds, cpu_seconds, percentile(500),
-                   percentile(990), percentile(999), percentile(1000));
+                   x_begun, x_samples.size() - x_begun, seconds, cpu_seconds,
+                   percentile(latencies, 500), percentile(latencies, 990),
+                   percentile(latencies, 999), percentile(latencies, 1000),
+                   fmt::join(window_p99, ", "));
     }
 
     Settings x_settings;

@@ -1,5 +1,6 @@
 """The figures of a run: for each row and system, one dictionary of figures for each pair. A failed measurement leaves an empty one."""
 import json
+import re
 import statistics
 
 
@@ -45,4 +46,6 @@ class Results:
             print(f"  {name:46}" + "".join(f"{show(cell):>16}" for cell in cells), flush=True)
 
     def write(self, path, **more):
-        path.write_text(json.dumps({**more, "rows": self.rows}, indent=1) + "\n")
+        """Each measurement has one line, and each figure five significant digits."""
+        rounded = json.loads(json.dumps({**more, "rows": self.rows}), parse_float=lambda text: float(f"{float(text):.5g}"))
+        path.write_text(re.sub(r"\{[^{}]*\}", lambda found: json.dumps(json.loads(found[0])), json.dumps(rounded, indent=1)) + "\n")

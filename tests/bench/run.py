@@ -25,6 +25,8 @@ from brokers import Brokers
 from comparison import Comparison
 from coordinators import Coordinators
 from harness.free_port import free_port
+from harness.old_releases import PREVIOUS_RELEASE, build_release
+from harness.paths import ROOT
 from harness.slow_disk import MAKE_FILE_SYSTEM
 from harness.waiting import eventually
 from kafka_load import Connection, delete_topics
@@ -37,7 +39,6 @@ from processes import COMPILERS, Meter, cpu_seconds, output_of, outputs_of, rss_
 from results import Results
 from testbed import OURS, jars_of
 from tls import measure_tls
-from transactions import measure_transactions
 
 READERS = 2
 
@@ -228,7 +229,7 @@ class Bench:
 
     def compare(self, title, measure):
         """measure(ours) returns figures by name. One that is a generator yields them for each pair, from servers that it keeps."""
-        if not self.is_chosen(title) and not (self.arguments.headline and title in goals.ROWS):
+        if not self.is_chosen(title):
             return
         if not self.has_heading:
             self.has_heading = True
@@ -263,7 +264,8 @@ class Bench:
             shutil.rmtree(self.folder)
             verdicts = goals.judge(self.results)
             if self.arguments.json:
-                self.results.write(self.arguments.json, machine=machine, quick=self.quick, goals=verdicts)
+                commit = subprocess.run(["git", "-C", ROOT, "describe", "--always", "--dirty"], capture_output=True, text=True, check=False)
+                self.results.write(self.arguments.json, machine=machine, commit=commit.stdout.strip(), quick=self.quick, goals=verdicts)
         if self.arguments.headline or any(verdict["value"] is not None for verdict in verdicts):
             goals.print_verdicts(verdicts, self.arguments.headline)
         return 1 if self.failed else 0
@@ -282,7 +284,6 @@ class Bench:
         self.compare("broker idle", lambda ours: self.run_idle(lambda: self.idle_broker(ours)))
         for title, measure in Brokers(self.bin, self.jars["kafka"], self.quick).rows().items():
             self.compare(title, measure)
-        self.compare("brokers, transactions", lambda ours: measure_transactions(self.bin, None if ours else self.jars["kafka"], self.quick))
         self.compare("broker TLS", lambda ours: measure_tls(self.bin, None if ours else self.jars["kafka"], self.quick))
         self.alone("ns of an ACL decision", self.acl_decisions)
         self.alone("operator idle", lambda: self.run_idle(lambda: (self.operator(), [])))
@@ -312,12 +313,17 @@ def main():
     parser.add_argument("--json", type=pathlib.Path, help="write the figures of every pair to this file")
     shipped = parser.add_argument_group("rows that compare the brokers as shipped")
     shipped.add_argument("--setting", action="append", default=[], metavar="KEY=VALUE", help="a setting of our brokers")
+    shipped.add_argument("--baseline", type=lambda path: pathlib.Path(path).absolute(), metavar="BIN",
+                         help=f"the programs of commit {PREVIOUS_RELEASE}; default: none, but --headline builds them")
     shipped.add_argument("--seconds", type=float, help="the length of each measurement")
     shipped.add_argument("--warm-up", type=float, metavar="SECONDS", help="the longest warm-up of a JVM; default: up to 900, by row")
     shipped.add_argument("--file-system", choices=MAKE_FILE_SYSTEM, default="ext4", help="of the slow disk; default: ext4")
     arguments = parser.parse_args()
     arguments.tools = arguments.tools or arguments.bin.parent / "tests"
     arguments.pairs = arguments.pairs or (3 if arguments.headline else 5)
+    if arguments.headline and not arguments.baseline:
+        broker = build_release(PREVIOUS_RELEASE, arguments.bin.parent / "releases" / PREVIOUS_RELEASE, "millrace-coordinator")
+        arguments.baseline = broker and broker.parent
     # Unwinds the stack, which stops the servers and removes their files.
     signal.signal(signal.SIGTERM, lambda number, _: sys.exit(128 + number))
     return Bench(arguments).run()

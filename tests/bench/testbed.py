@@ -1,4 +1,4 @@
-"""Brokers as they are shipped: Millrace, Kafka 3.9 on a coordinator of ours, and Kafka 4 with KRaft."""
+"""Brokers as they are shipped: Millrace, its previous release, Kafka 3.9 on a coordinator of ours, and Kafka 4 with KRaft."""
 import dataclasses
 import json
 import os
@@ -10,7 +10,9 @@ import time
 from broker_cluster import JVM_OPTIONS, PROMPT_DELETION, TIED, Cluster, start_coordinator, sync_file_system, temporary_folder
 from harness.free_port import free_port
 from harness.kafka_servers import Broker, JavaBroker, kafka_logging
+from harness.kafka_tls import Authority, add_listeners
 from harness.kraft import KAFKA_4_VERSION, KraftBroker
+from harness.old_releases import PREVIOUS_RELEASE
 from harness.zk_servers import java_jars
 from processes import PROGRAM_SECONDS, Meter, take_peak_rss_mib
 
@@ -24,6 +26,8 @@ class System:
 
 OURS = System("Millrace")
 UNSYNCED = System("without syncs", settings=("millrace.flush.before.ack=false",))
+BASELINE = System(PREVIOUS_RELEASE)
+FLOOR = System("C program")
 KAFKA_3 = System("Kafka 3.9.2", "3.9.2")
 KAFKA_4 = System(f"Kafka {KAFKA_4_VERSION}", KAFKA_4_VERSION)
 KAFKAS = (KAFKA_3, KAFKA_4)
@@ -37,6 +41,7 @@ class Layout:
     slow_disk: bool = False
     settings: tuple = ()
     heap: str = "1g"
+    tls: bool = False  # between the brokers, and on a second port for clients
 
 
 @dataclasses.dataclass(frozen=True)
@@ -51,6 +56,7 @@ class Load:
     p99: float
     p999: float
     longest: float
+    window_p99: list
 
     def latencies(self):
         return {"p50 ms": self.p50 * 1000, "p99 ms": self.p99 * 1000, "p99.9 ms": self.p999 * 1000, "longest ms": self.longest * 1000}
@@ -63,29 +69,64 @@ def jars_of(product, version=None):
     return class_path.removesuffix("/*")
 
 
-class Testbed(Cluster):
-    """options: those of run.py. disk: the SlowDisk for the log directories, or None."""
+class LoadTarget:
+    """What produce_load can be run against. options: those of run.py. logs: a directory on the disk that stores each batch `copies`
+    times."""
+
+    def __init__(self, options, logs, copies):
+        self.options = options
+        self.logs = logs
+        self.copies = copies
+
+    def seconds(self, usual):
+        """The length of a measurement."""
+        return self.options.seconds or (2 if self.options.quick else usual)
+
+    def send(self, streams, seconds, in_flight, rate=0, bytes_max=None, lead_in=0):
+        """Runs produce_load with the result of streams(). It stops early rather than fill more than a third of the free space."""
+        room = shutil.disk_usage(self.logs).free // (3 * self.copies)
+        requests_max = max(min(room, bytes_max or room) // len(streams[0][1][0]), 1)
+        frames = b"".join(struct.pack(">ii", port, sum(map(len, frames))) + b"".join(frames) for port, frames in streams)
+        command = [self.options.tools / "produce_load", *map(str, (lead_in + seconds, lead_in, in_flight, rate, requests_max))]
+        done = subprocess.run(command, input=frames, capture_output=True, timeout=PROGRAM_SECONDS, check=False)
+        if done.returncode != 0:
+            raise RuntimeError(f"{done.stderr.decode().strip()}\n{self.log_text()}")
+        return Load(**json.loads(done.stdout))
+
+    def log_text(self):
+        return ""
+
+
+class Testbed(Cluster, LoadTarget):
+    """disk: the SlowDisk for the log directories, or None."""
 
     def __init__(self, stack, options, system, layout, disk):
-        self.options = options
-        self.system = system
-        self.disk = disk
         folder = temporary_folder(stack)
-        self.logs = temporary_folder(stack, disk.folder) if disk else folder
-        zookeeper = None if system is KAFKA_4 else start_coordinator(stack, options.bin, folder)
+        LoadTarget.__init__(self, options, temporary_folder(stack, disk.folder) if disk else folder, layout.brokers)
+        self.system = system
+        self.has_state_loop = not self.is_java
+        self.disk = disk
+        self.binaries = options.baseline if system is BASELINE else options.bin
+        self.authority = Authority(folder / "authority") if layout.tls else None
+        self.tls_ports = []
+        self.kept = {}  # what neighboring rows share
+        zookeeper = None if system is KAFKA_4 else start_coordinator(stack, self.binaries, folder)
         brokers = [self.make_broker(folder / f"broker-{number}", number, layout, zookeeper) for number in range(layout.brokers)]
         if system is KAFKA_4:
             ports = [free_port() for _ in brokers]
             for broker in brokers:
                 broker.join(ports)
-        super().__init__(stack, folder, zookeeper, brokers)
+        Cluster.__init__(self, stack, folder, zookeeper, brokers)
 
     def make_broker(self, folder, number, layout, zookeeper):
-        broker = Broker([*TIED, self.options.bin / "millrace-broker"], folder, zookeeper and zookeeper.address, number,
+        broker = Broker([*TIED, self.binaries / "millrace-broker"], folder, zookeeper and zookeeper.address, number,
                         [*PROMPT_DELETION, *layout.settings, *self.system.settings])
         broker.data = self.logs / f"data-{number}"
+        if self.authority:
+            self.tls_ports.append(add_listeners(broker, SSL="SSL")["SSL"])
+            broker.settings += ["inter.broker.listener.name=SSL", *self.authority.properties(self.authority.issue(f"broker-{number}"))]
         if not self.is_java:
-            broker.settings += self.options.setting
+            broker.settings += [] if self.system is BASELINE else self.options.setting
             return broker
         class_path = (self.system is KAFKA_3 and self.options.kafka or jars_of("kafka", self.system.kafka_version)) + "/*"
         broker = (JavaBroker if zookeeper else KraftBroker)(class_path, broker)
@@ -97,24 +138,12 @@ class Testbed(Cluster):
     def is_java(self):
         return self.system.kafka_version is not None
 
-    def seconds(self, usual):
-        """The length of a measurement."""
-        return self.options.seconds or (2 if self.options.quick else usual)
+    def log_text(self):
+        return self.first.log_text(1000)
 
     def meter(self):
         """Includes the coordinator, because a KRaft broker includes its controller."""
         return Meter(server.process.pid for server in [*self.brokers, self.zookeeper] if server)
-
-    def send(self, streams, seconds, in_flight, rate=0, bytes_max=None, lead_in=0):
-        """Runs produce_load with the result of streams(). It stops early rather than fill more than a third of the free space."""
-        room = shutil.disk_usage(self.logs).free // (3 * len(self.brokers))
-        requests_max = max(min(room, bytes_max or room) // len(streams[0][1][0]), 1)
-        frames = b"".join(struct.pack(">ii", port, sum(map(len, frames))) + b"".join(frames) for port, frames in streams)
-        command = [self.options.tools / "produce_load", *map(str, (lead_in + seconds, lead_in, in_flight, rate, requests_max))]
-        done = subprocess.run(command, input=frames, capture_output=True, timeout=PROGRAM_SECONDS, check=False)
-        if done.returncode != 0:
-            raise RuntimeError(f"{done.stderr.decode().strip()}\n{self.first.log_text(1000)}")
-        return Load(**json.loads(done.stdout))
 
     def write_back(self):
         """Returns when everything that the brokers have written is on the disk, and a slow disk has become quiet."""

@@ -26,9 +26,12 @@ class KraftBroker(JavaBroker):
 
     def lines(self):
         voters = ",".join(f"{number}@127.0.0.1:{port}" for number, port in enumerate(self.controller_ports))
+        given = dict(line.split("=", 1) for line in super().lines())
+        protocols = given.get("listener.security.protocol.map", "PLAINTEXT:PLAINTEXT")
         return [*(line for line in super().lines() if not line.startswith(("broker.id=", "listeners=", "zookeeper."))),
+                f"listener.security.protocol.map={protocols},CONTROLLER:PLAINTEXT",
                 "process.roles=broker,controller", f"node.id={self.id}", f"controller.quorum.voters={voters}",
-                f"listeners=PLAINTEXT://{self.address},CONTROLLER://127.0.0.1:{self.controller_ports[self.id]}",
+                f"listeners={given['listeners']},CONTROLLER://127.0.0.1:{self.controller_ports[self.id]}",
                 "controller.listener.names=CONTROLLER", f"metadata.log.dir={self.folder}/metadata"]
 
 
