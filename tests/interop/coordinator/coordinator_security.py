@@ -321,6 +321,7 @@ def kafka_znodes(rig):
                 return {path.removeprefix("/kafka"): found for path, found in lists().items() if found != usual}
 
             eventually(lambda: root.exists("/kafka/brokers/topics/t/partitions/0/state"))
+            eventually(lambda: root.exists("/kafka/cluster/millrace_history"), what="the last znode that the broker creates")
             checks.check("kafka-acls.sh writes over TLS", root.exists("/kafka/kafka-acl/Topic/t") is not None)
             protected = {"/consumers": everybody, "/config/users": owners, "/config/users/u": owners, "/config/brokers": owners}
             protected.update({"/delegation_token/tokens": owners} if root.exists("/kafka/delegation_token/tokens") else {})
