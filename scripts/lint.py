@@ -57,6 +57,15 @@ def find_new_files(root: pathlib.Path, baseline: str) -> list[str]:
     return sorted(name for name in set(present) - old if (root / name).is_file() and "/corpus/" not in name)
 
 
+def find_changed_files(root: pathlib.Path) -> set[str] | None:
+    """The files that differ from the upstream branch, committed or not. Returns None if there is no such branch."""
+    for upstream in "@{upstream}", "origin/HEAD":
+        base = subprocess.run(["git", "merge-base", "HEAD", upstream], cwd=root, capture_output=True, text=True, check=False)
+        if base.returncode == 0:
+            return {*git(root, "diff", "--name-only", base.stdout.strip()), *git(root, "ls-files", "--others", "--exclude-standard")}
+    return None
+
+
 def clang_format(checkout: Checkout) -> bool:
     return checkout.run(["clang-format-19", "--dry-run", "-Werror"], checkout.files(".cc", ".h"))
 
@@ -204,6 +213,8 @@ def main() -> int:
     parser.add_argument("--baseline", default=BASELINE, help="the last commit whose files are not checked")
     parser.add_argument("--jobs", type=int, default=len(os.sched_getaffinity(0)))
     parser.add_argument("--part", choices=("product", "tests"), help="only the files outside tests/, or only those in it")
+    parser.add_argument("--changed", action="store_true",
+                        help="only the files that differ from the upstream branch, unless there is none or LINT_ALL is set")
     parser.add_argument("--list", action="store_true", help="print the new files")
     options = parser.parse_args()
     if unknown := [name for name in options.checkers if name not in CHECKERS]:
@@ -214,6 +225,8 @@ def main() -> int:
         return SKIPPED
     files = [name for name in find_new_files(root, options.baseline)
              if options.part is None or name.startswith("tests/") == (options.part == "tests")]
+    if options.changed and not os.environ.get("LINT_ALL") and (changed := find_changed_files(root)) is not None:
+        files = [name for name in files if name in changed]
     checkout = Checkout(root, (options.build or root / "build/release").resolve(), files, options.jobs)
     if options.list:
         print(*checkout.new_files, sep="\n")

@@ -79,6 +79,24 @@ class LintTest(unittest.TestCase):
         for _ in range(2):
             self.assertIn("modernize-use-nullptr", self.lint("clang_tidy").stdout)
 
+    def test_only_changed_files_are_checked_unless_all_are_asked_for(self):
+        def listed(**environment):
+            with unittest.mock.patch.dict(os.environ, {"LINT_ALL": "", **environment}):
+                return self.lint("--changed", "--list").stdout.split()
+
+        self.commit()
+        self.git("tag", "baseline")
+        self.write("landed.py", "")
+        self.commit()
+        self.assertEqual(listed(), ["landed.py"])
+        self.git("branch", "upstream")
+        self.git("branch", "-q", "--set-upstream-to", "upstream")
+        self.write("committed.py", "")
+        self.commit()
+        self.write("untracked.py", "")
+        self.assertEqual(listed(), ["committed.py", "untracked.py"])
+        self.assertEqual(listed(LINT_ALL="1"), ["committed.py", "landed.py", "untracked.py"])
+
     def test_old_files_stay_unchecked_after_a_move_and_a_rewrite(self):
         for _, name, text, _ in FAULTS:
             self.write(name, text)
