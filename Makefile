@@ -48,10 +48,10 @@ run: build
 install: build
 	@scripts/install.sh "$(DESTDIR)$(PREFIX)" $(BIN)
 
-# Most of these tests wait for timers more than they compute, so three share two cores.
+# Most of these tests wait for timers more than they compute, so four share two cores.
 test: test-packages
 	@scripts/build.sh $(PRESET) $(JOBS) all
-	@scripts/test.sh $(PRESET) --label-exclude long --parallel 3
+	@scripts/test.sh $(PRESET) --label-exclude long --parallel 4
 
 interop: test-packages
 	@scripts/install_packages.sh interop cross
