@@ -83,7 +83,7 @@ ROWS = [
     Row(goals.BUSY_PARTITIONS, SLOW, functools.partial(loads.busy_partitions, partitions=500), (OURS, BASELINE)),
     *(Row(f"slow disk, {count} busy", SLOW, functools.partial(loads.busy_partitions, partitions=count), (OURS,)) for count in (1, 10, 100)),
     Row(goals.LARGE_BATCHES, SLOW, loads.large_batches, (OURS,)),
-    Row(goals.COLD_READERS, SLOW, loads.cold_readers, (OURS, UNSYNCED, *KAFKAS), 10),
+    Row(goals.COLD_READERS, SLOW, loads.cold_readers, (OURS, BASELINE, *KAFKAS), 10),
     Row(goals.SEARCH, SLOW, loads.search_by_time, (OURS, *KAFKAS), 0),
 ]
 
