@@ -12,10 +12,10 @@ foreach(checker clang_format ruff shellcheck mypy biome tsc)
   add_test(NAME lint/${checker} COMMAND ${CMAKE_SOURCE_DIR}/scripts/lint.py ${checker} --build ${CMAKE_BINARY_DIR} --jobs 2)
   set_tests_properties(lint/${checker} PROPERTIES SKIP_RETURN_CODE 77)
 endforeach()
-# Only clang-tidy uses both jobs. It computes for minutes, so it starts first and holds two of ctest's slots.
+# Only clang-tidy uses both jobs. All files take it minutes, so it starts first and holds two of ctest's slots.
 foreach(part product tests)
   add_test(NAME lint/clang_tidy.${part}
-           COMMAND ${CMAKE_SOURCE_DIR}/scripts/lint.py clang_tidy --part ${part} --build ${CMAKE_BINARY_DIR} --jobs 2)
+           COMMAND ${CMAKE_SOURCE_DIR}/scripts/lint.py clang_tidy --changed --part ${part} --build ${CMAKE_BINARY_DIR} --jobs 2)
   set_tests_properties(lint/clang_tidy.${part} PROPERTIES SKIP_RETURN_CODE 77 PROCESSORS 2 COST 1000)
 endforeach()
 
