@@ -24,6 +24,7 @@ endforeach()
 set(TEST_PYTHON /usr/bin/env PYTHONPATH=${CMAKE_CURRENT_SOURCE_DIR} /usr/bin/python3)
 
 add_test(NAME docs/links COMMAND python3 ${CMAKE_SOURCE_DIR}/tests/tidy/links.py)
+add_test(NAME docs/figures COMMAND python3 ${CMAKE_SOURCE_DIR}/scripts/performance_tables.py --check)
 add_test(NAME docs/commands COMMAND python3 ${CMAKE_SOURCE_DIR}/tests/tidy/commands.py $<TARGET_FILE_DIR:millrace>)
 add_test(NAME docs/reference COMMAND ${TEST_PYTHON} ${CMAKE_SOURCE_DIR}/scripts/reference.py --check $<TARGET_FILE_DIR:millrace>)
 set_tests_properties(docs/reference PROPERTIES TIMEOUT 120)
