@@ -89,14 +89,16 @@ const char* const millrace::testing::kSourceDirectory = \"${CMAKE_SOURCE_DIR}\";
 endfunction()
 
 # millrace_precompiled_owner(NAME HEADER): parses HEADER once for every target of one kind. Beside the result lies the checksum of
-# the header's text, which is what the compiler cache compares: the result itself holds the paths of this checkout.
+# the header's text, which is what the compiler cache compares: the result itself holds the paths of this checkout, and is never cached.
 function(millrace_precompiled_owner name header)
   cmake_parse_arguments(ARG "" "" "LINK" ${ARGN})
   file(WRITE ${CMAKE_BINARY_DIR}/${name}.cc "")
   add_library(${name} STATIC ${CMAKE_BINARY_DIR}/${name}.cc)
   target_link_libraries(${name} PUBLIC millrace_flags fmt::fmt ${ARG_LINK})
   target_compile_options(${name} PRIVATE "SHELL:-Xclang -fno-pch-timestamp")
-  target_precompile_headers(${name} PRIVATE ${CMAKE_SOURCE_DIR}/${header})
+  # With angle brackets, the header that CMake generates is the same in every clone.
+  target_precompile_headers(${name} PRIVATE <${header}>)
+  set_target_properties(${name} PROPERTIES CXX_COMPILER_LAUNCHER "${MILLRACE_UNCACHED_LAUNCHER}")
   set(sum ${CMAKE_CURRENT_BINARY_DIR}/CMakeFiles/${name}.dir/cmake_pch.hxx.pch.sum)
   add_custom_command(OUTPUT ${sum}
     COMMAND ${CMAKE_CXX_COMPILER} ${MILLRACE_TARGET_OPTIONS} -std=c++23 -E -P -x c++-header -I ${CMAKE_SOURCE_DIR}

@@ -82,10 +82,12 @@ endif()
 
 # ccache, when present, also across clones in other folders: paths below the checkout are made relative, and precompiled headers
 # are compared by the checksum of their text (millrace_precompiled_owner).
+# In its depend mode, ccache takes the list of headers from the compiler, so a miss does not run the preprocessor a second time.
 set(CMAKE_CXX_COMPILE_OPTIONS_USE_PCH -include-pch <PCH_FILE>)
+set(MILLRACE_UNCACHED_LAUNCHER ${CMAKE_CXX_COMPILER_LAUNCHER})
 find_program(CCACHE ccache)
 if(CCACHE)
-  list(APPEND CMAKE_CXX_COMPILER_LAUNCHER CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_NOHASHDIR=1 CCACHE_PCH_EXTSUM=1
+  list(APPEND CMAKE_CXX_COMPILER_LAUNCHER CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_NOHASHDIR=1 CCACHE_PCH_EXTSUM=1 CCACHE_DEPEND=1
     CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime ${CCACHE})
 endif()
 set(CMAKE_PCH_INSTANTIATE_TEMPLATES ON)

@@ -1,3 +1,4 @@
+set(MILLRACE_OPTIMISATION millrace_without_unwinding)
 millrace_module(
   LINK lib_base lib_wire
   PRIVATE_LINK ZLIB::ZLIB PkgConfig::snappy PkgConfig::lz4 PkgConfig::zstd)
