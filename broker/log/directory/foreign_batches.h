@@ -12,7 +12,8 @@ namespace millrace::broker::log {
 
 class ForeignBatches {
  public:
-    explicit ForeignBatches(std::int64_t segment_base = 0) : x_segment_base(segment_base) {}
+    explicit ForeignBatches(std::int64_t segment_base = 0)
+        : x_segment_base(segment_base), x_walked_offset(segment_base) {}
 
     std::int64_t segment_base() const { return x_segment_base; }
     // Walks over the headers before the position, because it may lie inside a batch. A later call
@@ -22,7 +23,8 @@ class ForeignBatches {
 
  private:
     std::int64_t x_segment_base;
-    std::uint64_t x_walked = 0;  // a batch begins here
+    std::uint64_t x_walked = 0;    // a batch begins here
+    std::int64_t x_walked_offset;  // the offset that follows the batches before it
 };
 
 }  // namespace millrace::broker::log
