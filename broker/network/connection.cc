@@ -6,6 +6,7 @@
 #include <array>
 #include <limits>
 
+#include "broker/api/records/full_fetch.h"
 #include "broker/api/records/produce_queue.h"
 #include "broker/api/records/produce_scan.h"
 #include "broker/network/authenticator.h"
@@ -258,6 +259,11 @@ void Connection::handle_frame(BytesView frame, runtime::FrameOrigin origin) {
     if (slot->header.key == kafka::ApiKey::produce) {
         slot->origin = std::move(origin);
         slot->produce_queue = produce_queue();
+    } else if (slot->header.key == kafka::ApiKey::fetch) {
+        if (x_idle_partitions == nullptr) {
+            x_idle_partitions = std::make_shared<api::IdlePartitions>();
+        }
+        slot->idle_partitions = x_idle_partitions;
     } else if (slot->header.key == kafka::ApiKey::share_fetch) {
         slot->connection_end = &x_end_hook;
     }

@@ -108,6 +108,7 @@ class Connection : public runtime::HalfCloseHandler {
     std::deque<std::shared_ptr<Slot>> x_slots;           // in the order of the requests
     std::shared_ptr<api::ProduceQueue> x_produce_queue;  // null before the first Produce request
     bool x_awaits_produce_queue = false;  // the next request waits until that queue is empty
+    std::shared_ptr<api::IdlePartitions> x_idle_partitions;  // null before the first Fetch request
     api::ConnectionEnd x_end_hook;
     Instant x_last_active;
     std::optional<Instant> x_queued_since;

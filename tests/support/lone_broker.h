@@ -120,7 +120,8 @@ struct LoneBroker {
     queue::SubmitState submit_share_state = [this](auto request, auto done) {
         share->client().submit(std::move(request), std::move(done));
     };
-    api::ConnectionEnd* connection_end = nullptr;  // of the next requests
+    api::ConnectionEnd* connection_end = nullptr;          // of the next requests
+    std::shared_ptr<api::IdlePartitions> idle_partitions;  // of the next requests
 
  private:
     Disks x_disks;
@@ -199,6 +200,7 @@ std::shared_ptr<KeptExchange> LoneBroker::offer(const Request& request, std::int
     exchange->header.version = version;
     exchange->listener = "PLAINTEXT";
     exchange->connection_end = connection_end;
+    exchange->idle_partitions = idle_partitions;
     const Bytes bytes = body.take();
     api::dispatch(*services, exchange, wire::Reader(bytes));
     return exchange;

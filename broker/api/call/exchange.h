@@ -19,6 +19,7 @@
 
 namespace millrace::broker::api {
 
+class IdlePartitions;
 class ProduceQueue;
 
 // Fills the gap of a frame with the same id (wire::Writer::external): first with a range of a file,
@@ -67,6 +68,8 @@ class Exchange {
     // and the queue of the connection's Produce requests. Either may be empty.
     runtime::FrameOrigin origin;
     std::shared_ptr<ProduceQueue> produce_queue;
+    // Of a Fetch request: what its connection keeps for the next one. It may be null.
+    std::shared_ptr<IdlePartitions> idle_partitions;
     // Of a ShareFetch request, and only until its handler returns. It may be null.
     ConnectionEnd* connection_end = nullptr;
 
@@ -91,6 +94,7 @@ class Call {
     std::size_t request_bytes() const { return x_exchange->request_bytes; }
     const runtime::FrameOrigin& origin() const { return x_exchange->origin; }
     const std::shared_ptr<ProduceQueue>& produce_queue() const { return x_exchange->produce_queue; }
+    std::shared_ptr<IdlePartitions> idle_partitions() const { return x_exchange->idle_partitions; }
     ConnectionEnd* connection_end() const { return x_exchange->connection_end; }
 
     Duration throttle_time() const { return x_exchange->throttle; }

@@ -1,10 +1,12 @@
 // Fetch: when a request is answered, and the way of its response. fetch_reader.h does the reading.
 #include <algorithm>
 #include <list>
+#include <map>
 #include <set>
 
 #include "broker/api/records/disk_wait.h"
 #include "broker/api/records/fetch_reader.h"
+#include "broker/api/records/full_fetch.h"
 #include "broker/api/records/message_sets.h"
 #include "broker/replica/replication.h"
 
@@ -16,33 +18,24 @@ using kafka::FetchRequest;
 using kafka::FetchResponse;
 using replica::TopicCounter;
 
-// A partition that rests in a session is read at least this often, and ten times within replica.lag.time.max.ms. That keeps its
+// A partition that rests is read at least this often, and ten times within replica.lag.time.max.ms. That keeps its
 // follower caught up, and passes on what no watcher is told of: a new log start, a nearer replica.
 constexpr Duration kRestMax = 1s;
 constexpr int kTurnsWithinLag = 10;
 
-// Wakes a partition that rests in a session.
-struct Rest {
-    Rest(replica::Partition& partition, const std::function<void()>& wake)
-        : log_end(partition, replica::News::log_end, wake),
-          high_watermark(partition, replica::News::high_watermark, wake) {}
-
-    replica::Partition::Watcher log_end;
-    replica::Partition::Watcher high_watermark;
-};
-
 // A client that names a partition again gets one answer, as from Kafka.
 void drop_repeated_partitions(FetchRequest& request) {
-    const auto key_of = [](const AskedTopic& topic) {
-        return topic.topic.empty() ? as_text(topic.topic_id.bytes) : std::string_view(topic.topic);
-    };
-    std::vector<std::pair<std::string_view, std::int32_t>> all;
+    std::map<std::string_view, std::uint64_t> numbers;
+    std::vector<std::uint64_t> all;
     for (const AskedTopic& topic : request.topics) {
+        const std::uint64_t number = numbers.emplace(key_of(topic), numbers.size()).first->second;
         for (const AskedPartition& partition : topic.partitions) {
-            all.emplace_back(key_of(topic), partition.partition);
+            all.push_back(number << 32 | static_cast<std::uint32_t>(partition.partition));
         }
     }
-    std::ranges::sort(all);
+    if (!std::ranges::is_sorted(all)) {
+        std::ranges::sort(all);
+    }
     if (std::ranges::adjacent_find(all) == all.end()) {
         return;
     }
@@ -65,6 +58,10 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
           x_call(std::move(call)) {
         if (x_session.session == nullptr) {  // a session has each partition once
             drop_repeated_partitions(x_request);
+        }
+        if (x_session.session == nullptr && !x_session.begins) {
+            x_full = FullFetch::begin(x_call.idle_partitions(), x_request, x_call.version(),
+                                      [this](AskedTopic woken) { join_wait(std::move(woken)); });
         }
     }
 
@@ -107,6 +104,9 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
     }
 
     void answer_or_wait() {
+        if (x_full) {
+            x_request.topics = x_full->name_awake(x_reader, x_services.loop.now() - kRestMax);
+        }
         FetchAttempt attempt = x_reader.read_all();
         const Instant due = due_time_of(attempt);
         if (due <= x_services.loop.now() || (!watch_resting() && attempt.served.empty())) {
@@ -166,16 +166,25 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
             [this, waited] { note_change(waited); });
     }
 
-    // The partitions that rest in the session join the wait when they wake. False: there are none.
+    // The partitions that rest join the wait when they wake. Returns false if there are none.
     bool watch_resting() {
-        return replica::FetchSessions::when_woken(
-            x_session, [self = weak_from_this()](AskedTopic woken) {
-                if (const auto fetch = self.lock(); fetch && fetch->x_waiting != nullptr) {
-                    const AskedTopic& topic = fetch->x_woken.emplace_back(std::move(woken));
-                    fetch->x_waited.push_back({.topic = &topic, .asked = topic.partitions.data()});
-                    fetch->note_change(fetch->x_waited.size() - 1);
-                }
-            });
+        if (x_full) {
+            return x_full->has_resting();
+        }
+        return replica::FetchSessions::when_woken(x_session,
+                                                  [self = weak_from_this()](AskedTopic woken) {
+                                                      if (const auto fetch = self.lock()) {
+                                                          fetch->join_wait(std::move(woken));
+                                                      }
+                                                  });
+    }
+
+    void join_wait(AskedTopic woken) {
+        if (x_waiting != nullptr) {
+            const AskedTopic& topic = x_woken.emplace_back(std::move(woken));
+            x_waited.push_back({.topic = &topic, .asked = topic.partitions.data()});
+            note_change(x_waited.size() - 1);
+        }
     }
 
     // Several partitions may grow in one turn: look once, at its end, and at those alone.
@@ -228,6 +237,9 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
     }
 
     void respond(FetchAttempt attempt) {
+        if (const std::unique_ptr<FullFetch> full = std::move(x_full)) {
+            full->answer(attempt, x_services.loop.now());
+        }
         const bool is_throttled =
             !is_follower() && !x_is_charged && respond_if_throttled(attempt.bytes);
         x_meter.finish(x_call.throttle_time());
@@ -252,7 +264,7 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
             x_session, x_request, attempt.response, x_services.loop.now(),
             [&](std::size_t place, const std::function<void()>& wake) -> std::shared_ptr<void> {
                 replica::Partition* partition = attempt.at_end[place];
-                return partition == nullptr ? nullptr : std::make_shared<Rest>(*partition, wake);
+                return partition ? std::make_shared<RestingWatch>(*partition, wake) : nullptr;
             });
         send(std::move(attempt));
     }
@@ -315,6 +327,7 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
     FetchRequest x_request;
     replica::FetchSessions::Use x_session;
     Call<FetchRequest> x_call;
+    std::unique_ptr<FullFetch> x_full;  // has the topics of the request, unless it is null
     FetchReader x_reader{x_services, x_request, x_call, [this] { try_again(); }};
     RequestMeter x_meter{
         is_follower() ? x_services.requests.follower_fetches : x_services.requests.consumer_fetches,

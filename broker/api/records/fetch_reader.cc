@@ -79,6 +79,17 @@ const std::string* FetchReader::name_of(const AskedTopic& topic) const {
                                              : &topic.topic;
 }
 
+ErrorCode FetchReader::check_name(const std::string* topic) const {
+    if (topic == nullptr) {
+        return ErrorCode::unknown_topic_id;
+    }
+    const Access access(x_services, x_call);
+    const bool may_read = is_follower() ||
+                          (is_repair() && access.has_on_cluster(AclOperation::cluster_action)) ||
+                          access.may_on_topic(AclOperation::read, *topic);
+    return may_read ? ErrorCode::none : ErrorCode::topic_authorization_failed;
+}
+
 // Up to where this client may read.
 std::int64_t FetchReader::bound_of(const replica::Partition& partition) const {
     if (is_follower()) {
@@ -199,14 +210,11 @@ replica::Partition* FetchReader::admit(const AskedTopic& topic, const AskedParti
         return nullptr;
     };
     const std::string* name = name_of(topic);
-    if (name == nullptr) {
-        return refuse(ErrorCode::unknown_topic_id);
+    if (name != nullptr) {
+        answer.aborted_transactions.reset();
     }
-    answer.aborted_transactions.reset();
-    const Access access(x_services, x_call);
-    if (!is_follower() && !(is_repair() && access.has_on_cluster(AclOperation::cluster_action)) &&
-        !access.may_on_topic(AclOperation::read, *name)) {
-        return refuse(ErrorCode::topic_authorization_failed);
+    if (const ErrorCode error = check_name(name); error != ErrorCode::none) {
+        return refuse(error);
     }
     const auto find = may_read_followers() ? find_replica : find_led;
     const ServedPartition served =

@@ -71,6 +71,10 @@ class FetchReader {
     // The bytes of records that a response may have.
     std::uint64_t limit() const { return x_limit; }
     FetchAttempt read_all();
+    // The error that all partitions of the topic get, if any.
+    kafka::ErrorCode check_topic(const AskedTopic& topic) const {
+        return check_name(name_of(topic));
+    }
 
     struct Growth {
         replica::Partition* partition = nullptr;
@@ -100,6 +104,7 @@ class FetchReader {
     bool is_repair() const;
     bool may_read_followers() const;
     const std::string* name_of(const AskedTopic& topic) const;
+    kafka::ErrorCode check_name(const std::string* topic) const;
     std::int64_t bound_of(const replica::Partition& partition) const;
     kafka::ErrorCode check_position(const replica::Partition& partition,
                                     const AskedPartition& asked, Answer& answer) const;

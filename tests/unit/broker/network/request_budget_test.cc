@@ -6,6 +6,7 @@
 #include "broker/log/format/validation.h"
 #include "lib/kafka/record.h"
 #include "tests/support/lone_broker.h"
+#include "tests/support/no_acl_store.h"
 
 namespace millrace::broker::api::request_budget_test {
 namespace {
@@ -39,12 +40,6 @@ bool fits_with_many_topics(const Request& request, std::int16_t version, bool is
     return decoded && check_cost(kafka::ApiKey::fetch,
                                  {cost.entries * kTopics, cost.name_bytes * kTopics}, budget);
 }
-
-struct NoAclStore final : AclStore {
-    void edit(std::vector<acl::Edit>,
-              std::function<void(const std::vector<acl::Edit>&, const Outcomes&)>) override {}
-    void catch_up(std::function<void()>) override {}
-};
 
 }  // namespace
 
@@ -160,7 +155,7 @@ TEST_CASE("a request between brokers is exempt from the request quota only if it
     broker.services->quotas.set({.client = "c"}, {{"request_percentage", "1"}});
     broker.services->quotas.record_request_time({"ANONYMOUS", "c"}, 10s, broker.loop.now());
     const acl::Authorizer denies_all({});
-    NoAclStore store;
+    testing::NoAclStore store;
     Authorization authorization{denies_all, store};
     const bool is_allowed = GENERATE(true, false);
     broker.services->authorization = is_allowed ? nullptr : &authorization;
