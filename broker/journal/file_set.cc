@@ -14,22 +14,23 @@ constexpr unsigned kThreads = 2;  // one writes frames while the other one fills
 constexpr Duration kShortagePause = 60s;
 // The journal grows only while this many times its size stays free for the logs.
 constexpr std::uint64_t kFreeFactor = 4;
+// A new file is complete by the time that frames have used one in so many bytes of the journal.
+constexpr std::uint64_t kGrowthParts = 16;
+// Without frames, a new file gets a piece after each such pause.
+constexpr Duration kFillPause = 100ms;
 
 bool is_shortage(const Error& error) {
     return error.code == Errc::busy || error.code == Errc::disk_full;
 }
 
-Result<JournalFile> add_file(runtime::FileSystem& files, const std::string& directory,
-                             const FileHeader& header, std::uint64_t total_bytes) {
+Status prepare_file(runtime::FileSystem& files, const std::string& directory,
+                    const FileHeader& header, std::uint64_t total_bytes) {
     const std::uint64_t needed = header.file_bytes + total_bytes * kFreeFactor;
     if (const std::uint64_t free = TRY(files.free_bytes(directory)); free < needed) {
         return fail(Errc::disk_full,
                     fmt::format("only {} bytes are free, and it needs {}", free, needed));
     }
-    if (header.number == 0) {
-        TRY(prepare_journal(files, directory, header.journal_id));
-    }
-    return JournalFile::create(files, directory, header);
+    return header.number == 0 ? prepare_journal(files, directory, header.journal_id) : Status{};
 }
 
 }  // namespace
@@ -65,14 +66,53 @@ void FileSet::grow() {
     }
     x_is_busy = true;
     const FileHeader header{x_id, static_cast<std::uint32_t>(x_files.size()), bytes};
+    x_growth = Growth{std::make_shared<NewFile>(x_runtime.files, x_directory, header), header};
+    allow_filling(x_phase == Phase::creating ? bytes : NewFile::kPieceBytes);
+}
+
+void FileSet::allow_filling(std::uint64_t bytes) {
+    if (x_growth) {
+        x_growth->allowed_bytes += bytes;
+        fill();
+    }
+}
+
+void FileSet::fill() {
+    Growth& growth = *x_growth;
+    const std::uint64_t bytes = growth.header.file_bytes;
+    const std::uint64_t end =
+        growth.allowed_bytes >= bytes
+            ? bytes
+            : growth.allowed_bytes / NewFile::kPieceBytes * NewFile::kPieceBytes;
+    if (growth.is_filling || end == growth.begun_bytes) {
+        return;
+    }
+    growth.is_filling = true;
+    x_runtime.loop.cancel(growth.pause);
+    const bool is_first = std::exchange(growth.begun_bytes, end) == 0;
     const std::uint64_t total = std::max(x_space.total_bytes() + bytes, Space::kFilesMin * bytes);
     const auto made = std::make_shared<std::shared_ptr<JournalFile>>();
     run(
-        [&files = x_runtime.files, directory = x_directory, header, total, made]() -> Status {
-            *made = std::make_shared<JournalFile>(TRY(add_file(files, directory, header, total)));
+        [&files = x_runtime.files, directory = x_directory, header = growth.header,
+         file = growth.file, is_first, end, total, made]() -> Status {
+            if (is_first) {
+                TRY(prepare_file(files, directory, header, total));
+            }
+            TRY(file->fill(end));
+            if (end == header.file_bytes) {
+                *made = std::make_shared<JournalFile>(TRY(file->finish()));
+            }
             return {};
         },
         [this, made, bytes](const Status& status) {
+            if (status && *made == nullptr) {
+                x_growth->is_filling = false;
+                x_growth->pause = x_runtime.loop.run_after(
+                    kFillPause, x_life.guard([this] { allow_filling(NewFile::kPieceBytes); }));
+                fill();
+                return;
+            }
+            x_growth.reset();
             x_is_busy = false;
             status ? added(std::move(*made), bytes) : not_added(status.error());
         });
@@ -152,6 +192,9 @@ void FileSet::write(const Space::Placement& place, std::uint64_t bytes,
             return file->write(position, frame);
         },
         std::move(then));
+    if (x_growth) {
+        allow_filling(bytes * kGrowthParts * x_growth->header.file_bytes / x_space.total_bytes());
+    }
     // Each log in the frame still has work at the end of this turn, which the write need not wait for.
     x_runtime.disk.start_now(*x_threads);
 }

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "broker/journal/journal_file.h"
+#include "broker/journal/options.h"
 #include "broker/journal/space.h"
 #include "lib/runtime/direct_files.h"
 #include "lib/runtime/life.h"
@@ -36,7 +37,10 @@ class FileSet {
 
     // Creates the journal or adds a file to it. It does nothing at the limit, during another step,
     // or for a while after there was no room or no file descriptor.
+    // A further file is filled piece by piece between the frames, at a pace that they set.
     void grow();
+    // Completes the file that is being added, if there is one, without further pauses.
+    void hurry() { allow_filling(kBytesMax); }
     // Removes the files, once their entries are synced in the segments. If there is no room or no
     // descriptor for that, the phase stays Phase::removing, and the call is to be repeated.
     void remove();
@@ -49,6 +53,18 @@ class FileSet {
                std::move_only_function<void(const Status&)> then);
 
  private:
+    // The file that is being added.
+    struct Growth {
+        std::shared_ptr<NewFile> file;
+        FileHeader header;
+        std::uint64_t allowed_bytes = 0;
+        std::uint64_t begun_bytes = 0;
+        bool is_filling = false;
+        runtime::TimerId pause = runtime::TimerId::none;
+    };
+
+    void allow_filling(std::uint64_t bytes);
+    void fill();
     // Runs work on a thread, and then on the loop unless this object is gone.
     void run(std::move_only_function<Status()> work,
              std::move_only_function<void(const Status&)> then);
@@ -62,6 +78,7 @@ class FileSet {
     std::optional<runtime::ThreadGroup> x_threads;
     Phase x_phase = Phase::absent;
     bool x_is_busy = false;
+    std::optional<Growth> x_growth;
     bool x_has_warned = false;
     Instant x_paused_until{};
     std::uint64_t x_id = 0;

@@ -10,7 +10,7 @@ namespace {
 
 // A log with this much in one round syncs its own file: writing it twice would cost more.
 constexpr std::uint64_t kBypassBytes = 64 << 10;
-// Eight logs in a frame count as many. The number falls with the bypass limit, so that small
+// Eight busy logs count as many. The number falls with the bypass limit, so that small
 // journals take the same paths.
 constexpr std::uint64_t kBypassBytesPerLog = kBypassBytes / 8;
 constexpr Duration kTick = 100ms;
@@ -82,7 +82,7 @@ bool Journal::make_durable(const LogPtr& log, std::int64_t end_offset) {
 }
 
 bool Journal::serves_many_logs() const {
-    return x_logs_in_last_frame >= x_bypass_bytes / kBypassBytesPerLog;
+    return x_busy_logs.count() >= x_bypass_bytes / kBypassBytesPerLog;
 }
 
 void Journal::sync_began(const LogPtr& log, const ActiveSegment& segment, std::int64_t end_offset) {
@@ -185,6 +185,9 @@ void Journal::advance() {
         finish_forgets(x_status);
         x_last_append = x_loop.now();
     }
+    if (!x_status || x_is_stopped || is_idle()) {
+        x_files.hurry();
+    }
     if (has_work() && phase == FileSet::Phase::creating) {
         x_files.grow();
     } else if (has_work() && phase == FileSet::Phase::ready) {
@@ -253,6 +256,7 @@ void Journal::fill(Frame& frame) {
             } else {
                 // The journal is full. The producer waits for a sync, which also makes room.
                 ++x_figures.full;
+                x_files.hurry();
                 member.bypass();
             }
         }
@@ -271,7 +275,10 @@ void Journal::frame_written(Frame& frame, const Status& status) {
     }
     x_space.written(frame.place);
     ++x_figures.writes;
-    x_logs_in_last_frame = frame.appends.size();
+    x_busy_logs.begin_frame(x_loop.now());
+    for (const auto& [log, pieces] : frame.appends) {
+        x_busy_logs.add(log->x_busy_mark);
+    }
     x_figures.appends += frame.appends.size();
     x_figures.written_bytes += frame.bytes;
     if (x_write_times != nullptr && !frame.appends.empty()) {
@@ -307,21 +314,34 @@ void Journal::make_room() {
         x_files.grow();
     }
     Space::Checkpoint plan = x_space.plan_checkpoint(tail(), x_files.is_busy());
+    if (plan.syncs_max > 0) {
+        x_files.hurry();
+    }
     if (is_idle()) {
         plan = {x_space.next_sequence(), std::max(plan.syncs_max, kIdleSyncsMax)};
     }
-    sync_oldest_logs(plan);
+    const std::uint64_t written = x_figures.written_bytes;
+    if (plan.spread_bytes == 0 || x_pins.empty()) {
+        x_next_sync_at = written;
+        x_spread_logs = 0;
+        sync_oldest_logs(plan);
+    } else if (written >= x_next_sync_at) {
+        x_spread_logs = std::max(x_spread_logs, x_pins.size());
+        const std::uint64_t step = plan.spread_bytes / x_spread_logs + 1;
+        plan.syncs_max = std::min(plan.syncs_max, 1 + (written - x_next_sync_at) / step);
+        x_next_sync_at += step * sync_oldest_logs(plan);
+    }
 }
 
 // A group begins when the one before it has ended, so that its syncs run together.
-void Journal::sync_oldest_logs(const Space::Checkpoint& plan) {
+std::size_t Journal::sync_oldest_logs(const Space::Checkpoint& plan) {
     std::vector<Log*> group;
     for (const auto& [pin, log] : x_pins) {
         if (pin.first > plan.through || group.size() == plan.syncs_max) {
             break;
         }
         if (log->x_is_asked_to_sync) {
-            return;
+            return 0;
         }
         if (!log->x_member.is_syncing()) {
             group.push_back(log.get());
@@ -332,6 +352,7 @@ void Journal::sync_oldest_logs(const Space::Checkpoint& plan) {
         log->x_hooks.sync();
     }
     x_figures.checkpoint_syncs += group.size();
+    return group.size();
 }
 
 void Journal::finish_forgets(const Status& status) {

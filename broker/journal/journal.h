@@ -9,6 +9,7 @@
 #include <string>
 
 #include "broker/journal/activation.h"
+#include "broker/journal/busy_logs.h"
 #include "broker/journal/file_set.h"
 #include "broker/journal/member.h"
 #include "broker/journal/options.h"
@@ -45,6 +46,7 @@ class Journal {
         std::size_t x_counted_bytes = 0;  // its part of Journal::x_staged_bytes
         std::optional<std::uint64_t> x_listed_pin;
         Instant x_pinned_at{};
+        Instant x_busy_mark{};
         std::optional<Instant> x_small_sync_begun;
         bool x_is_waiting = false;
         bool x_is_asked_to_sync = false;
@@ -63,7 +65,7 @@ class Journal {
     // Makes the log durable up to its end, by a frame or by LogHooks::sync. Returns false if it
     // takes a sync.
     bool make_durable(const LogPtr& log, std::int64_t end_offset);
-    // Whether the last frame had the appends of many logs.
+    // Whether the latest frames had the appends of many logs.
     bool serves_many_logs() const;
 
     // The first step before a file of the log is cut or its directory is renamed. If
@@ -106,7 +108,8 @@ class Journal {
     void fill(Frame& frame);
     void frame_written(Frame& frame, const Status& status);
     void make_room();
-    void sync_oldest_logs(const Space::Checkpoint& plan);
+    // Returns how many syncs it has asked for.
+    std::size_t sync_oldest_logs(const Space::Checkpoint& plan);
     void finish_forgets(const Status& status);
     void go_offline(const Error& error);
 
@@ -126,7 +129,10 @@ class Journal {
     std::map<std::pair<std::uint64_t, std::uint64_t>, LogPtr> x_pins;
     std::uint64_t x_log_count = 0;
     std::size_t x_staged_bytes = 0;
-    std::size_t x_logs_in_last_frame = 0;
+    BusyLogs x_busy_logs;
+    // The value of Figures::written_bytes from which the next sync of a spread checkpoint is due.
+    std::uint64_t x_next_sync_at = 0;
+    std::size_t x_spread_logs = 0;  // the most logs that had entries during that checkpoint
 
     bool x_is_writing = false;
     bool x_is_scheduled = false;

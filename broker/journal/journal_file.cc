@@ -1,73 +1,85 @@
 #include "broker/journal/journal_file.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "broker/journal/journal_directory.h"
 #include "lib/runtime/descriptors.h"
-#include "lib/runtime/direct_files.h"
 
 namespace millrace::broker::journal {
 
-namespace {
-
 static_assert(kBlockBytes % runtime::kDirectAlignment == 0);
 
-// A frame that is written meanwhile waits for at most so many zeros.
-constexpr std::uint64_t kFillPieceBytes = 256 << 10;
+// Replay takes `unused` for a first file that is not in use, so later files need another name.
+NewFile::NewFile(runtime::FileSystem& files, const std::string& directory, const FileHeader& header)
+    : x_files(files),
+      x_directory(directory),
+      x_header(header),
+      x_path(header.number == 0 ? unused_path(directory) : next_path(directory)) {}
 
-Status fill(runtime::File& file, const FileHeader& header) {
-    runtime::AlignedBuffer buffer;
-    const auto piece = buffer.first(std::min(header.file_bytes, kFillPieceBytes));
-    std::ranges::copy(encode_file_header(header), piece.begin());
-    if (header.number == 0) {
-        encode_frame(header.journal_id, {.sequence = 1, .tail = 1, .files = 1}, {},
-                     piece.subspan(kBlockBytes, kBlockBytes));
+Status NewFile::fill(std::uint64_t end) {
+    Status filled = fill_either_way(end);
+    if (!filled) {
+        x_direct = nullptr;
+        x_ordinary = nullptr;
+        (void)x_files.open(x_path, runtime::OpenMode::truncate);  // the logs need the room
     }
-    for (std::uint64_t position = 0; position < header.file_bytes; position += piece.size()) {
-        TRY(file.write_at(position, piece.first(std::min<std::uint64_t>(
-                                        piece.size(), header.file_bytes - position))));
-        std::ranges::fill(piece.first(2 * kBlockBytes), std::byte{});
-    }
-    return file.sync_data();
+    return filled;
 }
 
-// Returns whether the file takes direct writes. If they fail, the ordinary ones that follow show
-// whether the disk or the kind of write was the cause.
-Result<bool> fill_unused(runtime::FileSystem& files, const std::string& path,
-                         const FileHeader& header) {
-    const auto file = TRY(files.open(path, runtime::OpenMode::truncate));
-    if (runtime::is_reserved_descriptor(file->descriptor())) {
-        return fail(Errc::busy, "too few file descriptors are free; raise ulimit -n");
+// If direct writes fail, the ordinary ones that follow show whether the disk or the kind of write
+// was the cause. They begin anew, because a failed sync may have lost any earlier write.
+Status NewFile::fill_either_way(std::uint64_t end) {
+    if (x_ordinary == nullptr) {
+        x_ordinary = TRY(x_files.open(x_path, runtime::OpenMode::truncate));
+        if (runtime::is_reserved_descriptor(x_ordinary->descriptor())) {
+            return fail(Errc::busy, "too few file descriptors are free; raise ulimit -n");
+        }
+        x_direct = runtime::open_direct(x_files, x_path, runtime::DirectWrites::unsynced)
+                       .value_or(nullptr);
     }
-    if (const auto direct = runtime::open_direct(files, path, runtime::DirectWrites::unsynced);
-        direct && fill(**direct, header)) {
-        return true;
+    if (x_direct != nullptr) {
+        if (write_up_to(*x_direct, end) && (end < x_header.file_bytes || x_direct->sync_data())) {
+            return {};
+        }
+        x_direct = nullptr;
+        x_filled = 0;
     }
-    TRY(fill(*file, header));
-    return false;
+    TRY(write_up_to(*x_ordinary, end));
+    return x_ordinary->sync_data();  // or the page cache would collect the pieces for one burst
 }
 
-}  // namespace
-
-Result<JournalFile> JournalFile::create(runtime::FileSystem& files, const std::string& directory,
-                                        const FileHeader& header) {
-    // Replay takes `unused` for a first file that is not in use, so later files need another name.
-    const std::string folder = runtime::parent_of(unused_path(directory));
-    const std::string unused = header.number == 0 ? unused_path(directory) : next_path(directory);
-    const auto is_direct = fill_unused(files, unused, header);
-    if (!is_direct) {
-        (void)files.open(unused, runtime::OpenMode::truncate);  // the logs need the room
-        return fail(is_direct.error());
+Status NewFile::write_up_to(runtime::File& file, std::uint64_t end) {
+    while (x_filled < end) {
+        const auto piece = x_buffer.first(std::min(end - x_filled, kPieceBytes));
+        const auto head = piece.first(std::min<std::size_t>(piece.size(), 2 * kBlockBytes));
+        std::ranges::fill(head, std::byte{});
+        if (x_filled == 0) {
+            std::ranges::copy(encode_file_header(x_header), head.begin());
+        }
+        if (x_filled == 0 && x_header.number == 0) {
+            encode_frame(x_header.journal_id, {.sequence = 1, .tail = 1, .files = 1}, {},
+                         head.subspan(kBlockBytes));
+        }
+        TRY(file.write_at(x_filled, piece));
+        x_filled += piece.size();
     }
-    const std::string path = runtime::join_path(folder, file_name(header.number));
-    if (header.number == 0) {
-        TRY(activate_journal(files, directory));
+    return {};
+}
+
+Result<JournalFile> NewFile::finish() {
+    const bool is_direct = std::exchange(x_direct, nullptr) != nullptr;
+    x_ordinary = nullptr;
+    const std::string folder = runtime::parent_of(x_path);
+    const std::string path = runtime::join_path(folder, file_name(x_header.number));
+    if (x_header.number == 0) {
+        TRY(activate_journal(x_files, x_directory));
     } else {
-        TRY(files.rename(unused, path));
-        TRY(files.sync_directory(folder));
+        TRY(x_files.rename(x_path, path));
+        TRY(x_files.sync_directory(folder));
     }
-    auto file = runtime::open_for_writes(files, path, *is_direct, runtime::DirectWrites::synced);
-    return JournalFile(TRY(std::move(file)), *is_direct);
+    auto file = runtime::open_for_writes(x_files, path, is_direct, runtime::DirectWrites::synced);
+    return JournalFile(TRY(std::move(file)), is_direct);
 }
 
 Status JournalFile::write(std::uint64_t position, BytesView frame) {

@@ -125,6 +125,7 @@ Space::Checkpoint Space::plan_checkpoint(std::uint64_t tail, bool is_growing) co
         }
     }
     plan.syncs_max = eighths_free == 1 ? kRelaxedSyncs : kHurriedSyncs;
+    plan.spread_bytes = eighths_free == 1 ? x_total / kParts / 2 : 0;
     return plan;
 }
 

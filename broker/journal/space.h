@@ -30,6 +30,8 @@ class Space {
     struct Checkpoint {
         std::uint64_t through = 0;
         std::size_t syncs_max = 0;  // at a time
+        // Unless it is 0, the syncs of all logs are spread over so many bytes of frames.
+        std::uint64_t spread_bytes = 0;
     };
 
     explicit Space(std::uint64_t bytes_max);

@@ -111,7 +111,7 @@ class LogDirectory {
     // Writes the checkpoints now. Blocks shortly.
     Status write_checkpoints();
     // Flushes and closes every log, writes checkpoints and the clean shutdown marker, then gives the lock back. Blocks. An
-    // offline one is left as it is. Nothing may be in flight on the disk pool.
+    // offline one is left as it is. Nothing may be in flight on the disk pool, and the journal must not be growing.
     Status close();
     // Waits for the syncs and checkpoints in flight, then closes.
     void close_when_idle(std::function<void(const Status&)> then);

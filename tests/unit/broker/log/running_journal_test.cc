@@ -241,6 +241,67 @@ TEST_CASE("A journal grows to its limit, and checkpoints keep it from filling", 
     REQUIRE(broker.log(2).log_end_offset() == 200);
 }
 
+TEST_CASE("A journal grows piece by piece between its frames", "[journal]") {
+    Broker broker(1, 8 << 20);
+    const std::string next = journal::next_path("/logs");
+    while (!broker.files.exists(next)) {
+        broker.round();
+        REQUIRE(broker.figures().size_bytes == 2 << 20);
+    }
+    const std::size_t piece = journal::NewFile::kPieceBytes;
+    REQUIRE(broker.files.contents(next).size() == piece);
+    const std::int64_t end = broker.log(0).log_end_offset();
+    SECTION("and a crash meanwhile loses nothing") {
+        broker.crash(GENERATE(Crash::process, Crash::power));
+        REQUIRE(broker.log(0).log_end_offset() == end);
+        REQUIRE_FALSE(broker.has_journal());
+    }
+    SECTION("and goes on without frames") {
+        broker.run(1s);
+        REQUIRE(broker.figures().size_bytes == 3 << 20);
+    }
+    SECTION("and is done long before it is full") {
+        for (int round = 0; round < 8; ++round) {
+            broker.round();
+        }
+        REQUIRE(broker.files.contents(next).size() == 2 * piece);
+        for (int round = 0; round < 16; ++round) {
+            broker.round();
+        }
+        REQUIRE(broker.figures().size_bytes == 3 << 20);
+    }
+}
+
+TEST_CASE("Under a light load, a checkpoint syncs one log at a time between frames", "[journal]") {
+    Broker broker(10, 2 << 20);
+    broker.round();
+    for (std::int32_t step = 0; step < 1000; ++step) {
+        const std::uint64_t before = broker.figures().checkpoint_syncs;
+        broker.produce(step % 10);
+        broker.settle();
+        REQUIRE(broker.figures().checkpoint_syncs <= before + 1);
+    }
+    REQUIRE(broker.figures().checkpoint_syncs >= 20);
+    REQUIRE(broker.figures().full == 0);
+}
+
+TEST_CASE("Many busy logs gather their writes also if each frame serves only one", "[journal]") {
+    Broker broker(10, 8 << 20);
+    broker.round();
+    const auto is_written_at_once = [&](std::int32_t partition) {
+        broker.produce(partition);
+        broker.settle();
+        return broker.log(partition).durability().written_end() ==
+               broker.log(partition).log_end_offset();
+    };
+    for (std::int32_t partition = 0; partition < 8; ++partition) {
+        REQUIRE(is_written_at_once(partition));
+    }
+    REQUIRE_FALSE(is_written_at_once(8));
+    broker.run(2s);
+    REQUIRE(is_written_at_once(9));
+}
+
 TEST_CASE("A full journal holds producers back until logs are synced", "[journal]") {
     Broker broker(1, journal::kBytesMin);
     broker.fill_journal();
