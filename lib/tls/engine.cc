@@ -8,6 +8,7 @@
 
 #include "lib/base/check.h"
 #include "lib/runtime/address.h"
+#include "lib/runtime/buffer_pool.h"
 
 namespace millrace::tls {
 namespace {
@@ -157,14 +158,12 @@ BIO_METHOD* Engine::transport() {
             input = input.subspan(*count);
             return 1;
         });
-        BIO_meth_set_write_ex(made,
-                              [](BIO* bio, const char* from, std::size_t size, std::size_t* count) {
-                                  Bytes& output = static_cast<Engine*>(BIO_get_data(bio))->x_output;
-                                  const BytesView bytes = as_bytes({from, size});
-                                  output.insert(output.end(), bytes.begin(), bytes.end());
-                                  *count = size;
-                                  return 1;
-                              });
+        BIO_meth_set_write_ex(
+            made, [](BIO* bio, const char* from, std::size_t size, std::size_t* count) {
+                static_cast<Engine*>(BIO_get_data(bio))->add_output(as_bytes({from, size}));
+                *count = size;
+                return 1;
+            });
         BIO_meth_set_ctrl(made, [](BIO*, int command, long, void*) {
             return command == BIO_CTRL_FLUSH ? 1L : 0L;
         });
@@ -357,21 +356,48 @@ Status Engine::decrypt(BytesView input, runtime::InputBuffer& plain) {
                     : fail(Errc::malformed, "TLS failed: " + explain());
 }
 
-Status Engine::encrypt(BytesView plain) {
-    x_output.reserve(x_output.size() + plain.size() +
-                     (plain.size() / kRecordBytes + 1) * kRecordOverhead);
+void Engine::add_output(BytesView bytes) {
+    if (x_output.empty() && bytes.size() <= x_room.size()) {
+        std::ranges::copy(bytes, x_room.begin());
+        x_room = x_room.subspan(bytes.size());
+    } else {
+        x_output.insert(x_output.end(), bytes.begin(), bytes.end());
+    }
+}
+
+void Engine::note_output(BytesView records) {
+    if (x_sending && !x_sending->note_records(x_ssl.get(), records)) {
+        x_sending.reset();
+    }
+}
+
+Result<SharedBytes> Engine::encrypt(BytesView plain) {
+    CHECK(!x_is_handed_over, "the kernel has used the sequence numbers");
+    const std::size_t size = plain.size() + (plain.size() / kRecordBytes + 1) * kRecordOverhead;
+    SharedBuffer buffer;
+    if (plain.size() >= kRecordBytes) {
+        buffer = runtime::pooled_buffer(size);
+    } else {
+        x_output.reserve(x_output.size() + size);
+    }
+    x_room = {buffer.data(), buffer.capacity()};
     std::size_t count = 0;
-    if (SSL_write_ex(x_ssl.get(), plain.data(), plain.size(), &count) != 1) {
+    const int outcome = SSL_write_ex(x_ssl.get(), plain.data(), plain.size(), &count);
+    const std::size_t used = buffer.capacity() - std::exchange(x_room, {}).size();
+    if (outcome != 1) {
         return fail(Errc::io_error, "TLS failed: " + take_openssl_error());
     }
-    return {};
+    if (used == 0) {
+        return SharedBytes();
+    }
+    SharedBytes records = buffer.share(0, used);
+    note_output(records.view());
+    return records;
 }
 
 Bytes Engine::take_output() {
     Bytes output = std::exchange(x_output, {});
-    if (x_sending && !x_sending->note_records(x_ssl.get(), output)) {
-        x_sending.reset();
-    }
+    note_output(output);
     // These records have sequence numbers that the kernel has used. To send one would give its key away.
     return x_is_handed_over ? Bytes() : std::move(output);
 }

@@ -34,8 +34,9 @@ class Engine {
     bool input_ended() const {
         return (SSL_get_shutdown(x_ssl.get()) & SSL_RECEIVED_SHUTDOWN) != 0;
     }
-    // Errors: io_error.
-    Status encrypt(BytesView plain);
+    // Returns the records of much text in a pooled buffer. All other records, and those that follow
+    // these, are left for take_output(). Errors: io_error.
+    Result<SharedBytes> encrypt(BytesView plain);
     void send_close_notify() { SSL_shutdown(x_ssl.get()); }
     // What is to be sent to the peer.
     Bytes take_output();
@@ -55,6 +56,8 @@ class Engine {
  private:
     static BIO_METHOD* transport();
     static int on_verify(int is_valid, X509_STORE_CTX* verification);
+    void add_output(BytesView bytes);
+    void note_output(BytesView records);
     void watch_messages();
     void note_message(bool is_sent, int type, std::span<const unsigned char> message);
     // The error in OpenSSL's queue, with what to change.
@@ -64,8 +67,9 @@ class Engine {
     Owned<SSL, SSL_free> x_ssl;
     std::string x_server;  // "host:port", under which a client keeps its session
     std::optional<std::string> x_expected_host;
-    std::string x_refusal;  // why the peer's certificate was refused
-    BytesView x_input;      // during a call
+    std::string x_refusal;        // why the peer's certificate was refused
+    BytesView x_input;            // during a call
+    std::span<std::byte> x_room;  // during encrypt(): takes output as long as x_output is empty
     Bytes x_output;
     std::optional<SendingState> x_sending;  // while a hand-over is possible
     std::optional<runtime::TlsAlert> x_alert;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include <utility>
 
 namespace millrace::tls {
 namespace {
@@ -19,13 +20,19 @@ void PlainQueue::add(Piece piece) {
 
 Result<BytesView> PlainQueue::take_chunk(Instant now) {
     thread_local Bytes buffer(kChunkBytes);
+    if (!x_pieces.empty() && !x_pieces.front().file && x_pieces.front().size > kChunkBytes) {
+        Piece& piece = x_pieces.front();
+        x_size -= kChunkBytes;
+        piece.size -= kChunkBytes;
+        return piece.memory().subspan(std::exchange(piece.offset, piece.offset + kChunkBytes),
+                                      kChunkBytes);
+    }
     std::span<std::byte> room = buffer;
     while (!room.empty() && !x_pieces.empty()) {
         Piece& piece = x_pieces.front();
         const std::size_t count = std::min(room.size(), piece.size);
         if (!piece.file) {
-            const BytesView bytes = piece.shared.empty() ? piece.bytes : piece.shared.view();
-            std::memcpy(room.data(), bytes.data() + piece.offset, count);
+            std::memcpy(room.data(), piece.memory().data() + piece.offset, count);
         } else if (!piece.file->prepare_to_send(piece.offset, count, now)) {
             break;
         } else if (TRY(piece.file->read_at(piece.offset, room.first(count))) != count) {

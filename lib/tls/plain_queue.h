@@ -17,11 +17,13 @@ class PlainQueue {
         std::shared_ptr<runtime::File> file;  // instead of the bytes
         std::uint64_t offset = 0;
         std::uint64_t size = 0;  // from the offset on
+
+        BytesView memory() const { return shared.empty() ? BytesView(bytes) : shared.view(); }
     };
 
     std::size_t size() const { return x_size; }
     void add(Piece piece);
-    // Moves the first bytes into a buffer of this thread, which holds them until the next call.
+    // Takes the first bytes. They are valid until the next call of any queue on this thread.
     // The result is empty while the first file is being loaded. Errors: io_error.
     Result<BytesView> take_chunk(Instant now);
     // Queues all pieces on a stream as they are, without reading the files.

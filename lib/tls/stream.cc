@@ -429,7 +429,9 @@ Status TlsStream::encrypt_ahead() {
             break;
         }
         if (x_engine) {
-            TRY(x_engine->encrypt(chunk));
+            if (SharedBytes records = TRY(x_engine->encrypt(chunk)); !records.empty()) {
+                x_below->write_shared(std::move(records));
+            }
             pass_output();
         } else {
             x_below->write(Bytes(chunk.begin(), chunk.end()));
