@@ -28,7 +28,7 @@ constexpr std::size_t kFrameHead = 1024;
 
 Result<std::unique_ptr<Stream>> EpollStream::make(EpollLoop& loop, OwnedDescriptor socket,
                                                   const SocketAddress& peer) {
-    prepare_connection(socket.get());
+    prepare_connection(socket.get(), peer);
     std::unique_ptr<EpollStream> stream(new EpollStream(loop, std::move(socket), peer));
     // Without a registration there is nothing to undo in the destructor.
     stream->x_phase = Phase::closed;

@@ -30,8 +30,11 @@ Result<std::vector<SocketAddress>> resolve(const Endpoint& endpoint);
 
 // Non-blocking, closed on exec.
 Result<OwnedDescriptor> open_socket(int family);
-// No delay for short segments, keep-alive probes.
-void prepare_connection(int socket);
+// Chooses Reno as the congestion control if the address is one of loopback. Accepted connections
+// inherit that. A connection that began with BBR may still be paced, but at Reno's far higher rate.
+void avoid_pacing_on_loopback(int socket, const SocketAddress& address);
+// No delay for short segments, keep-alive probes, and the above.
+void prepare_connection(int socket, const SocketAddress& peer);
 SocketAddress local_address(int socket);
 
 }  // namespace millrace::runtime
