@@ -3,6 +3,7 @@
 // Checksums are set right before the bytes are read, so that inputs get behind them.
 #include "broker/log/files/file_writer.h"
 #include "broker/log/files/read_queue.h"
+#include "broker/log/files/remover.h"
 #include "broker/log/files/sync_queue.h"
 #include "broker/log/format/checkpoints.h"
 #include "broker/log/format/file_names.h"
@@ -34,13 +35,15 @@ struct World {
     std::shared_ptr<SyncQueue> syncs = std::make_shared<SyncQueue>(loop, files, disk, nullptr);
     std::shared_ptr<FileWriter> writer =
         std::make_shared<FileWriter>(loop, files, disk, FileWriter::Options{.open_files_max = 64});
+    std::shared_ptr<Remover> remover =
+        std::make_shared<Remover>(loop, files, disk, runtime::DiskLane{0}, *reads);
     bool failed = false;
 
     Result<std::unique_ptr<PartitionLog>> open(const LoadHints& hints) {
         LogConfig config;
         config.segment_bytes = 4096;
         config.index_interval_bytes = 128;
-        return PartitionLog::open({loop, files, disk, runtime::DiskLane{0}, *syncs, *writer, *reads,
+        return PartitionLog::open({loop, files, disk, *remover, *syncs, *writer, *reads,
                                    [this](const Error&) { failed = true; }},
                                   {"t", kafka::PartitionId(0)}, kFolder, config, hints);
     }

@@ -39,7 +39,8 @@ Status DirectoryHome::open() {
     x_writer = std::make_shared<FileWriter>(
         loop, files, disk,
         FileWriter::Options{x_threads, x_options.open_files_max, x_options.directories});
-    x_removal_lane = disk.new_lane_in(x_threads.background);
+    x_remover = std::make_shared<Remover>(loop, files, disk, disk.new_lane_in(x_threads.background),
+                                          *x_reads);
     if (x_options.journal.is_enabled && !x_options.acknowledges_unsynced) {
         x_options.journal.staged_bytes_max /= x_options.directories;
         x_journal =
@@ -69,7 +70,7 @@ LogContext DirectoryHome::log_context() {
     return {.loop = x_runtime.loop,
             .files = x_runtime.files,
             .disk = x_runtime.disk,
-            .lane = x_removal_lane,
+            .remover = *x_remover,
             .syncs = *x_syncs,
             .writer = *x_writer,
             .reads = *x_reads,
@@ -109,6 +110,13 @@ Status DirectoryHome::offline_on_error(Status status) {
     return status;
 }
 
+void DirectoryHome::close() {
+    x_is_closed = true;
+    if (x_remover) {
+        x_remover->stop();
+    }
+}
+
 void DirectoryHome::later(Duration delay, std::function<void()> work) {
     x_runtime.loop.run_after(delay, while_alive([this, work = std::move(work)] {
                                  if (is_working()) {
@@ -128,20 +136,7 @@ void DirectoryHome::every(std::int64_t delay_ms, std::int64_t interval_ms,
 }
 
 void DirectoryHome::remove_later(const std::string& path, std::int64_t delay_ms) {
-    constexpr std::int64_t kDescriptorPauseMs = 1000;
-    later(std::chrono::milliseconds(delay_ms), [this, path] {
-        const auto status = std::make_shared<Status>();
-        x_runtime.disk.submit(
-            x_removal_lane,
-            [files = &x_runtime.files, path, status] { *status = files->remove_tree(path); },
-            while_alive([this, path, status] {
-                if (!*status && status->error().code == Errc::busy) {
-                    remove_later(path, kDescriptorPauseMs);
-                } else if (!*status) {
-                    log_warning("log", "cannot remove {}: {}", path, status->error().to_string());
-                }
-            }));
-    });
+    later(std::chrono::milliseconds(delay_ms), [this, path] { x_remover->remove_tree(path); });
 }
 
 }  // namespace millrace::broker::log

@@ -12,6 +12,7 @@
 #include "broker/log/directory/directory_space.h"
 #include "broker/log/files/file_writer.h"
 #include "broker/log/files/read_queue.h"
+#include "broker/log/files/remover.h"
 #include "broker/log/files/shared_owner.h"
 #include "broker/log/files/sync_queue.h"
 
@@ -54,7 +55,7 @@ class DirectoryHome : public SharedOwner {
     void set_offline() { x_is_offline = true; }
     void go_offline(const Error& error);
     Status offline_on_error(Status status);
-    void close() { x_is_closed = true; }
+    void close();
 
     // Runs work after the delay, unless the directory is closed or offline by then.
     void later(Duration delay, std::function<void()> work);
@@ -75,7 +76,7 @@ class DirectoryHome : public SharedOwner {
     std::shared_ptr<journal::Journal> x_journal;
     DirectorySpace x_space;
     CheckpointWriter x_checkpoints;
-    runtime::DiskLane x_removal_lane{};
+    std::shared_ptr<Remover> x_remover;
     bool x_is_offline = false;
     bool x_is_closed = false;
 };

@@ -25,7 +25,7 @@ void ReadQueue::note_durable_write() {
 
 // One large read is several requests to the disk, and a sync waits behind all that are queued.
 std::size_t ReadQueue::threads_for(const Line& asked) const {
-    return &asked == &line(Kind::large) && x_loop.now() < x_producers_active_until ? 1 : kThreads;
+    return &asked == &line(Kind::large) && are_producers_active() ? 1 : kThreads;
 }
 
 void ReadQueue::start_soon() {

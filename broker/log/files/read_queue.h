@@ -44,6 +44,7 @@ class ReadQueue : public std::enable_shared_from_this<ReadQueue> {
     bool is_full(Kind kind) const { return line(kind).waiting.size() >= kWaitingMax; }
     // An append to a log of the directory has to become durable.
     void note_durable_write();
+    bool are_producers_active() const { return x_loop.now() < x_producers_active_until; }
 
  private:
     struct Line {

@@ -24,6 +24,7 @@ namespace millrace::broker::log {
 class FileQueue;
 class FileWriter;
 class ReadQueue;
+class Remover;
 class SyncQueue;
 
 // What a log is built on. The references outlive it.
@@ -31,7 +32,7 @@ struct LogContext {
     runtime::Loop& loop;
     runtime::FileSystem& files;
     runtime::DiskPool& disk;
-    runtime::DiskLane lane;  // removes its files; may be shared with other logs
+    Remover& remover;
     SyncQueue& syncs;
     FileWriter& writer;
     ReadQueue& reads;

@@ -1,4 +1,5 @@
 // Taking records away: segments of any part of the log, its end, or all.
+#include "broker/log/files/remover.h"
 #include "broker/log/format/file_names.h"
 #include "broker/log/partition/cut.h"
 #include "broker/log/partition/log_parts.h"
@@ -23,16 +24,12 @@ void remove_later(LogParts& log, const std::vector<std::shared_ptr<Segment>>& se
             return;  // the folder is gone, or was closed: what is left goes at the next load
         }
         // The files have these names only when the queue has renamed them.
-        alive->queue()->after([context = alive->context(), paths](const Status&) {
-            context.disk.submit(
-                context.lane,
-                [files = &context.files, paths] {
-                    for (const std::string& path : paths) {
-                        (void)files->remove(path);  // absent indexes are fine
-                    }
-                },
-                nullptr);
-        });
+        alive->queue()->after(
+            [remover = alive->context().remover.weak_from_this(), paths](const Status&) {
+                if (const auto working = remover.lock()) {
+                    working->remove_files(paths);
+                }
+            });
     });
 }
 

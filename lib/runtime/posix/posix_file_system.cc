@@ -19,10 +19,12 @@
 
 #include "lib/base/check.h"
 #include "lib/runtime/direct_files.h"
+#include "lib/runtime/large_files.h"
 #include "lib/runtime/loop_monitor.h"
 #include "lib/runtime/page_advice.h"
 #include "lib/runtime/posix/owned_descriptor.h"
 #include "lib/runtime/posix/posix_error.h"
+#include "lib/runtime/posix/unshared_file.h"
 #include "lib/runtime/volume.h"
 
 namespace millrace::runtime {
@@ -291,7 +293,10 @@ class PosixVolume final : public Volume {
     bool x_is_reliable;
 };
 
-class PosixFileSystem final : public FileSystem, public Volumes, public DirectFiles {
+class PosixFileSystem final : public FileSystem,
+                              public Volumes,
+                              public DirectFiles,
+                              public LargeFiles {
  public:
     Result<std::unique_ptr<File>> open_direct(const std::string& path,
                                               DirectWrites writes) override {
@@ -378,6 +383,13 @@ class PosixFileSystem final : public FileSystem, public Volumes, public DirectFi
             return fail_file_errno(error.value(), "remove", path);
         }
         return removed == 0 ? Status(fail_file_errno(ENOENT, "remove", path)) : Status();
+    }
+
+    std::unique_ptr<File> take_large_file(const std::string& path,
+                                          std::uint64_t bytes_min) override {
+        note_blocking_call("remove", path);
+        OwnedDescriptor file = take_unshared_file(path, bytes_min);
+        return file.is_open() ? std::make_unique<PosixFile>(std::move(file), path) : nullptr;
     }
 
     Status sync_directory(const std::string& path) override {

@@ -424,7 +424,7 @@ TEST_CASE("A compaction needs little more room than its largest new segment") {
     const auto writer = std::make_shared<FileWriter>(world.loop, files, world.disk,
                                                      FileWriter::Options{.open_files_max = 64});
     const auto syncs = std::make_shared<SyncQueue>(world.loop, files, world.disk, nullptr);
-    const LogContext context{world.loop, files,   world.disk,   runtime::DiskLane{0},
+    const LogContext context{world.loop, files,   world.disk,   *world.remover,
                              *syncs,     *writer, *world.reads, [](auto&) {}};
     auto log = *PartitionLog::open(context, partition_of("t"), "/logs/t-0", compacted(), {});
     Random random(12);

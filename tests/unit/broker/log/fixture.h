@@ -10,6 +10,7 @@
 #include "broker/log/directory/log_directory.h"
 #include "broker/log/files/file_writer.h"
 #include "broker/log/files/read_queue.h"
+#include "broker/log/files/remover.h"
 #include "broker/log/files/sync_queue.h"
 #include "broker/log/partition/compaction.h"
 #include "broker/log/partition/log_parts.h"
@@ -51,11 +52,13 @@ struct World {
     std::shared_ptr<ReadQueue> reads =
         std::make_shared<ReadQueue>(loop, disk, runtime::ThreadGroup::shared);
     std::shared_ptr<SyncQueue> syncs = std::make_shared<SyncQueue>(loop, files, disk, nullptr);
+    std::shared_ptr<Remover> remover =
+        std::make_shared<Remover>(loop, files, disk, runtime::DiskLane{0}, *reads);
     std::vector<std::string> failures;
 
     LogContext context() {
         return {loop,   files,
-                disk,   runtime::DiskLane{0},
+                disk,   *remover,
                 *syncs, *writer,
                 *reads, [this](const Error& error) { failures.push_back(error.message); }};
     }

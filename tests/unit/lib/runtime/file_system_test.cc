@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "lib/runtime/direct_files.h"
+#include "lib/runtime/large_files.h"
 #include "lib/runtime/posix/posix_error.h"
 #include "lib/runtime/posix/posix_file_system.h"
 #include "lib/runtime/volume.h"
@@ -41,6 +42,32 @@ TEST_CASE_METHOD(FileSystemFixture,
     REQUIRE(::symlink("/proc/self", at("t-2").c_str()) == 0);
     REQUIRE_FALSE(threshold());
     REQUIRE(::unlink(at("t-2").c_str()) == 0);
+}
+
+TEST_CASE_METHOD(FileSystemFixture, "a large file is taken only if nobody else can read it",
+                 "[native]") {
+    auto& large = dynamic_cast<LargeFiles&>(*files);
+    REQUIRE(files->make_directories(at("t-0")));
+    auto holder = *files->open(at("t-0/log"), OpenMode::create_new);
+    REQUIRE(holder->truncate(1000));
+    REQUIRE_FALSE(large.take_large_file(at("t-0/log"), 1001));
+    REQUIRE(files->exists(at("t-0/log")));
+    const bool is_open = GENERATE(false, true);
+    const bool is_linked = GENERATE(false, true);
+    if (!is_open) {
+        holder = nullptr;
+    }
+    if (is_linked) {
+        REQUIRE(::link(at("t-0/log").c_str(), at("backup").c_str()) == 0);
+    }
+    const auto taken = large.take_large_file(at(GENERATE("t-0", "t-0/log")), 1000);
+    REQUIRE_FALSE(files->exists(at("t-0/log")));
+    struct statfs volume{};
+    REQUIRE(::statfs(at("").c_str(), &volume) == 0);
+    const bool knows_holders =
+        ::sysconf(_SC_PAGESIZE) == 4096 &&
+        (volume.f_type == EXT4_SUPER_MAGIC || volume.f_type == XFS_SUPER_MAGIC);
+    REQUIRE((taken != nullptr) == (knows_holders && !is_open && !is_linked));
 }
 
 TEST_CASE_METHOD(FileSystemFixture, "a range is cached only if all its pages are") {
