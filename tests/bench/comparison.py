@@ -57,7 +57,7 @@ ROWS = [
     from_the_start(goals.FROM_THE_START, (OURS,), seconds=32),
     from_the_start("new brokers, five minutes", (OURS, BASELINE, *KAFKAS), seconds=300),
     from_the_start("new brokers, beside a deletion", (OURS, BASELINE, *KAFKAS), seconds=60, deleted_bytes=2_000_000_000),
-    Row(goals.THREE_BROKERS, THREE, full_rate(128, 2), (OURS, BASELINE, FLOOR, UNSYNCED, *KAFKAS), 240),
+    Row(goals.THREE_BROKERS, THREE, full_rate(128, 2, seconds=3), (OURS, BASELINE, FLOOR, UNSYNCED, *KAFKAS), 240),
     everyday(goals.SMALL_PRODUCERS, THREE, everyday_loads.small_producers),
     *(Row(f"three brokers, {codec}", THREE, full_rate(128, 2, codec=codec)) for codec in ("lz4", "zstd")),
     Row("three brokers, batches of 16 KiB", THREE, full_rate(16, 5)),
@@ -106,7 +106,8 @@ class Comparison:
         if is_chosen(row.title):
             systems = row.systems
         elif self.options.headline and row.title in goals.ROWS:
-            systems = [system for system in row.systems if system is not UNSYNCED]
+            needless = (UNSYNCED,) if row.title in goals.ROWS_WITH_BASELINE else (UNSYNCED, BASELINE)
+            systems = [system for system in row.systems if system not in needless]
         else:
             systems = ()
         left_out = [*(KAFKAS if self.options.ours else ()), *(() if self.options.baseline else (BASELINE,))]

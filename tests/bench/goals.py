@@ -25,9 +25,10 @@ CATCHING_UP = {f"catching up from the {source}, {name}": (groups, source == "dis
                for source in ("disk", "page cache") for name, groups in (("one group", 1), ("five groups", 5))}
 SMALL_BATCHES = "one broker with threads, batches of 1 KiB"
 COLD_READERS = "slow disk, cold readers"
-# The rows of --headline. Those below would make it take more than 25 minutes.
+# The rows of --headline, and those of them that have a goal against the previous release.
 ROWS = (FROM_THE_START, THREE_BROKERS, SMALL_PRODUCERS, OFFSET_COMMITS, TRANSACTIONS, TAIL, END_TO_END, TLS, COMPACTION, FULL_FETCHES,
         *CATCHING_UP, SMALL_BATCHES, COLD_READERS)
+ROWS_WITH_BASELINE = (THREE_BROKERS, TRANSACTIONS, TAIL, END_TO_END, COMPACTION, FULL_FETCHES, SMALL_BATCHES)
 STATE_LOOP = "one broker with threads, batches of 16 KiB"
 BUSY_PARTITIONS = "slow disk, 500 busy"
 LARGE_BATCHES = "slow disk, batches of 128 KiB"
