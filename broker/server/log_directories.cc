@@ -42,6 +42,7 @@ Status LogDirectories::open(const std::function<void(std::string)>& on_progress,
                 : static_cast<std::int32_t>(std::min(processors, kRecoveryThreadsMax));
         options.acknowledges_unsynced = !settings().flush_before_ack;
         options.journal = settings().journal;
+        options.direct_write_bytes = static_cast<std::size_t>(settings().direct_write_bytes);
         options.sync_times = &x_sync_times;
         options.on_offline = [this, path](const Error& error) {
             if (!is_any_online()) {

@@ -82,6 +82,7 @@ struct BrokerSettings {
     std::optional<std::int64_t> directory_move_throttle;  // bytes a second; none: no limit
     bool flush_before_ack = false;
     journal::Options journal;
+    std::int32_t direct_write_bytes = 0;
     std::int64_t retention_check_ms = 0;
     std::int64_t initial_task_delay_ms = 0;
     std::int64_t recovery_point_checkpoint_ms = 0;

@@ -504,8 +504,15 @@ std::vector<Setting> directory_settings() {
     };
 }
 
-std::vector<Setting> journal_settings() {
+std::vector<Setting> own_log_settings() {
     return {
+        {.name = "millrace.follower.direct.write.bytes",
+         .type = T::int32,
+         .fallback = "65536",
+         .min = 0,
+         .into = into<&BrokerSettings::direct_write_bytes>,
+         .doc = "A follower that no consumer reads bypasses the page cache during a long run of "
+                "writes of at least this size, which saves CPU time. With 0, it never does"},
         {.name = "millrace.journal.enable",
          .type = T::boolean,
          .fallback = "true",
@@ -549,7 +556,7 @@ std::vector<Setting> log_settings() {
     for (auto* part :
          {retention_settings, compaction_settings, cleaner_settings, remote_storage_settings,
           segment_settings, flush_settings, message_settings, compression_settings,
-          replica_settings, journal_settings, unused_log_settings}) {
+          replica_settings, own_log_settings, unused_log_settings}) {
         append(all, part());
     }
     return all;

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """After a crash with a journal, earlier releases and Apache Kafka refuse the log directory, say why, and change nothing in it.
-After `millrace recover` each of them serves every record.
+After `millrace recover` each of them serves every record, also if the segment ends with the zeros of a direct write.
 
 Usage: journal_marks.py BIN_DIRECTORY [OLD_BROKER...]. Without OLD_BROKER the brokers of formats 1 and 2 are built from the git history,
 below the build directory. Exits with status 77 (skipped) without that history or without Java.
@@ -62,6 +62,21 @@ def check_refusal(checks, name, other, directories):
     checks.check(f"{what}: the files are unchanged", contents(marked) == before)
 
 
+def check_padding(checks, name, other, ours, records):
+    """The padding may be shorter than the length of a batch, shorter than its header, or longer."""
+    segment = ours.data / "orders-0" / f"{0:020}.log"
+    for zeros in (1, 30, 3000):
+        ours.start()
+        ours.kill()
+        size = segment.stat().st_size
+        os.truncate(segment, size + zeros)
+        try:
+            other.start()
+            checks.equal(f"{name} cuts {zeros} zeros off", (kcat(other, "-C", "-e", "-q").split(), segment.stat().st_size), (records, size))
+        finally:
+            other.stop()
+
+
 def run(binaries, old_brokers, jars):
     checks = Checks("journal_marks")
     with pair(binaries / "millrace-coordinator", binaries / "millrace-broker", "journal-marks", USE_JOURNAL) as (folder, zookeeper, ours):
@@ -88,6 +103,9 @@ def run(binaries, old_brokers, jars):
                 checks.equal(f"{name} serves every record", kcat(other, "-C", "-e", "-q").split(), records)
             finally:
                 other.stop()
+        ours.settings = [*settings, "millrace.journal.enable=false"]
+        for name, other in others.items():
+            check_padding(checks, name, other, ours, records)
     return checks.exit_code()
 
 

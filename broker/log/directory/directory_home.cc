@@ -77,7 +77,8 @@ LogContext DirectoryHome::log_context() {
             .on_failure = while_alive([this](const Error& error) { go_offline(error); }),
             .save_recovery_points = while_alive(save),
             .threads = x_threads,
-            .journal = x_journal};
+            .journal = x_journal,
+            .direct_write_bytes = x_options.direct_write_bytes};
 }
 
 Status DirectoryHome::check_online() const {

@@ -1,5 +1,6 @@
 // Tells whether the journal's bytes would change an intact batch of a segment. No crash leaves such
-// a batch, so somebody has replaced the segment.
+// a batch, so somebody has replaced the segment. A batch that differs only in what a torn write
+// can leave in its offset and its leader epoch counts as the same.
 #pragma once
 
 #include <cstdint>

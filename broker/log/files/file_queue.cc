@@ -164,7 +164,45 @@ FileQueue::Progress FileQueue::progress() const {
     return x_progress;
 }
 
-Status FileQueue::drain() {
+Status FileQueue::remove_padding() {
+    const std::lock_guard draining(x_draining);
+    return cut_padding();
+}
+
+// Only the last segment of a log may end with zeros after a crash, so the cut is synced before an
+// operation can begin the next one.
+Status FileQueue::cut_padding() {
+    if (const auto file = x_padded.file.lock()) {
+        TRY(ignore_missing(file->cut_zeros(x_padded.end)));
+    }
+    x_padded = {};
+    return {};
+}
+
+Status FileQueue::perform(Entry& entry, const DirectWrites& direct) {
+    if (entry.operation) {
+        TRY(cut_padding());
+        return entry.operation(x_open_files->files());
+    }
+    const std::shared_ptr<LogFile> padded = x_padded.file.lock();
+    const bool is_direct = entry.number <= direct.last_operation &&
+                           entry.bytes >= direct.bytes_min && entry.file.get() == direct.file;
+    if (is_direct && padded != entry.file) {
+        TRY(cut_padding());
+    }
+    TRY(entry.file->write(entry.cuts, entry.position, entry.pieces, entry.bytes,
+                          is_direct ? &x_padded.tail : nullptr));
+    if (is_direct) {
+        x_padded.file = entry.file;
+        x_padded.end = entry.position + entry.bytes;
+    } else if (padded == entry.file) {
+        x_padded.end = entry.position + entry.bytes;
+        x_padded.tail.clear();
+    }
+    return {};
+}
+
+Status FileQueue::drain(const DirectWrites& direct) {
     const std::lock_guard draining(x_draining);
     std::vector<Entry> entries;
     std::unique_lock lock(x_mutex);
@@ -173,9 +211,7 @@ Status FileQueue::drain() {
     Status status = x_status;
     for (; status && next != entries.end(); ++next) {
         lock.unlock();
-        status = next->operation
-                     ? next->operation(x_open_files->files())
-                     : next->file->write(next->cuts, next->position, next->pieces, next->bytes);
+        status = perform(*next, direct);
         lock.lock();
         if (!status) {
             break;

@@ -6,6 +6,7 @@
 #include "broker/log/format/file_names.h"
 #include "lib/base/check.h"
 #include "lib/runtime/block_reservation.h"
+#include "lib/runtime/direct_files.h"
 #include "lib/runtime/page_advice.h"
 
 namespace millrace::broker::log {
@@ -203,7 +204,7 @@ Status LogFile::remove() {
 }
 
 Status LogFile::write(std::uint64_t cuts, std::uint64_t position,
-                      std::span<const SharedBytes> pieces, std::size_t bytes) {
+                      std::span<const SharedBytes> pieces, std::size_t bytes, Bytes* direct_tail) {
     const auto descriptor = TRY(open_descriptor());
     std::vector<BytesView> views;
     views.reserve(pieces.size());
@@ -211,10 +212,21 @@ Status LogFile::write(std::uint64_t cuts, std::uint64_t position,
         views.push_back(piece.view());
     }
     runtime::reserve_blocks_ahead(*descriptor->file, position, bytes);
-    TRY(descriptor->file->write_pieces_at(position, views));
+    TRY(direct_tail != nullptr
+            ? runtime::append_past_cache(*descriptor->file, position, views, *direct_tail)
+            : descriptor->file->write_pieces_at(position, views));
     descriptor->is_unsynced = true;
     note_written(cuts, position + bytes);
     return {};
+}
+
+Status LogFile::cut_zeros(std::uint64_t size) {
+    const auto descriptor = TRY(open_descriptor());
+    if (TRY(descriptor->file->size()) <= size) {
+        return {};
+    }
+    TRY(descriptor->file->truncate(size));
+    return sync_written();
 }
 
 void LogFile::note_written(std::uint64_t cuts, std::uint64_t size) {

@@ -111,8 +111,10 @@ class LogFile final : public runtime::File, public std::enable_shared_from_this<
     std::uint64_t cut_memory(std::uint64_t size);
     void drop_pieces(std::size_t first, std::size_t end);
     void trim();
+    // With a direct_tail, it calls runtime::append_past_cache.
     Status write(std::uint64_t cuts, std::uint64_t position, std::span<const SharedBytes> pieces,
-                 std::size_t bytes);
+                 std::size_t bytes, Bytes* direct_tail);
+    Status cut_zeros(std::uint64_t size);
     void note_written(std::uint64_t cuts, std::uint64_t size);
 
     std::shared_ptr<FileQueue> x_queue;

@@ -35,8 +35,8 @@ Status sync_small_file(runtime::FileSystem& files, const std::string& path) {
 }  // namespace
 
 // Operations that were queued after the sync was asked for may have to wait.
-Status SyncWork::write() const {
-    const Status drained = queue->drain();
+Status SyncWork::write(bool may_be_direct) const {
+    const Status drained = queue->drain(may_be_direct ? direct : FileQueue::DirectWrites{});
     const bool waits = !drained && drained.error().code == Errc::busy;
     return waits && queue->progress().done >= last_operation ? Status{} : drained;
 }
@@ -83,7 +83,8 @@ struct SyncQueue::Batch {
             return;
         }
         for (auto& [request, status] : entries) {
-            status = request.work.write();
+            // A direct write waits for the disk, and the other logs of a batch would wait behind it.
+            status = request.work.write(entries.size() == 1);
             if (request.on_written) {
                 loop.post(std::move(request.on_written));
             }

@@ -30,9 +30,10 @@ struct SyncWork {
     bool syncs_folder = false;
     bool syncs_parent = false;
     bool releases_pages = false;  // of the files, after a sync file by file
+    FileQueue::DirectWrites direct = {};
 
     // Both block. Errors: io_error, disk_full, not_found, busy (nothing is lost; try again).
-    Status write() const;
+    Status write(bool may_be_direct = false) const;
     Status sync_each(runtime::FileSystem& file_system) const;
 };
 

@@ -38,6 +38,7 @@ Durability::Durability(LogHome& home, LogLife& life, const SegmentSet& segments,
       x_epochs(epochs),
       x_journal(
           home, segments, [this] { sync_soon(); }, [this] { x_life.tell_progress(); }),
+      x_bypass(home.context().direct_write_bytes),
       x_unsynced_since(home.loop().now()) {}
 
 std::int64_t Durability::replaceable_end() const {
@@ -159,6 +160,13 @@ void Durability::submit(const std::shared_ptr<const Job>& job) {
     if (job) {
         x_journal.note_sync_begin();
     }
+    if (job && is_unread() &&
+        x_bypass.note_sync(work.queue->progress().unwritten_bytes, job->end_offset,
+                           x_home.loop().now())) {
+        work.direct = {x_segments.active().log_file().get(), work.last_operation,
+                       x_home.context().direct_write_bytes};
+        remove_padding_later();
+    }
     x_is_sync_running = true;
     SyncQueue::Request request{std::move(work), x_home.weak_from_this(),
                                [this, taken, job](const Status& status) {
@@ -169,6 +177,21 @@ void Durability::submit(const std::shared_ptr<const Job>& job) {
         request.on_written = [queue = x_home.queue()] { queue->collect(); };
     }
     x_home.context().syncs.submit(std::move(request));
+}
+
+// The queue removes it before any operation.
+void Durability::remove_padding_later() {
+    if (std::exchange(x_is_padding_watched, true)) {
+        return;
+    }
+    x_home.loop().run_after(CacheBypass::kPause, x_home.while_alive([this] {
+        x_is_padding_watched = false;
+        if (x_bypass.is_running(x_home.loop().now())) {
+            remove_padding_later();
+        } else if (x_life.is_working()) {
+            (void)x_home.queue()->run([](runtime::FileSystem&) { return Status{}; });
+        }
+    }));
 }
 
 void Durability::finish_sync(const Job* job, const UnsyncedFiles& taken, const Status& status) {
@@ -338,6 +361,7 @@ Status Durability::sync_all(SyncBy sync_by) {
     const Job job = make_job();
     const SyncWork work = make_work(sync_by == SyncBy::log ? &job : nullptr);
     TRY(work.write());
+    TRY(work.queue->remove_padding());
     TRY(work.sync_each(x_home.context().files));
     x_unsynced = {};
     note_synced(job);
@@ -379,6 +403,7 @@ void Durability::note_truncation(bool has_lowered_start) {
     x_marks.clear();
     x_written_end = std::min(x_written_end, end_offset);
     x_readable_end = std::min(x_readable_end, end_offset);
+    x_bypass.note_truncation(end_offset);
     // A higher start in the checkpoint would hide the records that follow after a crash, and a
     // higher recovery point would leave them unverified.
     const bool has_lowered_end = end_offset < x_synced_end;

@@ -11,6 +11,7 @@
 #include "broker/log/files/sync_queue.h"
 #include "broker/log/format/leader_epochs.h"
 #include "broker/log/format/load_hints.h"
+#include "broker/log/partition/cache_bypass.h"
 #include "broker/log/partition/journal_link.h"
 #include "broker/log/partition/log_life.h"
 
@@ -33,6 +34,7 @@ class Durability {
     std::int64_t durable_end() const { return std::max(x_synced_end, x_journal.journaled_end()); }
     std::int64_t written_end() const { return x_written_end; }
     std::int64_t readable_end() const { return x_readable_end; }
+    std::int64_t uncached_end() const { return x_bypass.uncached_end(); }
     // Segments that end at or below it are synced, and a replay would not write to them.
     std::int64_t replaceable_end() const;
     // No checkpoint may be above it. It is kNoLimit unless the files still lack a restart.
@@ -92,6 +94,7 @@ class Durability {
     bool is_unread() const;
     bool can_submit() const;
     void submit(const std::shared_ptr<const Job>& job);
+    void remove_padding_later();
     void finish_sync(const Job* job, const UnsyncedFiles& taken, const Status& status);
     void wait_for_descriptors(const Error& error);
     void note_synced(const Job& job);
@@ -106,6 +109,7 @@ class Durability {
     const SegmentSet& x_segments;
     const LeaderEpochs& x_epochs;
     JournalLink x_journal;
+    CacheBypass x_bypass;
 
     std::int64_t x_synced_end = 0;
     std::int64_t x_written_end = 0;
@@ -121,6 +125,7 @@ class Durability {
     bool x_is_sync_running = false;
     bool x_may_gather = false;  // the journal has the appends, so small writes may wait
     bool x_awaits_checkpoints = false;
+    bool x_is_padding_watched = false;
     // Restarts at a higher offset that are not on the disk yet, and the synced end before them.
     std::uint32_t x_queued_restarts = 0;
     std::int64_t x_end_before_restarts = 0;

@@ -65,6 +65,12 @@ std::int64_t last_segment_needed(LogParts& log, std::int64_t offset) {
     return at->first;
 }
 
+// Whether the records from this offset on can be assumed to be in the page cache.
+bool is_fresh_from(LogParts& log, std::int64_t offset) {
+    return offset >= log.durability().uncached_end() &&
+           log.fresh().contains(offset, log.loop().now());
+}
+
 // The first batches of a stretch that no check has passed through.
 Result<std::vector<BatchPlace>> find_places(const ReadResult& read) {
     BatchCursor walk(read.file, read.position, read.position + read.size, kListingWindow);
@@ -191,9 +197,8 @@ Result<Records> RecordReader::read_fresh(const RecordRequest& request) {
 // Even RWF_NOWAIT starts a read-ahead, which can wait for metadata, so old records are not tried.
 Result<Records> RecordReader::find_fresh(const RecordRequest& request) {
     const ReadRequest& range = request.range;
-    const Instant now = x_log.loop().now();
     if (range.offset < std::min(range.upper_bound, x_log.segments().end_offset()) &&
-        !x_log.fresh().contains(range.offset, now)) {
+        !is_fresh_from(x_log, range.offset)) {
         return would_block();
     }
     LogView view = x_log.view_of_memory();
@@ -201,6 +206,10 @@ Result<Records> RecordReader::find_fresh(const RecordRequest& request) {
 }
 
 Result<Records> RecordReader::measure(const RecordRequest& request) {
+    if (request.range.offset <
+        std::min(request.range.upper_bound, x_log.durability().uncached_end())) {
+        return would_block();
+    }
     LogView view = x_log.view_of_memory();
     const ReadResult read = TRY(find_stretch(view, request));
     return Records{.size = read.size, .end_offset = read.end_offset};
@@ -232,7 +241,7 @@ std::shared_ptr<BackgroundRead> RecordReader::start(const RecordRequest& request
     const std::weak_ptr<BackgroundRead> weak = read;
     const auto found = std::make_shared<Records>();
     const std::int64_t offset = request.range.offset;
-    const bool is_fresh = x_log.fresh().contains(offset, loop.now());
+    const bool is_fresh = is_fresh_from(x_log, offset);
     RecordRequest loading = request;
     loading.range.always_check = !is_fresh;  // the check brings the bytes into the page cache
     look_up(

@@ -92,7 +92,11 @@ void evict_tree(const std::string& directory) {
     }
 }
 
-class PosixFile final : public File {
+bool is_ext4_or_xfs(const struct statfs& info) {
+    return info.f_type == EXT4_SUPER_MAGIC || info.f_type == XFS_SUPER_MAGIC;
+}
+
+class PosixFile final : public File, public DirectWriter {
  public:
     PosixFile(OwnedDescriptor descriptor, std::string path)
         : x_descriptor(std::move(descriptor)), x_path(std::move(path)) {}
@@ -149,6 +153,39 @@ class PosixFile final : public File {
 
     Status write_pieces_at(std::uint64_t offset, std::span<const BytesView> pieces) override;
 
+    // ext4 may raise the size of the file only after it has dropped the cached pages. If a page had
+    // several blocks, a reader could cache zeros for those behind the old size meanwhile.
+    bool may_write_directly() override {
+        if (!x_may_write_directly) {
+            struct statfs info{};
+            x_may_write_directly = ::fstatfs(x_descriptor.get(), &info) == 0 &&
+                                   is_ext4_or_xfs(info) &&
+                                   std::cmp_equal(info.f_bsize, kDirectAlignment) &&
+                                   std::cmp_equal(::sysconf(_SC_PAGESIZE), kDirectAlignment);
+        }
+        return *x_may_write_directly;
+    }
+
+    // O_DIRECT on the file's own descriptor would apply to its readers too. The link in /proc leads
+    // to the same file, whatever has happened to its name.
+    Result<bool> write_directly(std::uint64_t offset, BytesView bytes) override {
+        note_blocking_call("write", x_path);
+        const std::string link = fmt::format("/proc/self/fd/{}", x_descriptor.get());
+        const OwnedDescriptor direct(::open(link.c_str(), O_WRONLY | O_DIRECT | O_CLOEXEC));
+        if (!direct.is_open()) {
+            return false;
+        }
+        const ssize_t count = retry_interrupted([&] {
+            return ::pwrite(direct.get(), bytes.data(), bytes.size(), static_cast<off_t>(offset));
+        });
+        if (count < 0 && errno != EINVAL) {
+            return fail_file_errno(errno, "write", x_path);
+        }
+        // On ext4 without a journal, fdatasync of Linux 6 may skip an inode that only a direct write
+        // into reserved blocks has changed. Setting its times marks it for that call.
+        return std::cmp_equal(count, bytes.size()) && ::futimens(direct.get(), nullptr) == 0;
+    }
+
     Status sync_data() override {
         note_blocking_call("sync", x_path);
         if (retry_interrupted([&] { return ::fdatasync(x_descriptor.get()); }) < 0) {
@@ -182,6 +219,7 @@ class PosixFile final : public File {
  private:
     OwnedDescriptor x_descriptor;
     std::string x_path;
+    std::optional<bool> x_may_write_directly;  // only the file's one writer uses it
 };
 
 Status PosixFile::write_pieces_at(std::uint64_t offset, std::span<const BytesView> pieces) {
@@ -218,10 +256,6 @@ class PosixFileLock final : public FileLock {
  private:
     OwnedDescriptor x_descriptor;
 };
-
-bool is_ext4_or_xfs(const struct statfs& info) {
-    return info.f_type == EXT4_SUPER_MAGIC || info.f_type == XFS_SUPER_MAGIC;
-}
 
 // Linux reports failed writes to syncfs since 5.8, and failures of the journal since 5.17. FUSE and network file systems may not
 // pass the call on at all.

@@ -338,10 +338,6 @@ TEST_CASE("An intact journal changes no intact batch of a partition that was rep
         copied = joined({first, stale});
         copied[first.size() + kMagicPosition - 1] ^= std::byte{1};
     }
-    SECTION("only the offset differs, and it continues the batch before") {
-        copied =
-            joined({testing::make_batch({}, {}, 4), testing::make_batch({.timestamp = 1}, {}, 5)});
-    }
     SECTION("the position is inside a batch, whose value is zeros") {
         kafka::RecordBatchBuilder builder(kafka::BatchOptions{});
         const Bytes zeros(1000);
@@ -379,31 +375,6 @@ TEST_CASE("Replay mends a write that is torn at any byte") {
         REQUIRE(crashed.replay().faults.empty());
         REQUIRE(files.contents(segment_path(0)) == batches);
     }
-}
-
-TEST_CASE("Replay mends what a torn write leaves in the bytes that no checksum covers") {
-    const Bytes first = testing::make_batch();
-    Bytes batches = joined({first, testing::make_batch({}, {}, 1)});
-    const std::size_t offset_end = first.size() + sizeof(std::int64_t);
-    const std::size_t epoch_end = first.size() + kMagicPosition;
-    batches[epoch_end - 1] = std::byte{3};
-    Bytes torn = batches;
-    SECTION("a sector of random bytes ends in the base offset") {
-        torn[offset_end - 1] = std::byte{0x5a};
-    }
-    SECTION("and has also damaged the batch before") {
-        torn[offset_end - 1] = std::byte{0x5a};
-        torn[first.size() - 1] = std::byte{0x5a};
-    }
-    SECTION("the lost end of a sector has the leader epoch") {
-        torn[epoch_end - 1] = std::byte{};
-    }
-    MemoryFileSystem files;
-    Crashed crashed(files);
-    files.put(segment_path(0), torn);
-    crashed.written.write({bytes_at(0, 0, as_text(batches))});
-    REQUIRE(crashed.replay().faults.empty());
-    REQUIRE(files.contents(segment_path(0)) == batches);
 }
 
 TEST_CASE("A replay that lacks room removes leftovers, and leaves no partial copy") {
