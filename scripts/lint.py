@@ -114,8 +114,8 @@ def run_clang_tidy(checkout: Checkout, files: dict[str, Compilation]) -> subproc
     if runs[0].precompiled:
         # This clang-tidy cannot read the compiler's precompiled headers, so it gets their source.
         # CMake's wrapper is left out, because it turns ours into system headers, which are not checked.
-        for header in re.findall(r'#include "(.+)"', pathlib.Path(runs[0].precompiled.removesuffix(".pch")).read_text()):
-            flags += ["-Xclang", "-include", "-Xclang", header]
+        for header in re.findall(r"#include <(.+)>", pathlib.Path(runs[0].precompiled.removesuffix(".pch")).read_text()):
+            flags += ["-Xclang", "-include", "-Xclang", str(checkout.root / header)]
     shown = "|".join(re.escape(f"/{name}") for name in files)
     with tempfile.NamedTemporaryFile("w", suffix=".cc") as unit:
         unit.writelines(f'#include "{name}"  // NOLINT(bugprone-suspicious-include)\n' for name in files)
