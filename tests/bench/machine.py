@@ -24,7 +24,9 @@ def describe_machine(folder):
     model = re.search(r"model name\s*: (.*)", pathlib.Path("/proc/cpuinfo").read_text())
     return {"processor": model[1] if model else platform.machine(), "cores": len(os.sched_getaffinity(0)),
             "memory GiB": round(os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGESIZE") / 2**30), "kernel": platform.release(),
-            "file system": file_system_of(folder), "load average": round(os.getloadavg()[0], 2)}
+            "file system": file_system_of(folder),
+            "congestion control": pathlib.Path("/proc/sys/net/ipv4/tcp_congestion_control").read_text().strip(),
+            "load average": round(os.getloadavg()[0], 2)}
 
 
 @contextlib.contextmanager
