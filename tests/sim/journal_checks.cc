@@ -6,10 +6,21 @@
 
 #include "broker/journal/journal_directory.h"
 #include "broker/log/directory/journal_replay.h"
+#include "lib/runtime/direct_files.h"
 #include "tests/sim/sim_inode.h"
 #include "tests/sim/stored_journal.h"
 
 namespace millrace::sim {
+namespace {
+
+// The zeros of a direct write may be cut off while later records are in the journal only.
+bool cuts_only_padding(const Bytes& file, std::uint64_t kept_bytes) {
+    return kept_bytes > 0 && file.size() == runtime::round_up_to_direct_alignment(kept_bytes) &&
+           std::ranges::all_of(BytesView(file).subspan(kept_bytes),
+                               [](std::byte byte) { return byte == std::byte{}; });
+}
+
+}  // namespace
 
 void JournalChecks::watch(const std::string& broker) {
     x_world.disk(broker).observe_removals(
@@ -18,7 +29,9 @@ void JournalChecks::watch(const std::string& broker) {
 
 // Retention may rename a segment to .deleted, because a replay skips it then.
 void JournalChecks::before_removal(const std::string& broker, const Removal& removal) {
-    const bool is_cut = removal.new_path.empty() && removal.path.ends_with(".log");
+    const bool is_cut =
+        removal.new_path.empty() && removal.path.ends_with(".log") &&
+        !cuts_only_padding(x_world.disk(broker).find(removal.path)->bytes, removal.kept_bytes);
     const bool is_move =
         !removal.new_path.empty() && x_world.disk(broker).find(removal.path)->is_directory;
     if (!is_cut && !is_move && !removal.new_path.ends_with(".log")) {

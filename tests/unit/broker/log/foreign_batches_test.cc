@@ -12,6 +12,7 @@ using namespace millrace::broker::log::testing;
 TEST_CASE(
     "A torn offset or epoch does not make a batch foreign, but an offset that continues does") {
     const Bytes first = make_batch();
+    const std::size_t position = GENERATE(false, true) ? first.size() : 0;
     Bytes journaled = make_batch({}, {}, 1);
     journaled.insert(journaled.begin(), first.begin(), first.end());
     const std::size_t offset_end = first.size() + sizeof(std::int64_t);
@@ -38,7 +39,6 @@ TEST_CASE(
     files.put("/segment", stored);
     const std::shared_ptr<runtime::File> segment =
         files.open("/segment", runtime::OpenMode::read).value();
-    const std::size_t position = GENERATE(false, true) ? first.size() : 0;
     REQUIRE(ForeignBatches()
                 .would_change(segment, position, BytesView(journaled).subspan(position))
                 .value() == is_foreign);
