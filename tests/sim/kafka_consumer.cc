@@ -153,6 +153,7 @@ class PartitionReader {
     void check_no_gap(const kafka::BatchView& batch, std::int64_t deletable_end) {
         const std::int64_t base = batch.base_offset().value();
         if (base > std::max(x_next, deletable_end) &&
+            !x_workload.history.is_gap_excused(x_partition, base) &&
             !(x_workload.is_compacted && x_workload.is_transactional)) {
             x_world.violation(
                 fmt::format("a fetch of partition {} skipped the offsets {} to {} without an error",

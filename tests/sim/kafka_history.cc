@@ -64,7 +64,7 @@ void KafkaHistory::check_final(std::int32_t partition, const Log& log, std::int6
         if (offset < deletable_end) {
             continue;
         }
-        if (offset != expected) {
+        if (offset != expected && !(offset > expected && is_gap_excused(partition, offset))) {
             x_report(fmt::format("partition {} has offset {} where {} is due", partition, offset,
                                  expected));
         }

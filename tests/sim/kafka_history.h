@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -34,6 +35,14 @@ class KafkaHistory {
     // What an answer must show at least that is asked for after this call.
     std::int64_t high_watermark_floor(std::int32_t partition) const;
     void high_watermark_told(std::int32_t partition, std::int64_t floor, std::int64_t told);
+
+    // The offsets just before this one may be missing, unless they were acknowledged or consumed.
+    void excuse_gap(std::int32_t partition, std::int64_t end) {
+        x_gap_ends.emplace(partition, end);
+    }
+    bool is_gap_excused(std::int32_t partition, std::int64_t end) const {
+        return x_gap_ends.contains({partition, end});
+    }
 
     // All records of a partition, in the order of the log.
     using Log = std::vector<std::pair<std::int64_t, std::string>>;
@@ -68,6 +77,7 @@ class KafkaHistory {
     std::map<std::int32_t, std::int64_t> x_greatest;
     std::map<std::int32_t, std::int64_t> x_high_watermarks;
     std::map<std::pair<std::int32_t, std::int64_t>, std::string> x_consumed;
+    std::set<std::pair<std::int32_t, std::int64_t>> x_gap_ends;
     std::size_t x_acknowledged = 0;
 };
 

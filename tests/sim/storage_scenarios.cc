@@ -292,7 +292,23 @@ class MissingFilesScenario : public WatchedScenario {
     void delete_files(const std::string& broker, const std::vector<std::string>& endings) {
         x_world.note(broker, "rm", fmt::format("{}", fmt::join(endings, " ")));
         SimFileSystem files(x_world.disk(broker));
+        excuse_gaps(broker);
         delete_below(files, kLogDirectory, endings);
+    }
+
+    // A power failure may have taken the unsynced end of a segment and left the next one. Without the
+    // recovery point or the indexes, the broker cannot tell that from compaction, and keeps the gap.
+    void excuse_gaps(const std::string& broker) {
+        for (std::int32_t partition = 0; partition < kPartitions; ++partition) {
+            std::optional<std::int64_t> end;
+            for (const StoredSegment& segment : segments_of_log(broker, partition)) {
+                if (end && *end < segment.base_offset) {
+                    x_kafka.history.excuse_gap(partition, segment.base_offset);
+                }
+                const auto batches = segment.batches();
+                end = batches.empty() ? segment.base_offset : batches.back().next_offset().value();
+            }
+        }
     }
 
     // A fault of the disk may hit this work too, and then some of the files stay.
