@@ -135,7 +135,8 @@ def check_timestamps(kcat):
 def check_groups(kcat):
     first = [f"first {number}" for number in range(300)]
     kcat.produce("grouped", first)
-    arguments = ("-e", "-q", *QUICK, "-X", "auto.offset.reset=earliest")
+    # As in Kafka, LeaveGroup is answered before it is stored. The kill may bring a member back, which then stays until its session ends.
+    arguments = ("-e", "-q", *QUICK, "-X", "auto.offset.reset=earliest", "-X", "session.timeout.ms=6000")
     found = kcat.run("-G", "readers", *arguments, "grouped").stdout.splitlines()
     kcat.checks.equal("a group reads all partitions", sorted(found), sorted(first))
     second = [f"second {number}" for number in range(100)]
