@@ -37,7 +37,7 @@ def checked(what, response):
 
 def working_seconds(usage):
     """The CPU time of the servers without a JVM's compilers, which become busy again under these light loads even after a warm-up."""
-    return usage.servers * (1 - usage.compiler_percent / 100)
+    return usage.servers - usage.compilers
 
 
 def wait_until(what, holds):

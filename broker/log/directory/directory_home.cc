@@ -99,6 +99,9 @@ void DirectoryHome::go_offline(const Error& error) {
     if (x_journal) {
         x_journal->abandon(error);
     }
+    if (x_remover) {
+        x_remover->stop();
+    }
     if (x_options.on_offline) {
         x_options.on_offline(error);
     }

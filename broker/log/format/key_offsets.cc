@@ -4,6 +4,7 @@
 #include <bit>
 #include <cmath>
 #include <cstring>
+#include <utility>
 
 #include "lib/base/check.h"
 
@@ -12,6 +13,12 @@ namespace millrace::broker::log {
 namespace {
 
 constexpr std::size_t kSlotsMin = 64;
+constexpr std::size_t kFirstSlots = 4096;
+constexpr std::size_t kLastGrowthMin = 8;
+
+std::size_t next_slot_count(std::size_t doubled, std::size_t wanted) {
+    return doubled * kLastGrowthMin <= wanted ? doubled : wanted;
+}
 
 std::uint64_t little_endian_word(const std::byte* from, std::size_t size) {
     std::uint64_t word = 0;
@@ -69,18 +76,28 @@ KeyOffsets::KeyOffsets(const Room& room, const HashKey& secret)
     : x_secret(secret), x_slots_max(std::max(room.memory_bytes / sizeof(Slot), kSlotsMin)) {
     const double load = std::clamp(room.load_factor, 0.01, 0.99);
     const double wanted = std::ceil(static_cast<double>(room.keys_max) / load) + 1;
-    const std::size_t slots = wanted < static_cast<double>(x_slots_max)
-                                  ? std::max(static_cast<std::size_t>(wanted), kSlotsMin)
-                                  : x_slots_max;
-    x_size_max =
-        std::max<std::size_t>(static_cast<std::size_t>(static_cast<double>(slots) * load), 1);
-    CHECK(x_size_max < slots, "a search ends at a free slot");
-    x_slots.resize(slots);
+    x_slots_wanted = wanted < static_cast<double>(x_slots_max)
+                         ? std::max(static_cast<std::size_t>(wanted), kSlotsMin)
+                         : x_slots_max;
+    x_size_max = std::max<std::size_t>(
+        static_cast<std::size_t>(static_cast<double>(x_slots_wanted) * load), 1);
+    CHECK(x_size_max < x_slots_wanted, "a search ends at a free slot");
+    x_slots.resize(next_slot_count(kFirstSlots, x_slots_wanted));
+}
+
+void KeyOffsets::grow() {
+    const std::size_t count = next_slot_count(2 * x_slots.size(), x_slots_wanted);
+    for (const Slot& slot : std::exchange(x_slots, std::vector<Slot>(count))) {
+        if (slot.offset >= 0) {
+            x_slots[slot_of(slot.hash)] = slot;
+        }
+    }
 }
 
 // Where a hash stands, or the free place that it would take.
 std::size_t KeyOffsets::slot_of(const std::array<std::uint64_t, 2>& hash) const {
-    std::size_t at = hash[0] % x_slots.size();
+    // Scales the hash to the table without a division.
+    auto at = static_cast<std::size_t>((__uint128_t{hash[0]} * x_slots.size()) >> 64);
     while (x_slots[at].offset >= 0 && x_slots[at].hash != hash) {
         at = at + 1 == x_slots.size() ? 0 : at + 1;
     }
@@ -98,6 +115,9 @@ bool KeyOffsets::note(BytesView key, std::int64_t offset) {
         slot.hash = hash;
     }
     slot.offset = offset;
+    if (x_slots.size() < x_slots_wanted && 3 * x_size > 2 * x_slots.size()) {
+        grow();
+    }
     return true;
 }
 

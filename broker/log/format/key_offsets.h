@@ -1,5 +1,7 @@
 // The last offset of each key in a part of a log. A key takes 24 bytes whatever its length: a hash of 128 bits stands for it, whose
 // secret is new each time, so that nobody can write keys that are taken for each other.
+// The table grows with the keys, so a log with few distinct keys is compacted within the processor's
+// cache. While it grows for the last time, it takes up to an eighth more than the memory allowed.
 #pragma once
 
 #include <array>
@@ -39,9 +41,11 @@ class KeyOffsets {
         std::int64_t offset = -1;  // -1: free
     };
     std::size_t slot_of(const std::array<std::uint64_t, 2>& hash) const;
+    void grow();
 
     HashKey x_secret;
     std::size_t x_slots_max;
+    std::size_t x_slots_wanted;  // for as many keys as can come
     std::size_t x_size_max;
     std::size_t x_size = 0;
     std::vector<Slot> x_slots;

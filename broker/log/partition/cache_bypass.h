@@ -24,7 +24,7 @@ class CacheBypass {
         const bool is_large = x_bytes_min > 0 && bytes >= x_bytes_min;
         x_run_bytes = is_large ? bytes + (now < x_run_end ? x_run_bytes : 0) : 0;
         x_run_end = now + kPause;
-        const bool bypasses = is_large && x_run_bytes >= kRunFactor * x_bytes_min;
+        const bool bypasses = is_large && is_running(now);
         x_uncached_end = bypasses ? end_offset : x_uncached_end;
         return bypasses;
     }

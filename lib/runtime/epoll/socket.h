@@ -33,7 +33,7 @@ Result<OwnedDescriptor> open_socket(int family);
 // Chooses Reno as the congestion control if the address is one of loopback. Accepted connections
 // inherit that. A connection that began with BBR may still be paced, but at Reno's far higher rate.
 void avoid_pacing_on_loopback(int socket, const SocketAddress& address);
-// No delay for short segments, keep-alive probes, and the above.
+// Sends short segments without delay, enables keep-alive probes, and calls avoid_pacing_on_loopback.
 void prepare_connection(int socket, const SocketAddress& peer);
 SocketAddress local_address(int socket);
 

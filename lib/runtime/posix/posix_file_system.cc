@@ -3,7 +3,6 @@
 #include <dirent.h>
 #include <fcntl.h>
 #include <fmt/format.h>
-#include <linux/magic.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <sys/uio.h>
@@ -22,6 +21,7 @@
 #include "lib/runtime/large_files.h"
 #include "lib/runtime/loop_monitor.h"
 #include "lib/runtime/page_advice.h"
+#include "lib/runtime/posix/file_system_type.h"
 #include "lib/runtime/posix/owned_descriptor.h"
 #include "lib/runtime/posix/posix_error.h"
 #include "lib/runtime/posix/unshared_file.h"
@@ -90,10 +90,6 @@ void evict_tree(const std::string& directory) {
             evict_file(OwnedDescriptor(::open(at->path().c_str(), O_RDONLY | O_CLOEXEC)).get());
         }
     }
-}
-
-bool is_ext4_or_xfs(const struct statfs& info) {
-    return info.f_type == EXT4_SUPER_MAGIC || info.f_type == XFS_SUPER_MAGIC;
 }
 
 class PosixFile final : public File, public DirectWriter {

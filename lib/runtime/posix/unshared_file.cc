@@ -2,14 +2,14 @@
 
 #include <dirent.h>
 #include <fcntl.h>
-#include <linux/magic.h>
 #include <sys/stat.h>
-#include <sys/vfs.h>
 #include <unistd.h>
 
 #include <csignal>
 #include <memory>
 #include <utility>
+
+#include "lib/runtime/posix/file_system_type.h"
 
 namespace millrace::runtime {
 namespace {
@@ -25,8 +25,7 @@ bool is_sole_holder(int descriptor) {
     struct stat info{};
     struct statfs volume{};
     return ::sysconf(_SC_PAGESIZE) <= kBasePageBytesMax && ::fstat(descriptor, &info) == 0 &&
-           info.st_nlink == 0 && ::fstatfs(descriptor, &volume) == 0 &&
-           (volume.f_type == EXT4_SUPER_MAGIC || volume.f_type == XFS_SUPER_MAGIC) &&
+           info.st_nlink == 0 && ::fstatfs(descriptor, &volume) == 0 && is_ext4_or_xfs(volume) &&
            ::fcntl(descriptor, F_SETSIG, SIGURG) == 0 &&
            ::fcntl(descriptor, F_SETLEASE, F_WRLCK) == 0 &&
            ::fcntl(descriptor, F_SETLEASE, F_UNLCK) == 0;

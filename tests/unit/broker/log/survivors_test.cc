@@ -189,6 +189,20 @@ TEST_CASE("Keys are found at their last offset until the memory is full") {
     REQUIRE(keys.find(as_bytes("key500")) == -1);
 }
 
+TEST_CASE("Keys keep their offsets while the table grows to its limit") {
+    KeyOffsets keys({.keys_max = 1'000'000, .memory_bytes = 4'800'000, .load_factor = 0.9}, {3, 4});
+    int noted = 0;
+    while (keys.note(as_bytes(std::to_string(noted)), noted)) {
+        ++noted;
+    }
+    REQUIRE(noted == 180'000);
+    int found = 0;
+    while (keys.find(as_bytes(std::to_string(found))) == found) {
+        ++found;
+    }
+    REQUIRE(found == noted);
+}
+
 TEST_CASE("However little memory there is, one key has room") {
     KeyOffsets keys({.keys_max = 1000, .memory_bytes = 1, .load_factor = 0.001}, {3, 4});
     REQUIRE(keys.note(as_bytes("a"), 1));
