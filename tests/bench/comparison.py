@@ -1,4 +1,5 @@
 """The rows that compare Millrace with Kafka 3.9 and Kafka 4, each as shipped, and the order in which they are measured."""
+import concurrent.futures
 import contextlib
 import dataclasses
 import functools
@@ -38,14 +39,15 @@ class Row:
     warm_up_seconds: int = 40  # at most, for each Java system
     quiet_rounds: int = 1  # under a light load, the compilers can rest for one round and then go on
     is_cold: bool = False  # each measurement has new brokers, without a warm-up
+    is_light: bool = False  # the load leaves a processor idle, so the systems warm up at the same time
 
 
 def full_rate(messages, in_flight, seconds=5, **options):
     return functools.partial(loads.full_rate, messages=messages, in_flight=in_flight, seconds=seconds, **options)
 
 
-def everyday(title, layout, load, warm_up_seconds=20, **options):
-    return Row(title, layout, functools.partial(load, **options), warm_up_seconds=warm_up_seconds)
+def everyday(title, layout, load, warm_up_seconds=20, is_light=False, **options):
+    return Row(title, layout, functools.partial(load, **options), warm_up_seconds=warm_up_seconds, is_light=is_light)
 
 
 def from_the_start(title, systems, **options):
@@ -64,8 +66,8 @@ ROWS = [
     *(Row(f"three brokers, fixed rate of {rate}", THREE, functools.partial(loads.fixed_rate, rate=rate), warm_up_seconds=20)
       for rate in FIXED_RATES),
     # These rows leave idle partitions behind, which would cost Kafka more than us in the rows above.
-    everyday(goals.END_TO_END, THREE, everyday_loads.end_to_end, 10),
-    everyday(goals.TAIL, THREE, everyday_loads.tail, groups=5),
+    everyday(goals.END_TO_END, THREE, everyday_loads.end_to_end, 10, is_light=True),
+    everyday(goals.TAIL, THREE, everyday_loads.tail, is_light=True, groups=5),
     everyday(goals.OFFSET_COMMITS, THREE, everyday_loads.offset_commits),
     everyday(goals.TRANSACTIONS, THREE, everyday_loads.transactions),
     Row("three tuned brokers", TUNED, full_rate(128, 2, seconds=10), warm_up_seconds=240),
@@ -73,9 +75,9 @@ ROWS = [
     Row(group_loads.CHANGING_GROUP, WITH_FEATURES, group_loads.changing_group, (OURS, KAFKA_4), 900, quiet_rounds=3),
     Row(group_loads.QUEUE, WITH_FEATURES, group_loads.queue, (OURS, KAFKA_4), 900, quiet_rounds=3),
     Row("one broker, 100 B", ONE, full_rate(1000, 2, size=100), (OURS, UNSYNCED, *KAFKAS), 90),
-    everyday(goals.COMPACTION, ONE, everyday_loads.compaction),
-    everyday(goals.FULL_FETCHES, ONE, everyday_loads.full_fetches),
-    *(everyday(title, ONE, everyday_loads.catch_up, 5, groups=groups, from_disk=from_disk)
+    everyday(goals.COMPACTION, ONE, everyday_loads.compaction, is_light=True),
+    everyday(goals.FULL_FETCHES, ONE, everyday_loads.full_fetches, is_light=True),
+    *(everyday(title, ONE, everyday_loads.catch_up, 5, is_light=True, groups=groups, from_disk=from_disk)
       for title, (groups, from_disk) in goals.CATCHING_UP.items()),
     Row(goals.SMALL_BATCHES, THREADED, full_rate(1, 5, seconds=3), (OURS, BASELINE, UNSYNCED)),
     Row(goals.STATE_LOOP, THREADED, full_rate(16, 5), (OURS, UNSYNCED)),
@@ -83,7 +85,7 @@ ROWS = [
     Row(goals.BUSY_PARTITIONS, SLOW, functools.partial(loads.busy_partitions, partitions=500), (OURS, BASELINE)),
     *(Row(f"slow disk, {count} busy", SLOW, functools.partial(loads.busy_partitions, partitions=count), (OURS,)) for count in (1, 10, 100)),
     Row(goals.LARGE_BATCHES, SLOW, loads.large_batches, (OURS,)),
-    Row(goals.COLD_READERS, SLOW, loads.cold_readers, (OURS, BASELINE, *KAFKAS), 10),
+    Row(goals.COLD_READERS, SLOW, loads.cold_readers, (OURS, BASELINE, *KAFKAS), 10, is_light=True),
     Row(goals.SEARCH, SLOW, loads.search_by_time, (OURS, *KAFKAS), 0),
 ]
 
@@ -97,6 +99,8 @@ class Comparison:
         self.succeeded = True
         self.disk = None
         self.beds = {}  # by system: the Testbed and the ExitStack that ends it
+        # A process that is tied to its parent ends with the thread that started it, so these threads stay.
+        self.threads = concurrent.futures.ThreadPoolExecutor(len((OURS, BASELINE, *KAFKAS)))
         # A JVM does this for itself.
         _, most = resource.getrlimit(resource.RLIMIT_NOFILE)
         resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
@@ -157,9 +161,13 @@ class Comparison:
             yield figures
 
     def rounds(self, row, system):
-        """Yields once when the system is warm, and then the figures of each pair. After a failure it ends, and so do the brokers."""
+        """Yields when the brokers run, again when they are warm, and then the figures of each pair. After a failure it ends, and so do the
+        brokers."""
         try:
             rounds = self.cold_rounds(row, system) if row.is_cold else self.warm_rounds(row, system)
+            if not row.is_cold:
+                self.bed(system, row.layout)
+            yield {}
             if not self.options.quick and not row.is_cold:
                 began = time.monotonic()
                 warm_up(rounds, self.options.warm_up or row.warm_up_seconds, row.quiet_rounds)
@@ -177,6 +185,7 @@ class Comparison:
         rounds = {system: self.rounds(row, system) for system in systems}
         for of_system in rounds.values():
             next(of_system, None)
+        list((self.threads.map if row.is_light else map)(lambda of_system: next(of_system, None), rounds.values()))
         for _ in range(self.options.pairs):
             pair = {system: next(of_system, {}) for system, of_system in rounds.items()}
             self.add_disk_bound([figures for figures in pair.values() if loads.STORED in figures])
