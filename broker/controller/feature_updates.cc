@@ -44,7 +44,7 @@ void FeatureUpdates::levels_read(const Result<LevelsRecord>& record) {
     if (x_damage.empty()) {
         x_context.required_levels = record->required();
     } else if (x_context.is_epoch_marked) {
-        x_context.required_levels = kafka::FeatureLevels::highest();
+        x_context.required_levels = kafka::FeatureLevels::of_kafka_4();
     }
 }
 
@@ -94,7 +94,7 @@ void FeatureUpdates::progress() {
 
 Result<LevelsRecord> FeatureUpdates::plan(const Task& task) const {
     LevelsRecord next = TRY(with_changes(x_record, task.changes));
-    if (x_is_lost && next.levels == kafka::FeatureLevels::highest()) {
+    if (x_is_lost && next.levels.covers(kafka::FeatureLevels::of_kafka_4())) {
         next.epoch = kEpochAfterLoss;
     } else if (!x_damage.empty()) {
         return fail(Errc::malformed,
@@ -293,7 +293,7 @@ void FeatureUpdates::add_reports_of_others(Reports& reports) const {
     };
     for (const auto& [id, broker] : x_context.state.brokers) {
         if (!x_record.required().is_any_raised() &&
-            !broker.supports(kafka::FeatureLevels::highest())) {
+            !broker.supports(kafka::FeatureLevels::of_kafka_4())) {
             reports[id] = {.survey = x_survey,
                            .group_partitions = led_by(id, kafka::kGroupTopic),
                            .transaction_partitions = led_by(id, kafka::kTransactionTopic)};

@@ -128,7 +128,7 @@ RegistrationStep Registration::create_cluster_id() {
     x_phase = Phase::create_cluster_id;
     std::vector<zk::MultiOp> ops;
     if (x_options.raises_new_cluster && !x_options.stored_cluster_id) {
-        ops = create_levels_ops({.epoch = 1, .levels = kafka::FeatureLevels::highest()});
+        ops = create_levels_ops({.epoch = 1, .levels = kafka::FeatureLevels::of_kafka_4()});
         ops.emplace_back(node(std::string(paths::kControllerEpoch),
                               encode_controller_epoch(0, true), zk::CreateMode::persistent));
     }

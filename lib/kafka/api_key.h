@@ -1,5 +1,5 @@
 // The APIs of the Kafka protocol that have a schema here: those of Kafka 3.9 in ZooKeeper mode, and
-// those that Kafka 4 added for configuration, topics and share groups.
+// those that Kafka 4 added for configuration, topics and share groups. Millrace adds its own.
 #pragma once
 
 #include <array>
@@ -88,7 +88,16 @@ enum class ApiKey : std::int16_t {
     describe_share_group_offsets = 90,
     alter_share_group_offsets = 91,
     delete_share_group_offsets = 92,
+    alter_link = 20000,
+    describe_links = 20001,
+    report_mirrors = 20002,
+    commit_link_offsets = 20003,
 };
+
+// Only Millrace serves these APIs, and ApiVersions does not list them.
+constexpr bool is_own_api(ApiKey key) {
+    return key >= ApiKey::alter_link;
+}
 
 constexpr std::int16_t to_wire(ApiKey key) {
     return static_cast<std::int16_t>(key);

@@ -25,6 +25,12 @@ FeatureLevels FeatureLevels::highest() {
     return levels;
 }
 
+FeatureLevels FeatureLevels::of_kafka_4() {
+    FeatureLevels levels = highest();
+    levels.set(Feature::link, 0);
+    return levels;
+}
+
 FeatureLevels FeatureLevels::merged_with(const FeatureLevels& other) const {
     FeatureLevels levels;
     for (const FeatureInfo& info : kFeatures) {

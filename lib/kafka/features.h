@@ -1,4 +1,4 @@
-// The features of Kafka 4 that a cluster switches on by finalizing a level (KIP-584).
+// The features that a cluster switches on by finalizing a level (KIP-584).
 #pragma once
 
 #include <array>
@@ -15,6 +15,7 @@ enum class Feature : std::uint8_t {
     group,        // 1: consumer groups (KIP-848)
     share,        // 1: share groups (KIP-932)
     transaction,  // 1: flexible state records; 2: transactions, version 2 (KIP-890)
+    link,         // 1: cluster links, which only Millrace has
 };
 
 struct FeatureInfo {
@@ -24,10 +25,11 @@ struct FeatureInfo {
 };
 
 // In the order of the enumeration.
-inline constexpr std::array<FeatureInfo, 3> kFeatures{{
+inline constexpr std::array<FeatureInfo, 4> kFeatures{{
     {Feature::group, "group.version", 1},
     {Feature::share, "share.version", 1},
     {Feature::transaction, "transaction.version", 2},
+    {Feature::link, "millrace.link.version", 1},
 }};
 
 constexpr const FeatureInfo& info_of(Feature feature) {
@@ -39,6 +41,8 @@ std::optional<Feature> feature_named(std::string_view name);
 class FeatureLevels {
  public:
     static FeatureLevels highest();
+    // The highest levels of the features that Kafka 4 has too. The first link raises its own.
+    static FeatureLevels of_kafka_4();
 
     std::int16_t of(Feature feature) const {
         return x_levels.at(static_cast<std::size_t>(feature));

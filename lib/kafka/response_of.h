@@ -7,6 +7,7 @@
 #include "lib/kafka/controller.h"
 #include "lib/kafka/groups.h"
 #include "lib/kafka/handshake.h"
+#include "lib/kafka/links.h"
 #include "lib/kafka/log_dirs.h"
 #include "lib/kafka/metadata.h"
 #include "lib/kafka/produce_fetch.h"
@@ -96,6 +97,10 @@ ReadShareGroupStateSummaryResponse to(const ReadShareGroupStateSummaryRequest&);
 DescribeShareGroupOffsetsResponse to(const DescribeShareGroupOffsetsRequest&);
 AlterShareGroupOffsetsResponse to(const AlterShareGroupOffsetsRequest&);
 DeleteShareGroupOffsetsResponse to(const DeleteShareGroupOffsetsRequest&);
+AlterLinkResponse to(const AlterLinkRequest&);
+DescribeLinksResponse to(const DescribeLinksRequest&);
+ReportMirrorsResponse to(const ReportMirrorsRequest&);
+CommitLinkOffsetsResponse to(const CommitLinkOffsetsRequest&);
 
 }  // namespace response
 

@@ -8,7 +8,7 @@ namespace millrace::zk {
 
 std::vector<Acl> kafka_acl(std::string_view path) {
     constexpr auto kSecret = std::to_array<std::string_view>(
-        {"/config/users", "/config/brokers", "/delegation_token/tokens"});
+        {"/config/users", "/config/brokers", "/delegation_token/tokens", "/millrace_links"});
     if (path == "/consumers") {
         return {{Permission::kAll, world_anyone()}};
     }

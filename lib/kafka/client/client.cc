@@ -222,7 +222,7 @@ void Client::take_versions(RawAnswer answer) {
 
 void Client::authenticate() {
     if (!x_options.login) {
-        become_ready();
+        check_cluster();
         return;
     }
     x_is_logging_in = true;
@@ -282,7 +282,7 @@ void Client::send_token(BytesView challenge) {
         return;
     }
     if (!*token && x_sasl->is_complete()) {
-        become_ready();
+        check_cluster();
         return;
     }
     SaslAuthenticateRequest request;
@@ -324,6 +324,33 @@ void Client::send_own(RawRequest request) {
     transmit(std::move(pending));
 }
 
+void Client::check_cluster() {
+    if (x_options.cluster_id.empty() || x_state == State::ready) {
+        become_ready();
+        return;
+    }
+    constexpr VersionRange kWithClusterId{2, kDefaultMaxVersion<MetadataRequest>};
+    MetadataRequest request;
+    request.topics.emplace();
+    send_own(make_own(std::move(request), kWithClusterId, [this](Result<RawAnswer> answer) {
+        if (!answer && x_state == State::idle) {
+            return;
+        }
+        const auto response = answer ? MetadataResponse::decode(answer->body, answer->version)
+                                     : fail(answer.error());
+        if (!response) {
+            lose(response.error());
+        } else if (response->cluster_id != x_options.cluster_id) {
+            lose({Errc::conflict, fmt::format("{} belongs to the cluster {:.64}, and not to {}",
+                                              x_endpoint.to_string(),
+                                              response->cluster_id.value_or("without an id"),
+                                              x_options.cluster_id)});
+        } else {
+            become_ready();
+        }
+    }));
+}
+
 void Client::become_ready() {
     x_state = State::ready;
     x_sasl.reset();
@@ -350,7 +377,7 @@ void Client::transmit_queued() {
 }
 
 Result<std::int16_t> Client::choose_version(const RawRequest& request) const {
-    if (x_offered.empty()) {
+    if (x_offered.empty() || is_own_api(request.key)) {
         return request.versions.greatest;
     }
     const auto found = x_offered.find(request.key);

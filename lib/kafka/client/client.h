@@ -55,6 +55,8 @@ struct ClientOptions {
     // For a follower: a network thread, if the network has any, serves the connection and verifies
     // the checksums in Fetch responses.
     bool fetches_for_replica = false;
+    // If it is set, every new connection asks for the broker's cluster id before any other request.
+    std::string cluster_id;
 };
 
 // What a client knows of the records in the Fetch response that it is delivering.
@@ -82,7 +84,7 @@ struct RawRequest {
 // the caller's choice. Callbacks never run inside send, and none runs after the destructor.
 // Errors of all requests: connection_lost (it may have been carried out), timed_out (the connection
 // is dropped too), unsupported (no version in common), malformed, too_large, busy (queue full),
-// invalid_argument (the login was refused).
+// invalid_argument (the login was refused), conflict (the broker belongs to another cluster).
 class Client {
  public:
     Client(runtime::Loop& loop, runtime::Network& network, runtime::Endpoint to,
@@ -145,6 +147,7 @@ class Client {
     void send_token(BytesView challenge);
     void take_challenge(RawAnswer answer);
     void send_own(RawRequest request);
+    void check_cluster();
     void become_ready();
     void pump();
     void transmit_queued();

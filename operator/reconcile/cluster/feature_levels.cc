@@ -23,7 +23,7 @@ const BrokerReport* controller_report(const ClusterInput& input) {
 std::optional<api::Condition> change_features(const ClusterInput& input,
                                               const BrokerReport* controller, ClusterPlan& plan) {
     const bool is_raising = input.cluster.spec.features == api::kFeaturesAll;
-    const api::FeaturesStatus wanted{is_raising ? kafka::FeatureLevels::highest()
+    const api::FeaturesStatus wanted{is_raising ? kafka::FeatureLevels::of_kafka_4()
                                                 : kafka::FeatureLevels()};
     // An earlier request to raise the levels may have taken effect without an answer.
     const bool may_be_raised =

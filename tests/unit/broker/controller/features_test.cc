@@ -96,7 +96,7 @@ TEST_CASE("feature levels go up and down under a rising epoch, and leave /featur
         REQUIRE(cluster.ask(kAllOn, kUp) == "NONE ");
         REQUIRE(cluster.ask(kAllOff, kDown, true) == "NONE ");
         REQUIRE(cluster.stored() ==
-                LevelsRecord{2 * round + 1, kafka::FeatureLevels::highest(), {}});
+                LevelsRecord{2 * round + 1, kafka::FeatureLevels::of_kafka_4(), {}});
         REQUIRE(cluster.is_marked());
         REQUIRE(cluster.ask(kAllOff, kDown) == "NONE ");
         REQUIRE(cluster.stored() == LevelsRecord{2 * round + 2, {}, {}});
@@ -215,7 +215,7 @@ TEST_CASE("lowering is refused while something depends on the level, or might") 
         why = "broker 1 has not reported";
     }
     REQUIRE_THAT(cluster.ask(kAllOff, type), Contains(why));
-    REQUIRE(cluster.stored().levels == kafka::FeatureLevels::highest());
+    REQUIRE(cluster.stored().levels == kafka::FeatureLevels::of_kafka_4());
 }
 
 TEST_CASE("lowering levels that are 0 asks the brokers, and refuses or cleans up") {

@@ -13,7 +13,7 @@ using namespace millrace::kube_operator::reconcile::cluster_fixture;
 
 namespace {
 
-const api::FeaturesStatus kRaised{kafka::FeatureLevels::highest()};
+const api::FeaturesStatus kRaised{kafka::FeatureLevels::of_kafka_4()};
 
 ClusterInput running(const std::string& wanted, const std::optional<api::FeaturesStatus>& present) {
     ClusterInput input = settled(fresh(3), 0);
