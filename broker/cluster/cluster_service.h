@@ -29,6 +29,8 @@ class ClusterService : public api::Cluster {
     // The metadata or the state of the controller has changed: requests that wait for topics to come or go are looked at.
     void cluster_changed() { x_awaited.check(); }
 
+    void keep_producer_ids_apart(Random& random) { x_producer_ids.keep_apart(random); }
+
     bool is_controller() const override { return x_controller.core().is_active(); }
     void create_topics(std::vector<controller::TopicSpec> topics, api::CreateOptions options,
                        api::TopicOutcomes then) override {

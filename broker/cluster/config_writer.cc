@@ -7,6 +7,7 @@
 #include "broker/api/call/config_entries.h"
 #include "broker/cluster/coordinator_errors.h"
 #include "broker/metadata/zk_paths.h"
+#include "broker/settings/topic_values.h"
 
 namespace millrace::broker::server {
 namespace {
@@ -55,6 +56,8 @@ void ConfigWriter::change_config(const ConfigChangePtr& change) {
                 return;
             }
             write.config = std::move(*present);
+        } else if (auto replaced = controller::decode_config(answer.value.data)) {
+            write.config.insert(replaced->extract(std::string(settings::kMirrorSetting)));
         }
         for (const auto& [key, value] : change->changes) {
             if (value) {

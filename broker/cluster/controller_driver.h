@@ -25,6 +25,9 @@ struct ControllerDriverOptions {
     Duration balance_every{};
     // Whether a topic may be led by a replica out of sync; asked when the topic is read.
     std::function<bool(const std::string& topic)> unclean_election;
+    std::function<std::int32_t(const std::string& topic)> epoch_floor = [](const std::string&) {
+        return 0;
+    };
     // Told when another broker, or none (-1), became the controller.
     std::function<void(std::int32_t broker_id)> on_controller;
     // Told after each step of the core.

@@ -159,7 +159,8 @@ void ControllerDriver::settings_changed(const std::optional<std::string>& topic)
     const auto& all = x_core.state().topics();
     const auto [first, last] = topic ? all.equal_range(*topic) : std::pair(all.begin(), all.end());
     for (const auto& [name, info] : std::ranges::subrange(first, last)) {
-        if (info.unclean_election != x_options.unclean_election(name)) {
+        if (info.unclean_election != x_options.unclean_election(name) ||
+            info.epoch_floor != x_options.epoch_floor(name)) {
             outdated.push_back(name);
         }
     }
@@ -227,6 +228,7 @@ void ControllerDriver::finish_topic_read(const std::string& topic,
     const auto hand_over = [this, topic, view] {
         // Taken last, because settings_changed sees only the topics that the core knows.
         view->unclean_election = x_options.unclean_election(topic);
+        view->epoch_floor = x_options.epoch_floor(topic);
         perform(x_core.topic_read(topic, *view));
     };
     if (x_core.state().topic(topic) == nullptr) {

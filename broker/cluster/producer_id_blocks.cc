@@ -9,8 +9,17 @@ namespace millrace::broker::server {
 namespace {
 
 constexpr std::size_t kProducerIdWaitersMax = 10'000;
+constexpr std::int64_t kApartIdMin = std::int64_t{1} << 48;
+constexpr std::int64_t kApartIdMax = std::int64_t{1} << 52;  // a double holds such an id exactly
 
 }  // namespace
+
+void ProducerIdBlocks::keep_apart(Random& random) {
+    if (x_apart_start == 0) {
+        x_apart_start = random.between(kApartIdMin, kApartIdMax);
+        x_last_producer_id = x_last_producer_id < kApartIdMin ? -1 : x_last_producer_id;
+    }
+}
 
 void ProducerIdBlocks::next(std::function<void(kafka::ErrorCode, std::int64_t)> then) {
     if (x_id_waiters.size() >= kProducerIdWaitersMax) {
@@ -48,7 +57,8 @@ void ProducerIdBlocks::fetch_block() {
                 serve_waiters(kafka::ErrorCode::coordinator_load_in_progress);
                 return;
             }
-            const std::int64_t first = *first_free;
+            const std::int64_t first =
+                *first_free < kApartIdMin ? std::max(*first_free, x_apart_start) : *first_free;
             const controller::ProducerIdBlock block{
                 .broker_id = x_broker_id,
                 .first = first,
@@ -74,7 +84,7 @@ void ProducerIdBlocks::fetch_block() {
 void ProducerIdBlocks::use_block(std::int64_t first) {
     x_remember([this, first](bool is_valid) {
         x_fetching_ids = false;
-        if (is_valid) {
+        if (is_valid && (x_apart_start == 0 || first >= kApartIdMin)) {
             x_next_producer_id = first;
             x_last_producer_id = first + controller::kProducerIdBlockSize - 1;
         }

@@ -5,6 +5,7 @@
 #include <deque>
 #include <functional>
 
+#include "lib/base/random.h"
 #include "lib/kafka/error_code.h"
 #include "lib/zk/client.h"
 
@@ -20,6 +21,9 @@ class ProducerIdBlocks {
 
     // `client` is null while there is no session.
     void set_client(zk::Client* client) { x_client = client; }
+    // Other clusters count their ids from 0 too. From now on, this one's lie far above those, at a
+    // random place (docs/decisions/0014-links-copy-bytes.md).
+    void keep_apart(Random& random);
     // Implements api::Cluster::new_producer_id.
     void next(std::function<void(kafka::ErrorCode, std::int64_t)> then);
 
@@ -31,6 +35,7 @@ class ProducerIdBlocks {
     std::int32_t x_broker_id;
     Remember x_remember;
     zk::Client* x_client = nullptr;
+    std::int64_t x_apart_start = 0;  // where ids go on if they are not apart yet
     std::int64_t x_next_producer_id = 0;
     std::int64_t x_last_producer_id = -1;
     bool x_fetching_ids = false;

@@ -146,7 +146,8 @@ bool ClusterState::is_below_floor(const PartitionInfo& partition) const {
         return false;
     }
     const bool waits = is_restored(partition) && partition.state->leader == kNoLeader;
-    return partition.state->leader_epoch < (waits ? floors.waiting_epoch : floors.leader_epoch);
+    return partition.state->leader_epoch <
+           std::max(waits ? floors.waiting_epoch : floors.leader_epoch, partition.epoch_floor);
 }
 
 bool ClusterState::is_withheld(const PartitionInfo& partition) const {
@@ -160,8 +161,8 @@ PartitionState ClusterState::lifted(const PartitionInfo& partition, PartitionSta
     if (waits) {
         next.leader = kNoLeader;
     }
-    next.leader_epoch =
-        std::max(next.leader_epoch, waits ? floors.waiting_epoch : floors.leader_epoch);
+    next.leader_epoch = std::max({next.leader_epoch, partition.epoch_floor,
+                                  waits ? floors.waiting_epoch : floors.leader_epoch});
     return next;
 }
 
@@ -253,6 +254,7 @@ ClusterState::Taken ClusterState::take(const std::string& name, const TopicView&
     info.is_unreadable = false;
     info.partitions_node_exists = view.partitions_node_exists;
     info.unclean_election = view.unclean_election;
+    info.epoch_floor = view.epoch_floor;
     for (const auto& [number, assignment] : info.record.partitions) {
         const kafka::TopicPartition at{name, kafka::PartitionId(number)};
         info.has_untold_partitions |= !info.partitions.contains(number);
@@ -260,6 +262,7 @@ ClusterState::Taken ClusterState::take(const std::string& name, const TopicView&
         if (auto left = set_assignment(at, partition, assignment); !left.empty()) {
             taken.left.emplace(number, std::move(left));
         }
+        partition.epoch_floor = view.epoch_floor;
         partition.node_exists = view.partition_nodes.contains(number);
         partition.is_unreadable = view.unreadable_states.contains(number);
         const auto state = view.states.find(number);

@@ -43,6 +43,7 @@ struct PartitionInfo {
     // Replicas on live brokers whose log directory has failed. Not in ZooKeeper: a new controller learns them from the brokers.
     std::vector<std::int32_t> offline = {};
     std::optional<LogComparison> comparison;  // while its election waits for one
+    std::int32_t epoch_floor = 0;             // that of its topic
 
     bool is_compared() const {
         return comparison && state && comparison->leader_epoch() == state->leader_epoch;
@@ -62,6 +63,7 @@ struct TopicInfo {
     bool node_being_written = false;
     bool is_unreadable = false;  // its node holds something else now
     bool unclean_election = false;
+    std::int32_t epoch_floor = 0;
     bool has_untold_partitions = false;  // the brokers' metadata lacks some of them
     // Lowered when a write for this topic exceeds jute.maxbuffer.
     std::size_t partitions_per_write = SIZE_MAX;
@@ -80,6 +82,7 @@ struct TopicView {
     std::map<std::int32_t, std::int64_t> written_at;  // mzxid of each state
     std::set<std::int32_t> unreadable_states;
     bool unclean_election = false;  // the topic's setting, or the broker's
+    std::int32_t epoch_floor = 0;   // the least leader epoch of a mirror topic
 };
 
 class ClusterState {

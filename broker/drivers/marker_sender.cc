@@ -170,8 +170,9 @@ void MarkerSender::settle(txn::Ticket ticket, const kafka::TopicPartition& parti
             partition.to_string(), job.marker.producer.id, job.marker.producer.epoch);
     }
     // A partition of a Java broker with an old message format has taken no record of the transaction either.
+    // One that has become a mirror gets the end of its transactions from the source.
     if (error == ErrorCode::none || error == ErrorCode::unsupported_for_message_format ||
-        is_outdated) {
+        error == ErrorCode::policy_violation || is_outdated) {
         if (--job.unwritten == 0) {
             dispatch_at(x_loop.now());
         }

@@ -147,6 +147,9 @@ Decision<TopicPlan> plan_topic(const TopicSpec& spec, const TopicContext& contex
     decision.plan->name = spec.name;
     decision.plan->record.id = kafka::Uuid::make(random);
     decision.plan->configs = std::move(*configs);
+    if (!spec.mirror.empty()) {
+        decision.plan->configs.emplace(settings::kMirrorSetting, spec.mirror);
+    }
     return decision;
 }
 

@@ -36,6 +36,7 @@ struct TopicSpec {
     std::map<std::int32_t, std::vector<std::int32_t>>
         assignment;  // by partition; excludes both counts
     std::map<std::string, std::string> configs;
+    std::string mirror = {};  // the value of settings::kMirrorSetting, if a link creates the topic
 };
 
 using kafka::BrokerRacks;

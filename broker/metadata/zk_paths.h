@@ -30,6 +30,8 @@ constexpr std::string_view kHistory = "/cluster/millrace_history";
 // Only Millrace has these two, and only once a feature level was raised.
 constexpr std::string_view kLevels = "/millrace_features";
 constexpr std::string_view kSurvey = "/millrace_features/survey";
+// Only Millrace has this one, from the creation of the first link on.
+constexpr std::string_view kLinks = "/millrace_links";
 
 // The persistent nodes that every broker makes sure of at start, parents before children.
 const std::vector<std::string>& persistent();

@@ -411,7 +411,10 @@ void Fetcher::perform(const Follower::Step& step, Entry& entry, Partition& parti
 
 void Fetcher::truncate(const Entry& entry, log::PartitionLog& log, std::int64_t new_end) {
     const auto report = [id = entry.first, leader = x_options.leader_id, new_end,
-                         end = log.log_end_offset(), committed = log.high_watermark()] {
+                         end = log.log_end_offset(),
+                         committed = log.config().mirror == log::MirrorRole::none
+                                         ? log.high_watermark()
+                                         : 0] {
         // A former leader that wrote nothing only forgets its epoch.
         if (new_end < end) {
             log_info("replica", "{}: cut from {} to {}, where the log of broker {} parts from it",
@@ -440,6 +443,12 @@ void Fetcher::truncate(const Entry& entry, log::PartitionLog& log, std::int64_t 
             entry.first.to_string(), x_options.leader_id, new_end, log.high_watermark() - 1);
         pause();
         return;
+    }
+    // The cut of a mirror is no loss, but compaction may have removed values that only the records
+    // behind it supersede. The leader has them, or gets them again from the source.
+    if (log.config().mirror != log::MirrorRole::none && new_end < log.log_end_offset() &&
+        log.cleaned_to().value_or(0) > new_end) {
+        new_end = std::min(new_end, log.log_start_offset());
     }
     log.truncate_to(new_end, [report, pause](const Status& cut) mutable {
         if (cut) {

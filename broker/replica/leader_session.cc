@@ -29,6 +29,11 @@ void LeaderSession::want(const kafka::TopicPartition& id, const std::optional<Wa
     }
 }
 
+bool LeaderSession::knows(const kafka::TopicPartition& id) const {
+    const auto changed = x_changed.find(id);
+    return changed == x_changed.end() ? x_wanted.contains(id) : changed->second.has_value();
+}
+
 const std::string* LeaderSession::name_of(const kafka::Uuid& topic_id) const {
     const auto found = x_topics.find(topic_id);
     return found == x_topics.end() || topic_id.is_zero() ? nullptr : &found->second.name;

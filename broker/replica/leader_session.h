@@ -25,6 +25,8 @@ class LeaderSession {
     // What is asked of a partition from the next request on; nullopt: nothing.
     void want(const kafka::TopicPartition& id, const std::optional<Wanted>& wanted);
     bool wants_nothing() const { return x_wanted.empty(); }
+    // Whether the leader has the partition in the session, as of the last request.
+    bool knows(const kafka::TopicPartition& id) const;
     // Whether every wanted topic has an id.
     bool has_ids() const { return !x_topics.contains(kafka::Uuid{}); }
     // Of a wanted topic; null when none has this id.

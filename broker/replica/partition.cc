@@ -62,7 +62,9 @@ Result<bool> Partition::apply(const Leadership& leadership) {
         }
     } else {
         x_log.set_suspect(false);  // from now on its log is what counts
-        x_log.begin_leader_epoch(leadership.leader_epoch);
+        if (x_log.config().mirror == log::MirrorRole::none) {
+            x_log.begin_leader_epoch(leadership.leader_epoch);
+        }
         x_leader.begin(leadership, x_log.log_end_offset(), x_log.high_watermark(),
                        x_around.loop.now());
         // Nothing is committed before it is stored: another leader epoch may begin while the last appends are being synced.
@@ -90,11 +92,24 @@ ErrorCode Partition::check_replica(std::int32_t client_epoch) const {
     if (client_epoch > x_leadership.leader_epoch) {
         return ErrorCode::unknown_leader_epoch;
     }
-    return leads() || follows() ? ErrorCode::none : ErrorCode::not_leader_or_follower;
+    const bool is_served =
+        (leads() || follows()) && x_log.config().mirror != log::MirrorRole::closed;
+    return is_served ? ErrorCode::none : ErrorCode::not_leader_or_follower;
 }
 
 log::AppendResult Partition::append(const log::LeaderAppend& append, Acks acks,
                                     Leader::Answer then) {
+    if (const log::MirrorRole role = x_log.config().mirror; role != log::MirrorRole::none) {
+        const log::AppendResult refused =
+            role == log::MirrorRole::promoting
+                ? log::AppendResult{ErrorCode::not_enough_replicas,
+                                    "the topic is a mirror that is being promoted"}
+                : log::AppendResult{ErrorCode::policy_violation,
+                                    "the topic is a mirror of another cluster, and takes writes "
+                                    "only after millrace link promote or failover"};
+        count_append(refused, append.records.size());
+        return refused;
+    }
     if (x_is_handing_over) {
         log::AppendResult refused;
         refused.error = ErrorCode::not_leader_or_follower;
@@ -123,6 +138,33 @@ log::AppendResult Partition::append(const log::LeaderAppend& append, Acks acks,
         store_soon();
     }
     return result;
+}
+
+log::AppendResult Partition::append_copied(BytesView records, const SharedBytes& owner) {
+    log::AppendResult result =
+        x_log.append_as_follower(records, x_leadership.leader_epoch, owner, records.size());
+    if (result.ok() && !result.duplicate) {
+        x_meter.add(TopicCounter::bytes_in, records.size());
+        x_meter.add(TopicCounter::messages_in,
+                    static_cast<std::uint64_t>(result.last_offset - result.first_offset + 1));
+        store_soon();
+    }
+    return result;
+}
+
+log::AppendResult Partition::append_seal(BytesView batch) {
+    log::AppendResult result = x_log.append_as_leader({.records = batch,
+                                                       .leader_epoch = x_leadership.leader_epoch,
+                                                       .origin = log::AppendOrigin::coordinator});
+    store_soon();
+    return result;
+}
+
+void Partition::lead_anew() {
+    answer(x_leader.resign(ErrorCode::not_leader_or_follower));
+    x_leader.begin(x_leadership, x_log.log_end_offset(), x_log.high_watermark(),
+                   x_around.loop.now());
+    store_soon();
 }
 
 void Partition::count_append(const log::AppendResult& result, std::size_t bytes) {

@@ -80,6 +80,13 @@ class Partition {
     // Appends and calls then, after it has returned, when the append may be acknowledged or cannot be any more. On an error of the
     // append itself then is dropped and the result says why.
     log::AppendResult append(const log::LeaderAppend& append, Acks acks, Leader::Answer then);
+    // For the leader of a mirror: appends what a link has fetched, with checksums that were verified.
+    log::AppendResult append_copied(BytesView records, const SharedBytes& owner);
+    // For the leader of a mirror: appends a batch of the cut-over, which append would refuse.
+    log::AppendResult append_seal(BytesView batch);
+    // For the leader of a mirror whose log was cut: forgets how far its followers had come.
+    void lead_anew();
+    bool is_under_min() const { return x_leader.is_under_min(limits()); }
     // A follower asks for this offset. Whether it is one.
     bool is_follower(std::int32_t broker_id) const { return x_leader.is_follower(broker_id); }
     // Whether the controller has it in the ISR.

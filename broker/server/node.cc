@@ -7,9 +7,10 @@
 #include "broker/api/call/handlers.h"
 #include "broker/cluster/acl_store.h"
 #include "broker/cluster/stored_passwords.h"
+#include "broker/link/link_service.h"
 #include "broker/metadata/zk_paths.h"
 #include "broker/server/exit_code.h"
-#include "broker/settings/protocol_version.h"
+#include "broker/server/service_options.h"
 #include "lib/base/log.h"
 #include "lib/kafka/topic_name.h"
 #include "lib/runtime/version.h"
@@ -171,6 +172,7 @@ void Node::use_session() {
     x_cluster->set_client(&x_session.client());
     learn_transaction_topic();
     x_feature_watch->attach(x_session.client(), *x_session.reads());
+    x_links->attach(x_session.client(), *x_session.reads());
     x_configs.attach(x_session.client(), broker_id(),
                      [this] { x_feature_watch->when_known([this] { load_stored_state(); }); });
 }
@@ -190,6 +192,7 @@ void Node::session_ended() {
     }
     if (x_cluster != nullptr) {
         x_feature_watch->detach();
+        x_links->detach();
         x_cluster->set_client(nullptr);
         x_controller->session_expired();
     }
@@ -208,37 +211,22 @@ void Node::make_replicas() {
         }};
     x_replicas = std::make_unique<replica::ReplicaSet>(directories(), std::move(around));
     x_replicas->mover().set_rate(settings().directory_move_throttle);
-    replica::Replication::Options options;
-    options.broker_id = broker_id();
+    replica::Replication::Options options = replication_options(settings(), broker_id());
     options.broker_epoch = [this] { return x_session.identity().broker_epoch; };
     options.endpoint = [this](std::int32_t id) { return address_of(id); };
     options.controller = [this] { return address_of(x_metadata.controller_id()); };
     options.notify_controller = [this] { x_session.notify_directory_failure(); };
-    options.limits = {.wait_max = settings().replica_fetch_wait_max,
-                      .pause_max = settings().replica_fetch_pause_max,
-                      .answer_max = settings().replica_answer_max,
-                      .bytes_min = settings().replica_fetch_bytes_min,
-                      .bytes_max = settings().replica_fetch_bytes_max,
-                      .partition_max = settings().replica_fetch_partition_max};
-    options.protocol = settings::broker_protocol(settings().protocol_version);
     options.client = peer_client();
-    options.fetchers = settings().replica_fetchers;
-    options.throttle_window = {settings().throttle_samples, settings().throttle_sample};
     x_replication =
         std::make_unique<replica::Replication>(x_runtime, *x_replicas, std::move(options));
 }
 
 void Node::make_controller() {
-    ControllerDriverOptions options;
-    options.core = {.broker_id = broker_id(),
-                    .listener = x_listeners.listeners().inter_broker,
-                    .delete_topics = settings().delete_topics,
-                    .protocol = settings::broker_protocol(settings().protocol_version),
-                    .imbalance_percentage = settings().leader_imbalance_percentage};
-    options.balance_every = settings().balance_leaders ? settings().leader_balance_every : 0s;
+    auto options =
+        controller_options(settings(), broker_id(), x_listeners.listeners().inter_broker);
     options.client = peer_client();
     options.own_address = [this] { return own_address(x_listeners.listeners()); };
-    options.request_timeout = settings().controller_request_timeout;
+    options.epoch_floor = [this](const std::string& topic) { return x_links->epoch_floor(topic); };
     options.unclean_election = [this](const std::string& topic) {
         return topic_settings(topic).unclean_leader_election;
     };
@@ -251,6 +239,7 @@ void Node::make_controller() {
     options.on_step = [this] {
         if (x_cluster != nullptr) {
             x_cluster->cluster_changed();
+            x_links->controller_changed();
         }
     };
     x_controller = std::make_unique<ControllerDriver>(x_runtime, std::move(options));
@@ -306,6 +295,11 @@ void Node::make_services() {
     x_services->check_settings = [this](const Config& next) {
         return x_listeners.check_settings(next);
     };
+    x_links = link::LinkService::make(
+        peers, *x_services,
+        {.check_epoch_floor = [this](const auto& topic) { x_controller->settings_changed(topic); },
+         .on_used = [this] { x_cluster->keep_producer_ids_apart(loop().random()); }});
+    x_services->links = x_links.get();
 }
 
 void Node::make_feature_watch() {
@@ -429,6 +423,7 @@ void Node::metadata_changed() {
         learn_group_topic([] {});
     }
     x_cluster->cluster_changed();
+    x_links->controller_changed();
     // A new controller takes requests from the moment when it sends its own first.
     if (x_shutdown != nullptr &&
         std::exchange(x_shutdown_epoch, controller_epoch()) != controller_epoch()) {
@@ -461,7 +456,8 @@ void Node::config_changed(const std::string& entity) {
     constexpr std::string_view kTopics = "topics/";
     x_history.changed();
     if (entity.starts_with(kTopics)) {
-        apply_topic_settings(entity.substr(kTopics.size()));
+        const std::string topic = entity.substr(kTopics.size());
+        x_links->settings_changed(topic, [&] { apply_topic_settings(topic); });
     } else if (const auto limited = quota::Entity::from_path(entity)) {
         for (const std::string& remark : x_services->quotas.set(*limited, x_configs.of(entity))) {
             log_warning("config", "quotas of {}: {}", entity, remark);
@@ -482,7 +478,9 @@ void Node::update_listeners() {
 }
 
 settings::TopicSettings Node::topic_settings(const std::string& topic) const {
-    return settings::with_own(settings().topics, x_configs.of(topic_entity(topic)));
+    auto own = settings::with_own(settings().topics, x_configs.of(topic_entity(topic)));
+    own.log.mirror = x_links == nullptr ? log::MirrorRole::none : x_links->role_of(topic);
+    return own;
 }
 
 void Node::set_broker_config() {
@@ -567,6 +565,7 @@ void Node::finish_stop() {
     }
     x_listeners.stop();
     if (x_replication != nullptr) {
+        x_links->stop();
         x_replication->stop();
         x_transactions->stop();
         x_replicas->mover().stop();

@@ -24,6 +24,10 @@
 #include "broker/server/log_directories.h"
 #include "broker/server/zk_session.h"
 
+namespace millrace::broker::link {
+class LinkService;
+}  // namespace millrace::broker::link
+
 namespace millrace::broker::server {
 
 class AclStore;
@@ -157,6 +161,7 @@ class Node {
     std::unique_ptr<replica::ReplicaSet> x_replicas;
     std::unique_ptr<replica::Replication> x_replication;
     std::unique_ptr<queue::Queues> x_queues;
+    std::unique_ptr<link::LinkService> x_links;
     std::unique_ptr<ControlledShutdown> x_shutdown;
     std::int32_t x_shutdown_epoch = 0;  // of the controller that x_shutdown has last asked
     bool x_stopping = false;

@@ -47,6 +47,7 @@ struct BrokerSettings {
     bool generate_broker_id = false;
     std::int32_t reserved_broker_id_max = 0;
     std::optional<std::string> rack;
+    std::string link_keytab_dir;
     std::string replica_selector;  // replica.selector.class; empty: consumers read leaders
     std::string protocol_version;  // inter.broker.protocol.version
     std::string coordinators;      // zookeeper.connect

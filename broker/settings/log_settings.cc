@@ -513,6 +513,13 @@ std::vector<Setting> own_log_settings() {
          .into = into<&BrokerSettings::direct_write_bytes>,
          .doc = "A follower that no consumer reads bypasses the page cache during a long run of "
                 "writes of at least this size, which saves CPU time. With 0, it never does"},
+        {.name = "millrace.link.keytab.dir",
+         .type = T::text,
+         .fallback = "",
+         .into = into<&BrokerSettings::link_keytab_dir>,
+         .doc =
+             "The directory with the keytabs that cluster links may use. If it is empty, no link "
+             "can log in with Kerberos"},
         {.name = "millrace.journal.enable",
          .type = T::boolean,
          .fallback = "true",

@@ -11,6 +11,10 @@
 
 namespace millrace::broker::settings {
 
+// Among the stored settings of a mirror topic, this name holds its state. Clients neither see nor
+// change it.
+inline constexpr std::string_view kMirrorSetting = "millrace.mirror";
+
 // The value in its usual spelling, in which it is stored, shown and used: "5" for " +5", "true" for "True".
 // Errors: invalid_argument with the message that Kafka's clients see for a key or a value that does not pass.
 Result<std::string> read_topic_value(std::string_view name, std::string_view value);

@@ -4,6 +4,7 @@
 #include <set>
 
 #include "broker/api/call/handlers.h"
+#include "broker/api/call/links.h"
 #include "broker/api/call/replica_orders.h"
 #include "broker/drivers/group_service.h"
 #include "broker/drivers/share_service.h"
@@ -218,6 +219,9 @@ std::optional<ErrorCode> apply(Services& services, const std::string& topic, con
         return ErrorCode::stale_controller_epoch;
     }
     services.replication.leader_changed(**partition);
+    if (services.links != nullptr) {
+        services.links->leader_changed(**partition);
+    }
     follow_leadership(services, **partition, *begins);
     // This error makes the controller elect another replica (replica/hand_over.h).
     return (*partition)->can_hand_over() ? ErrorCode::kafka_storage_error : ErrorCode::none;

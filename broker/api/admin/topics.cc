@@ -4,6 +4,7 @@
 #include "broker/api/call/access.h"
 #include "broker/api/call/config_entries.h"
 #include "broker/api/call/handlers.h"
+#include "broker/api/call/links.h"
 #include "lib/kafka/topic_name.h"
 
 namespace millrace::broker::api {
@@ -274,6 +275,12 @@ void handle_create_partitions(Services& services, kafka::CreatePartitionsRequest
                  .error = ErrorCode::invalid_request,
                  .message =
                      "With more partitions in this topic, share groups would lose their offsets."});
+            continue;
+        }
+        if (services.links != nullptr && services.links->is_mirror(topic.name)) {
+            refused.push_back({.topic = topic.name,
+                               .error = ErrorCode::policy_violation,
+                               .message = "The topic is a mirror; add partitions at its source."});
             continue;
         }
         controller::MorePartitions more{.topic = topic.name, .count = topic.count};

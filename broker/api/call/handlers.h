@@ -76,6 +76,12 @@ Handler<kafka::AlterConfigsRequest> handle_alter_configs;
 Handler<kafka::IncrementalAlterConfigsRequest> handle_incremental_alter_configs;
 Handler<kafka::InitProducerIdRequest> handle_init_producer_id;
 
+// links.cc
+Handler<kafka::AlterLinkRequest> handle_alter_link;
+Handler<kafka::DescribeLinksRequest> handle_describe_links;
+Handler<kafka::ReportMirrorsRequest> handle_report_mirrors;
+// link_offsets.cc
+Handler<kafka::CommitLinkOffsetsRequest> handle_commit_link_offsets;
 // update_features.cc
 Handler<kafka::UpdateFeaturesRequest> handle_update_features;
 
@@ -122,6 +128,8 @@ Handler<kafka::AllocateProducerIdsRequest> handle_allocate_producer_ids;
 
 // Asks for __share_group_state to be created, unless share.version is 0.
 void create_share_topic(Services& services);
+// Starts to create __consumer_offsets.
+void create_group_topic(Services& services);
 
 // The number that a response carries.
 constexpr std::int16_t wire_code(kafka::ErrorCode error) {

@@ -36,6 +36,8 @@ struct RequestCost {
     static std::size_t length_of(const std::optional<std::string>& name) {
         return name ? name->size() : 0;
     }
+    // AlterLink names its topics by a pattern.
+    void add_list(const std::string& /*pattern*/, std::size_t /*outer_bytes*/) {}
     template <class Entry>
     void add_list(const std::vector<Entry>& list, std::size_t outer_bytes) {
         entries += list.size();

@@ -37,6 +37,7 @@ namespace millrace::broker::api {
 
 class DelegationTokens;
 class GroupService;
+class Links;
 class ShareService;
 class TransactionService;
 struct Authorization;
@@ -147,6 +148,8 @@ struct Services {
     Authorization* authorization = nullptr;
     // Null without delegation.token.secret.key.
     DelegationTokens* tokens = nullptr;
+    // Null where no server runs the handlers.
+    Links* links = nullptr;
     replica::FetchSessions fetch_sessions;
     quota::ClientQuotas quotas{
         {config.values().quota_samples, config.values().quota_sample},

@@ -15,7 +15,7 @@ namespace {
 using Run = void (*)(Services&, std::shared_ptr<Exchange>, wire::Reader&);
 
 // When ApiVersions names an API. It is served in either case.
-enum class Listed : std::uint8_t { always, with_raised_level };
+enum class Listed : std::uint8_t { always, with_raised_level, never };
 
 struct Served {
     std::int16_t key = 0;
@@ -31,6 +31,8 @@ constexpr bool is_between_brokers(std::int16_t key) {
                                kafka::AlterPartitionRequest::kApiKey,
                                kafka::AllocateProducerIdsRequest::kApiKey,
                                kafka::WriteTxnMarkersRequest::kApiKey,
+                               kafka::ReportMirrorsRequest::kApiKey,
+                               kafka::CommitLinkOffsetsRequest::kApiKey,
                                kafka::InitializeShareGroupStateRequest::kApiKey,
                                kafka::ReadShareGroupStateRequest::kApiKey,
                                kafka::WriteShareGroupStateRequest::kApiKey,
@@ -201,6 +203,10 @@ constexpr std::array kServed{
     serve<kafka::WriteShareGroupStateRequest, handle_write_share_state>(),
     serve<kafka::DeleteShareGroupStateRequest, handle_delete_share_state>(),
     serve<kafka::ReadShareGroupStateSummaryRequest, handle_summarize_share_state>(),
+    serve<kafka::AlterLinkRequest, handle_alter_link>(Listed::never),
+    serve<kafka::DescribeLinksRequest, handle_describe_links>(Listed::never),
+    serve<kafka::ReportMirrorsRequest, handle_report_mirrors>(Listed::never),
+    serve<kafka::CommitLinkOffsetsRequest, handle_commit_link_offsets>(Listed::never),
 };
 
 const Served* find_served(std::int16_t key) {
@@ -225,7 +231,9 @@ void run_with_quota(const Served& served, Services& services,
 
 bool is_listed(const kafka::ApiInfo& api, const kafka::FeatureLevels& levels) {
     const Served* served = find_served(api.key);
-    return served != nullptr && (served->listed == Listed::always || levels.is_any_raised());
+    return served != nullptr &&
+           (served->listed == Listed::always ||
+            (served->listed == Listed::with_raised_level && levels.is_any_raised()));
 }
 
 void dispatch(Services& services, std::shared_ptr<Exchange> exchange, wire::Reader body) {

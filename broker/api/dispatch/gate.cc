@@ -121,6 +121,29 @@ Refusal<kafka::AllocateProducerIdsRequest> refusal(const Access& access,
     return answer(request, on_cluster(access, cluster_action));
 }
 
+Refusal<kafka::ReportMirrorsRequest> refusal(const Access& access,
+                                             const kafka::ReportMirrorsRequest& request,
+                                             std::int16_t) {
+    return answer(request, on_cluster(access, cluster_action));
+}
+
+Refusal<kafka::CommitLinkOffsetsRequest> refusal(const Access& access,
+                                                 const kafka::CommitLinkOffsetsRequest& request,
+                                                 std::int16_t) {
+    return answer(request, on_cluster(access, cluster_action));
+}
+
+Refusal<kafka::AlterLinkRequest> refusal(const Access& access,
+                                         const kafka::AlterLinkRequest& request, std::int16_t) {
+    return answer(request, on_cluster(access, alter));
+}
+
+Refusal<kafka::DescribeLinksRequest> refusal(const Access& access,
+                                             const kafka::DescribeLinksRequest& request,
+                                             std::int16_t) {
+    return answer(request, on_cluster(access, describe));
+}
+
 Refusal<kafka::InitializeShareGroupStateRequest> refusal(
     const Access& access, const kafka::InitializeShareGroupStateRequest& request, std::int16_t) {
     return share_state_refusal(access, request);

@@ -27,6 +27,8 @@ Gate<kafka::ReadShareGroupStateRequest> refusal;
 Gate<kafka::WriteShareGroupStateRequest> refusal;
 Gate<kafka::DeleteShareGroupStateRequest> refusal;
 Gate<kafka::ReadShareGroupStateSummaryRequest> refusal;
+Gate<kafka::ReportMirrorsRequest> refusal;
+Gate<kafka::CommitLinkOffsetsRequest> refusal;
 Gate<kafka::FetchRequest> refusal;  // of followers; the handler checks the topics of consumers
 
 // Groups and transactions. Their handlers check the topics that a request names.
@@ -56,6 +58,8 @@ Gate<kafka::DescribeClientQuotasRequest> refusal;
 Gate<kafka::AlterClientQuotasRequest> refusal;
 Gate<kafka::DescribeUserScramCredentialsRequest> refusal;
 Gate<kafka::UpdateFeaturesRequest> refusal;
+Gate<kafka::AlterLinkRequest> refusal;
+Gate<kafka::DescribeLinksRequest> refusal;
 
 template <class Request>
 concept HasGate = requires(const Access& access, const Request& request) {

@@ -188,6 +188,10 @@ Answer locate_coordinator(Services& services, const Call<FindCoordinatorRequest>
 
 }  // namespace
 
+void create_group_topic(Services& services) {
+    create_internal_topic(services, group_topic(services.config.values()));
+}
+
 void create_share_topic(Services& services) {
     if (services.features.has(kafka::Feature::share)) {
         create_internal_topic(services, share_topic(services.config));

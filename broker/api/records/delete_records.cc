@@ -79,7 +79,8 @@ class DeleteRecords : public std::enable_shared_from_this<DeleteRecords> {
         if (led.partition == nullptr) {
             return led.error;
         }
-        if (!led.partition->log().config().cleanup_delete) {
+        if (const log::LogConfig& config = led.partition->log().config();
+            !config.cleanup_delete || config.mirror != log::MirrorRole::none) {
             return ErrorCode::policy_violation;
         }
         if (offset == -1) {

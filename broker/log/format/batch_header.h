@@ -51,6 +51,8 @@ struct BatchHeader {
     bool control() const { return (attributes & kControlBit) != 0; }
     bool compressed() const { return (attributes & kCompressionMask) != 0; }
     bool has_producer() const { return producer_id >= 0; }
+    // The end of a copy from another cluster, whose producer ids mean nothing from here on.
+    bool resets_producers() const { return control() && !has_producer(); }
 };
 
 // Sequence numbers run from 0 to 2^31-1 and start again at 0.

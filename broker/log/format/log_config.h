@@ -17,6 +17,14 @@ using kafka::TopicPartition;
 
 enum class TimestampType : std::int8_t { create_time = 0, log_append_time = 1 };
 
+// What a link makes of a topic (broker/mirror). The batches of a mirror have the source's epochs.
+enum class MirrorRole : std::int8_t {
+    none,
+    read_only,
+    closed,    // its logs are being cut, and nobody is served
+    promoting  // writes will be accepted soon
+};
+
 // Times in milliseconds, sizes in bytes.
 struct LogConfig {
     std::int32_t segment_bytes = 1 << 30;
@@ -46,6 +54,7 @@ struct LogConfig {
     std::int64_t max_compaction_lag_ms = kNoLimit;
     bool is_retention_held = false;   // the broker's millrace.retention.hold
     bool has_remote_storage = false;  // remote.storage.enable, as Apache Kafka has left it
+    MirrorRole mirror = MirrorRole::none;
 
     // A segment must be closed before its records can be compacted.
     std::int64_t segment_ms_max() const {

@@ -118,6 +118,10 @@ void ProducerState::recall(const BatchHeader& batch) {
 
 std::optional<EndedTransaction> ProducerState::apply(
     const BatchHeader& batch, const std::optional<TransactionMarker>& marker) {
+    if (batch.resets_producers()) {
+        std::erase_if(x_producers,
+                      [](const auto& item) { return !item.second.transaction_first_offset; });
+    }
     if (!batch.has_producer()) {
         return std::nullopt;
     }

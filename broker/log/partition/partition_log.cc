@@ -104,6 +104,10 @@ const LeaderEpochs& PartitionLog::epochs() const {
     return x_parts->epochs();
 }
 EpochEnd PartitionLog::end_of_epoch(std::int32_t epoch) const {
+    // A mirror may be behind whoever asks, who would take an unknown epoch for a reason to reset.
+    if (config().mirror != MirrorRole::none && epoch > epochs().latest()) {
+        return {epochs().entries().empty() ? epoch : epochs().latest(), log_end_offset()};
+    }
     return epochs().end_of(epoch, log_end_offset());
 }
 AppendResult PartitionLog::append_as_leader(const LeaderAppend& append) {

@@ -108,6 +108,9 @@ std::optional<AbortedEntry> apply_batch(ProducerState& producers, const BatchHea
 Result<std::vector<BatchHeader>> read_recent_headers(LogView& view, std::int64_t end_offset) {
     std::vector<BatchHeader> headers;
     const auto collect = [&](BatchCursor&, const BatchHeader& header) -> Status {
+        if (header.resets_producers()) {
+            headers.clear();
+        }
         headers.push_back(header);
         return {};
     };

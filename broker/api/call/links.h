@@ -1,0 +1,32 @@
+// Cluster links as the API handlers and the metrics see them. broker/link implements this.
+#pragma once
+
+#include <functional>
+#include <vector>
+
+#include "broker/replica/partition.h"
+#include "lib/kafka/links.h"
+
+namespace millrace::broker::api {
+
+class Links {
+ public:
+    virtual ~Links() = default;
+
+    // Only the controller serves these two. A callback may run inside the call.
+    virtual void alter(kafka::AlterLinkRequest request,
+                       std::function<void(kafka::AlterLinkResponse)> then) = 0;
+    virtual void describe(const kafka::DescribeLinksRequest& request,
+                          std::function<void(kafka::DescribeLinksResponse)> then) = 0;
+    // All links as they are known now. It is empty unless this broker is the controller.
+    virtual std::vector<kafka::DescribeLinksResponse::Link> snapshot(
+        bool with_partitions) const = 0;
+
+    // Whether the topic belongs to a link and has not been promoted.
+    virtual bool is_mirror(const std::string& topic) const = 0;
+    // The mirror partitions that this broker leads.
+    virtual kafka::ReportMirrorsResponse report() = 0;
+    virtual void leader_changed(replica::Partition& partition) = 0;
+};
+
+}  // namespace millrace::broker::api

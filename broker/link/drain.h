@@ -1,0 +1,47 @@
+// The first step of a planned cut-over: it watches the source until nothing is missing. The topics
+// that are being promoted go on together, because one may be quiet only for a moment.
+#pragma once
+
+#include "broker/link/drain_watch.h"
+#include "broker/link/offset_copy.h"
+#include "broker/link/topic_copy.h"
+
+namespace millrace::broker::link {
+
+class Drain {
+ public:
+    Drain(LinkContext& link, TopicCopy& topics, OffsetCopy& offsets)
+        : x_link(link), x_topics(topics), x_offsets(offsets) {}
+
+    bool is_wanted() const;
+    // Takes one look, and begins the cut-over if it may.
+    void run(const Done& then);
+    const std::string& awaited() const { return x_awaited; }
+
+ private:
+    struct Round {
+        std::vector<MirrorTopic> topics;
+        Instant begun;
+        Done then;
+        DrainWatch::Look look = {};
+    };
+    using RoundPtr = std::shared_ptr<Round>;
+
+    std::vector<MirrorTopic> draining() const;
+    void copy_offsets(const RoundPtr& round);
+    void read_ends(const RoundPtr& round);
+    void decide(const RoundPtr& round);
+    void cut_over(const RoundPtr& round);
+    // Returns false, and ends the round, if the step has failed.
+    template <class T>
+    bool goes_on(const Round& round, const Result<T>& step);
+
+    LinkContext& x_link;
+    TopicCopy& x_topics;
+    OffsetCopy& x_offsets;
+    DrainWatch x_watch;
+    std::string x_awaited;
+    runtime::Life x_life;
+};
+
+}  // namespace millrace::broker::link

@@ -1,0 +1,36 @@
+#include "broker/server/service_options.h"
+
+#include "broker/settings/protocol_version.h"
+
+namespace millrace::broker::server {
+
+replica::Replication::Options replication_options(const settings::BrokerSettings& settings,
+                                                  std::int32_t broker_id) {
+    replica::Replication::Options options;
+    options.broker_id = broker_id;
+    options.limits = {.wait_max = settings.replica_fetch_wait_max,
+                      .pause_max = settings.replica_fetch_pause_max,
+                      .answer_max = settings.replica_answer_max,
+                      .bytes_min = settings.replica_fetch_bytes_min,
+                      .bytes_max = settings.replica_fetch_bytes_max,
+                      .partition_max = settings.replica_fetch_partition_max};
+    options.protocol = settings::broker_protocol(settings.protocol_version);
+    options.fetchers = settings.replica_fetchers;
+    options.throttle_window = {settings.throttle_samples, settings.throttle_sample};
+    return options;
+}
+
+ControllerDriverOptions controller_options(const settings::BrokerSettings& settings,
+                                           std::int32_t broker_id, const std::string& listener) {
+    ControllerDriverOptions options;
+    options.core = {.broker_id = broker_id,
+                    .listener = listener,
+                    .delete_topics = settings.delete_topics,
+                    .protocol = settings::broker_protocol(settings.protocol_version),
+                    .imbalance_percentage = settings.leader_imbalance_percentage};
+    options.balance_every = settings.balance_leaders ? settings.leader_balance_every : 0s;
+    options.request_timeout = settings.controller_request_timeout;
+    return options;
+}
+
+}  // namespace millrace::broker::server
