@@ -51,6 +51,7 @@ millrace_unit_test(coordinator_server FOLDERS coordinator/database coordinator/c
 millrace_unit_test(broker_journal FOLDERS broker/journal)
 millrace_unit_test(broker_log FOLDERS broker/log LINK tests_support)
 millrace_unit_test(broker_replica FOLDERS broker/replica LINK tests_support)
+millrace_unit_test(broker_link FOLDERS broker/mirror broker/link)
 millrace_unit_test(broker_group FOLDERS broker/group)
 millrace_unit_test(broker_share_state FOLDERS broker/share_state)
 millrace_unit_test(broker_txn FOLDERS broker/txn)

@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "broker/link/link_manager.h"
+#include "broker/link/link_control.h"
 #include "broker/metadata/zk_paths.h"
 #include "broker/settings/topic_values.h"
 #include "lib/base/log.h"
@@ -62,8 +62,8 @@ class BrokerLinks final : public LinkService {
     }
 
     void controller_changed() override {
-        if (x_manager != nullptr ? !can_manage() : !x_store.links().empty()) {
-            x_services.loop.post(x_life.guard([this] { (void)manager(); }));
+        if (x_control != nullptr ? !can_manage() : !x_store.links().empty()) {
+            x_services.loop.post(x_life.guard([this] { (void)control(); }));
         }
     }
 
@@ -131,7 +131,7 @@ class BrokerLinks final : public LinkService {
             then(topics ? kafka::AlterLinkResponse{.topics = *std::move(topics)}
                         : refusal_for<kafka::AlterLinkResponse>(topics.error()));
         });
-        const Result<LinkManager*> found = manager();
+        const Result<LinkControl*> found = control();
         found ? (*found)->alter(request, answer) : answer(fail(found.error()));
     }
 
@@ -142,13 +142,13 @@ class BrokerLinks final : public LinkService {
             then(links ? kafka::DescribeLinksResponse{.links = *std::move(links)}
                        : refusal_for<kafka::DescribeLinksResponse>(links.error()));
         });
-        const Result<LinkManager*> found = manager();
+        const Result<LinkControl*> found = control();
         found ? (*found)->describe(request, answer) : answer(fail(found.error()));
     }
 
     std::vector<LinkStatus> snapshot(bool with_partitions) const override {
-        return x_manager == nullptr ? std::vector<LinkStatus>()
-                                    : x_manager->snapshot(with_partitions);
+        return x_control == nullptr ? std::vector<LinkStatus>()
+                                    : x_control->snapshot(with_partitions);
     }
 
  private:
@@ -158,14 +158,14 @@ class BrokerLinks final : public LinkService {
         return found == config.end() ? nullptr : &found->second;
     }
 
-    // A manager that did not know all topics would create them again, or end a cut-over without them.
+    // A controller that did not know all topics would create them again, or end a cut-over without them.
     bool can_manage() const {
         return !x_is_stopped && x_store.client() != nullptr && x_services.cluster.is_controller() &&
                x_services.metadata.has_all_topics() &&
                x_services.metadata.controller_id() == x_services.broker_id;
     }
 
-    Result<LinkManager*> manager() {
+    Result<LinkControl*> control() {
         if (!can_manage()) {
             resign();
             return fail(Errc::shutting_down, "this broker is not the controller");
@@ -174,22 +174,22 @@ class BrokerLinks final : public LinkService {
         if (x_open.size() > kOpenRequestsMax) {
             return fail(Errc::busy, "too many requests about links are waiting");
         }
-        if (x_manager == nullptr) {
-            x_manager = std::make_unique<LinkManager>(
-                LinkManager::Parts{x_peers, x_services, x_mirrors.records(), x_store, x_writer,
+        if (x_control == nullptr) {
+            x_control = std::make_unique<LinkControl>(
+                LinkControl::Parts{x_peers, x_services, x_mirrors.records(), x_store, x_writer,
                                    x_sources, x_hooks.check_epoch_floor});
         }
-        return x_manager.get();
+        return x_control.get();
     }
 
     void resign() {
-        x_manager.reset();
+        x_control.reset();
         for (const auto& [number, refuse] : std::exchange(x_open, {})) {
             refuse({Errc::shutting_down, "this broker is no longer the controller"});
         }
     }
 
-    // Returns a callback that passes the first result on. resign answers what the manager has dropped.
+    // Returns a callback that passes the first result on. resign answers what LinkControl has dropped.
     template <class T>
     std::function<void(Result<T>)> open_request(std::function<void(Result<T>)> then) {
         x_open[++x_requests] = [then](const Error& why) { then(fail(why)); };
@@ -205,8 +205,8 @@ class BrokerLinks final : public LinkService {
             x_hooks.on_used();
         }
         x_sources.follow(x_store.links());
-        if (x_manager != nullptr) {
-            x_manager->links_changed();
+        if (x_control != nullptr) {
+            x_control->links_changed();
         }
         controller_changed();
     }
@@ -219,8 +219,8 @@ class BrokerLinks final : public LinkService {
             x_mirrors.set_source(
                 name, link->second.record.is_paused ? fail(Errc::busy, "") : link->second.source);
         }
-        if (x_manager != nullptr) {
-            x_manager->links_changed();
+        if (x_control != nullptr) {
+            x_control->links_changed();
         }
     }
 
@@ -251,7 +251,7 @@ class BrokerLinks final : public LinkService {
     LinkStore x_store;
     MirrorWriter x_writer;
     LinkSources x_sources;
-    std::unique_ptr<LinkManager> x_manager;  // null unless this broker is the controller
+    std::unique_ptr<LinkControl> x_control;  // null unless this broker is the controller
     std::map<std::uint64_t, std::function<void(const Error&)>> x_open;  // requests, by their number
     std::uint64_t x_requests = 0;
     bool x_is_stopped = false;

@@ -1,5 +1,5 @@
 // The links of one broker: it follows their records and sources, keeps its mirror partitions going,
-// and has a LinkManager while it is the controller.
+// and has a LinkControl while it is the controller.
 #pragma once
 
 #include <functional>

@@ -121,6 +121,21 @@ def acl_nodes():
             | numbered(2, ['{"version":1,"resourceType":"GROUP","name":"a","patternType":"PREFIXED"}', '{"name":1}', "null"]))
 
 
+def link_input():
+    def batch(offset, epoch, count=2):
+        return struct.pack(">qiibIhiqqqhii", offset, 49, epoch, 2, 0, 0, count - 1, 0, 0, -1, -1, -1, count)
+
+    mirror = ('{"version":1,"link":"old","source_topic_id":"AAAAAAAAAAAAAAAAAAAAAA","revision":7,"phase":"sealing","epoch_floor":20000,'
+              '"resumes":0,"behind_since":-1,"aborted_count":1,"promoted_at":-1,"stops":[[1,4,5,9]],"rewinds":[[0,9,-1,1]],'
+              '"cut_overs":[[4,10,2,12,300,7,8]]}')
+    links = '{"version":1,"links":{"old":{"settings":{"topics":".*"},"upstream":["a"],"is_paused":false,"phase":"open"}}}'
+    first = b"a" + piece(batch(0, 1) + batch(2, 3))
+    return (numbered(0, [mirror, '{"version":2}', "[]"]) | numbered(1, [links, '{"version":1,"links":{"old":1}}'])
+            | numbered(2, ['{"version":1,"made":["a"]}', '{"version":1}'])
+            | {"3-again": choose(3, first + b"b" + piece(batch(2, 3) + batch(9, 4))),
+               "3-back": choose(3, first + b"a" + piece(batch(3, 3)) + b"a" + piece(batch(4, 2)) + b"a" + piece(batch(4, 3)[:30]))})
+
+
 def zk_logins():
     def packet(status, token):
         return struct.pack(">qii", 0x5f2435013501edcc, status, len(token)) + token
@@ -620,7 +635,7 @@ def tls_stores():
 def main():
     folder = pathlib.Path(sys.argv[1])
     from text_corpus import TEXTS
-    makers = [tls_stores, kafka_records, kafka_client, kafka_frames, zk_texts, zk_logins, acl_nodes, http_request, config_files, coordinator_files, coordinator_client,
+    makers = [tls_stores, kafka_records, kafka_client, kafka_frames, zk_texts, zk_logins, acl_nodes, link_input, http_request, config_files, coordinator_files, coordinator_client,
               snapshot_stream, zab_messages, coordinator_leader, coordinator_learner, observer_master, broker_client, broker_files, broker_records,
               share_records, sasl_logins, journal_files]
     corpora = {maker.__name__: maker() for maker in makers} | TEXTS

@@ -38,6 +38,7 @@ ALL_ACLS = dict(resource_type_filter=1, resource_name_filter=None, pattern_type_
 AUTHORIZER = ["authorizer.class.name=kafka.security.authorizer.AclAuthorizer", "super.users=User:ANONYMOUS"]
 FEATURES = ["millrace.new.cluster.features=true", "share.coordinator.state.topic.num.partitions=1",
             "share.coordinator.state.topic.replication.factor=1", "share.coordinator.state.topic.min.isr=1"]
+LINKS = ["password.encoder.secret=stored-formats"]
 GROUP_RESOURCE = 32
 
 
@@ -51,7 +52,8 @@ class Servers:
         self.coordinator = Server([binaries / "millrace-coordinator"], root / "coordinator", root / "coordinator/data",
                                   ["tickTime=250", "snapCount=100", "preAllocSize=64"])
         self.broker = Broker([binaries / "millrace-broker"], root / "broker", self.coordinator.address, 0,
-                             [*BROKER_SETTINGS, *settings] + (AUTHORIZER if number >= 2 else []) + (USE_JOURNAL if number >= 3 else []))
+                             [*BROKER_SETTINGS, *settings] + (AUTHORIZER if number >= 2 else []) + (USE_JOURNAL if number >= 3 else []) +
+                             (LINKS if number >= 6 else []))
 
     def __enter__(self):
         with contextlib.ExitStack() as undo:
@@ -89,6 +91,10 @@ class Servers:
         shown = subprocess.run([self.binaries / "kafka-features.sh", "--bootstrap-server", self.broker.address, "describe"], text=True,
                                capture_output=True, timeout=30, check=True).stdout
         return {name: int(level) for name, level in re.findall(r"Feature: (\S+).*FinalizedVersionLevel: ([1-9])", shown)}
+
+    def link(self, *words):
+        return subprocess.run([self.binaries / "millrace", "link", *words, "--bootstrap-server", self.broker.address], text=True,
+                              capture_output=True, timeout=30, check=True).stdout
 
     def kcat(self, *words, lines=None):
         return subprocess.run(["kcat", "-b", self.broker.address, *words], input=lines, text=True, capture_output=True, timeout=30,
@@ -185,6 +191,31 @@ def fill_format_4(servers):
     assert holds_within(lambda: values_of(servers.call("OffsetFetch", 5, group_id="modern", topics=None), "committed_offset"))
 
 
+def fill_format_6(servers):
+    """A paused link with a secret, one mirror topic and one that was failed over."""
+    with Servers(servers.binaries, servers.root / "source", 1) as source:
+        for topic in ("mirrored", "taken"):
+            source.create(topic)
+            source.produce(topic, range(10), "-X", "transactional.id=copied")
+        secret = servers.root / "source.properties"
+        secret.write_text("ssl.key.password=unused\n")
+        servers.link("create", "old", "--source", source.broker.address, "--topics", "mirrored|taken", "--source-config", secret)
+        servers.link("status", "old", "--wait")
+        servers.link("pause", "old")
+    servers.link("failover", "old", "--topics", "taken")
+    servers.produce("taken", range(10, 20), "-X", "enable.idempotence=true")
+
+
+def check_links(checks, what, servers):
+    (link,) = json.loads(servers.link("status", "--json", "--partitions"))["links"]
+    checks.equal(f"{what}: the link", (link["name"], link["state"], link["problems"]), ("old", "paused", []))
+    checks.equal(f"{what}: its topics", [(topic["name"], topic["state"], topic["partitions"][0]["cut_over_offset"])
+                                         for topic in link["topics"]], [("mirrored", "paused", None), ("taken", "failed-over", 11)])
+    servers.link("failover", "old")
+    servers.produce("mirrored", range(10), "-X", "enable.idempotence=true")
+    checks.equal(f"{what}: the mirror can be failed over", len(servers.records("mirrored")), 20)
+
+
 def queued_offsets(servers):
     """Acquires the records that the queue has yet to deliver."""
     def deliverable():
@@ -266,6 +297,8 @@ def record(binaries, number, scratch):
                     fill_format_2(servers)
                 if number >= 4:
                     fill_format_4(servers)
+                if number >= 6:
+                    fill_format_6(servers)
                 synced_part = fill_journal(servers) if number >= 3 else None
                 assert holds_within(lambda: read_all(servers) == read_all(servers))
                 (servers.root / "expected.json").write_text(json.dumps(read_all(servers), indent=1))
@@ -289,6 +322,8 @@ def check(checks, binaries, number, root):
             checks.equal(f"{what}: the queue goes on", queued_offsets(servers), [3, 5, 6, 7, 8, 9])
         else:
             checks.equal(f"{what}: no feature level is raised", servers.levels(), {})
+        if number >= 6:
+            check_links(checks, what, servers)
         log = servers.broker.log_text(1 << 30)
         checks.check(f"{what}: the broker reads its history and sees no restore", "history" not in log and "restored to" not in log, log)
         servers.produce("plain", range(10), "-X", "enable.idempotence=true")

@@ -1,4 +1,4 @@
-#include "broker/link/link_manager.h"
+#include "broker/link/link_control.h"
 
 #include <fmt/format.h>
 
@@ -20,7 +20,7 @@ constexpr Duration kCheckTimeMax = 15s;
 
 }  // namespace
 
-LinkManager::LinkManager(const Parts& parts)
+LinkControl::LinkControl(const Parts& parts)
     : x_sources(parts.sources),
       x_reports(parts.services, parts.peers),
       x_brokers(api::with_timeouts(parts.peers, kCommitTimeout), "link-offsets"),
@@ -29,12 +29,12 @@ LinkManager::LinkManager(const Parts& parts)
     links_changed();
 }
 
-LinkManager::~LinkManager() {
+LinkControl::~LinkControl() {
     x_controls.runtime.loop.cancel(x_timer);
 }
 
 // A runner may be calling, so none is destroyed here.
-void LinkManager::links_changed() {
+void LinkControl::links_changed() {
     for (auto& [name, running] : x_running) {
         const auto link = x_sources.all().find(name);
         if (link != x_sources.all().end() && link->second.generation == running.generation) {
@@ -44,7 +44,7 @@ void LinkManager::links_changed() {
     poll_in({});
 }
 
-void LinkManager::follow_links() {
+void LinkControl::follow_links() {
     std::erase_if(x_running, [this](const auto& entry) {
         const auto link = x_sources.all().find(entry.first);
         return link == x_sources.all().end() || link->second.generation != entry.second.generation;
@@ -65,7 +65,7 @@ void LinkManager::follow_links() {
     }
 }
 
-void LinkManager::renew_secrets(const std::string& name, const LinkRecord& record) {
+void LinkControl::renew_secrets(const std::string& name, const LinkRecord& record) {
     const Config& config = x_controls.services.config.in_force();
     const auto plain = decrypt_secrets(config, record.settings);
     const auto renewed = plain ? encrypt_secrets(config, plain->values) : fail(plain.error());
@@ -88,7 +88,7 @@ void LinkManager::renew_secrets(const std::string& name, const LinkRecord& recor
     });
 }
 
-void LinkManager::poll_in(Duration pause) {
+void LinkControl::poll_in(Duration pause) {
     runtime::Loop& loop = x_controls.runtime.loop;
     const Instant due = std::max(loop.now() + pause, x_polled_at + kAwaitedPollInterval);
     if (due >= x_poll_due) {
@@ -101,7 +101,7 @@ void LinkManager::poll_in(Duration pause) {
     }
 }
 
-void LinkManager::poll() {
+void LinkControl::poll() {
     x_is_polling = true;
     x_poll_due = Instant{Duration::max()};
     const auto take = [this, waiting = std::exchange(x_waiting, {})] {
@@ -130,12 +130,12 @@ void LinkManager::poll() {
     }
 }
 
-void LinkManager::with_reports(std::function<void()> then) {
+void LinkControl::with_reports(std::function<void()> then) {
     x_waiting.push_back(std::move(then));
     poll_in({});
 }
 
-Result<LinkRunner*> LinkManager::runner_of(const std::string& name) const {
+Result<LinkRunner*> LinkControl::runner_of(const std::string& name) const {
     const auto found = x_running.find(name);
     if (found == x_running.end()) {
         return fail(Errc::not_found, fmt::format("there is no link {:.100}", name));
@@ -143,7 +143,7 @@ Result<LinkRunner*> LinkManager::runner_of(const std::string& name) const {
     return found->second.runner.get();
 }
 
-void LinkManager::alter(const kafka::AlterLinkRequest& request, const Outcome& then) {
+void LinkControl::alter(const kafka::AlterLinkRequest& request, const Outcome& then) {
     const auto action = static_cast<kafka::LinkAction>(request.action);
     if (action == kafka::LinkAction::create || action == kafka::LinkAction::update) {
         x_setup.run(request, then);
@@ -162,7 +162,7 @@ void LinkManager::alter(const kafka::AlterLinkRequest& request, const Outcome& t
     });
 }
 
-std::vector<LinkStatus> LinkManager::snapshot(bool with_partitions) const {
+std::vector<LinkStatus> LinkControl::snapshot(bool with_partitions) const {
     std::vector<LinkStatus> links;
     links.reserve(x_running.size());
     for (const auto& [name, running] : x_running) {
@@ -171,7 +171,7 @@ std::vector<LinkStatus> LinkManager::snapshot(bool with_partitions) const {
     return links;
 }
 
-void LinkManager::describe(const kafka::DescribeLinksRequest& request,
+void LinkControl::describe(const kafka::DescribeLinksRequest& request,
                            const std::function<void(Result<std::vector<LinkStatus>>)>& then) {
     with_reports([this, request, then] {
         const auto named = runner_of(request.name);
@@ -186,7 +186,7 @@ void LinkManager::describe(const kafka::DescribeLinksRequest& request,
     });
 }
 
-void LinkManager::add_findings(std::vector<LinkStatus> links,
+void LinkControl::add_findings(std::vector<LinkStatus> links,
                                const std::function<void(Result<std::vector<LinkStatus>>)>& then) {
     const auto all = std::make_shared<std::vector<LinkStatus>>(std::move(links));
     runtime::Loop& loop = x_controls.runtime.loop;

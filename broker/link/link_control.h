@@ -11,9 +11,9 @@
 
 namespace millrace::broker::link {
 
-class LinkManager {
+class LinkControl {
  public:
-    // They outlive the manager.
+    // They outlive this object.
     struct Parts {
         api::Peers peers;
         api::Services& services;
@@ -24,13 +24,13 @@ class LinkManager {
         std::function<void(const std::string& topic)> check_epoch_floor;
     };
 
-    explicit LinkManager(const Parts& parts);
-    ~LinkManager();
-    LinkManager(const LinkManager&) = delete;
-    LinkManager& operator=(const LinkManager&) = delete;
+    explicit LinkControl(const Parts& parts);
+    ~LinkControl();
+    LinkControl(const LinkControl&) = delete;
+    LinkControl& operator=(const LinkControl&) = delete;
 
     void links_changed();
-    // Both drop `then` if the manager is destroyed before.
+    // Both drop `then` if this object is destroyed before.
     void alter(const kafka::AlterLinkRequest& request, const Outcome& then);
     void describe(const kafka::DescribeLinksRequest& request,
                   const std::function<void(Result<std::vector<LinkStatus>>)>& then);

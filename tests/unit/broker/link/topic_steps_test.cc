@@ -1,0 +1,157 @@
+#include <catch2/catch.hpp>
+
+#include "broker/link/drain_watch.h"
+#include "broker/link/topic_status.h"
+
+namespace millrace::broker::link::topic_steps_test {
+namespace {
+
+using mirror::MirrorRecord;
+using mirror::Phase;
+using mirror::StopCause;
+
+// A topic of two partitions whose leaders have caught up.
+struct Reported {
+    TopicFacts facts() const {
+        TopicFacts facts{
+            .highest_epoch = local_epoch, .source_epoch = source_epoch, .now_millis = 5};
+        for (const PartitionReport& report : reports) {
+            facts.partitions.push_back({report.index, &report, report.high_watermark,
+                                        report.source_end_offset, report.source_age_ms,
+                                        report.lag_ms});
+        }
+        return facts;
+    }
+    void stop(StopCause cause, std::int64_t first, std::int64_t end) {
+        reports[1].stop_cause = std::to_underlying(cause);
+        reports[1].stop_first = first;
+        reports[1].stop_end = end;
+    }
+    LinkStatus::Topic status(const TopicSurroundings& around) const {
+        return topic_status("orders", record, facts(), around);
+    }
+
+    static PartitionReport caught_up(std::int32_t index) {
+        return {.index = index,
+                .high_watermark = 30,
+                .is_done = true,
+                .source_end_offset = 30,
+                .source_age_ms = 10,
+                .lag_ms = 10,
+                .copied_end = 30,
+                .copied_epoch = 4};
+    }
+
+    MirrorRecord record{.link = "old", .epoch_floor = 10'004};
+    std::int32_t local_epoch = 10'006;
+    std::int32_t source_epoch = 4;
+    std::array<PartitionReport, 2> reports{caught_up(0), caught_up(1)};
+};
+
+TEST_CASE("The floor stays above the source's epochs and close below the local ones") {
+    Reported topic;
+    REQUIRE_FALSE(routine_step(topic.record, topic.facts()));
+    topic.source_epoch = 6000;
+    REQUIRE(routine_step(topic.record, topic.facts()).value().epoch_floor == 16'000);
+    topic.local_epoch = 30'000;
+    REQUIRE(routine_step(topic.record, topic.facts()).value().epoch_floor == 30'000);
+}
+
+TEST_CASE("A cut-over waits for every leader in each phase, and for the groups at its end") {
+    Reported topic;
+    topic.reports[1].source_end_offset = 44;
+    topic.record = begin_cut_over(topic.record, topic.facts(), true).value();
+    REQUIRE(topic.record.epoch_floor == 20'006);
+    topic.reports[0].is_done = false;
+    REQUIRE_FALSE(routine_step(topic.record, topic.facts()));
+    topic.reports[0].is_done = true;
+    topic.reports[0].open_transactions = {{9, 25}};
+    topic.record = routine_step(topic.record, topic.facts()).value();
+    REQUIRE(topic.record.phase == Phase::sealing);
+    REQUIRE_FALSE(routine_step(topic.record, topic.facts()));
+    topic.reports[1].copied_end = 28;
+    REQUIRE(group_limits(topic.record, topic.facts()) ==
+            std::map<std::int32_t, std::int64_t>{{0, 30}, {1, 28}});
+    topic.record = after_group_limits(topic.record, topic.facts());
+    REQUIRE(topic.record.cut_overs.at(0).aborted == std::vector<mirror::OpenTransaction>{{9, 25}});
+    REQUIRE(topic.record.cut_overs.at(1) == mirror::CutOver{28, 4, 44, 10});
+    REQUIRE_FALSE(begin_cut_over(topic.record, topic.facts(), true));
+
+    const LinkRecord link;
+    REQUIRE(topic.status({.link = link, .broker_behind = 2}).waiting_for ==
+            "broker 2 to accept writes");
+    REQUIRE(topic.status({.link = link}).state == "failed-over");
+}
+
+TEST_CASE("Only the stops that the source could hide later are stored") {
+    Reported topic;
+    topic.stop(StopCause::topic_deleted, -1, -1);
+    REQUIRE_FALSE(routine_step(topic.record, topic.facts()));
+    topic.stop(StopCause::diverged, 20, 30);
+    REQUIRE(routine_step(topic.record, topic.facts()).value().stops.at(1).first == 20);
+}
+
+TEST_CASE("A remedy applies only to its own cause, and the topic reopens in a new epoch") {
+    Reported topic;
+    topic.stop(StopCause::diverged, 20, 30);
+    REQUIRE_FALSE(resume(topic.record, topic.facts(), kafka::LinkRemedy::skip_lost));
+    REQUIRE_FALSE(resume(topic.record, topic.facts(), kafka::LinkRemedy::accept_gaps));
+    REQUIRE(resume(topic.record, topic.facts(), kafka::LinkRemedy::none).value().rewinds.empty());
+    topic.record = resume(topic.record, topic.facts(), kafka::LinkRemedy::set_aside_tail).value();
+    REQUIRE(topic.record.rewinds == std::map<std::int32_t, mirror::Rewind>{{1, {20}}});
+    REQUIRE_FALSE(group_limits(topic.record, topic.facts()));
+    topic.record = routine_step(topic.record, topic.facts()).value();
+    REQUIRE(topic.record.role() == log::MirrorRole::closed);
+    REQUIRE(topic.record.epoch_floor == 10'007);
+    REQUIRE(group_limits(topic.record, topic.facts()).value().size() == 1);
+    REQUIRE(after_group_limits(topic.record, topic.facts()).phase == Phase::mirroring);
+}
+
+TEST_CASE("A lag is unknown while the source's end is old, or the link is paused or stopped") {
+    Reported topic;
+    LinkRecord link;
+    topic.reports[0].source_end_offset = 37;
+    REQUIRE(topic.status({.link = link}).lag_records == 7);
+    const int accident = GENERATE(0, 1, 2, 3);
+    link.is_paused = accident == 0;
+    topic.reports[1].source_age_ms = accident == 1 ? 6000 : 10;
+    topic.reports[1].problem = accident == 2 ? "no connection" : "";
+    topic.stop(accident == 3 ? StopCause::range_lost : StopCause::none, 30, 50);
+    REQUIRE(topic.status({.link = link}).lag_records == -1);
+}
+
+TEST_CASE("A promotion needs a quiet source, no open transaction and a whole copy") {
+    const kafka::TopicPartition id{"orders", kafka::PartitionId(0)};
+    DrainWatch watch;
+    DrainWatch::Look look{{{id, 30}}, 1, {{id, 30}}, {{id, 30}}};
+    const auto see = [&](Duration at) {
+        return watch.see(look, Instant{at}, Instant{at}, 3s).value_or("nothing");
+    };
+    REQUIRE(see(0s) != "nothing");
+    REQUIRE(see(2s) != "nothing");
+    SECTION("all is well") {
+        REQUIRE(see(3s) == "nothing");
+    }
+    SECTION("a record or a commit starts the quiet time again") {
+        look = GENERATE_COPY(DrainWatch::Look{{{id, 31}}, 1, {{id, 31}}, {{id, 31}}},
+                             DrainWatch::Look{{{id, 30}}, 2, {{id, 30}}, {{id, 30}}});
+        REQUIRE_THAT(see(3s), Catch::Contains("at the source to stop"));
+        REQUIRE(see(5s) != "nothing");
+        REQUIRE(see(6s) == "nothing");
+    }
+    SECTION("a transaction is open") {
+        look.stable[id] = 29;
+        REQUIRE_THAT(see(9s), Catch::Contains("transaction"));
+    }
+    SECTION("the copy is behind") {
+        look.copied[id] = 29;
+        REQUIRE_THAT(see(9s), Catch::Contains("offset 29 of 30"));
+    }
+    SECTION("a look has failed") {
+        watch.forget();
+        REQUIRE(see(9s) != "nothing");
+    }
+}
+
+}  // namespace
+}  // namespace millrace::broker::link::topic_steps_test
