@@ -8,6 +8,7 @@
 #include "lib/base/log.h"
 #include "lib/tls/chain_rules.h"
 #include "lib/tls/engine.h"
+#include "lib/tls/key_store.h"
 #include "lib/tls/openssl_context.h"
 #include "lib/tls/trust_store.h"
 
@@ -47,6 +48,12 @@ Result<std::vector<OwnedCertificate>> trusted_in(BytesView content, const Store&
         return fail(Errc::invalid_argument, "it holds no certificate");
     }
     return trusted;
+}
+
+std::string text_in(BIO* memory) {
+    char* text = nullptr;
+    const long size = BIO_get_mem_data(memory, &text);
+    return std::string(text, static_cast<std::size_t>(size));
 }
 
 // The suites of each version of TLS, as lists for OpenSSL. An empty one turns its version off.
@@ -190,9 +197,27 @@ Result<std::string> read_trusted_as_pem(runtime::FileSystem& files, const Store&
     for (const auto& certificate : TRY(about("trust store", store, trusted_in(content, store)))) {
         PEM_write_bio_X509(output.get(), certificate.get());
     }
-    char* text = nullptr;
-    const long size = BIO_get_mem_data(output.get(), &text);
-    return std::string(text, static_cast<std::size_t>(size));
+    return text_in(output.get());
+}
+
+Result<PemKey> read_key_as_pem(runtime::FileSystem& files, const Store& store,
+                               const std::optional<std::string>& key_password) {
+    const Bytes content = TRY(about("key store", store, content_of(files, store)));
+    const auto keys =
+        TRY(about("key store", store, read_store(content, {store.password, key_password, true})))
+            .keys;
+    const Owned<BIO, BIO_free> key(BIO_new(BIO_s_secmem()));
+    if (keys.empty() || PEM_write_bio_PrivateKey(key.get(), keys.front().key.get(), nullptr,
+                                                 nullptr, 0, nullptr, nullptr) != 1) {
+        return about<PemKey>("key store", store,
+                             fail(Errc::invalid_argument, "it holds no usable private key"));
+    }
+    const Owned<BIO, BIO_free> chain(BIO_new(BIO_s_mem()));
+    for (const OwnedCertificate& certificate : keys.front().chain) {
+        PEM_write_bio_X509(chain.get(), certificate.get());
+    }
+    return PemKey{text_in(key.get()), text_in(chain.get()),
+                  describe(keys.front().chain.front().get()).subject, keys.size()};
 }
 
 Result<StoreFiles> StoreFiles::read(runtime::FileSystem& files, const Settings& settings) {
