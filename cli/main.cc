@@ -36,6 +36,7 @@ constexpr std::array kCommands{
     Row{"down", "", "Stop the cluster that `up` started.", local_down},
     Row{"console", "", "Serve a web console for a cluster.", web_console},
     Row{"rebalance", "", "Balance partitions across brokers, or drain brokers.", rebalance_cluster},
+    Row{"link", "", "Copy topics from another cluster, with their offsets.", cluster_link},
     Row{"verify", "", "Check the files of a stopped broker or coordinator.", verify_files},
     Row{"recover", "", "Replay the journal of a broker that has crashed.", recover_directories},
     Row{"kubectl-millrace", "", "Inspect and operate clusters on Kubernetes.", kubectl_plugin},

@@ -49,6 +49,7 @@ int kafka_storage(const Invocation& invocation);
 int delegation_tokens(const Invocation& invocation);
 int streams_reset(const Invocation& invocation);
 int rebalance_cluster(const Invocation& invocation);
+int cluster_link(const Invocation& invocation);
 Result<int> kafka_server_start(const Invocation& invocation);
 int kafka_server_stop(const Invocation& invocation);
 Result<int> zookeeper_server_start(const Invocation& invocation);

@@ -347,6 +347,11 @@ Duration millis_of(const Config& properties, std::string_view key) {
     return std::chrono::milliseconds(std::min(properties.int64(key), kMillisMax));
 }
 
+Result<Config> unchecked_properties(const std::string& file) {
+    constexpr std::array kAnyKey{ConfigFamily{.prefix = "", .doc = ""}};
+    return Config::build({.keys = {}, .families = kAnyKey}, TRY(layers_of({.file = file})));
+}
+
 Result<Config> client_properties(ClientKind kind, const PropertySources& sources) {
     const std::vector<ConfigSource> layers = TRY(layers_of(sources));
     const std::vector<ConfigKey> keys = keys_of(kind);

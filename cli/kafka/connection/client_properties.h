@@ -24,6 +24,10 @@ struct PropertySources {
 // of the client's are told on standard error and left out: files of real clients carry keys of others.
 Result<Config> client_properties(ClientKind kind, const PropertySources& sources);
 
+// Every entry of a file, whatever its key, with config providers resolved. The warnings are about
+// the spelling of values. Errors: those of reading the file and of its providers.
+Result<Config> unchecked_properties(const std::string& file);
+
 // Whether the value of the key comes from the command line. What was typed is an order, while a file
 // usually belongs to an application.
 bool is_typed(const Config& properties, const PropertySources& sources, const std::string& key);

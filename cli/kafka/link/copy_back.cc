@@ -1,0 +1,322 @@
+#include "cli/kafka/link/copy_back.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <set>
+
+#include "cli/frame/progress.h"
+#include "cli/kafka/admin/admin_tool.h"
+#include "cli/kafka/link/copy_back_groups.h"
+#include "cli/kafka/link/copy_back_peer.h"
+#include "lib/base/collections.h"
+#include "lib/base/unicode.h"
+#include "lib/java/java_pattern.h"
+
+namespace millrace::cli {
+namespace {
+
+using TopicMetadata = kafka::MetadataResponse::Topic;
+
+constexpr int kAttemptsMax = 10;  // in a row without progress
+// It also gives a request that was lost with its connection time to arrive.
+constexpr Duration kAttemptPause = 1s;
+constexpr Duration kReportPause = 2s;
+
+const TopicMetadata* topic_in(const kafka::MetadataResponse& metadata, const std::string& name) {
+    return find_by(metadata.topics, name, &TopicMetadata::name);
+}
+
+Status add_partitions(const LinkView::Topic& topic, const TopicMetadata* here,
+                      const TopicMetadata* source, std::vector<ReturningPartition>& all) {
+    if (topic.state == kafka::link_state::kFailedOver) {
+        return invalid(
+            "it was failed over, so the source may have records that this cluster lacks, and "
+            "Apache Kafka cannot drop them. To a source that runs Millrace, create a link there "
+            "with --reverse");
+    }
+    if (topic.state != kafka::link_state::kPromoted) {
+        return invalid("its cut-over is not complete");
+    }
+    if (here == nullptr || here->partitions.empty()) {
+        return invalid("this cluster does not describe it");
+    }
+    if (source == nullptr || source->partitions.empty()) {
+        return invalid("the source does not have it, or does not let this user describe it");
+    }
+    if (!topic.source_topic_id.is_zero() && source->topic_id != topic.source_topic_id) {
+        return invalid("it was deleted and created again at the source");
+    }
+    if (source->partitions.size() < here->partitions.size()) {
+        return invalid(
+            "it has {} partitions here and {} at the source; add the others there with "
+            "kafka-topics.sh --alter",
+            here->partitions.size(), source->partitions.size());
+    }
+    for (std::int32_t index = 0; index < std::ssize(here->partitions); ++index) {
+        // A partition that was added after the cut-over has no offset of one.
+        const auto* const known =
+            find_by(topic.partitions, index, &LinkView::Topic::Partition::index);
+        CutOver cut{.id_base = producer_id_base(topic.topic_id)};
+        if (known != nullptr && known->cut_over_offset > 0) {
+            cut.offset = known->cut_over_offset;
+            cut.epoch = known->cut_over_epoch;
+        }
+        all.push_back({{topic.name, kafka::PartitionId(index)}, cut});
+    }
+    return {};
+}
+
+std::string link_setting_of(const LinkView& link, std::string_view name) {
+    const auto* const setting = find_by(link.settings, name, &kafka::LinkSetting::name);
+    return setting == nullptr ? "" : setting->value.value_or("");
+}
+
+// The brokers do not hand out the link's secrets, so the login comes from the user's file.
+Result<std::unique_ptr<kafka::ClusterClient>> connect_source(EventRunner& runner,
+                                                             const LinkView& link,
+                                                             const LinkTask& task) {
+    const std::string protocol = link_setting_of(link, "security.protocol");
+    if (task.source.empty() && task.source_config.empty() && protocol.starts_with('S')) {
+        return invalid("the source takes {}; give its client properties with --source-config",
+                       protocol);
+    }
+    const Config properties =
+        TRY(client_properties(ClientKind::admin, {.file = task.source_config}));
+    std::string addresses = task.source;
+    if (addresses.empty()) {
+        addresses = properties.has("bootstrap.servers")
+                        ? properties.text("bootstrap.servers")
+                        : link_setting_of(link, kafka::link_setting::kSource);
+    }
+    auto endpoints = TRY(with_context("the source", parse_bootstrap(addresses)));
+    kafka::ClusterClientOptions options = TRY(cluster_options(properties));
+    runner.when_slow(
+        fmt::format("No answer from the source at {} yet.", unicode::visible(addresses)));
+    return std::make_unique<kafka::ClusterClient>(runner.loop(), runner.network(),
+                                                  std::move(endpoints), std::move(options));
+}
+
+void warn_of_other_topics(const LinkView& link, const kafka::MetadataResponse& here) {
+    const auto linked = to_set<std::string>(link.topics, &LinkView::Topic::name);
+    std::vector<std::string> others;
+    for (const TopicMetadata& topic : here.topics) {
+        if (!topic.is_internal && topic.name && !linked.contains(*topic.name)) {
+            others.push_back(*topic.name);
+        }
+    }
+    if (!others.empty()) {
+        std::ranges::sort(others);
+        fmt::print(stderr, "WARNING: topics that did not come by this link are not copied: {}\n",
+                   some_names(others));
+    }
+}
+
+// Copies the records of partitions, one after the other.
+class RecordCopier {
+ public:
+    RecordCopier(EventRunner& runner, CopyPeer& here, CopyPeer& source)
+        : x_runner(runner), x_here(here), x_source(source) {}
+
+    // Checks that the partition can go back, without writing. Returns where its copy will end.
+    Result<std::int64_t> inspect(const ReturningPartition& partition) {
+        CopyPosition position = TRY(locate(partition));
+        const std::int64_t end = TRY(x_here.stable_end(partition.at));
+        if (position.offset > end) {
+            return invalid("the source ends at offset {}, and this cluster already at {}",
+                           position.offset, end);
+        }
+        x_total += end - position.offset;
+        TRY(plan_gap(position, TRY(x_here.log_start(partition.at))));
+        return end;
+    }
+
+    // After a write with an unknown outcome, the source's log says where to go on.
+    Status copy(const ReturningPartition& partition, std::int64_t end) {
+        for (int attempts = 1;; ++attempts) {
+            const std::int64_t before = x_records + x_fillers;
+            Status copied = copy_from(partition, TRY(locate(partition)), end);
+            attempts = x_records + x_fillers > before ? 1 : attempts;
+            if (copied || copied.error().code != Errc::timed_out || attempts == kAttemptsMax) {
+                return copied;
+            }
+            fmt::print(stderr, "{}: {}; trying again\n", partition.at.to_string(),
+                       unicode::visible(copied.error().message));
+            x_runner.run_until([] { return false; }, kAttemptPause);
+        }
+    }
+
+    std::int64_t total() const { return x_total; }
+    std::int64_t records() const { return x_records; }
+    std::int64_t fillers() const { return x_fillers; }
+
+ private:
+    Result<CopyPosition> locate(const ReturningPartition& partition) {
+        return resume_position(
+            partition.cut,
+            TRY(with_context("the source", x_source.tail(partition.at, partition.cut))));
+    }
+
+    Result<std::vector<CopyStep>> next_steps(const ReturningPartition& partition,
+                                             CopyPosition& position, std::int64_t end) {
+        const Result<FetchedLog> log = x_here.fetch_committed(partition.at, position.offset);
+        if (log) {
+            return plan_copy(partition.cut, position, *log, end);
+        }
+        if (log.error().code != Errc::not_found) {
+            return fail(log.error());
+        }
+        const std::int64_t start = std::min(TRY(x_here.log_start(partition.at)), end);
+        if (start > position.offset) {
+            fmt::print(stderr,
+                       "WARNING: {}: the offsets {} to {} are deleted here, and stay empty\n",
+                       partition.at.to_string(), position.offset, start - 1);
+        }
+        return plan_gap(position, start);
+    }
+
+    Status copy_from(const ReturningPartition& partition, CopyPosition position, std::int64_t end) {
+        while (position.offset < end) {
+            const std::vector<CopyStep> steps = TRY(next_steps(partition, position, end));
+            if (steps.empty()) {
+                return fail(
+                    Errc::timed_out,
+                    fmt::format("this cluster returns nothing at offset {}", position.offset));
+            }
+            for (const CopyStep& step : steps) {
+                report();
+                TRY(x_source.write(partition.at, partition.cut, step));
+                (step.batch.empty() ? x_fillers : x_records) += step.count;
+            }
+        }
+        return {};
+    }
+
+    void report() {
+        const Instant now = x_runner.loop().now();
+        const std::int64_t done = x_records + x_fillers;
+        if (done == 0) {
+            x_began = x_reported = now;
+        } else if (now - x_reported >= kReportPause) {
+            x_reported = now;
+            const double taken = seconds_of(now - x_began);
+            const double left =
+                taken * static_cast<double>(x_total - done) / static_cast<double>(done);
+            fmt::print(stderr, "{:6.1f} s  {} of {} offsets copied, time left {}\n", taken, done,
+                       x_total, time_span_text(static_cast<std::int64_t>(left * 1000)));
+        }
+    }
+
+    EventRunner& x_runner;
+    CopyPeer& x_here;
+    CopyPeer& x_source;
+    std::int64_t x_total = 0;  // offsets that were missing when the partitions were inspected
+    std::int64_t x_records = 0;
+    std::int64_t x_fillers = 0;
+    Instant x_began;
+    Instant x_reported;
+};
+
+Result<CopiedEnds> inspect_all(RecordCopier& copier,
+                               std::span<const ReturningPartition> partitions) {
+    CopiedEnds ends;
+    for (const ReturningPartition& partition : partitions) {
+        const Result<std::int64_t> end = copier.inspect(partition);
+        if (end) {
+            ends[partition.at] = *end;
+        } else if (end.error().code == Errc::timed_out) {
+            return invalid("{}: {}", partition.at.to_string(), end.error().message);
+        } else {
+            fmt::print(stderr, "{}: {}\n", partition.at.to_string(),
+                       unicode::visible(end.error().message));
+        }
+    }
+    if (ends.size() < partitions.size()) {
+        return invalid("{} cannot go back, so nothing was written; --topics chooses other topics",
+                       counted(std::ssize(partitions) - std::ssize(ends), "partition"));
+    }
+    return ends;
+}
+
+Status check_all_copied(CopyPeer& here, const CopiedEnds& ends) {
+    std::vector<std::string> growing_partitions;
+    for (const auto& [at, end] : ends) {
+        if (TRY(with_context(at.to_string(), here.high_watermark(at))) > end) {
+            growing_partitions.push_back(at.to_string());
+        }
+    }
+    if (!growing_partitions.empty()) {
+        return invalid(
+            "this cluster has newer records or open transactions in {}. Stop the producers here, "
+            "and repeat the command; the offsets of groups are copied then",
+            some_names(growing_partitions));
+    }
+    return {};
+}
+
+}  // namespace
+
+Result<std::vector<ReturningPartition>> returning_partitions(
+    const LinkView& link, const std::string& pattern, const kafka::MetadataResponse& here,
+    const kafka::MetadataResponse& source) {
+    if (source.cluster_id != link.source_cluster_id) {
+        return invalid("link {} has copied from the cluster {}, but that address belongs to {}",
+                       link.name, link.source_cluster_id,
+                       source.cluster_id.value_or("a cluster without an id"));
+    }
+    const kafka::JavaPattern filter = TRY(kafka::topic_filter(pattern.empty() ? ".*" : pattern));
+    // As for the brokers, the name of a topic means only that topic, although it may have dots.
+    const bool is_name = find_by(link.topics, pattern, &LinkView::Topic::name) != nullptr;
+    std::vector<ReturningPartition> all;
+    for (const LinkView::Topic& topic : link.topics) {
+        // Nothing has been written here to a topic that is still a mirror.
+        const bool is_mirror = topic.state == kafka::link_state::kMirroring ||
+                               topic.state == kafka::link_state::kPaused ||
+                               topic.state == kafka::link_state::kStopped;
+        if (!is_mirror && (is_name ? topic.name == pattern : TRY(filter.matches(topic.name)))) {
+            TRY(with_context(fmt::format("topic {} cannot go back", topic.name),
+                             add_partitions(topic, topic_in(here, topic.name),
+                                            topic_in(source, topic.name), all)));
+        }
+    }
+    if (all.empty()) {
+        return invalid("link {} has no promoted topic{}", link.name,
+                       pattern.empty() ? "" : " that matches --topics");
+    }
+    return all;
+}
+
+Status copy_back(AdminSession& session, const LinkView& link, const LinkTask& task) {
+    EventRunner& runner = session.runner();
+    const kafka::MetadataResponse local = TRY(session.metadata());
+    const auto client = TRY(connect_source(runner, link, task));
+    const auto remote = TRY(with_context("the source", fetch_metadata(runner, *client, {})));
+    runner.when_slow("");
+    const auto partitions = TRY(returning_partitions(link, task.topics, local, remote));
+    if (task.topics.empty()) {
+        warn_of_other_topics(link, local);
+    }
+    CopyPeer here(runner, session.cluster());
+    CopyPeer source(runner, *client);
+    RecordCopier copier(runner, here, source);
+    const CopiedEnds ends = TRY(inspect_all(copier, partitions));
+    print_flushed("Copying {} of {} back. No other producer may write to them at the source.\n",
+                  counted(copier.total(), "offset"), counted(std::ssize(partitions), "partition"));
+    for (const ReturningPartition& partition : partitions) {
+        TRY(with_context(partition.at.to_string(), copier.copy(partition, ends.at(partition.at))));
+    }
+    print_flushed("Copied {}, and filled {} with markers.\n", counted(copier.records(), "record"),
+                  counted(copier.fillers(), "other offset"));
+    if (source.has_replaced_timestamps()) {
+        fmt::print(
+            stderr,
+            "WARNING: topics with message.timestamp.type=LogAppendTime have given the records "
+            "new timestamps\n");
+    }
+    TRY(check_all_copied(here, ends));
+    TRY(copy_groups_back(session, source, ends));
+    fmt::print("The source is up to date. Restart the clients with its address.\n");
+    return {};
+}
+
+}  // namespace millrace::cli

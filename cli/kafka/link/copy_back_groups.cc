@@ -1,0 +1,164 @@
+#include "cli/kafka/link/copy_back_groups.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "cli/kafka/admin/admin_tool.h"
+#include "cli/kafka/admin/group_admin.h"
+#include "cli/kafka/link/link_text.h"
+#include "lib/base/collections.h"
+#include "lib/base/unicode.h"
+
+namespace millrace::cli {
+namespace {
+
+// The first error of a response, at its top or at one of its partitions.
+template <class Response>
+kafka::ErrorCode any_offset_error(const Response& response) {
+    for (const auto& topic : response.topics) {
+        for (const auto& partition : topic.partitions) {
+            if (partition.error_code != 0) {
+                return kafka::top_error(partition);
+            }
+        }
+    }
+    return kafka::top_error(response);
+}
+
+Result<NotedOffsets> stable_offsets(CopyPeer& cluster, const std::string& group,
+                                    const CopiedEnds& ends) {
+    const auto response =
+        TRY(cluster.ask(coordinator_of(group),
+                        kafka::OffsetFetchRequest{
+                            .group_id = group, .topics = std::nullopt, .require_stable = true},
+                        {.versions = {2, 7}, .error_of = any_offset_error}));
+    TRY(check_code(std::to_underlying(any_offset_error(response))));
+    NotedOffsets offsets;
+    for (const auto& topic : response.topics) {
+        for (const auto& partition : topic.partitions) {
+            const kafka::TopicPartition at{topic.name,
+                                           kafka::PartitionId(partition.partition_index)};
+            if (partition.committed_offset >= 0 && ends.contains(at)) {
+                offsets[at] = {partition.committed_offset, partition.metadata.value_or("")};
+            }
+        }
+    }
+    return offsets;
+}
+
+// The epoch stays -1: Java's consumer would wait in silence for this cluster's far higher one.
+Status commit_at_source(CopyPeer& source, const std::string& group, const NotedOffsets& offsets) {
+    kafka::OffsetCommitRequest request{.group_id = group};
+    for (const auto& [at, committed] : offsets) {
+        if (request.topics.empty() || request.topics.back().name != at.topic) {
+            request.topics.emplace_back().name = at.topic;
+        }
+        request.topics.back().partitions.push_back({.partition_index = at.partition.value(),
+                                                    .committed_offset = committed.offset,
+                                                    .committed_leader_epoch = -1,
+                                                    .committed_metadata = committed.metadata});
+    }
+    const kafka::ErrorCode code =
+        any_offset_error(TRY(source.ask(coordinator_of(group), std::move(request),
+                                        {.versions = {2, 9}, .error_of = any_offset_error})));
+    if (code == kafka::ErrorCode::unknown_member_id) {
+        return invalid("it has members at the source; stop them");
+    }
+    return with_context("the source", check_code(std::to_underlying(code)));
+}
+
+// During a rebalance no member has partitions, so any of them may be about to read these.
+bool reads_any(const GroupView& group, const CopiedEnds& ends) {
+    bool has_assignment = false;
+    for (const GroupMemberView& member : group.members) {
+        for (const kafka::TopicPartition& at : member.partitions) {
+            has_assignment = true;
+            if (ends.contains(at)) {
+                return true;
+            }
+        }
+    }
+    return !group.members.empty() && !has_assignment;
+}
+
+// Returns whether the group has offsets in these partitions.
+Result<bool> copy_group_back(AdminSession& session, CopyPeer& source, const std::string& group,
+                             const CopiedEnds& ends) {
+    // The members are looked at first, because the last of them commits when it leaves.
+    const bool is_active = reads_any(TRY(describe_group(session, group)), ends);
+    CopyPeer here(session.runner(), session.cluster());
+    const NotedOffsets offsets = TRY(stable_offsets(here, group, ends));
+    if (offsets.empty()) {
+        return false;
+    }
+    if (is_active) {
+        return invalid("it has members on this cluster; stop them");
+    }
+    const OffsetsToCommit wanted = offsets_to_commit(
+        offsets, TRY(with_context("the source", stable_offsets(source, group, ends))), ends);
+    if (!wanted.offsets.empty()) {
+        TRY(commit_at_source(source, group, wanted.offsets));
+    }
+    if (wanted.is_ahead_at_source) {
+        fmt::print(stderr, "WARNING: group {} has higher offsets at the source, which are kept\n",
+                   unicode::visible(group));
+    }
+    return true;
+}
+
+}  // namespace
+
+OffsetsToCommit offsets_to_commit(const NotedOffsets& here, const NotedOffsets& at_source,
+                                  const CopiedEnds& ends) {
+    OffsetsToCommit wanted;
+    for (const auto& [at, committed] : here) {
+        const std::int64_t* const end = find_value(ends, at);
+        if (end == nullptr) {
+            continue;
+        }
+        const std::int64_t offset = std::min(committed.offset, *end);
+        const NotedOffset* const present = find_value(at_source, at);
+        if (present == nullptr || present->offset < offset) {
+            wanted.offsets[at] = {offset, committed.metadata};
+        } else if (present->offset > offset) {
+            wanted.is_ahead_at_source = true;
+        }
+    }
+    return wanted;
+}
+
+Status copy_groups_back(AdminSession& session, CopyPeer& source, const CopiedEnds& ends) {
+    std::vector<std::string> copied;
+    std::vector<std::string> shared;
+    std::int64_t failures = 0;
+    for (const GroupListing& listing : TRY(list_groups(session))) {
+        if (listing.type == "Share") {
+            shared.push_back(listing.group);
+        } else if (listing.is_of_consumers()) {
+            const Result<bool> has_offsets = copy_group_back(session, source, listing.group, ends);
+            if (!has_offsets) {
+                ++failures;
+                fmt::print(stderr, "Group {} was not copied: {}\n", unicode::visible(listing.group),
+                           unicode::visible(has_offsets.error().message));
+            } else if (*has_offsets) {
+                copied.push_back(listing.group);
+            }
+        }
+    }
+    if (!shared.empty()) {
+        fmt::print(stderr, "WARNING: the positions of share groups are not copied back: {}\n",
+                   some_names(shared));
+    }
+    print_flushed("Copied the offsets of {}{}{}\n", counted(std::ssize(copied), "group"),
+                  copied.empty() ? "." : ": ", some_names(copied));
+    if (failures > 0) {
+        return fail(Errc::conflict,
+                    fmt::format("the offsets of {} are missing; repeat the command when the cause "
+                                "is gone",
+                                counted(failures, "group")));
+    }
+    return {};
+}
+
+}  // namespace millrace::cli

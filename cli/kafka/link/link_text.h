@@ -1,0 +1,36 @@
+// What `millrace link` prints about links. A figure that is not known is never shown as 0.
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "lib/kafka/links.h"
+
+namespace millrace::cli {
+
+using LinkView = kafka::DescribeLinksResponse::Link;
+
+// Whether the state of a topic or link is promoted or failed-over.
+bool is_cut_over(std::string_view state);
+
+// "1 topic", "2 topics".
+std::string counted(std::int64_t count, std::string_view noun);
+// "40 ms", "2.5 s", "3 min 20 s", "2 h 5 min"; "unknown" for a negative time.
+std::string time_span_text(std::int64_t millis);
+// The first names, separated by commas, and how many more there are.
+std::string some_names(std::span<const std::string> names);
+
+// Lag, rate and time left, in one line without a line end.
+std::string lag_text(const LinkView& link);
+// The problems of the link and of its partitions, a line each.
+std::string problems_text(const LinkView& link);
+std::string link_status_text(const LinkView& link, bool with_partitions);
+std::string links_json(std::span<const LinkView> links);
+std::string findings_text(const LinkView& link);
+// How far behind each partition of these topics was, and which transactions were aborted.
+std::string failover_text(const LinkView& link, std::span<const std::string> topics);
+
+}  // namespace millrace::cli
