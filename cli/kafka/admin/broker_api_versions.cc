@@ -9,6 +9,7 @@
 #include <ranges>
 
 #include "cli/kafka/admin/admin_tool.h"
+#include "lib/kafka/api_key.h"
 #include "lib/kafka/api_table.h"
 #include "lib/kafka/handshake.h"
 #include "lib/runtime/version.h"
@@ -69,7 +70,9 @@ std::string versions_text(const kafka::ApiVersionsResponseApiKey& offered,
 std::string api_lines(const kafka::ApiVersionsResponse& response, ToolRelease release) {
     std::map<std::int16_t, std::string> lines;
     for (const kafka::ApiInfo& api : kafka::all_apis()) {
-        lines[api.key] = fmt::format("\t{}({}): UNSUPPORTED", api.name, api.key);
+        if (!kafka::is_own_api(static_cast<kafka::ApiKey>(api.key))) {
+            lines[api.key] = fmt::format("\t{}({}): UNSUPPORTED", api.name, api.key);
+        }
     }
     for (const OtherApi& api : kOtherApis) {
         lines[api.key] = fmt::format("\t{}({}): UNSUPPORTED", api.name, api.key);

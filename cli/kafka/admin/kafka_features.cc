@@ -102,8 +102,26 @@ Result<std::pair<std::string, std::int16_t>> parse_feature(const std::string& te
     return std::pair(std::string(java::trim(name)), static_cast<std::int16_t>(*level));
 }
 
-// The levels that are the default in a release such as "4.2", "4.2.1" or "4.2-IV1".
-Result<Levels> release_levels(std::string_view version, std::string_view action) {
+Result<kafka::ApiVersionsResponse> ask_features(AdminSession& session,
+                                                const kafka::Target& broker) {
+    const kafka::ApiVersionsRequest request{
+        .client_software_name = "millrace",
+        .client_software_version = std::string(runtime::version())};
+    auto response = TRY(session.ask_since(kFirstWithFeatures, broker, request));
+    TRY(check_code(response.error_code));
+    return response;
+}
+
+Result<bool> is_raised(AdminSession& session, std::string_view name) {
+    return std::ranges::any_of(
+        TRY(ask_features(session, kafka::TheController{})).finalized_features,
+        [name](const auto& row) { return row.name == name && row.max_version_level > 0; });
+}
+
+// The levels that are the default in a release such as "4.2", "4.2.1" or "4.2-IV1". No release of
+// Kafka has links: the first link raises their level, and the way back to Kafka 3 lowers it.
+Result<Levels> release_levels(AdminSession& session, std::string_view version,
+                              std::string_view action) {
     const std::string_view rest =
         version.contains('.') ? version.substr(version.find('.') + 1) : "";
     const auto major = java::parse_int32(version.substr(0, version.find('.')));
@@ -115,7 +133,11 @@ Result<Levels> release_levels(std::string_view version, std::string_view action)
     Levels levels;
     for (const kafka::FeatureInfo& info : kafka::kFeatures) {
         const bool is_on = release >= std::pair(4, info.feature == kafka::Feature::share ? 2 : 0);
-        if (is_on || action != "upgrade") {
+        if (info.feature == kafka::Feature::link) {
+            if (!is_on && action != "upgrade" && TRY(is_raised(session, info.name))) {
+                levels.emplace(info.name, 0);
+            }
+        } else if (is_on || action != "upgrade") {
             levels.emplace(info.name, is_on ? info.max_level : 0);
         }
     }
@@ -125,12 +147,13 @@ Result<Levels> release_levels(std::string_view version, std::string_view action)
     return levels;
 }
 
-Result<Levels> wanted_levels(const Options& options, std::string_view action) {
+Result<Levels> wanted_levels(AdminSession& session, const Options& options,
+                             std::string_view action) {
     if (const auto version = options.text("release-version")) {
         if (options.has("metadata") || options.has("feature")) {
             return invalid("Can not specify `release-version` with other feature flags.");
         }
-        return release_levels(*version, action);
+        return release_levels(session, *version, action);
     }
     Levels levels;
     if (const auto version = options.text("metadata")) {
@@ -165,11 +188,7 @@ Status describe_features(AdminSession& session, const Options& options) {
     const kafka::Target broker =
         node ? kafka::Target(kafka::BrokerId(static_cast<std::int32_t>(*node)))
              : kafka::Target(kafka::AnyBroker{});
-    const kafka::ApiVersionsRequest request{
-        .client_software_name = "millrace",
-        .client_software_version = std::string(runtime::version())};
-    auto response = TRY(session.ask_since(kFirstWithFeatures, broker, request));
-    TRY(check_code(response.error_code));
+    auto response = TRY(ask_features(session, broker));
     Levels finalized;
     for (const auto& feature : response.finalized_features) {
         finalized[feature.name] = feature.max_version_level;
@@ -212,7 +231,7 @@ Status run_feature_action(AdminSession& session, const Options& options) {
     if (action == "describe") {
         return describe_features(session, options);
     }
-    const Levels levels = TRY(wanted_levels(options, action));
+    const Levels levels = TRY(wanted_levels(session, options, action));
     const bool is_dry_run = options.has("dry-run");
     kafka::UpdateFeaturesRequest request{.timeout_ms = kUpdateTimeoutMs,
                                          .validate_only = is_dry_run};
