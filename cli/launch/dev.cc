@@ -1,5 +1,6 @@
 // millrace dev: one coordinator and one broker on this machine, for development. Both are processes of their own that end with
 // this command.
+#include <fcntl.h>
 #include <fmt/format.h>
 #include <signal.h>
 
@@ -19,9 +20,12 @@
 #include "lib/base/ip_address.h"
 #include "lib/runtime/address.h"
 #include "lib/runtime/local_users.h"
+#include "lib/runtime/posix/owned_descriptor.h"
 #include "lib/runtime/posix/posix_error.h"
+#include "lib/runtime/posix/posix_file_system.h"
 #include "lib/runtime/process.h"
 #include "lib/runtime/program.h"
+#include "lib/sasl/crypto.h"
 
 namespace millrace::cli {
 namespace {
@@ -120,6 +124,28 @@ Status write_settings(const std::string& path, std::string_view lines) {
     return file ? Status{} : runtime::fail_errno(errno, "write", path);
 }
 
+// Replaces the file with an empty one that only this user can read.
+Status make_private_file(const std::string& path) {
+    std::error_code ignored;
+    fs::remove(path, ignored);
+    const runtime::OwnedDescriptor file(
+        ::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, S_IRUSR | S_IWUSR));
+    return file.get() >= 0 ? Status{} : runtime::fail_errno(errno, "create", path);
+}
+
+// The broker encrypts stored passwords with it, such as those of a link. It lies in the private
+// directory that holds them, so it lasts exactly as long as they do.
+Result<std::string> password_secret(const Plan& plan) {
+    constexpr std::size_t kSecretBytes = 32;
+    const std::string path = plan.coordinator_data() + "/password.encoder.secret";
+    const auto files = runtime::make_posix_file_system();
+    if (!TRY(files->is_present(path))) {
+        const std::string secret = to_hex(as_bytes(sasl::random_bytes(kSecretBytes)));
+        TRY(files->replace_file(path, as_bytes(secret)));
+    }
+    return read_text_file(path);
+}
+
 std::string coordinator_settings(const Plan& plan) {
     return fmt::format(
         "dataDir={}\n"
@@ -131,7 +157,7 @@ std::string coordinator_settings(const Plan& plan) {
         plan.coordinator_data(), plan.coordinator.port, plan.host);
 }
 
-std::string broker_settings(const Plan& plan) {
+std::string broker_settings(const Plan& plan, std::string_view secret) {
     return fmt::format(
         "broker.id=0\n"
         "listeners=PLAINTEXT://{}\n"
@@ -142,9 +168,10 @@ std::string broker_settings(const Plan& plan) {
         "transaction.state.log.replication.factor=1\n"
         "transaction.state.log.min.isr=1\n"
         "group.initial.rebalance.delay.ms=0\n"
-        "millrace.new.cluster.features=true\n",
+        "millrace.new.cluster.features=true\n"
+        "password.encoder.secret={}\n",
         plan.broker.to_string(), seen_from_here(plan.broker).to_string(),
-        seen_from_here(plan.coordinator).to_string(), plan.broker_data());
+        seen_from_here(plan.coordinator).to_string(), plan.broker_data(), secret);
 }
 
 // One of the two servers.
@@ -323,7 +350,9 @@ Status prepare_directory(const Plan& plan, bool fresh) {
     TRY(runtime::make_private_directory(plan.broker_data()));
     TRY(runtime::make_private_directory(plan.coordinator_data()));
     TRY(write_settings(plan.coordinator_file(), coordinator_settings(plan)));
-    return write_settings(plan.broker_file(), broker_settings(plan));
+    const std::string secret = TRY(password_secret(plan));
+    TRY(make_private_file(plan.broker_file()));
+    return write_settings(plan.broker_file(), broker_settings(plan, secret));
 }
 
 }  // namespace

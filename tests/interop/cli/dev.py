@@ -3,6 +3,7 @@
 
 Usage: dev.py BIN_DIRECTORY. Exit 77 (skipped) where no network of its own can be had.
 """
+import json
 import os
 import pathlib
 import re
@@ -15,6 +16,8 @@ import unittest
 
 from harness import bare_machine
 from harness.cli_runs import BIN, PATIENCE, run
+from harness.kafka_cluster import Cluster
+from harness.kafka_tls import Authority, add_listeners
 
 
 class Dev(unittest.TestCase):
@@ -61,16 +64,75 @@ class Dev(unittest.TestCase):
         self.assertEqual(grouped.stdout, "hello\n")
         self.assertIn("[0]", run("zkCli.sh", "-server", "localhost:2181", "ls", "/brokers/ids").stdout)
         features = ("kafka-features.sh", "--bootstrap-server", "localhost:9092")
-        self.assertEqual(re.findall(r"FinalizedVersionLevel: (\d)", run(*features, "describe").stdout), ["1", "1", "2"])
+        self.assertEqual(re.findall(r"FinalizedVersionLevel: (\d)", run(*features, "describe").stdout), ["1", "0", "1", "2"])
         self.assertEqual(run(*features, "disable", "--feature", "share.version").stdout, "share.version was disabled.\n")
         self.assertIn("Ended. The data stays", self.end(process))
 
         process, _ = self.start()
-        self.assertEqual(re.findall(r"FinalizedVersionLevel: (\d)", run(*features, "describe").stdout), ["1", "0", "2"])
+        self.assertEqual(re.findall(r"FinalizedVersionLevel: (\d)", run(*features, "describe").stdout), ["1", "0", "0", "2"])
         self.assertEqual(self.messages(), "hello\n", "the data is kept")
         self.end(process, signal.SIGTERM)
         process, _ = self.start("--fresh")
         self.assertNotIn("test", run("kafka-topics.sh", "--bootstrap-server", "localhost:9092", "--list").stdout)
+        self.end(process)
+
+    def secured_source(self):
+        """A broker with the topic `test`, and the file of an application that reaches it with a certificate and a password."""
+        folder = pathlib.Path(self.folder)
+        authority = Authority(folder / "authority")
+        authority.issue("app")
+        plain = "org.apache.kafka.common.security.plain.PlainLoginModule required"
+        source = self.enterContext(Cluster(BIN, folder / "source", count=1, settings=[
+            "min.insync.replicas=1", "default.replication.factor=1", *authority.properties(authority.issue("broker")),
+            "sasl.enabled.mechanisms=PLAIN", "listener.name.apps.ssl.client.auth=required",
+            f'listener.name.apps.plain.sasl.jaas.config={plain} user_app="open-sesame";']))
+        port = add_listeners(source.brokers[0], APPS="SASL_SSL")["APPS"]
+        source.start()
+        source.topics("--create", "--topic", "test").check_returncode()
+        (folder / "app.properties").write_text("\r\n".join([
+            f"bootstrap.servers=127.0.0.1:{port}", "group.id=app", "security.protocol=SASL_SSL", "sasl.mechanism=PLAIN",
+            f"sasl.jaas.config={plain} \\", '  username="app" password="open-sesame";', *authority.properties(),
+            f"ssl.keystore.location={authority.pkcs12('app', 'changeit')}", "ssl.keystore.password=changeit"]))
+        return source, folder / "app.properties"
+
+    def test_it_is_the_destination_of_a_link_with_a_login(self):
+        def link(*words, status=0):
+            done = run("millrace", "link", "--bootstrap-server", "localhost:9092", *words)
+            self.assertEqual(done.returncode, status, done)
+            self.assertNotIn("open-sesame", done.stdout + done.stderr)
+            return done.stdout + done.stderr
+
+        def features(*words):
+            return run("kafka-features.sh", "--bootstrap-server", "localhost:9092", *words).stdout
+
+        source, properties = self.secured_source()
+        process, _ = self.start()
+        self.assertEqual(pathlib.Path(self.folder, "millrace-dev/server.properties").stat().st_mode & 0o077, 0)
+        for words in ("upgrade", "--release-version", "4.4"), ("downgrade", "--release-version", "3.9", "--dry-run"):
+            self.assertEqual(re.findall(r"(?m)^(\w+)\S* (?:was|can be)", features(*words)), ["group", "share", "transaction"])
+        self.assertIn("no links", link("status"))
+        settings = ("old", "--source-config", properties, "--topic", "test", "--quiet-time", "100")
+        self.assertRegex(link("create", *settings, "--rate", "1000000"), r"(?s)It copies 1 topic: test\n.*left out: group.id\n")
+        self.assertIn("no longer set: rate.bytes", link("update", *settings))
+        self.end(process)
+
+        process, _ = self.start()
+        source.tool("kafka-console-producer.sh", "--topic", "test", lines="hello\n").check_returncode()
+        self.assertEqual(self.messages(), "hello\n", "the password is readable after a restart")
+        self.assertIn("sasl.jaas.config=(hidden)", link("status", "--wait"))
+        link("pause", "old")
+        self.assertEqual(json.loads(link("status", "old", "--json"))["links"][0]["state"], "paused")
+        link("promote", "old", status=1)
+        link("resume", "old")
+        self.assertIn("Nothing blocks", link("check", "old"))
+        self.assertIn("Promoted 1 topic", link("promote", "old"))
+        self.assertIn("--source-config", link("copy-back", "old", status=1))
+        self.assertIn("filled 1 other offset", link("copy-back", "old", "--source-config", properties))
+        link("delete", "old")
+        link("status", "old", status=1)
+        self.assertNotIn("link", features("downgrade", "--release-version", "4.0", "--dry-run"))
+        self.assertIn("millrace.link.version was downgraded to 0.", features("downgrade", "--release-version", "3.9"))
+        self.assertNotIn("Link", run("kafka-cluster.sh", "api-versions", "--bootstrap-server", "localhost:9092").stdout)
         self.end(process)
 
     def test_the_directory_can_be_chosen(self):
