@@ -48,13 +48,35 @@ class AclGrants final : public GrantKind {
         return own;
     }
 
+    // The ACLs of other topics go on being copied, and so does every new permission.
+    bool is_held(const std::string& key, bool is_removed) const override {
+        const auto found = x_acls.find(key);
+        if (found == x_acls.end()) {
+            return false;
+        }
+        const auto& [pattern, entry] = found->second;
+        if (!is_removed && entry.permission == kafka::AclPermission::allow) {
+            return false;
+        }
+        if (pattern.type != kafka::ResourceType::topic || pattern.name == "*" ||
+            pattern.pattern_type != kafka::PatternType::literal) {
+            return true;
+        }
+        const auto record = x_link.controls.records.find(pattern.name);
+        return x_link.record.phase != LinkPhase::open ||
+               (record != x_link.controls.records.end() &&
+                record->second->phase >= mirror::Phase::draining);
+    }
+
     void apply(const GrantPlan& plan, const Done& then) override {
         std::map<kafka::ResourcePattern, acl::Edit> by_pattern;
         const auto edit_of = [&](const kafka::ResourcePattern& pattern) -> acl::Edit& {
             return by_pattern.try_emplace(pattern, pattern).first->second;
         };
         for (const auto& [key, value] : plan.set) {
-            edit_of(x_acls.at(key).pattern).added.insert(x_acls.at(key).entry);
+            if (const auto found = x_acls.find(key); found != x_acls.end()) {
+                edit_of(found->second.pattern).added.insert(found->second.entry);
+            }
         }
         for (const std::string& key : plan.removed) {
             if (const auto found = x_acls.find(key); found != x_acls.end()) {

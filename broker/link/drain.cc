@@ -34,7 +34,8 @@ void Drain::run(const Done& then) {
         return;
     }
     const auto round =
-        std::make_shared<Round>(draining(), x_link.controls.services.loop.now(), then);
+        std::make_shared<Round>(draining(), x_link.record.phase == LinkPhase::promoting,
+                                x_link.controls.services.loop.now(), then);
     x_topics.read_metadata([this, round](const Status& read) {
         if (goes_on(*round, with_context("the source", read))) {
             copy_offsets(round);
@@ -43,12 +44,14 @@ void Drain::run(const Done& then) {
 }
 
 void Drain::copy_offsets(const RoundPtr& round) {
-    std::string missing = x_link.record.phase == LinkPhase::promoting ? x_topics.missing() : "";
+    std::string missing = round->is_whole ? x_topics.missing() : "";
+    if (round->is_whole && missing.empty()) {
+        missing = x_topics.refused();
+    }
     for (const MirrorTopic& topic : x_link.topics()) {
         const bool is_taken =
             std::ranges::binary_search(round->topics, topic.name, {}, &MirrorTopic::name);
-        if (!is_taken && x_link.record.phase == LinkPhase::promoting &&
-            topic.record->phase < mirror::Phase::stopping) {
+        if (!is_taken && round->is_whole && topic.record->phase < mirror::Phase::stopping) {
             missing = "the topic " + topic.name;
         }
         if (!is_taken) {
@@ -100,7 +103,7 @@ void Drain::decide(const RoundPtr& round) {
         round->then({});
         return;
     }
-    if (x_link.record.phase != LinkPhase::promoting) {
+    if (!round->is_whole) {
         cut_over(round);
         return;
     }

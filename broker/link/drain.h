@@ -21,6 +21,7 @@ class Drain {
  private:
     struct Round {
         std::vector<MirrorTopic> topics;
+        bool is_whole = false;  // the whole link was being promoted when it began
         Instant begun;
         Done then;
         DrainWatch::Look look = {};

@@ -37,7 +37,9 @@ void GrantCopy::change(const Grants& source, Made made, const Done& then) {
     GrantPlan plan = plan_grants(source, x_kind->list_own(source, made), made);
     // Producers may lose their rights at the source for the cut-over, and need them here.
     if (x_link.is_promoting()) {
-        plan.removed.clear();
+        std::erase_if(plan.removed, [this](const auto& key) { return x_kind->is_held(key, true); });
+        std::erase_if(plan.set,
+                      [this](const auto& one) { return x_kind->is_held(one.first, false); });
     }
     if (plan.set.empty() && plan.removed.empty()) {
         then({});

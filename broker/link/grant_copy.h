@@ -28,8 +28,10 @@ class GrantKind {
 
     virtual MadeKind kind() const = 0;
     virtual void list_source(std::function<void(const Result<Grants>&)> then) = 0;
-    // These two follow a listing.
+    // These follow a listing.
     virtual Grants list_own(const Grants& source, const Made& made) = 0;
+    // Whether the change is left out once a cut-over has begun.
+    virtual bool is_held(const std::string& /*key*/, bool /*is_removed*/) const { return true; }
     virtual void apply(const GrantPlan& plan, const Done& then) = 0;
 };
 

@@ -40,6 +40,7 @@ struct LinkContext {
     // Null if the settings cannot be used on this broker. A failover needs none.
     std::unique_ptr<mirror::SourceClient> source = nullptr;
     std::optional<mirror::SourceMetadata> metadata = std::nullopt;  // the last that was read
+    Instant metadata_at = {};
 
     std::vector<MirrorTopic> topics() const { return topics_of(controls, name); }
     bool has_fetching_topics() const;

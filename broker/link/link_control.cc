@@ -13,6 +13,7 @@ constexpr Duration kCommitTimeout = 15s;
 // Reports are collected less often from many partitions, unless somebody waits for them.
 constexpr Duration kPollInterval = 1s;
 constexpr Duration kPollIntervalPerPartition = 500us;
+constexpr Duration kPollIntervalMax = 3500ms;  // older reports would give no lag
 constexpr Duration kHurriedPollInterval = 100ms;
 constexpr Duration kAwaitedPollInterval = 20ms;
 // The client that waits for a check has a time-out of its own.
@@ -117,7 +118,8 @@ void LinkControl::poll() {
         x_polled_at = x_controls.runtime.loop.now();
         const Instant asked = std::exchange(x_poll_due, Instant{Duration::max()});
         const auto partitions = static_cast<std::int64_t>(x_reports.partition_count());
-        const Duration usual = std::max(kPollInterval, kPollIntervalPerPartition * partitions);
+        const Duration usual =
+            std::clamp(kPollIntervalPerPartition * partitions, kPollInterval, kPollIntervalMax);
         if (asked < x_poll_due || !x_running.empty()) {
             poll_in(std::min(asked - x_polled_at, is_changing ? kHurriedPollInterval : usual));
         }

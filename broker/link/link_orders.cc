@@ -15,6 +15,8 @@ using kafka::LinkRemedy;
 using mirror::Phase;
 using mirror::StopCause;
 
+constexpr Duration kMetadataAgeMax = 5s;
+
 // What an order changes, in this order.
 struct OrderPlan {
     std::function<void(LinkRecord&)> change_link = nullptr;
@@ -115,14 +117,17 @@ Result<OrderPlan> plan_failover(const LinkContext& link, const std::vector<Mirro
 // The copy is deleted only if the link can be expected to create the topic again.
 Result<bool> is_copied_anew(const LinkContext& link, const MirrorTopic& topic) {
     const auto stopped = first_stop(link, topic);
-    if (!stopped || stopped->second.cause == StopCause::own_records) {
+    if (!stopped || stopped->second.cause == StopCause::own_records ||
+        topic.record->has_own_records()) {
         return false;
     }
     if (link.record.is_closed() || !link.settings.takes_topic(topic.name) || !link.metadata ||
-        link.metadata->topic(topic.name, {}) == nullptr ||
+        link.controls.runtime.loop.now() - link.metadata_at > kMetadataAgeMax ||
+        link.record.is_paused || link.metadata->topic(topic.name, {}) == nullptr ||
         stopped->second.cause == StopCause::other_cluster) {
         return refuse_order(fmt::format(
-            "the link could not copy {} again from the source, so its copy is not deleted",
+            "the link does not see {} at the source now, or may not copy it again, so its copy is "
+            "not deleted",
             topic.name));
     }
     return true;

@@ -13,6 +13,7 @@ namespace {
 
 using kafka::ErrorCode;
 
+constexpr std::size_t kRoundsMax = 4;
 constexpr int kGroupsAtOnce = 16;
 constexpr std::size_t kGroupsPerCommit = 200;
 constexpr kafka::VersionRange kStableOffsetFetch{7, 7};
@@ -34,12 +35,25 @@ Status about_group(const std::string& group_id, const Status& status) {
     return with_context(fmt::format("group {:.200}", group_id), status);
 }
 
+// No broker lists the groups of a partition without a leader.
+Status check_coordinators(const mirror::SourceMetadata& source) {
+    const auto* topic = source.topic(kafka::kGroupTopic, {});
+    if (topic == nullptr) {
+        return {};
+    }
+    for (const auto& [index, partition] : topic->partitions) {
+        if (!source.brokers.contains(partition.leader)) {
+            return fail(Errc::busy, fmt::format("{}-{} has no leader", kafka::kGroupTopic, index));
+        }
+    }
+    return {};
+}
+
 }  // namespace
 
 struct OffsetCopy::Round {
     struct Topic {
         kafka::Uuid id;
-        bool is_draining = false;
         std::map<std::int32_t, std::int64_t> ends;  // of the partitions whose copy is in order
         std::int32_t lowest_epoch = 0;
     };
@@ -60,6 +74,10 @@ struct OffsetCopy::Round {
 void OffsetCopy::run(bool is_final, std::function<void(const Result<Found>&)> then) {
     if (!x_link.settings.groups || !x_link.metadata) {
         then(Found());
+        return;
+    }
+    if (!is_final && x_rounds.size() >= kRoundsMax) {
+        then(fail(Errc::busy, "the source is slow to list its groups"));
         return;
     }
     x_rounds.push_back(std::make_shared<Round>(is_final, std::move(then)));
@@ -84,6 +102,7 @@ void OffsetCopy::finish(const RoundPtr& round, const Status& status) {
 
 void OffsetCopy::list_groups(const RoundPtr& round) {
     Steps listings;
+    listings.note(round->is_final ? check_coordinators(*x_link.metadata) : Status());
     for (const auto& [id, address] : x_link.metadata->brokers) {
         const auto take = [this, round, broker = kafka::BrokerId(id), done = listings.add()](
                               const Result<kafka::ListGroupsResponse>& response) {
@@ -126,19 +145,19 @@ void OffsetCopy::list_groups(const RoundPtr& round) {
 // The offsets of a stopped partition may be those of other records.
 void OffsetCopy::note_topics(Round& round) const {
     for (const MirrorTopic& topic : x_link.topics()) {
-        if (!topic.record->fetches() || x_link.at_source(topic) == nullptr) {
+        if (!topic.record->fetches() || x_link.at_source(topic) == nullptr ||
+            (round.is_final && topic.record->phase != mirror::Phase::draining)) {
             continue;
         }
         const TopicFacts facts = x_link.controls.reports.facts_of(topic.name, *topic.record);
         Round::Topic& noted = round.topics[topic.name] = {
             .id = x_link.controls.services.metadata.topic(topic.name)->id,
-            .is_draining = topic.record->phase == mirror::Phase::draining,
             .lowest_epoch = facts.lowest_epoch};
         for (const PartitionFacts& partition : facts.partitions) {
             if (partition.report != nullptr && partition.report->source_end_offset >= 0 &&
                 partition.stop(*topic.record).cause == mirror::StopCause::none) {
                 noted.ends[partition.index] = partition.high_watermark;
-            } else if (round.is_final && noted.is_draining) {
+            } else if (round.is_final) {
                 round.note(fail(Errc::busy, fmt::format("{}-{} has not been reported yet",
                                                         topic.name, partition.index)));
             }
@@ -189,7 +208,7 @@ Status OffsetCopy::take_offsets(Round& round, const std::string& group_id,
         for (std::size_t i = 0; own != round.topics.end() && i < topic.partitions.size(); ++i) {
             const auto& theirs = topic.partitions[i];
             const auto end = own->second.ends.find(theirs.partition_index);
-            if (theirs.error_code != 0 && (own->second.is_draining || !round.is_final)) {
+            if (theirs.error_code != 0) {
                 status = check_code(theirs.error_code);
             }
             if (theirs.error_code != 0 || theirs.committed_offset < 0 ||
@@ -206,7 +225,7 @@ Status OffsetCopy::take_offsets(Round& round, const std::string& group_id,
                 fmt::format("{} {} {} {} {}", own->second.id.to_string(), offset.partition,
                             offset.offset, offset.leader_epoch, group_id));
             fingerprint += part + fingerprint_of(offset.metadata);
-            round.found.fingerprint += own->second.is_draining ? part : 0;
+            round.found.fingerprint += part;
         }
     }
     const api::Services& services = x_link.controls.services;
@@ -272,7 +291,13 @@ void OffsetCopy::send(std::int32_t broker, std::vector<Group> groups, const Roun
             }
             for (const auto& refused : got->groups) {
                 x_written.erase(refused.group_id);
-                if (means_members(refused.error_code)) {
+                if (means_members(refused.error_code) && round->is_final) {
+                    status =
+                        about_group(refused.group_id,
+                                    fail(Errc::busy,
+                                         "it has members here and is further at the source; stop "
+                                         "its consumers here until the promotion is done"));
+                } else if (means_members(refused.error_code)) {
                     x_occupied.insert(refused.group_id);
                 } else {
                     status = about_group(refused.group_id, check_code(refused.error_code));

@@ -13,7 +13,7 @@ class OffsetCopy {
  public:
     // What a round has found at the source.
     struct Found {
-        // It stays the same while no offset of a topic that is being promoted changes.
+        // It stays the same while no offset changes.
         std::uint64_t fingerprint = 0;
         std::vector<std::string> active_groups = {};  // they have members at the source
         std::vector<std::string> share_groups = {};   // their state is not copied
@@ -21,8 +21,9 @@ class OffsetCopy {
 
     explicit OffsetCopy(LinkContext& link) : x_link(link) {}
 
-    // The last round of a promotion fails while a transaction may still change an offset. A group
-    // that fails does not hold the others up. One round runs at a time.
+    // The last round of a promotion takes only the topics that are being promoted, and fails while
+    // a transaction may still change an offset or a group cannot take one. A group that fails does
+    // not hold the others up. One round runs at a time.
     void run(bool is_final, std::function<void(const Result<Found>&)> then);
     // They take no offsets from the link.
     const std::set<std::string>& groups_with_members_here() const { return x_occupied; }

@@ -9,6 +9,7 @@ namespace millrace::broker::link {
 namespace {
 
 constexpr std::size_t kTopicsPerRequest = 100;
+constexpr std::size_t kTopicsPerRound = 1024;
 constexpr kafka::VersionRange kDescribeConfigsVersions{1, 4};
 
 }  // namespace
@@ -54,10 +55,12 @@ Status SettingsCopy::take(const Result<kafka::DescribeConfigsResponse>& response
 void SettingsCopy::run(const Done& then) {
     std::vector<std::string> names;
     for (const MirrorTopic& topic : x_link.topics()) {
-        if (topic.record->fetches() && x_link.at_source(topic) != nullptr) {
+        if (topic.name > x_last_read && names.size() < kTopicsPerRound && topic.record->fetches() &&
+            x_link.at_source(topic) != nullptr) {
             names.push_back(topic.name);
         }
     }
+    x_last_read = names.size() < kTopicsPerRound ? "" : names.back();
     read(names,
          [this, then](const ByTopic& found, const Status& status) { apply(found, status, then); });
 }

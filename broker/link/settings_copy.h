@@ -22,6 +22,7 @@ class SettingsCopy {
     void apply(const ByTopic& found, const Status& read_status, const Done& then);
 
     LinkContext& x_link;
+    std::string x_last_read;  // the next round begins behind this topic
 };
 
 }  // namespace millrace::broker::link

@@ -44,6 +44,7 @@ void TopicCopy::read_metadata(const Done& then) {
                                 [this, then](const Result<mirror::SourceMetadata>& metadata) {
                                     if (metadata) {
                                         x_link.metadata = *metadata;
+                                        x_link.metadata_at = x_link.controls.runtime.loop.now();
                                     }
                                     then(metadata ? Status() : fail(metadata.error()));
                                 });
@@ -76,6 +77,11 @@ std::string TopicCopy::missing() const {
         }
     }
     return {};
+}
+
+std::string TopicCopy::refused() const {
+    const std::vector<std::string> refusals = choose(x_source_links).refusals;
+    return refusals.empty() ? "" : "a topic that is not copied: " + summary_of(refusals);
 }
 
 void TopicCopy::run(const Done& then) {

@@ -21,6 +21,8 @@ class TopicCopy {
     void run(const Done& then);
     // What the source was last seen with, and is not here yet. It is empty if nothing is missing.
     std::string missing() const;
+    // The same for topics that match and cannot be copied.
+    std::string refused() const;
     // Whether the last round has made a change, which the next one should check.
     bool has_changed() const { return x_has_changed; }
 

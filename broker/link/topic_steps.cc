@@ -18,8 +18,13 @@ std::int32_t source_epoch_of(const TopicFacts& facts) {
     return std::min(facts.source_epoch.value_or(0), kSourceEpochMax);
 }
 
-// Leaders fetch only in the epochs from the floor to kEpochLead above it.
+// Leaders fetch only in the epochs from the floor to kEpochLead above it. A higher floor would make
+// this cluster's own records look copied, so every leader must have said that it has none.
 void keep_floor(MirrorRecord& record, const TopicFacts& facts) {
+    if (record.has_own_records() ||
+        std::ranges::count(facts.partitions, nullptr, &PartitionFacts::report) > 0) {
+        return;
+    }
     if (record.epoch_floor - source_epoch_of(facts) < kEpochLead / 2) {
         record.epoch_floor = source_epoch_of(facts) + kEpochLead;
     }
@@ -47,6 +52,19 @@ void note_lag(MirrorRecord& record, const TopicFacts& facts) {
     }
 }
 
+void note_partitions(MirrorRecord& record, const TopicFacts& facts) {
+    for (const PartitionFacts& partition : facts.partitions) {
+        if (const mirror::Stop stop = partition.stop(record); stop.is_stored()) {
+            record.stops[partition.index] = stop;
+        }
+        if (partition.report != nullptr && partition.report->copied_end >= 0) {
+            record.unconfirmed_cuts.erase(partition.index);
+        }
+    }
+    record.has_begun |=
+        facts.is_done() && std::ranges::count(facts.partitions, 0, &PartitionFacts::source_end) > 0;
+}
+
 void note_cut_overs(MirrorRecord& record, const TopicFacts& facts) {
     std::size_t listed = 0;
     for (const PartitionFacts& partition : facts.partitions) {
@@ -68,17 +86,32 @@ bool apply_remedy(MirrorRecord& record, std::int32_t index, const mirror::Stop& 
     using enum kafka::LinkRemedy;
     if (remedy == set_aside_tail && stop.cause == StopCause::diverged) {
         record.rewinds[index] = {.offset = std::max<std::int64_t>(stop.first, 0)};
+        record.unconfirmed_cuts.insert(index);
     } else if (remedy == set_aside_tail && stop.cause == StopCause::epoch_went_back) {
         record.rewinds[index] = {.offset = INT64_MAX - 1,
                                  .epoch = static_cast<std::int32_t>(stop.first)};
+        record.unconfirmed_cuts.insert(index);
     } else if (remedy == skip_lost && stop.cause == StopCause::range_lost) {
         record.rewinds[index] = {.offset = stop.end, .restarts = true};
     } else if (remedy == accept_gaps && stop.cause == StopCause::tombstones_lost) {
         record.accepts_gaps = true;
     } else {
-        return remedy == none && stop.cause != StopCause::none;
+        return remedy == none && stop.cause != StopCause::none &&
+               stop.cause != StopCause::own_records;
     }
     return true;
+}
+
+// An order that fails, as on a full disk, is dropped. Its partition stops again if it has to.
+NextRecord call_off_rewinds(MirrorRecord record, const TopicFacts& facts) {
+    bool is_changed = false;
+    for (const PartitionFacts& partition : facts.partitions) {
+        if (partition.report != nullptr && !partition.report->problem.empty()) {
+            record.rewinds.erase(partition.index);
+            is_changed = true;
+        }
+    }
+    return is_changed ? NextRecord(std::move(record)) : std::nullopt;
 }
 
 }  // namespace
@@ -88,7 +121,7 @@ mirror::Stop PartitionFacts::stop(const MirrorRecord& record) const {
         return stored->second;
     }
     if (report == nullptr || report->stop_cause < 0 ||
-        report->stop_cause > std::to_underlying(StopCause::own_records)) {
+        report->stop_cause > std::to_underlying(StopCause::other_cluster)) {
         return {};
     }
     return {static_cast<StopCause>(report->stop_cause), report->stop_first, report->stop_end};
@@ -106,13 +139,9 @@ NextRecord routine_step(const MirrorRecord& record, const TopicFacts& facts) {
     }
     MirrorRecord next = record;
     if (record.fetches()) {
+        note_partitions(next, facts);
         keep_floor(next, facts);
         note_lag(next, facts);
-        for (const PartitionFacts& partition : facts.partitions) {
-            if (const mirror::Stop stop = partition.stop(record); stop.is_stored()) {
-                next.stops[partition.index] = stop;
-            }
-        }
     } else if (record.phase == Phase::rewinding && !record.is_rewound && facts.is_done()) {
         // In the new epoch, consumers validate their positions against the changed logs.
         next.is_rewound = true;
@@ -170,9 +199,15 @@ NextRecord begin_cut_over(MirrorRecord record, const TopicFacts& facts, bool is_
     }
     record.phase = Phase::stopping;
     record.is_failover = is_failover;
-    record.epoch_floor =
-        std::max({record.epoch_floor, facts.highest_epoch, source_epoch_of(facts)}) + kEpochLead;
+    // After an earlier cut-over, the old floor still divides the copied records from the own ones.
+    note_partitions(record, facts);
+    if (!record.has_own_records()) {
+        record.epoch_floor =
+            std::max({record.epoch_floor, facts.highest_epoch, source_epoch_of(facts)}) +
+            kEpochLead;
+    }
     record.stops.clear();
+    record.unconfirmed_cuts.clear();
     for (const PartitionFacts& partition : facts.partitions) {
         record.cut_overs[partition.index] = {.source_end = partition.source_end,
                                              .source_age_ms = partition.source_age_ms};
@@ -181,6 +216,9 @@ NextRecord begin_cut_over(MirrorRecord record, const TopicFacts& facts, bool is_
 }
 
 NextRecord resume(MirrorRecord record, const TopicFacts& facts, kafka::LinkRemedy remedy) {
+    if (record.phase == Phase::rewinding && remedy == kafka::LinkRemedy::none) {
+        return call_off_rewinds(std::move(record), facts);
+    }
     if (!record.fetches()) {
         return std::nullopt;
     }

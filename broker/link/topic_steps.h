@@ -55,7 +55,8 @@ mirror::MirrorRecord after_group_limits(mirror::MirrorRecord record, const Topic
 NextRecord begin_promotion(mirror::MirrorRecord record);
 // Ends the copying. A promotion calls this when nothing is missing.
 NextRecord begin_cut_over(mirror::MirrorRecord record, const TopicFacts& facts, bool is_failover);
-// Also calls off a promotion that still waits. A remedy leaves the stops to which it does not apply.
+// Also calls off a promotion that still waits, and a change of a log that fails. A remedy leaves the
+// stops to which it does not apply.
 NextRecord resume(mirror::MirrorRecord record, const TopicFacts& facts, kafka::LinkRemedy remedy);
 // The record that turns an ordinary topic into a mirror of the cluster that once copied it.
 mirror::MirrorRecord reversed(mirror::MirrorRecord fresh, const TopicFacts& facts,

@@ -18,10 +18,11 @@ struct OwnLog {
     std::int64_t start = 0;
     std::int64_t end = 0;
     const log::LeaderEpochs& epochs;
+    bool has_begun = false;  // the link has seen the source's partition
 
     bool is_empty() const { return start == end; }
-    // Nothing was copied into it since it was created or restarted.
-    bool is_new() const { return is_empty() && epochs.entries().empty(); }
+    // What the source has deleted by now was not there for the link to copy.
+    bool is_new() const { return end == 0 && !has_begun; }
 };
 
 class Copy {

@@ -118,11 +118,16 @@ void LinkFeed::refresh() {
         x_backoff.succeeded();
     }
     x_backoff.failed(now);
-    x_refresh_at = now + kRefreshInterval;
+    const bool asks_all = now >= x_all_due_at;
+    if (asks_all) {
+        x_all_due_at = now + kRefreshInterval;
+    }
+    x_refresh_at = x_all_due_at;
     x_is_refreshing = true;
     std::vector<std::string> topics;
     for (const auto& [id, placed] : x_partitions) {
-        if (topics.empty() || topics.back() != id.topic) {
+        if ((asks_all || placed.fetcher == nullptr) &&
+            (topics.empty() || topics.back() != id.topic)) {
             topics.push_back(id.topic);
         }
     }

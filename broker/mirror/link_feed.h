@@ -74,6 +74,7 @@ class LinkFeed final : SourceFetcher::Owner {
     bool x_is_refreshing = false;
     replica::Backoff x_backoff;
     Instant x_refresh_at = Instant{Duration::max()};
+    Instant x_all_due_at{};  // until then, only topics that lack a leader are asked for
     runtime::TimerId x_timer = runtime::TimerId::none;
     double x_rate = 0;  // this broker's share of the limit
     Instant x_free_at{};

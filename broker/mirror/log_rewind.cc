@@ -14,6 +14,7 @@ constexpr std::uint32_t kSavedReadBytes = 1 << 20;
 constexpr std::uint64_t kSavedFileBytes = 64 << 20;
 // A full disk would take the whole log directory offline.
 constexpr std::uint64_t kRoomPerSavedByte = 4;
+constexpr std::uint64_t kRoomPerTailByte = 2;
 constexpr Duration kRewindRetry = 1s;
 
 }  // namespace
@@ -22,6 +23,7 @@ constexpr Duration kRewindRetry = 1s;
 struct LogRewind::Piece {
     std::string directory;
     std::int64_t offset = 0;
+    std::uint64_t tail_bytes = 0;  // an estimate of this piece and all later ones
     // An error of the work itself would count as one of the log.
     Status written = {};
 
@@ -54,7 +56,8 @@ struct LogRewind::Piece {
                  std::uint64_t position, BytesView bytes) const {
         const std::uint64_t free =
             files.free_bytes(runtime::parent_of(directory)).value_or(UINT64_MAX);
-        if (free / kRoomPerSavedByte < position + bytes.size()) {
+        if (free / kRoomPerSavedByte < position + bytes.size() ||
+            (position == 0 && free / kRoomPerTailByte < tail_bytes)) {
             return fail(Errc::disk_full, "the disk has too little room; free some");
         }
         if (file == nullptr) {
@@ -121,7 +124,11 @@ void LogRewind::save_piece(log::PartitionLog& log) {
             runtime::join_path(runtime::parent_of(log.directory()),
                                log::stray_folder_name(x_id, kafka::Uuid::make(x_loop.random())));
     }
-    const auto piece = std::make_shared<Piece>(x_directory, x_saved_end);
+    const double share = static_cast<double>(log.log_end_offset() - x_saved_end) /
+                         static_cast<double>(log.log_end_offset() - log.log_start_offset());
+    const auto piece = std::make_shared<Piece>(
+        x_directory, x_saved_end,
+        static_cast<std::uint64_t>(share * static_cast<double>(log.size_bytes())));
     log.look_up(
         {.first_offset = x_saved_end, .last_offset = x_saved_end, .is_large = true},
         [piece](log::LogView& view) { return piece->copy(view); },
@@ -150,7 +157,11 @@ void LogRewind::finish(const Status& status) {
     x_is_running = false;
     replica::Partition* partition = led();
     x_is_done = status && partition != nullptr;
-    x_problem = status ? "" : fmt::format("cannot change the log: {}", status.error().message);
+    x_problem = status ? ""
+                       : fmt::format(
+                             "cannot change the log: {}; `millrace link resume` calls the "
+                             "change off",
+                             status.error().message);
     x_retry_at = x_loop.now() + kRewindRetry;
     if (x_is_done) {
         partition->lead_anew();

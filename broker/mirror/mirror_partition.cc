@@ -31,6 +31,22 @@ CopyProgress first_progress(const log::PartitionLog& log, const MirrorRecord& re
             false};
 }
 
+// A leader forgets the ends of its followers when it cuts its log, and notes none that is too high.
+void report_cut(const replica::Partition& partition, MirrorPartition::Report& report) {
+    const replica::Leadership& leadership = partition.leadership();
+    const auto confirmed = partition.readable_at(partition.log().log_end_offset());
+    report.is_done = false;
+    for (const std::int32_t broker : leadership.replicas) {
+        if (broker != leadership.leader && std::ranges::count(confirmed, broker) == 0) {
+            report.problem = fmt::format(
+                "broker {} has not cut its replica yet; if it is gone, reassign the partition",
+                broker);
+            return;
+        }
+    }
+    report.copied_end = partition.log().log_end_offset();
+}
+
 }  // namespace
 
 MirrorPartition::MirrorPartition(runtime::Loop& loop, replica::ReplicaSet& replicas,
@@ -55,7 +71,7 @@ replica::Partition* MirrorPartition::led() const {
 }
 
 OwnLog MirrorPartition::own_log(const log::PartitionLog& log) const {
-    return {log.log_start_offset(), log.log_end_offset(), log.epochs()};
+    return {log.log_start_offset(), log.log_end_offset(), log.epochs(), x_record->has_begun};
 }
 
 void MirrorPartition::changed() const {
@@ -93,7 +109,8 @@ void MirrorPartition::update(std::shared_ptr<const MirrorRecord> record) {
         x_copy.reconnected();
         x_rewind.reset();
     }
-    if (x_record->phase != Phase::rewinding) {
+    if (x_record->phase != Phase::rewinding ||
+        !x_record->rewinds.contains(x_id.partition.value())) {
         x_rewind.reset();
     }
     x_backoff = replica::Backoff(kCopyPauseMax);
@@ -177,7 +194,8 @@ void MirrorPartition::read_last_batch(log::PartitionLog& log) {
 MirrorPartition::Wish MirrorPartition::wish() {
     replica::Partition* partition = led();
     if (partition == nullptr || !is_in_fetching_epoch(*partition) ||
-        stop(partition->log()).cause != StopCause::none) {
+        stop(partition->log()).cause != StopCause::none ||
+        x_record->unconfirmed_cuts.contains(x_id.partition.value())) {
         return {};
     }
     log::PartitionLog& log = partition->log();
@@ -412,6 +430,9 @@ MirrorPartition::Report MirrorPartition::report() {
     report.stop_end = stopped.end;
     report.problem = x_problem;
     report.is_done = x_clock != nullptr && x_copy.is_verified(own_log(partition.log()));
+    if (x_record->unconfirmed_cuts.contains(report.index)) {
+        report_cut(partition, report);
+    }
     return report;
 }
 

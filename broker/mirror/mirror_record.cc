@@ -61,7 +61,7 @@ std::int32_t to_epoch(std::int64_t number) {
 
 Status read_partitions(const json& stored, MirrorRecord& record) {
     for (const auto& [index, row] : TRY(rows_of(stored, "stops", 3))) {
-        if (row[0] < 1 || row[0] > std::to_underlying(StopCause::tombstones_lost)) {
+        if (row[0] < 1 || row[0] > std::to_underlying(StopCause::own_records)) {
             return fail(Errc::malformed, "a stop has an unknown cause");
         }
         record.stops[index] = {static_cast<StopCause>(row[0]), row[1], row[2]};
@@ -71,6 +71,9 @@ Status read_partitions(const json& stored, MirrorRecord& record) {
             return fail(Errc::malformed, "a rewind has no offset");
         }
         record.rewinds[index] = {row[0], to_epoch(row[1]), row[2] == 1};
+    }
+    for (const auto& [index, row] : TRY(rows_of(stored, "unconfirmed_cuts", 0))) {
+        record.unconfirmed_cuts.insert(index);
     }
     for (const auto& [index, row] : TRY(rows_of(stored, "cut_overs", 4))) {
         CutOver& cut = record.cut_overs[index] = {row[0], to_epoch(row[1]), row[2], row[3]};
@@ -83,7 +86,16 @@ Status read_partitions(const json& stored, MirrorRecord& record) {
 
 }  // namespace
 
+bool MirrorRecord::has_own_records() const {
+    return std::ranges::any_of(
+        stops, [](const auto& stop) { return stop.second.cause == StopCause::own_records; });
+}
+
 log::MirrorRole MirrorRecord::role() const {
+    // Producers and the markers of their transactions wait for the failover, and are not dropped.
+    if (phase == Phase::mirroring && has_own_records()) {
+        return log::MirrorRole::promoting;
+    }
     return phase == Phase::mirroring   ? log::MirrorRole::read_only
            : phase == Phase::rewinding ? log::MirrorRole::closed
            : phase == Phase::promoted  ? log::MirrorRole::none
@@ -102,6 +114,7 @@ std::string encode(const MirrorRecord& record) {
     stored["accepts_gaps"] = record.accepts_gaps;
     stored["behind_since"] = record.behind_since;
     stored["is_rewound"] = record.is_rewound;
+    stored["has_begun"] = record.has_begun;
     stored["is_failover"] = record.is_failover;
     stored["aborted_count"] = record.aborted_count;
     stored["promoted_at"] = record.promoted_at;
@@ -111,6 +124,9 @@ std::string encode(const MirrorRecord& record) {
     for (const auto& [index, rewind] : record.rewinds) {
         stored["rewinds"].push_back(
             Row{index, rewind.offset, rewind.epoch, rewind.restarts ? 1 : 0});
+    }
+    for (const std::int32_t index : record.unconfirmed_cuts) {
+        stored["unconfirmed_cuts"].push_back(Row{index});
     }
     for (const auto& [index, cut] : record.cut_overs) {
         Row row{index, cut.offset, cut.epoch, cut.source_end, cut.source_age_ms};
@@ -149,6 +165,7 @@ Result<MirrorRecord> decode_mirror(std::string_view text) {
     record.accepts_gaps = member(stored, "accepts_gaps") == true;
     record.behind_since = TRY(number("behind_since", -1, kNumberMax));
     record.is_rewound = member(stored, "is_rewound") == true;
+    record.has_begun = member(stored, "has_begun") == true;
     record.is_failover = member(stored, "is_failover") == true;
     record.aborted_count = static_cast<std::int32_t>(TRY(number("aborted_count", 0, INT32_MAX)));
     record.promoted_at = TRY(number("promoted_at", -1, kNumberMax));

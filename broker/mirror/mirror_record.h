@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -27,11 +28,11 @@ enum class StopCause : std::int8_t {
     epoch_went_back,  // its leader epoch is `first`, and the copy has `end`
     range_lost,       // it has deleted the offsets from `first` to `end` before they were copied
     tombstones_lost,  // it has compacted the offsets from `first` on, after `end` milliseconds
+    own_records,      // the log has records that were written to this cluster
     // These last only while the source says so.
     topic_deleted,
     topic_replaced,
     other_cluster,
-    own_records,  // the log has records that were written to this cluster
 };
 
 struct Stop {
@@ -39,9 +40,7 @@ struct Stop {
     std::int64_t first = -1;
     std::int64_t end = -1;
 
-    bool is_stored() const {
-        return cause != StopCause::none && cause <= StopCause::tombstones_lost;
-    }
+    bool is_stored() const { return cause != StopCause::none && cause <= StopCause::own_records; }
     bool operator==(const Stop&) const = default;
 };
 
@@ -88,12 +87,19 @@ struct MirrorRecord {
     std::map<std::int32_t, Stop> stops = {};
     std::map<std::int32_t, Rewind> rewinds = {};
     bool is_rewound = false;  // all rewinds are done, and the floor has been raised since
+    // The source may use the epochs of a tail again, and a follower would then keep that tail. These
+    // partitions fetch nothing until all their replicas end where the leader does.
+    std::set<std::int32_t> unconfirmed_cuts = {};
+    // Every partition has heard from the source. It is noted only if one of them is still at 0.
+    bool has_begun = false;
     bool is_failover = false;
     std::map<std::int32_t, CutOver> cut_overs = {};
     std::int32_t aborted_count = 0;
     std::int64_t promoted_at = -1;  // wall time
 
     bool fetches() const { return phase == Phase::mirroring || phase == Phase::draining; }
+    // The topic was promoted, and a restore of the coordinators has brought an older record back.
+    bool has_own_records() const;
     log::MirrorRole role() const;
     bool operator==(const MirrorRecord&) const = default;
 };

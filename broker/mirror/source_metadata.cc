@@ -98,6 +98,13 @@ void SourceClient::ask_metadata(std::optional<std::vector<std::string>> topics,
         const SourceMetadata metadata = SourceMetadata::of(*response);
         const auto ids = metadata.brokers | std::views::keys;
         x_brokers.assign(ids.begin(), ids.end());
+        // Calls go to the addresses in the client's own view.
+        if (std::ranges::any_of(metadata.brokers, [this](const auto& broker) {
+                const auto known = x_client.view().endpoint(kafka::BrokerId(broker.first));
+                return known && *known != broker.second;
+            })) {
+            x_client.refresh(std::vector<std::string>(), [](const auto&) {});
+        }
         then(metadata);
     };
     if (x_brokers.empty()) {

@@ -27,8 +27,11 @@ class LinkCommits {
             return;
         }
         std::map<kafka::TopicPartition, std::int64_t> least;
-        if (!core.describe(asked.group_id).protocol_type.empty() ||
-            core.find(asked.group_id, group::GroupType::consumer).group != nullptr) {
+        const auto classic = core.describe(asked.group_id);
+        const auto* consumers = core.find(asked.group_id, group::GroupType::consumer).group;
+        const bool has_members =
+            !classic.members.empty() || (consumers != nullptr && consumers->size() > 0);
+        if (!classic.protocol_type.empty() || consumers != nullptr) {
             for (const group::FetchedOffset& offset : stored.offsets) {
                 least.emplace(offset.at, offset.offset);
             }
@@ -38,7 +41,8 @@ class LinkCommits {
             const kafka::TopicPartition at{offset.topic, kafka::PartitionId(offset.partition)};
             const auto own = least.find(at);
             if (x_services.metadata.partition(offset.topic, offset.partition) != nullptr &&
-                (own == least.end() || own->second <= offset.offset)) {
+                (own == least.end() || own->second < offset.offset ||
+                 (own->second == offset.offset && !has_members))) {
                 commit.offsets.push_back(
                     {at, offset.offset, offset.leader_epoch, offset.metadata, {}});
             }

@@ -107,6 +107,49 @@ TEST_CASE("A remedy applies only to its own cause, and the topic reopens in a ne
     REQUIRE(after_group_limits(topic.record, topic.facts()).phase == Phase::mirroring);
 }
 
+TEST_CASE("A partition whose tail was set aside waits until all its replicas are cut") {
+    Reported topic;
+    topic.stop(StopCause::diverged, 20, 30);
+    topic.record = resume(topic.record, topic.facts(), kafka::LinkRemedy::set_aside_tail).value();
+    topic.record = after_group_limits(topic.record, topic.facts());
+    REQUIRE(mirror::decode_mirror(encode(topic.record)).value().unconfirmed_cuts == std::set{1});
+    topic.stop(StopCause::none, -1, -1);
+    topic.reports[1].copied_end = -1;
+    REQUIRE_FALSE(routine_step(topic.record, topic.facts()));
+    topic.reports[1].copied_end = 20;
+    REQUIRE(routine_step(topic.record, topic.facts()).value().unconfirmed_cuts.empty());
+}
+
+TEST_CASE("Only a change of a log that fails can be called off") {
+    Reported topic;
+    topic.record.phase = Phase::rewinding;
+    topic.record.rewinds = {{0, {10}}, {1, {20}}};
+    REQUIRE_FALSE(resume(topic.record, topic.facts(), kafka::LinkRemedy::none));
+    topic.reports[1].problem = "the disk has too little room";
+    REQUIRE(resume(topic.record, topic.facts(), kafka::LinkRemedy::none).value().rewinds ==
+            std::map<std::int32_t, mirror::Rewind>{{0, {10}}});
+}
+
+TEST_CASE("A restore of the coordinators does not make a promoted topic's records look copied") {
+    Reported topic;
+    topic.local_epoch = 30'000;
+    TopicFacts unreported = topic.facts();
+    unreported.partitions[1].report = nullptr;
+    REQUIRE_FALSE(routine_step(topic.record, unreported));
+    topic.stop(StopCause::own_records, -1, -1);
+    topic.record = routine_step(topic.record, topic.facts()).value();
+    REQUIRE(mirror::decode_mirror(encode(topic.record)).value() == topic.record);
+    REQUIRE(topic.record.role() == log::MirrorRole::promoting);
+    REQUIRE_FALSE(resume(topic.record, topic.facts(), kafka::LinkRemedy::none));
+    REQUIRE(begin_cut_over(topic.record, topic.facts(), true).value().epoch_floor == 10'004);
+}
+
+TEST_CASE("The record notes that the link has seen an empty partition") {
+    Reported topic;
+    topic.reports[1].source_end_offset = topic.reports[1].high_watermark = 0;
+    REQUIRE(routine_step(topic.record, topic.facts()).value().has_begun);
+}
+
 TEST_CASE("A lag is unknown while the source's end is old, or the link is paused or stopped") {
     Reported topic;
     LinkRecord link;

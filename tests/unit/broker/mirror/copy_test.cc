@@ -123,6 +123,9 @@ TEST_CASE("Only a new log follows a source whose range has left it") {
     REQUIRE(std::holds_alternative<Stop>(mirror.copy.range_known(40, 50, mirror.own())));
     const log::LeaderEpochs none;
     REQUIRE(std::get<Copy::StartAt>(Copy().range_known(40, 50, {0, 0, none})).offset == 40);
+    // A restart forgets the epochs of an empty log.
+    REQUIRE(std::get<Stop>(Copy().range_known(40, 50, {15, 15, none})).first == 15);
+    REQUIRE(std::get<Stop>(Copy().range_known(40, 50, {0, 0, none, true})).first == 0);
 }
 
 TEST_CASE("An empty log begins with the batch in which its start lies") {
