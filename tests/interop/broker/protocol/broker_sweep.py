@@ -27,6 +27,7 @@ MAY_WAIT = {0: "Produce", 1: "Fetch", 11: "JoinGroup", 14: "SyncGroup", 19: "Cre
             78: "ShareFetch"}
 # What only a controller sends. It may stop partitions or fence the controller, so it comes last.
 OF_THE_CONTROLLER = {4: "LeaderAndIsr", 5: "StopReplica", 6: "UpdateMetadata", 7: "ControlledShutdown"}
+UNLISTED = range(20000, 20004)  # the APIs of links are served, although ApiVersions does not list them
 
 Request = collections.namedtuple("Request", "key version frame")
 
@@ -226,7 +227,7 @@ def idle_connections(sweep):
 
 def run(sweep, api_sweep, seed):
     chance = random.Random(seed)
-    versions = sweep.served_versions()
+    versions = sweep.served_versions() | dict.fromkeys(UNLISTED, (0, 0))
     sweep.checks.check("ApiVersions names the APIs", len(versions) > 25, str(versions))
     # Random names have few letters: some of them find a topic of one.
     for letter in string.ascii_lowercase:
