@@ -2,6 +2,8 @@
 file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cc)
 add_executable(sim_test)
 millrace_sources(sim_test ${sources})
+file(GLOB link_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/link/*.cc)
+millrace_sources(sim_test ${link_sources})
 target_link_libraries(sim_test PRIVATE millrace_flags fmt::fmt CLI11::CLI11 coordinator_admin coordinator_settings broker_admin lib_zk lib_kafka)
 target_compile_options(sim_test PRIVATE -fPIC)
 set_target_properties(sim_test PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
@@ -55,6 +57,13 @@ millrace_short_world(consumer_groups 5 --consumer-groups)
 millrace_short_world(queues 4 --queues)
 millrace_short_world(features 2 --features --transactions --brokers 3)
 millrace_short_world(queues_transactions 1 --queues --transactions-v2)
+# Two clusters and a link between them.
+foreach(scenario promotion failover unclean-election recreated-topic lost-records lost-tombstone)
+  string(REPLACE "-" "_" name link_${scenario})
+  millrace_short_world(${name} 1 --link ${scenario})
+  add_test(NAME sim/${name}_long COMMAND sim_test --link ${scenario} --first 1001 --seeds 50)
+  set_tests_properties(sim/${name}_long PROPERTIES LABELS long TIMEOUT 3600)
+endforeach()
 # In this seed a follower registers late and starts its logs anew, which is not a retention check.
 add_test(NAME sim/retention_after_new_start COMMAND sim_test --storage retention --repeated 0 --seed 691)
 # A rare situation of situations.h, which has to occur in at least one of the seeds.

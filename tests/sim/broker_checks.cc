@@ -33,7 +33,7 @@ void BrokerChecks::check_cores() const {
     }
 }
 
-void BrokerChecks::look() {
+void BrokerChecks::look(const std::set<std::string>& rewinding) {
     CHECK(x_node.controller_epoch() >= x_controller_epoch,
           "requests of old controllers are refused");
     x_controller_epoch = x_node.controller_epoch();
@@ -63,14 +63,15 @@ void BrokerChecks::look() {
         const std::pair key(topic_id ? topic_id->to_string() : partition->id().topic,
                             partition->id().partition.value());
         if (const auto before = x_seen.find(key); before != x_seen.end()) {
-            compare(*partition, before->second, now);
+            compare(*partition, before->second, now, rewinding.contains(partition->id().topic));
         }
         seen.emplace(key, now);
     }
     x_seen = std::move(seen);
 }
 
-void BrokerChecks::compare(const Partition& partition, const Seen& before, const Seen& now) {
+void BrokerChecks::compare(const Partition& partition, const Seen& before, const Seen& now,
+                           bool may_rewind) {
     const Leadership& old = before.leadership;
     const Leadership& latest = now.leadership;
     // A replica that has left and come back between two looks begins anew.
@@ -88,6 +89,9 @@ void BrokerChecks::compare(const Partition& partition, const Seen& before, const
     const bool told_both = old.leader >= 0 && latest.leader >= 0;
     CHECK(!told_both || latest.leader_epoch > old.leader_epoch || latest.leader == old.leader,
           "a leader epoch has one leader");
+    if (may_rewind) {
+        return;
+    }
     CHECK(now.high_watermark >= before.high_watermark, "a high watermark never falls");
     CHECK(now.log_start_offset >= before.log_start_offset, "a log start never falls");
     CHECK(!partition.leads() || latest.leader_epoch > old.leader_epoch ||

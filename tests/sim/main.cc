@@ -9,6 +9,7 @@
 #include <ctime>
 
 #include "lib/base/log.h"
+#include "tests/sim/link/link_scenario.h"
 #include "tests/sim/regressions.h"
 #include "tests/sim/scenario.h"
 #include "tests/sim/storage_scenarios.h"
@@ -53,6 +54,7 @@ std::string replay_command(const ScenarioOptions& options) {
         (options.brokers < 0 ? "" : fmt::format(" --brokers {}", options.brokers)) +
         (options.replicas < 0 ? "" : fmt::format(" --replicas {}", options.replicas)) +
         (options.storage.empty() ? "" : " --storage " + options.storage) +
+        (options.link.empty() ? "" : " --link " + options.link) +
         (options.situation.empty() ? "" : " --situation " + options.situation);
     return fmt::format("build/release/tests/sim_test --seed {}{}{}{}{} --verbose", options.seed,
                        options.ensemble ? " --ensemble" : "",
@@ -65,7 +67,7 @@ Outcome run_seed(const ScenarioOptions& options) {
         fmt::format("seed {} aborted; replay: {}\n", options.seed, replay_command(options));
     std::memset(replay_line, 0, sizeof replay_line);
     std::memcpy(replay_line, line.data(), std::min(line.size(), sizeof replay_line - 1));
-    return run_scenario(options);
+    return options.link.empty() ? run_scenario(options) : link::run_linked_sites(options);
 }
 
 std::string describe(const SituationCounts& situations) {
@@ -213,6 +215,10 @@ int main(int argc, char** argv) {
     app.add_option("--storage", scenario.storage, "a storage scenario with three brokers")
         ->check(CLI::IsMember(millrace::sim::storage_scenario_names()))
         ->excludes("--ensemble", "--brokers");
+    app.add_option("--link", scenario.link, "a scenario with two clusters and a link between them")
+        ->check(CLI::IsMember(millrace::sim::link::scenario_names()))
+        ->excludes("--ensemble", "--transactions", "--transactions-v2", "--queues",
+                   "--consumer-groups", "--features", "--brokers", "--replicas", "--storage");
     app.add_option("--expect-loss", arguments.expected,
                    "passes when a check reports a loss with this text");
     app.add_flag("--expect-torn", arguments.expects_tear,
@@ -224,7 +230,8 @@ int main(int argc, char** argv) {
         ->check(CLI::IsMember(millrace::sim::situation_names()));
     app.add_flag("--regressions", arguments.regressions, "the seeds that failed once");
     app.add_flag("--lying-disks", scenario.lying_disks,
-                 "disks make nothing durable; passes when a check notices");
+                 "disks make nothing durable; passes when a check notices")
+        ->excludes("--link");
     app.add_flag("--verbose", scenario.verbose, "print every event and the servers' log");
     CLI11_PARSE(app, argc, argv);
     scenario.transactions = scenario.transactions || scenario.transactions_v2;

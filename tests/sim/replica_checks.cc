@@ -18,6 +18,13 @@ void ReplicaChecks::begins(const std::string& machine) {
     }
 }
 
+void ReplicaChecks::end_rewinds() {
+    if (!std::exchange(x_rewinding, {}).empty()) {
+        x_committed.clear();
+        x_seen.clear();
+    }
+}
+
 void ReplicaChecks::look(const std::string& machine, broker::server::Node& node) {
     // A fault of the disk is meant for the broker, not for whoever looks over its shoulder.
     if (x_has_ended || node.replicas() == nullptr || x_world.disk(machine).is_sick()) {
@@ -38,7 +45,9 @@ void ReplicaChecks::look(const std::string& machine, broker::server::Node& node)
                                               partition->id().to_string(), epoch));
             }
         }
-        read(machine, key, *partition);
+        if (!x_rewinding.contains(partition->id().topic)) {
+            read(machine, key, *partition);
+        }
         x_removals.stored(
             machine, partition->id(),
             std::min(partition->high_watermark(), partition->log().durability().durable_end()));
@@ -91,10 +100,11 @@ void ReplicaChecks::read(const std::string& machine, const Key& key, Partition& 
                                               machine, batch.base_offset().value(),
                                               partition.id().to_string()));
             }
-            // Compaction changes the batches of coordinators and of transactions, save for their producer; all other records have
-            // keys of their own.
-            const bool may_change =
-                kafka::is_internal_topic(partition.id().topic) || batch.is_transactional();
+            // Compaction changes the batches of coordinators and of transactions, save for their producer; other records have
+            // keys of their own, unless a scenario says otherwise.
+            const bool may_change = kafka::is_internal_topic(partition.id().topic) ||
+                                    batch.is_transactional() ||
+                                    x_compacted.contains(partition.id().topic);
             const std::uint32_t crc =
                 wire::crc32c(may_change ? batch.bytes().subspan(kProducerAt, kProducerBytes)
                                         : batch.bytes().subspan(17));

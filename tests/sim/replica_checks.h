@@ -29,6 +29,13 @@ class ReplicaChecks {
 
     // The files of the machine are damaged on purpose: what was read once is not read again.
     void expect_damage(const std::string& machine) { x_damaged.insert(machine); }
+    // Keys of the topic come again, so compaction changes its batches.
+    void expect_compaction(const std::string& topic) { x_compacted.insert(topic); }
+    // Committed records of the topic are cut on purpose, and their offsets are used again.
+    void expect_rewind(const std::string& topic) { x_rewinding.insert(topic); }
+    const std::set<std::string>& rewinding() const { return x_rewinding; }
+    // All replicas agree again. What they have committed is learned anew.
+    void end_rewinds();
     // The history of the cluster is set back, so leader epochs and offsets come again.
     void end() { x_has_ended = true; }
 
@@ -49,6 +56,8 @@ class ReplicaChecks {
     World& x_world;
     RemovalChecks& x_removals;
     std::set<std::string> x_damaged;
+    std::set<std::string> x_compacted;
+    std::set<std::string> x_rewinding;
     std::map<std::string, Instant> x_running_since;
     bool x_has_ended = false;
     std::map<Key, std::map<std::int64_t, Batch>> x_committed;        // by base offset

@@ -23,6 +23,7 @@ struct ScenarioOptions {
     int brokers = -1;              // -1: drawn; none with an ensemble
     int replicas = -1;             // of each partition; -1: drawn
     std::string storage = {};      // the name of a storage scenario; empty: none
+    std::string link = {};         // the name of a scenario with two clusters; empty: none
     std::string situation = {};    // the name of a situation to provoke; empty: none
     bool verbose = false;
 };

@@ -1,0 +1,77 @@
+#include "tests/sim/link/site.h"
+
+#include <fmt/format.h>
+
+#include "tests/sim/link/site_clients.h"
+#include "tests/sim/servers.h"
+
+namespace millrace::sim::link {
+
+namespace {
+
+ConfigSource draw_site_settings(Random& random, const std::string& coordinator, int replicas) {
+    ConfigSource settings =
+        draw_broker_settings(random, fmt::format("{}:{}", coordinator, kZkPort), replicas);
+    settings.entries.push_back({"auto.create.topics.enable", "false", 0});
+    return settings;
+}
+
+}  // namespace
+
+Site::Site(World& world, JournalChecks& journals, std::string name, std::int16_t broker_count)
+    : x_world(world),
+      x_name(std::move(name)),
+      x_broker_count(broker_count),
+      x_servers{x_name + "-zk"},
+      x_unwatched([&world](std::string what) { world.violation(std::move(what)); }),
+      x_removals(world, x_unwatched),
+      x_replica_checks(world, x_removals) {
+    x_replica_checks.expect_compaction(kTable);
+    // A slow start outlasts a broker's session.
+    MachineOptions options{.restart_after = 1s, .start_max = 8s};
+    world.add_machine(x_servers[0], options,
+                      coordinator_program(draw_coordinator_options(world.random())));
+    options.may_end = broker_may_end;
+    options.tears_sectors = true;
+    const ConfigSource settings = draw_site_settings(world.random(), x_servers[0], broker_count);
+    for (std::int32_t id = 1; id <= broker_count; ++id) {
+        x_servers.push_back(broker(id));
+        world.add_machine(broker(id), options,
+                          broker_program(settings, id, broker(id), x_replica_checks, journals,
+                                         world.situations(), 0));
+        journals.watch(broker(id));
+    }
+    for (const std::string& server : x_servers) {
+        world.start(server);
+    }
+}
+
+void Site::start_clients() {
+    const auto add = [this](const std::string& role, auto program) {
+        const std::string client = x_name + '-' + role;
+        x_world.add_machine(client, {}, program(x_world, *this, client));
+        x_world.start(client);
+        x_clients.push_back(client);
+    };
+    add("heir", idempotent_writer);
+    add("writer", idempotent_writer);
+    add("txn", transactional_writer);
+    add("group", offset_committer);
+}
+
+void Site::restart_clients() {
+    for (const std::string& client : x_clients) {
+        x_world.crash(client, CrashKind::process);
+        x_world.start(client);
+    }
+}
+
+std::vector<runtime::Endpoint> Site::bootstrap() const {
+    std::vector<runtime::Endpoint> endpoints;
+    for (std::int32_t id = 1; id <= x_broker_count; ++id) {
+        endpoints.push_back({broker(id), kKafkaPort});
+    }
+    return endpoints;
+}
+
+}  // namespace millrace::sim::link
