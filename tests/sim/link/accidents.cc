@@ -93,7 +93,12 @@ Status apply_remedy(LinkedSites& sites, const std::string& topic, const Remedy& 
     request.remedy = static_cast<std::int8_t>(remedy.code);
     sites.copy().site.replica_checks().expect_rewind(topic);
     sites.plan_faults(2s);
-    TRY(sites.order(request));
+    // An order whose response was lost is refused when it is repeated.
+    TRY(sites.eventually("the remedy is accepted", [&]() -> Status {
+        const Status accepted = sites.copy().admin.alter_link(request);
+        return accepted || TRY(sites.copy().admin.link_status()).lag_records >= 0 ? Status{}
+                                                                                  : accepted;
+    }));
     sites.run_between(1'000, 4'000);
     TRY(sites.heal());
     TRY(sites.catch_up());

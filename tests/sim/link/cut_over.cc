@@ -212,6 +212,14 @@ Status CutOverStage::check_lowered(const std::string& group) {
 Status CutOverStage::reverse() {
     x_sites.swap_roles();
     ManagedSite& old = x_sites.copy();
+    // The link refuses a topic of which the old primary has more partitions.
+    for (auto& [topic, count] : x_sites.source().workload().partition_counts) {
+        const std::int32_t wanted = old.workload().partition_counts.at(topic);
+        TRY(x_sites.eventually("the new primary has all partitions", [&] {
+            return count < wanted ? x_sites.source().admin.add_partitions(topic, wanted) : Status{};
+        }));
+        count = wanted;
+    }
     for (const auto& [place, cut] : x_cuts) {
         old.site.replica_checks().expect_rewind(place.topic);
     }
@@ -239,10 +247,10 @@ Status CutOverStage::reverse() {
 }
 
 Status CutOverStage::check_tail_is_kept(const LogImage& old) {
-    if (old.is_compacted() || !x_cuts.contains(old.place)) {
+    if (old.is_compacted() || !x_cuts.contains({old.place.topic, 0})) {
         return {};
     }
-    const std::int64_t cut = x_cuts.at(old.place).cut_over_offset;
+    const std::int64_t cut = x_cuts.contains(old.place) ? x_cuts.at(old.place).cut_over_offset : 0;
     const Site& site = x_sites.copy().site;
     for (auto at = old.batches.lower_bound(cut); at != old.batches.end(); ++at) {
         bool is_kept = false;

@@ -27,7 +27,7 @@ struct LogImage {
     bool supersedes(std::int64_t offset, const std::string& key) const;
 };
 
-using CutOver = kafka::DescribeLinksResponse::Partition;
+using CutOver = kafka::DescribeLinksResponse::Link::Topic::Partition;
 
 kafka::BatchView view_of(const Bytes& batch);
 
