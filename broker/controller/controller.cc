@@ -496,8 +496,11 @@ std::optional<std::string> Controller::invariants() const {
             }
             // The same epoch stays when the leader has changed its ISR. If a read has shown a later
             // state since the write began, the version of the znode makes the write fail.
+            // The floor of a mirror topic may have risen again since the write began.
             if (partition.writing && partition.state &&
                 partition.writing->partition_epoch == partition.state->partition_epoch &&
+                (partition.writing->leader_epoch <= partition.state->leader_epoch ||
+                 partition.writing->leader_epoch > partition.epoch_floor) &&
                 partition.writing->leader_epoch != partition.state->leader_epoch + 1 &&
                 partition.writing->leader_epoch != x_context.state.floors.leader_epoch &&
                 partition.writing->leader_epoch != x_context.state.floors.waiting_epoch &&
