@@ -29,8 +29,11 @@ Site::Site(World& world, JournalChecks& journals, std::string name, std::int16_t
     x_replica_checks.expect_compaction(kTable);
     // A slow start outlasts a broker's session.
     MachineOptions options{.restart_after = 1s, .start_max = 8s};
-    world.add_machine(x_servers[0], options,
-                      coordinator_program(draw_coordinator_options(world.random())));
+    // Each new transaction log is padded with megabytes, which would take most of a run's time.
+    coordinator::server::ServerOptions coordinator = draw_coordinator_options(world.random());
+    coordinator.snap_count = 100'000;
+    coordinator.log_file_bytes_max = 0;
+    world.add_machine(x_servers[0], options, coordinator_program(coordinator));
     options.may_end = broker_may_end;
     options.tears_sectors = true;
     const ConfigSource settings = draw_site_settings(world.random(), x_servers[0], broker_count);
