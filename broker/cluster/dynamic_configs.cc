@@ -387,10 +387,15 @@ void DynamicConfigs::read_notice(const std::string& name, bool apply) {
                 later([this, name, apply] { read_notice(name, apply); });
                 return;
             }
-            x_notices[name] = answer.value.stat.ctime;
-            drop_when_old(name, answer.value.stat.ctime);
+            // A notice that has just appeared is new, even if this clock is far ahead of the
+            // coordinator's. Other brokers have yet to read it.
+            if (!apply) {
+                x_notices[name] = answer.value.stat.ctime;
+                drop_when_old(name, answer.value.stat.ctime);
+                return;
+            }
             const auto entity = controller::decode_config_change(answer.value.data);
-            if (!entity || !apply) {
+            if (!entity) {
                 return;
             }
             if (entity->starts_with(kTopicPrefix) || *entity == paths::kAllBrokersEntity ||

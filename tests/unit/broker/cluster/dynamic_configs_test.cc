@@ -317,6 +317,17 @@ TEST_CASE("a notice is followed once, and removed when it is older than 15 minut
     REQUIRE(rig.configs.of("brokers/1").size() == 1);
 }
 
+TEST_CASE("a broker whose clock is ahead leaves a new notice for the others") {
+    Rig rig;
+    rig.attach();
+    rig.serve();
+    rig.notify("config_change_1", "topics/t", rig.loop.wall_now().millis - 16LL * 60'000);
+    rig.fire();
+    rig.fire();
+    REQUIRE(rig.tree.contains("/config/changes/config_change_1"));
+    REQUIRE(rig.changed.back() == "topics/t");
+}
+
 TEST_CASE("catching up waits for a change whose watch event is still on its way") {
     Rig rig;
     rig.attach();
