@@ -26,6 +26,7 @@ struct Arguments {
     std::uint64_t count = 20;
     std::uint64_t repeated = 1;
     bool regressions = false;
+    bool stops_at_failure = false;
     bool needs_replays = false;
     bool expects_tear = false;
     std::string expected;  // a text in the loss that a negative control has to find
@@ -168,6 +169,9 @@ int run_all(const Arguments& arguments) {
         replays += outcome.replays;
         has_situation = has_situation || outcome.situations.contains(arguments.scenario.situation);
         ++run;
+        if (failed > 0 && arguments.stops_at_failure) {
+            break;
+        }
     }
     fmt::print(
         "{} of {} seeds passed, through {} power losses of servers and {} replays of journals, {:.1f} s of CPU\n",
@@ -228,6 +232,7 @@ int main(int argc, char** argv) {
     app.add_option("--situation", scenario.situation,
                    "provokes a rare situation, and fails unless it occurs in some seed")
         ->check(CLI::IsMember(millrace::sim::situation_names()));
+    app.add_flag("--abort", arguments.stops_at_failure, "end a series at its first failed seed");
     app.add_flag("--regressions", arguments.regressions, "the seeds that failed once");
     app.add_flag("--lying-disks", scenario.lying_disks,
                  "disks make nothing durable; passes when a check notices")

@@ -31,7 +31,8 @@ SIMULATOR = "sim_test"
 WORLDS = {"coordinator": ["--ensemble"], "broker": ["--brokers", "3", "--replicas", "3"]}
 # The unit tests of the log run and replay a journal, and those of the handlers drive queues and fetchers.
 ALSO_TESTED_BY = {"broker/journal": "broker/log", "broker/queue": "broker/api", "broker/replica": "broker/api"}
-SEEDS = ["--first", "1", "--seeds", "60"]
+SEEDS = ["--abort", "--first", "1", "--seeds", "60"]
+LINK_SEEDS = ["--abort", "--repeated", "0", "--first", "1", "--seeds", "12"]  # each runs two clusters through several stages
 
 
 def mutated(mutant):
@@ -124,7 +125,7 @@ def tests_of(mutant):
     tested = next(str(folder) for folder in path.parents if str(folder) in unit_test_programs())
     unit_tests = [(unit_test_programs()[module], "--abort") for module in filter(None, [tested, ALSO_TESTED_BY.get(tested)])]
     world = mutant.get("world") or mutant.get("fallback_world") or WORLDS.get(path.parts[0])
-    simulator = [(SIMULATOR, *world, *SEEDS)] if world else []
+    simulator = [(SIMULATOR, *world, *(LINK_SEEDS if "--link" in world else SEEDS))] if world else []
     return simulator if "world" in mutant else [*unit_tests, *simulator]
 
 

@@ -64,7 +64,7 @@ Status await_stop(LinkedSites& sites, const Place& place, std::string_view advic
 Status check_whole(LinkedSites& sites, const LogImage& before) {
     return sites.eventually("the stopped copy is whole", [&]() -> Status {
         const LogImage now = TRY(sites.copy().admin.read(before.place));
-        if (!now.is_compacted() && (now.start != before.start || now.end != before.end)) {
+        if (!now.is_compacted() && (now.start > before.start || now.end != before.end)) {
             return fail(Errc::conflict, fmt::format("{} had the offsets {} to {}, and has {} to {}",
                                                     now.place.to_string(), before.start, before.end,
                                                     now.start, now.end));

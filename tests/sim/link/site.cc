@@ -13,6 +13,7 @@ ConfigSource draw_site_settings(Random& random, const std::string& coordinator, 
     ConfigSource settings =
         draw_broker_settings(random, fmt::format("{}:{}", coordinator, kZkPort), replicas);
     settings.entries.push_back({"auto.create.topics.enable", "false", 0});
+    settings.entries.push_back({"log.flush.start.offset.checkpoint.interval.ms", "500", 0});
     return settings;
 }
 
