@@ -120,7 +120,7 @@ Result<FetchedLog> CopyPeer::fetch(const kafka::TopicPartition& at, std::int64_t
     topic.partitions.push_back({.partition = at.partition.value(),
                                 .fetch_offset = offset,
                                 .partition_max_bytes = kFetchBytes});
-    return x_runner.await<Result<FetchedLog>>([&](auto then) {
+    return x_runner.await<Result<FetchedLog>>([&](const auto& then) {
         x_cluster.call(kafka::LeaderOf{at}, std::move(request),
                        [then](const Result<kafka::FetchResponse>& response) {
                            then(fetched_log_of(response));

@@ -100,8 +100,9 @@ class LinkCommand {
         for (const auto& [name, value] : settings) {
             request.settings.push_back({name, value});
         }
-        return x_runner.await<Result<kafka::LinkChange>>(
-            [&](auto then) { kafka::alter_link(x_session.cluster(), std::move(request), then); });
+        return x_runner.await<Result<kafka::LinkChange>>([&](const auto& then) {
+            kafka::alter_link(x_session.cluster(), std::move(request), then);
+        });
     }
 
     // With a name, the result has that link as its first element.

@@ -75,12 +75,13 @@ std::string partition_table(const LinkView& link) {
     for (const LinkView::Topic& topic : link.topics) {
         const bool is_over = is_cut_over(topic.state);
         for (const auto& at : topic.partitions) {
-            rows.push_back(
-                {visible(topic.name), std::to_string(at.index), figure(at.end_offset),
-                 figure(at.source_end_offset), time_span_text(at.source_age_ms),
-                 is_over ? "-" : figure(records_between(at.end_offset, at.source_end_offset)),
-                 is_over ? "-" : time_span_text(at.lag_ms),
-                 is_over ? figure(at.cut_over_offset) : "-"});
+            // The controller knows whether the source's end is recent enough to tell the lag.
+            const std::int64_t lag =
+                topic.lag_records < 0 ? -1 : records_between(at.end_offset, at.source_end_offset);
+            rows.push_back({visible(topic.name), std::to_string(at.index), figure(at.end_offset),
+                            figure(at.source_end_offset), time_span_text(at.source_age_ms),
+                            is_over ? "-" : figure(lag), is_over ? "-" : time_span_text(at.lag_ms),
+                            is_over ? figure(at.cut_over_offset) : "-"});
         }
     }
     return fitted_table({"TOPIC", "PARTITION", "END", "SOURCE-END", "SOURCE-END-AGE", "LAG",

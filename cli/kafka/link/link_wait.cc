@@ -13,11 +13,10 @@ namespace {
 
 namespace link_state = kafka::link_state;
 
-// A lag of zero proves nothing while the source or a broker does not answer.
+// A lag of zero proves nothing while the source or its topics cannot be listed.
 const LinkView::Problem* problem_that_hides_lag(const LinkView& link) {
     const auto found = std::ranges::find_if(link.problems, [&link](const auto& problem) {
-        return problem.kind == "source" || problem.kind == "brokers" ||
-               (problem.kind == "topics" && link.topics.empty());
+        return problem.kind == "source" || (problem.kind == "topics" && link.topics.empty());
     });
     return found == link.problems.end() ? nullptr : &*found;
 }
@@ -40,8 +39,13 @@ WaitVerdict no_lag_of(const LinkView& link) {
     const bool has_all = std::ranges::all_of(link.topics, [](const LinkView::Topic& topic) {
         return is_cut_over(topic.state) || topic.lag_records == 0;
     });
-    return has_all ? WaitVerdict{}
-                   : WaitVerdict{WaitVerdict::waiting, name + ": " + lag_text(link)};
+    if (has_all) {
+        return {};
+    }
+    const auto* const hindrance = find_by(link.problems, "brokers", &LinkView::Problem::kind);
+    return {WaitVerdict::waiting,
+            fmt::format("{}: {}{}", name, lag_text(link),
+                        hindrance == nullptr ? "" : "; " + unicode::visible(hindrance->message))};
 }
 
 bool is_under_way(std::string_view state) {

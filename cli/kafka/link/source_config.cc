@@ -101,8 +101,10 @@ Result<SourceConfig> source_config_of(const Config& file) {
     const bool has_tls = protocol == "SSL" || protocol == "SASL_SSL";
     const bool has_sasl = protocol == "SASL_PLAINTEXT" || protocol == "SASL_SSL";
     if (!has_tls && !has_sasl && protocol != "PLAINTEXT") {
+        const ConfigValue& value = file.values().at("security.protocol");
         return invalid(
-            "security.protocol: allowed are PLAINTEXT, SSL, SASL_PLAINTEXT and SASL_SSL");
+            "security.protocol is '{}'; allowed are PLAINTEXT, SSL, SASL_PLAINTEXT and SASL_SSL",
+            value.is_secret ? "[hidden]" : unicode::excerpt(value.text));
     }
     if (has_sasl) {
         if (!file.has("sasl.jaas.config") || file.text("sasl.jaas.config").empty()) {

@@ -36,6 +36,15 @@ TEST_CASE("The status of a link shows unknown figures as unknown") {
     REQUIRE_THAT(json, Contains(R"("lag_records": null)") && !Contains("-1"));
 }
 
+TEST_CASE("Two old offsets that are equal are no lag of zero") {
+    LinkView link = link_in("mirroring");
+    link.topics[0].partitions = {
+        {.end_offset = 7, .source_end_offset = 7, .source_age_ms = 25'000}};
+    REQUIRE_THAT(link_status_text(link, true), Contains("25.0 s         unknown"));
+    link.topics[0].lag_records = 0;
+    REQUIRE_THAT(link_status_text(link, true), Contains("25.0 s         0 "));
+}
+
 TEST_CASE("The progress of a link has its lag, its rate and the time left") {
     const LinkView link{.lag_records = 1200,
                         .lag_ms = 2500,
@@ -74,6 +83,8 @@ TEST_CASE("Only a lag that is known to be zero ends the waiting for it") {
     LinkView link = link_in("mirroring");
     const auto kind = [&link] { return await_no_lag({&link, 1}).kind; };
     REQUIRE(kind() == WaitVerdict::waiting);
+    link.problems = {{"brokers", "the source throttles"}};
+    REQUIRE_THAT(await_no_lag({&link, 1}).text, Contains("lag unknown") && Contains("throttles"));
     link.topics[0].lag_records = 0;
     REQUIRE(kind() == WaitVerdict::done);
     link.problems = {{"acls", "refused"}};

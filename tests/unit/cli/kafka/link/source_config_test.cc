@@ -65,7 +65,8 @@ TEST_CASE("Stores in files reach a link as PEM text") {
 TEST_CASE("A source's file without a usable login is refused") {
     REQUIRE_THAT(tls::error_of(config_from("security.protocol=SASL_SSL\nsasl.username=u\n")),
                  Contains("needs sasl.jaas.config"));
-    REQUIRE_THAT(tls::error_of(config_from("security.protocol=TLS\n")), Contains("allowed are"));
+    REQUIRE_THAT(tls::error_of(config_from("security.protocol=TLS\n")),
+                 Contains("is 'TLS'; allowed are"));
     REQUIRE_THAT(tls::error_of(read_source_config("/absent")), Contains("/absent"));
 }
 
