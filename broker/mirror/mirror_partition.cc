@@ -32,19 +32,24 @@ CopyProgress first_progress(const log::PartitionLog& log, const MirrorRecord& re
 }
 
 // A leader forgets the ends of its followers when it cuts its log, and notes none that is too high.
-void report_cut(const replica::Partition& partition, MirrorPartition::Report& report) {
-    const replica::Leadership& leadership = partition.leadership();
+std::vector<std::int32_t> uncut_followers(const replica::Partition& partition) {
     const auto confirmed = partition.readable_at(partition.log().log_end_offset());
+    std::vector<std::int32_t> uncut = partition.leadership().replicas;
+    std::erase_if(uncut, [&](std::int32_t broker) {
+        return broker == partition.leadership().leader || std::ranges::count(confirmed, broker) > 0;
+    });
+    return uncut;
+}
+
+void report_cut(const replica::Partition& partition, MirrorPartition::Report& report) {
     report.is_done = false;
-    for (const std::int32_t broker : leadership.replicas) {
-        if (broker != leadership.leader && std::ranges::count(confirmed, broker) == 0) {
-            report.problem = fmt::format(
-                "broker {} has not cut its replica yet; if it is gone, reassign the partition",
-                broker);
-            return;
-        }
+    if (const auto uncut = uncut_followers(partition); !uncut.empty()) {
+        report.problem = fmt::format(
+            "broker {} has not cut its replica yet; if it is gone, reassign the partition",
+            uncut.front());
+    } else {
+        report.copied_end = partition.log().log_end_offset();
     }
-    report.copied_end = partition.log().log_end_offset();
 }
 
 }  // namespace
@@ -385,7 +390,12 @@ void MirrorPartition::report_phase(const replica::Partition& partition, Report& 
     const log::PartitionLog& log = partition.log();
     const bool has_epoch = report.leader_epoch >= x_record->epoch_floor;
     if (x_record->phase == Phase::rewinding) {
-        report.is_done = has_epoch && (x_rewind == nullptr || x_rewind->is_done());
+        // A follower in sync may lead next, and would bring the old log back.
+        const auto is_in_sync = [&](std::int32_t broker) { return partition.is_in_sync(broker); };
+        report.is_done =
+            has_epoch &&
+            (x_rewind == nullptr ||
+             (x_rewind->is_done() && std::ranges::none_of(uncut_followers(partition), is_in_sync)));
         report.problem = x_rewind == nullptr ? "" : x_rewind->problem();
         report.copied_end =
             std::max(log.log_end_offset(), x_rewind == nullptr ? -1 : x_rewind->common_end());

@@ -165,6 +165,7 @@ void Partition::lead_anew() {
     x_leader.begin(x_leadership, x_log.log_end_offset(), x_log.high_watermark(),
                    x_around.loop.now());
     store_soon();
+    tell_all();
 }
 
 void Partition::count_append(const log::AppendResult& result, std::size_t bytes) {

@@ -217,8 +217,15 @@ replica::Partition* FetchReader::admit(const AskedTopic& topic, const AskedParti
         return refuse(error);
     }
     const auto find = may_read_followers() ? find_replica : find_led;
-    const ServedPartition served =
-        find(x_services, *name, asked.partition, asked.current_leader_epoch);
+    ServedPartition served = find(x_services, *name, asked.partition, asked.current_leader_epoch);
+    // A mirror whose log is being changed serves its followers alone, so that they change theirs.
+    if (is_follower() && served.error == ErrorCode::not_leader_or_follower) {
+        replica::Partition* held = x_services.replicas.find(*name, asked.partition);
+        if (held != nullptr && held->leads() &&
+            held->log().config().mirror == log::MirrorRole::closed) {
+            served = {held, ErrorCode::none};
+        }
+    }
     if (served.partition == nullptr) {
         refuse(served.error);
         fill_leader_hint(*name, attempt, answer);
