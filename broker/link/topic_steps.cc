@@ -96,8 +96,9 @@ bool apply_remedy(MirrorRecord& record, std::int32_t index, const mirror::Stop& 
     } else if (remedy == accept_gaps && stop.cause == StopCause::tombstones_lost) {
         record.accepts_gaps = true;
     } else {
+        // A higher delete.retention.ms would hide the loss of tombstones from a second look.
         return remedy == none && stop.cause != StopCause::none &&
-               stop.cause != StopCause::own_records;
+               stop.cause != StopCause::tombstones_lost && stop.cause != StopCause::own_records;
     }
     return true;
 }

@@ -107,6 +107,14 @@ TEST_CASE("A remedy applies only to its own cause, and the topic reopens in a ne
     REQUIRE(after_group_limits(topic.record, topic.facts()).phase == Phase::mirroring);
 }
 
+TEST_CASE("Only a remedy ends the stop for lost tombstones") {
+    Reported topic;
+    topic.stop(StopCause::tombstones_lost, 30, 90'000'000);
+    REQUIRE_FALSE(resume(topic.record, topic.facts(), kafka::LinkRemedy::none));
+    const NextRecord next = resume(topic.record, topic.facts(), kafka::LinkRemedy::accept_gaps);
+    REQUIRE(next.value().stops.empty());
+}
+
 TEST_CASE("A partition whose tail was set aside waits until all its replicas are cut") {
     Reported topic;
     topic.stop(StopCause::diverged, 20, 30);
