@@ -191,8 +191,7 @@ Status delete_beyond_copy(LinkedSites& sites) {
     sites.allow_deletion(place, start);
     TRY(sites.eventually("the records are deleted",
                          [&] { return sites.source().admin.delete_records(place, start); }));
-    // A power failure may take the log start offset back until it is in a checkpoint.
-    sites.world().run_for(2s);
+    sites.world().run_for(3s);  // until the log start offset is in a checkpoint
     sites.join();
     return survive(sites, before, {kafka::LinkRemedy::skip_lost, "--skip-lost"});
 }

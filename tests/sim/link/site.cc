@@ -13,7 +13,10 @@ ConfigSource draw_site_settings(Random& random, const std::string& coordinator, 
     ConfigSource settings =
         draw_broker_settings(random, fmt::format("{}:{}", coordinator, kZkPort), replicas);
     settings.entries.push_back({"auto.create.topics.enable", "false", 0});
-    settings.entries.push_back({"log.flush.start.offset.checkpoint.interval.ms", "500", 0});
+    // A power failure takes the log start offset back until it is in a checkpoint.
+    for (Property& entry : settings.entries) {
+        entry.value = entry.key == "log.flush.offset.checkpoint.interval.ms" ? "1000" : entry.value;
+    }
     return settings;
 }
 
