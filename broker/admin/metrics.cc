@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <cmath>
 
+#include "broker/admin/link_metrics.h"
 #include "broker/admin/service_metrics.h"
+#include "broker/api/call/links.h"
 #include "lib/runtime/process_figures.h"
 
 namespace millrace::broker::server {
@@ -318,9 +320,16 @@ void MetricsPage::collect_services(const std::shared_ptr<runtime::MetricText>& p
     page->family("kafka_broker_info", "Always 1; the label is the id of this broker.");
     page->sample(runtime::label("id", std::to_string(x_node.broker_id())), 1);
     LongSeries long_series = write_service_metrics(*x_node.services(), *page);
+    std::vector<kafka::DescribeLinksResponse::Link> links;
+    if (x_node.services()->links != nullptr) {
+        links = x_node.services()->links->snapshot(false);
+    }
     x_node.workers().submit_to(
         runtime::ThreadGroup::shared,
-        [page, long_series = std::move(long_series)]() mutable { long_series(*page); },
+        [page, long_series = std::move(long_series), links = std::move(links)]() mutable {
+            long_series(*page);
+            write_link_metrics(links, *page);
+        },
         x_life.guard([this, page] { respond(*page); }));
 }
 

@@ -86,7 +86,7 @@ def start_coordinator(binaries: pathlib.Path, scratch: pathlib.Path, cleanup: co
 
 
 def start_broker(binaries: pathlib.Path, scratch: pathlib.Path, coordinator: str, cleanup: contextlib.ExitStack) -> int:
-    """Starts a broker with a SASL_SSL listener, a topic and a consumer group, which all add metrics. Returns its admin port."""
+    """Starts a broker with a SASL_SSL listener, a topic, a consumer group and a link, which all add metrics. Returns its admin port."""
     store = scratch / "broker.pem"
     store.write_text(output_of("openssl", "req", "-x509", "-newkey", "ed25519", "-noenc", "-subj", "/CN=localhost", "-keyout", "-"))
     plain = f"127.0.0.1:{free_port()}"
@@ -100,6 +100,11 @@ def start_broker(binaries: pathlib.Path, scratch: pathlib.Path, coordinator: str
     output_of(binaries / "millrace", "topics", *topic, "--create")
     output_of(binaries / "millrace", "produce", *topic, stdin="one\n")
     output_of(binaries / "millrace", "consume", *topic, "--group", "g", "--from-beginning", "--max-messages", "1")
+    source = Broker([binaries / "millrace-broker"], scratch / "source", f"{coordinator}/source")
+    cleanup.callback(source.kill)
+    source.start()
+    output_of(binaries / "millrace", "topics", "--bootstrap-server", source.address, "--topic", "copied", "--create")
+    output_of(binaries / "millrace", "link", "create", "l", "--bootstrap-server", plain, "--source", source.address, "--topics", "copied")
     return int(broker.admin_port)
 
 
