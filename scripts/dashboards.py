@@ -67,6 +67,12 @@ def line(expression: str, name: str) -> Json:
     return {"expr": expression, "legendFormat": name}
 
 
+def of_links(metric: str, by: str = "link", matchers: str = "{@}", name: str = "") -> Json:
+    """The 20 highest lines. Zeros are drawn, so a gap means unknown. Two brokers may report while the controller changes."""
+    legend = " ".join("{{" + label + "}}" for label in by.split(","))
+    return line(f"topk(20, max by ({by}) (millrace_broker_link_{metric}{matchers}))", f"{legend} {name}".strip())
+
+
 def rate(metric: str, matchers: str = "{@}") -> str:
     return f"rate({metric}{matchers}[])"
 
@@ -264,6 +270,14 @@ TOPICS_AND_GROUPS = [
           line(f"sum({rate('kafka_server_sharepartitionmetrics_acquisitionlocktimeout_total')})", "Lock expired")),
     graph("Queue records in flight", "The records of all share groups from their start offsets to the last ones delivered.", "short",
           lines("millrace_broker_share_records_in_flight{@}")),
+    graph("Bytes copied by links", "The bytes that each cluster link copies from its source.", "Bps", of_links("bytes_per_second")),
+    graph("Link lag, in time", "The 20 mirror topics that are furthest behind their source. A gap means that the lag is unknown.", "s",
+          of_links("topic_lag_seconds", "link,topic", TOPIC)),
+    graph("Link lag, in records", "The 20 mirror topics with the most records left to copy. A gap means that the lag is unknown.", "short",
+          of_links("topic_lag_records", "link,topic", TOPIC)),
+    graph("Link trouble", "Stopped partitions, problems of any kind of copying, and 1 for an unknown lag. millrace link status has the "
+          "causes.", "short", of_links("stopped_partitions", name="stopped partitions"), of_links("lag_unknown", name="lag unknown"),
+          line("topk(20, sum by (link) (max by (link, kind) (millrace_broker_link_problems{@})))", "{{link}} problems")),
 ]
 
 # A ClusterNode that has left and a Rebalance that waits for approval are not ready, and nothing is wrong with them.

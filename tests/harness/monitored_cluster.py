@@ -15,6 +15,8 @@ MAY_HOLD = {"MillraceDiskFilling", "MillraceCoordinatorSlowDisk", "MillraceBroke
 # The series of these alerts exist only while a segment is damaged, a resource is not ready or a certificate is in use. broker_damage.py,
 # operator_access.py and unit tests check them.
 WITHOUT_SERIES = {"MillraceSegmentDamaged", "MillraceResourceNotReady", "MillraceCertificateExpiring", "MillraceCertificateExpiresToday"}
+# The quickstart has no cluster link. link_views.py checks the expressions that have this prefix.
+OF_LINKS = "millrace_broker_link_"
 
 
 def job_of(monitor, pods):
@@ -75,6 +77,7 @@ class Monitored:
     def check(self, prometheus):
         empty = {query for board in BOARDS.values() for query in queries_of(board)}
         empty |= {"sum(up) == 7", *(series for rule in self.rules if rule["alert"] not in WITHOUT_SERIES for series in series_of(rule))}
+        empty = {query for query in empty if OF_LINKS not in query}
         print(f"{len(empty)} expressions")
 
         def all_have_data():

@@ -158,6 +158,31 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: "The group {{ $labels.consumergroup }} of {{ $labels.namespace }}/{{ $labels.millrace_cluster }} makes no progress in {{ $labels.topic }}."
+  # The controller reports links. These four leave out its pod, so that they go on when another broker takes over.
+  - alert: MillraceLinkLagging
+    expr: max by (namespace, millrace_cluster, link) (millrace_broker_link_topic_lag_seconds{millrace_role="broker"}) > 60
+    for: 10m
+    labels: {severity: warning}
+    annotations:
+      summary: "The link {{ $labels.link }} of {{ $labels.namespace }}/{{ $labels.millrace_cluster }} is {{ $value | humanizeDuration }} behind."
+  - alert: MillraceLinkLagUnknown
+    expr: max by (namespace, millrace_cluster, link) (millrace_broker_link_lag_unknown{millrace_role="broker"}) > 0
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: "The lag of the link {{ $labels.link }} of {{ $labels.namespace }}/{{ $labels.millrace_cluster }} is unknown."
+  - alert: MillraceLinkStopped
+    expr: max by (namespace, millrace_cluster, link) (millrace_broker_link_stopped_partitions{millrace_role="broker"}) > 0
+    for: 1m
+    labels: {severity: warning}
+    annotations:
+      summary: "{{ $value }} partitions of the link {{ $labels.link }} of {{ $labels.namespace }}/{{ $labels.millrace_cluster }} have stopped."
+  - alert: MillraceLinkCopyingFails
+    expr: max by (namespace, millrace_cluster, link, kind) (millrace_broker_link_problems{millrace_role="broker"}) > 0
+    for: 10m
+    labels: {severity: warning}
+    annotations:
+      summary: "The link {{ $labels.link }} of {{ $labels.namespace }}/{{ $labels.millrace_cluster }} has a problem of the kind {{ $labels.kind }}."
   - alert: MillraceOperatorWithoutLeader
     expr: absent(millrace_operator_leading{millrace_role="operator"} == 1)
     for: 5m

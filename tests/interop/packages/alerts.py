@@ -48,6 +48,10 @@ CASES = {
         ("StrayLogs", "millrace_broker_log_directory_stray_logs", 0, 1),
         ("RetentionHeld", "millrace_broker_retention_hold", 0, 1),
         ("CompactionFails", "kafka_log_logcleanermanager_uncleanable_partitions_count", 0, 1),
+        ("LinkLagging", "millrace_broker_link_topic_lag_seconds", 60, 61),
+        ("LinkLagUnknown", "millrace_broker_link_lag_unknown", 0, 1),
+        ("LinkStopped", "millrace_broker_link_stopped_partitions", 0, 1),
+        ("LinkCopyingFails", "millrace_broker_link_problems", 0, 1),
         ("BrokerBusy", "millrace_broker_loop_cpu_seconds_total", "0+50", "0+58"))},
 }
 OF_PARTITION = 'consumergroup="g",topic="t",partition="0"'
@@ -110,6 +114,21 @@ def named_resources():
         firing_alert("CertificateExpiresToday", 35, (expiry, "user.crt of the KafkaUser shop/alice has expired."))]}
 
 
+def link_of_two_controllers():
+    """The controller changes at minute 6, which does not restart the delay of an alert."""
+    def reported(metric, value, labels):
+        own = f'millrace_role="broker",namespace="shop",millrace_cluster="demo",link="old",{labels}'
+        return [{"series": f'millrace_broker_link_{metric}{{pod="{pod}",{own}}}', "values": values}
+                for pod, values in (("a", f"{value}+0x5 stale"), ("b", f"_x6 {value}+0x30"))]
+
+    link = {"severity": "warning", "millrace_cluster": "demo", "link": "old"}
+    series = [*reported("topic_lag_seconds", 90, 'topic="t"'), *reported("problems", 1, 'kind="groups"'),
+              *reported("problems", 0, 'kind="acls"')]
+    return {"interval": "1m", "input_series": series, "alert_rule_test": [
+        firing_alert("LinkLagging", 9), firing_alert("LinkLagging", 11, (link, "The link old of shop/demo is 1m 30s behind.")),
+        firing_alert("LinkCopyingFails", 11, ({**link, "kind": "groups"}, "The link old of shop/demo has a problem of the kind groups."))]}
+
+
 def main():
     alerts = [rule["alert"] for rule in yaml.safe_load(RULES.read_text())["groups"][0]["rules"]]
     assert sorted(alerts) == sorted("Millrace" + alert for alert in CASES), "every alert needs a case here"
@@ -117,7 +136,8 @@ def main():
     run("promtool", "check", "rules", RULES)
     with tempfile.TemporaryDirectory(prefix="alerts-") as folder:
         tests = pathlib.Path(folder) / "tests.yaml"
-        groups = [scenario(False), scenario(True), *map(all_pods_gone, ("reports", "gone", "deleted")), named_resources()]
+        groups = [scenario(False), scenario(True), *map(all_pods_gone, ("reports", "gone", "deleted")), named_resources(),
+                  link_of_two_controllers()]
         tests.write_text(json.dumps({"rule_files": [str(RULES)], "tests": groups}))
         run("promtool", "test", "rules", tests)
     print(f"alerts: {len(alerts)} fire when they should")

@@ -129,6 +129,19 @@ def types():
     return test_of("types", inputs, [query(panel, {'{type="share"}': 10, '{type="consumer"}': 7})])
 
 
+def links():
+    """A lag of 0 is drawn and an unknown one is not. The former controller has not been scraped again yet."""
+    def of(metric, number, labels=""):
+        return series("millrace_broker_link_" + metric, number, f'link="old",{labels}')
+
+    inputs = {key: f"{value}+0x40" for number in (0, 1) for key, value in {
+        of("topic_lag_records", number, 'topic="idle"'): 0, of("topic_lag_records", number, 'topic="busy"'): 7,
+        of("topic_lag_unknown", number, 'topic="lost"'): 1, of("stopped_partitions", number): 2}.items()}
+    lags = {'{link="old",topic="idle"}': 0, '{link="old",topic="busy"}': 7}
+    return test_of("links", inputs, [query(find_panel("topics", "Link lag, in records", "timeseries"), lags),
+                                     query(find_panel("topics", "Link trouble", "timeseries"), {'{link="old"}': 2})])
+
+
 def main():
     for name, board in BOARDS.items():
         for panel in board["panels"]:
@@ -136,7 +149,7 @@ def main():
             assert panel["type"] != "stat" or colour_of(panel, None) == "red", f"{name}: {panel['title']} is not red without data"
     with tempfile.TemporaryDirectory(prefix="dashboards-") as folder:
         tests = pathlib.Path(folder) / "tests.yaml"
-        groups = [bursts(), types(), *(outage(name, *scenario) for name, scenario in SCENARIOS.items())]
+        groups = [bursts(), types(), links(), *(outage(name, *scenario) for name, scenario in SCENARIOS.items())]
         tests.write_text(json.dumps({"evaluation_interval": "15s", "tests": groups}))
         run("promtool", "test", "rules", tests)
     print(f"dashboards: right in {len(SCENARIOS)} scenarios")
