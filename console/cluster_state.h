@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "console/call.h"
+#include "console/cluster_links.h"
 #include "console/figures.h"
 #include "lib/base/time.h"
 #include "lib/kafka/ids.h"
@@ -182,6 +183,7 @@ struct ClusterState {
     std::map<std::int32_t, Broker> brokers;  // those that are live or have replicas
     std::map<std::string, Topic> topics;
     std::map<std::string, Group> groups;
+    ClusterLinks links;
     bool is_slow = false;  // the metadata is overdue
     bool knows_moves = false;
     Trouble moves_trouble;

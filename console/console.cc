@@ -9,6 +9,7 @@
 #include "console/changes.h"
 #include "console/ensemble.h"
 #include "console/group_views.h"
+#include "console/link_views.h"
 #include "console/record_reader.h"
 #include "console/sampler.h"
 #include "console/settings.h"
@@ -35,6 +36,9 @@ constexpr auto kViews =
         {"groups", show_groups},
         {"group", show_group},
         {"members", show_members},
+        {"links", show_links},
+        {"link", show_link},
+        {"link-partitions", show_link_partitions},
     });
 
 struct ChangeRoute {

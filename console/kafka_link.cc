@@ -7,6 +7,7 @@
 #include <set>
 
 #include "lib/base/text.h"
+#include "lib/kafka/client/link_admin.h"
 #include "lib/kafka/topic_name.h"
 #include "lib/runtime/count_down.h"
 
@@ -162,6 +163,19 @@ Trouble KafkaLink::trouble_of(const Error& error, const std::string& peer) {
     }
     return {Trouble::failed, fmt::format("{} has not given a usable answer: {}.", peer, cause),
             error.code != Errc::unsupported};
+}
+
+void KafkaLink::describe_links(
+    std::function<void(std::vector<kafka::DescribeLinksResponse::Link>, const Trouble&)> then) {
+    kafka::describe_links(x_cluster, {}, [this, then = std::move(then)](auto links) {
+        if (links) {
+            then(std::move(*links), {});
+        } else if (links.error().code == Errc::unsupported) {
+            then({}, {});
+        } else {
+            then({}, trouble_of(links.error(), "The controller"));
+        }
+    });
 }
 
 bool KafkaLink::offers(std::int32_t broker, kafka::ApiKey key, std::int16_t version) {

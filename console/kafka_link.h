@@ -58,6 +58,10 @@ class KafkaLink {
     void locate(const CallPtr& call, const std::string& topic, std::int64_t partition,
                 std::int64_t time, Located then);
 
+    // A cluster that cannot have links, such as Apache Kafka, has an empty list and no trouble.
+    void describe_links(
+        std::function<void(std::vector<kafka::DescribeLinksResponse::Link>, const Trouble&)> then);
+
     // Whether a connected broker knows this version of an API.
     bool offers(std::int32_t broker, kafka::ApiKey key, std::int16_t version);
     const std::string& bootstrap() const { return x_bootstrap; }

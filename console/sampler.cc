@@ -103,6 +103,10 @@ void Sampler::take_metadata(const kafka::MetadataResponse* metadata, const Troub
     if (x_state.controller >= 0 && !std::exchange(x_is_listing_moves, true)) {
         list_moves(open.add());
     }
+    if (x_state.controller >= 0 && x_state.links.is_due(x_loop.now()) &&
+        !std::exchange(x_is_describing_links, true)) {
+        describe_links(open.add());
+    }
     for (const auto& [id, broker] : x_state.brokers) {
         if (broker.is_live && x_probing_since.emplace(id, x_loop.now()).second) {
             probe(id, open.add());
@@ -127,6 +131,7 @@ void Sampler::finish_sample(std::uint64_t number) {
     }
     const Duration pause = interval();
     x_state.expire(x_loop.now() - 3 * pause);
+    x_state.links.expire(x_loop.now() - 3 * pause);
     x_state.record(x_loop.wall_now(), !x_trouble);
     x_loop.cancel(x_timer);
     if (x_finished < x_wanted) {
@@ -152,6 +157,18 @@ void Sampler::list_moves(const std::function<void()>& done) {
                    }
                    done();
                });
+}
+
+void Sampler::describe_links(const std::function<void()>& done) {
+    x_link.describe_links([this, done](std::vector<ClusterLink> links, const Trouble& trouble) {
+        x_is_describing_links = false;
+        if (trouble) {
+            x_state.links.take(trouble, x_loop.now());
+        } else {
+            x_state.links.take(std::move(links), x_loop.now());
+        }
+        done();
+    });
 }
 
 void Sampler::list_offsets(std::int32_t broker, OffsetKind kind,

@@ -38,6 +38,7 @@ class Sampler {
     void ask_metadata(const kafka::Target& target);
     void take_metadata(const kafka::MetadataResponse* metadata, const Trouble& trouble);
     void list_moves(const std::function<void()>& done);
+    void describe_links(const std::function<void()>& done);
     void probe(std::int32_t broker, const std::function<void()>& done);
     void list_offsets(std::int32_t broker, OffsetKind kind, const std::function<void()>& done);
     void finish_sample(std::uint64_t number);
@@ -55,6 +56,7 @@ class Sampler {
     std::set<std::int32_t> x_also_asked;  // for the metadata of the present sample
     bool x_awaits_metadata = false;
     bool x_is_listing_moves = false;
+    bool x_is_describing_links = false;
     std::uint64_t x_started = 0;  // the number of the latest sample
     std::uint64_t x_finished = 0;
     std::uint64_t x_wanted = 1;  // calls wait until this sample has finished

@@ -138,6 +138,27 @@ void add_groups(const ClusterState& state, Problems& found) {
     }
 }
 
+// One problem for each link. Its page has the others, and the text that comes from the source.
+void add_links(const ClusterState& state, Problems& found) {
+    std::int64_t count = 0;
+    for (const ClusterLink& link : state.links.all()) {
+        const std::int64_t stopped = stopped_partitions(link);
+        if ((stopped == 0 && link.problems.empty()) || ++count > kNamedMax) {
+            continue;
+        }
+        found.push_back({false, "links",
+                         fmt::format("The link {} has {}.", shown_name(link.name),
+                                     stopped > 0 ? counted(stopped, "stopped partition")
+                                                 : counted(std::ssize(link.problems), "problem")),
+                         link.name});
+    }
+    if (count > kNamedMax) {
+        found.push_back(
+            {false, "links",
+             fmt::format("Problems also affect {}.", counted(count - kNamedMax, "other link"))});
+    }
+}
+
 }  // namespace
 
 DiskUse disk_use(const LogDirectory& directory) {
@@ -172,6 +193,7 @@ std::vector<Problem> problems_of(const ClusterState& state) {
                    {false, "topics", "a replica out of sync"}, found);
     add_retention_hold(state, found);
     add_groups(state, found);
+    add_links(state, found);
     return found;
 }
 

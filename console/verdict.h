@@ -14,7 +14,7 @@ struct Problem {
     bool is_critical = false;
     const char* view = "";  // the page that has the details
     std::string message;
-    std::optional<std::string> subject{};  // the broker, topic or group on that page
+    std::optional<std::string> subject{};  // the broker, topic, group or link on that page
 };
 
 // So many topics or groups are named for each kind of problem. The others are counted.

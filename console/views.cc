@@ -10,6 +10,7 @@
 #include "console/group_views.h"
 #include "console/kafka_link.h"
 #include "console/lag.h"
+#include "console/link_views.h"
 #include "console/wording.h"
 
 namespace millrace::console {
@@ -109,6 +110,7 @@ json topic_json(const ClusterState& state, const TopicEntry& entry) {
     const Partition& first = topic.partitions.front();
     return object({{"name", name},
                    {"internal", topic.is_internal},
+                   {"link", state.links.link_of(name)},
                    {"partitions", sums.partitions},
                    {"replication", std::ssize(first.replicas) - std::ssize(first.adding)},
                    {"under_replicated", sums.under_replicated},
@@ -221,6 +223,7 @@ void show_overview(Call& call, const ClusterState& state, const std::vector<Prob
     warn_of_in_sync_min(call, state);
     warn_of_hold(call, state);
     warn_of_free_space(call, state);
+    warn_of_links(call, state);
     warn_of_groups(call, state);
     const char* const health = std::ranges::any_of(problems, &Problem::is_critical) ? "critical"
                                : problems.empty()                                   ? "ok"

@@ -3,6 +3,7 @@ import { current } from "./address.js";
 import { keepToken, openSession, recall, remember } from "./api.js";
 import { brokersPage } from "./pages/brokers.js";
 import { groupsPage } from "./pages/groups.js";
+import { linksPage, linksTab } from "./pages/links.js";
 import { operatorPage } from "./pages/operator.js";
 import { HEALTH, overviewPage } from "./pages/overview.js";
 import { newTopicPage, topicsPage } from "./pages/topics.js";
@@ -24,6 +25,7 @@ const PAGES = new Map(
     ["topics", topicsPage],
     ["new-topic", newTopicPage],
     ["groups", groupsPage],
+    ["links", linksPage],
     ["znodes", znodesPage],
     ["operator", operatorPage],
   ]),
@@ -127,7 +129,7 @@ class App extends Component {
       failed: () => link("#/", badge("critical", "No contact")),
     });
     return [
-      tabs(entries, "Pages"),
+      tabs(entries, "Pages", linksTab(first === "links")),
       h(
         "div",
         { class: "controls session" },

@@ -78,6 +78,7 @@ interface Partition {
 interface Topic {
   name: string;
   internal: boolean;
+  link: string | null;
   partitions: number;
   replication: number;
   under_replicated: number;
@@ -139,6 +140,28 @@ interface Member {
   client: string;
   host: string;
   assignment: { topic: string; partitions: number[] }[];
+}
+
+/** What a cluster link and each of its topics both have. */
+interface Copy {
+  name: string;
+  state: string;
+  cut_over: boolean;
+  stopped: number;
+  lag_records: Count;
+  lag_ms: Count;
+}
+
+interface ClusterLink extends Copy {
+  source: string | null;
+  source_cluster_id: string;
+  topic_pattern: string | null;
+  group_pattern: string | null;
+  rate_limit: string | null;
+  topics: number;
+  time_left_ms: Count;
+  bytes_per_second: Count;
+  problems: Problem[];
 }
 
 interface Condition {
@@ -251,6 +274,12 @@ interface Routes {
     }>;
   };
   members: { members: Page<Member> };
+  links: { links: Page<ClusterLink> };
+  link: { link: ClusterLink; topics: Page<Copy & { partitions: number; waiting_for: string; late_records: Count; aborted: number }> };
+  "link-partitions": {
+    partitions: Page<{ topic: string; partition: number; stopped: boolean; problem: string; end: Count }>;
+    with_problem: number;
+  };
   znodes: { path: string; children: Page<{ name: string; children: Count; bytes: Count; ephemeral: boolean }> };
   znode: {
     path: string;

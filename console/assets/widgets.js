@@ -79,10 +79,10 @@ export function section(title, ...content) {
   return h("section", { key: `section ${title}`, "aria-label": title }, h("h2", null, title), content);
 }
 
-/** @param {[href: string, text: string, isCurrent: boolean][]} entries @param {string} label */
-export function tabs(entries, label = "Views") {
+/** @param {[href: string, text: string, isCurrent: boolean][]} entries @param {string} label @param {Child} more */
+export function tabs(entries, label = "Views", more = null) {
   const links = entries.map(([href, text, isCurrent]) => h("a", { href, "aria-current": isCurrent && "page" }, text));
-  return h("nav", { class: "tabs", "aria-label": label }, links);
+  return h("nav", { class: "tabs", "aria-label": label }, links, more);
 }
 
 /** A row of figures. @param {[label: string, value: Child, tone?: Tone | false][]} entries */

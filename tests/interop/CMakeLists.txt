@@ -302,6 +302,7 @@ millrace_interop_test(console_field 240 LONG ${BIN})
 millrace_interop_test(console_pages 180 ${BIN})
 millrace_interop_test(console_pages.java 600 FOREIGN LONG ${BIN} --java)
 millrace_interop_test(console_operator 300 LONG ${BIN})
+millrace_interop_test(link_views 180 LONG ${BIN})
 millrace_interop_test(console_heavy_records 180 LONG ${BIN})
 
 # The procedures of the manual on an aged cluster.

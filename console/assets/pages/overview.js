@@ -17,6 +17,7 @@ const PROBLEM_VIEWS = {
   brokers: [address(["brokers"], { "map.problems": 1 }), "Show brokers"],
   topics: [address(["topics"], { problems: 1 }), "Show topics"],
   groups: [address(["groups"], { problems: 1 }), "Show groups"],
+  links: [address(["links"]), "Show links"],
 };
 
 /** @param {Routes["overview"]} overview */

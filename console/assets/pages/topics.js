@@ -22,6 +22,11 @@ function health({ offline, refusing, under_replicated, moving }) {
   return badges.length ? badges : badge("ok", "In sync");
 }
 
+/** @param {Topic} topic */
+function markedName({ name, link: copiedBy }) {
+  return [link(address(["topics", name]), name), copiedBy !== null && [" ", badge("busy", "Mirror")]];
+}
+
 /** What the topic keeps, as in "7 days" or "compacted, 1 GiB per partition". @param {Topic} topic */
 function retention({ cleanup_policy: policy, retention_ms: millis, retention_bytes: bytes }) {
   if (policy === null || millis === null || bytes === null) return UNKNOWN;
@@ -41,7 +46,7 @@ function allTopics(session) {
     list.view(
       topics,
       [
-        { title: "Topic", class: "name", sort: "name", cell: ({ name }) => link(address(["topics", name]), name) },
+        { title: "Topic", class: "name", sort: "name", cell: markedName },
         { title: "Replicas", class: "badges", cell: health },
         { title: "Partitions", class: "number optional", sort: "-partitions", cell: (one) => count(one.partitions) },
         { title: "Replication", class: "number optional", cell: (one) => count(one.replication) },
@@ -62,6 +67,13 @@ function allTopics(session) {
 /** @param {Routes["topic"]} answer */
 function summary({ topic, history }) {
   return [
+    topic.link !== null &&
+      notice(
+        "busy",
+        "This topic is a mirror. The link ",
+        link(address(["links", topic.link]), topic.link),
+        " copies it, and clients cannot write to it.",
+      ),
     topic.refusing > 0 &&
       notice("critical", `Writes with acks=all are refused in ${plural(topic.refusing, "partition")} with too few replicas in sync.`),
     figures([
