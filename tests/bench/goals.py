@@ -3,6 +3,7 @@ import dataclasses
 import operator
 
 import everyday_loads
+import link_loads
 import loads
 from everyday_loads import CPU_PER_GB, CPU_PER_PARTITION, CPU_PER_RECORD, CPU_PER_REQUEST, CPU_PER_TRANSACTION
 from group_loads import CHANGE_CPU, CHANGING_GROUP, QUEUE, RECORD_CPU
@@ -34,6 +35,7 @@ BUSY_PARTITIONS = "slow disk, 500 busy"
 LARGE_BATCHES = "slow disk, batches of 128 KiB"
 SEARCH = "slow disk, search by time"
 COORDINATORS = "coordinators, sets on three"
+LINK_CATCHING_UP, LINK_LAG, LINK_PROMOTION, LINK_IDLE = (f"link, {name}" for name in ("catching up", "20 MB/s", "promotion", "idle"))
 
 JAVA = "Java"  # the other system of a row with only two
 SHARE_OF_DISK = "share of what the disk can write"
@@ -140,6 +142,12 @@ def further_verdicts(results):
     yield against(results, "three coordinators: CPU, to ZooKeeper", COORDINATORS, JAVA, "set, cpu us", AT_MOST, 1 / 12)
     yield against(results, "a group of 1,000 that changes: CPU, to Kafka 4", CHANGING_GROUP, KAFKA_4.name, CHANGE_CPU, AT_MOST, 0.33)
     yield against(results, "a record of a queue: CPU, to Kafka 4", QUEUE, KAFKA_4.name, RECORD_CPU, AT_MOST, 0.33)
+    yield alone(results, "a link catches up: rate, to a new follower", LINK_CATCHING_UP, link_loads.RATE_TO_FOLLOWER, AT_LEAST, 0.8)
+    yield alone(results, "  with 50 ms of round trip: rate, to that without", LINK_CATCHING_UP, link_loads.FAR_TO_NEAR, AT_LEAST, 0.5)
+    yield alone(results, "a link catches up: CPU per GB, to a new follower", LINK_CATCHING_UP, link_loads.CPU_TO_FOLLOWER, AT_MOST, 2)
+    yield alone(results, "a link at 20 MB/s: p99 of the lag, ms", LINK_LAG, link_loads.LAG_P99, AT_MOST, 1000)
+    yield alone(results, "promotion of 1,000 partitions, s", LINK_PROMOTION, link_loads.PROMOTION_SECONDS, AT_MOST, 10)
+    yield alone(results, "10,000 idle mirror partitions: % of a core for the link", LINK_IDLE, link_loads.IDLE_COST, AT_MOST, 2)
 
 
 def judge(results):

@@ -20,6 +20,7 @@ import time
 import urllib.request
 
 import goals
+import link_loads
 from broker_cluster import JVM, PROMPT_DELETION
 from brokers import Brokers
 from comparison import Comparison
@@ -285,6 +286,9 @@ class Bench:
         for title, measure in Brokers(self.bin, self.jars["kafka"], self.quick).rows().items():
             self.compare(title, measure)
         self.compare("broker TLS", lambda ours: measure_tls(self.bin, None if ours else self.jars["kafka"], self.quick))
+        for title, load in ((goals.LINK_CATCHING_UP, link_loads.catching_up), (goals.LINK_LAG, link_loads.steady_lag),
+                            (goals.LINK_PROMOTION, link_loads.promotion), (goals.LINK_IDLE, link_loads.idle)):
+            self.alone(title, functools.partial(load, self.arguments))
         self.alone("ns of an ACL decision", self.acl_decisions)
         self.alone("operator idle", lambda: self.run_idle(lambda: (self.operator(), [])))
         operator_figures = functools.cache(lambda: measure_operator(self.bin))  # one run serves all pairs
