@@ -37,6 +37,11 @@ function whileCopying({ cut_over }, text) {
   return cut_over ? muted("ended") : text;
 }
 
+/** The brokers put commands between backticks. @param {string} text */
+function withCommands(text) {
+  return text.split(/`(millrace link [^`]*)`/).map((part, index) => (index % 2 ? code(part) : part));
+}
+
 /** @param {Count} millis */
 function time(millis) {
   return millis === null ? UNKNOWN : duration(millis / 1000);
@@ -120,7 +125,7 @@ function troubledPartitions(session, name) {
         { title: "Partition", class: "name", cell: (one) => [link(address(["topics", one.topic]), one.topic), muted(`-${one.partition}`)] },
         { title: "State", class: "optional", cell: (one) => (one.stopped ? badge("critical", "Stopped") : badge("warning", "Retrying")) },
         { title: "Copied up to", class: "number optional", cell: (one) => count(one.end) },
-        { title: "Problem", class: "wrap rest", cell: (one) => one.problem },
+        { title: "Problem", class: "wrap rest", cell: (one) => withCommands(one.problem) },
       ]),
       h("p", null, muted("Add ", code(`--bootstrap-server ${session.bootstrap}`), " to a command.")),
     );
