@@ -46,7 +46,7 @@ void write_copy_figures(const std::string& prefix, std::string_view subject,
         }
     }
     out.family(prefix + "lag_seconds",
-               fmt::format("Time by which {} is behind its source; only while known.", subject));
+               fmt::format("Time since {} last had all records; only while known.", subject));
     for (const CopyFigures& copy : copies) {
         if (copy.is_copying() && copy.lag_ms >= 0) {
             out.sample(copy.labels, static_cast<double>(copy.lag_ms) / 1000);

@@ -217,10 +217,9 @@ def steady_lag(options):
 
 
 def wide_source(stack, options, partitions):
-    """With a tenth of the partitions in a quick run."""
     source = Source(stack, options, 1)
     stack.callback(remove_logs, source)
-    return source, source.wide("linked", partitions // 10 if options.quick else partitions)
+    return source, source.wide("linked", partitions)
 
 
 def promotion(options):
@@ -234,28 +233,21 @@ def promotion(options):
                 destination.link("promote")
                 usage = meter.stop()
                 produce(destination.streams(topics, 1, WIDTH))
-            yield {"partitions": len(topics) * WIDTH, PROMOTION_SECONDS: usage.seconds, "destination, CPU s": usage.servers,
-                   STOLEN: usage.stolen_percent}
-
-
-def idle_usages(beds, seconds):
-    meters = [bed.meter() for bed in beds]
-    time.sleep(seconds)
-    return [meter.stop() for meter in meters]
+            yield {PROMOTION_SECONDS: usage.seconds, "destination, CPU s": usage.servers, STOLEN: usage.stolen_percent}
 
 
 def idle(options):
-    """All windows with the link come first, because a link can end only once."""
+    """A twin of the destination has the same partitions without a link. The destination itself would not do after a failover, because
+    that writes to every log."""
     with contextlib.ExitStack() as stack:
         source, topics = wide_source(stack, options, 10_000)
-        destination = Destination(stack, options, 1)
+        twin, destination = Destination(stack, options, 1), Destination(stack, options, 1)
+        twin.wide("linked", len(topics) * WIDTH)
         destination.catch_up(source, topics)
-        linked = [idle_usages((destination, source), source.seconds(20)) for _ in range(options.pairs)]
-        destination.link("failover")
-        destination.link("delete")
-        destination.settle()
-        for usages in linked:
-            with_link, of_source, without = (100 * usage.servers / usage.seconds
-                                             for usage in (*usages, *idle_usages([destination], source.seconds(5))))
-            yield {"partitions": len(topics) * WIDTH, "with the link, % of a core": with_link, "without a link, % of a core": without,
-                   IDLE_COST: with_link - without, "the source, % of a core": of_source, STOLEN: usages[0].stolen_percent}
+        while True:
+            meters = [bed.meter() for bed in (destination, twin, source)]
+            time.sleep(source.seconds(20))
+            usages = [meter.stop() for meter in meters]
+            with_link, without, of_source = (100 * usage.servers / usage.seconds for usage in usages)
+            yield {"with the link, % of a core": with_link, "without a link, % of a core": without, IDLE_COST: with_link - without,
+                   "the source, % of a core": of_source, STOLEN: usages[0].stolen_percent}

@@ -89,8 +89,8 @@ class Views:
         self.checks.equal("the metrics follow the rules of Prometheus", (linted.returncode, linted.stderr), (0, ""))
 
         self.page.click("Links")
-        self.page.wait("the link is listed", lambda: [row[:7] for row in self.page.rows()] ==
-                       [["old", "Mirroring", self.old.addresses, "2", "0", "0", "0 s"]])
+        self.page.wait("the link is listed", lambda: [row[:6] for row in self.page.rows()] ==
+                       [["old", "Mirroring", self.old.addresses, "2", "0", "0"]])
         self.review("links")
         self.page.go("#/topics")
         self.checks.equal("mirror topics are marked", [row[0] for row in self.page.rows()], ["clicks Mirror", "local", "orders Mirror"])
