@@ -127,7 +127,8 @@ function troubledPartitions(session, name) {
         { title: "Copied up to", class: "number optional", cell: (one) => count(one.end) },
         { title: "Problem", class: "wrap rest", cell: (one) => withCommands(one.problem) },
       ]),
-      h("p", null, muted("Add ", code(`--bootstrap-server ${session.bootstrap}`), " to a command.")),
+      partitions.items.some((one) => one.stopped) &&
+        h("p", null, muted("Add ", code(`--bootstrap-server ${session.bootstrap}`), " to a command.")),
     );
   // The summary above already shows why the link cannot be read.
   return poll("link-partitions", { ...list.query, name }, view, { failed: () => null });
