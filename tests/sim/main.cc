@@ -9,6 +9,7 @@
 #include <ctime>
 
 #include "lib/base/log.h"
+#include "tests/sim/link/link_scenario.h"
 #include "tests/sim/regressions.h"
 #include "tests/sim/scenario.h"
 #include "tests/sim/storage_scenarios.h"
@@ -25,6 +26,7 @@ struct Arguments {
     std::uint64_t count = 20;
     std::uint64_t repeated = 1;
     bool regressions = false;
+    bool stops_at_failure = false;
     bool needs_replays = false;
     bool expects_tear = false;
     std::string expected;  // a text in the loss that a negative control has to find
@@ -53,6 +55,7 @@ std::string replay_command(const ScenarioOptions& options) {
         (options.brokers < 0 ? "" : fmt::format(" --brokers {}", options.brokers)) +
         (options.replicas < 0 ? "" : fmt::format(" --replicas {}", options.replicas)) +
         (options.storage.empty() ? "" : " --storage " + options.storage) +
+        (options.link.empty() ? "" : " --link " + options.link) +
         (options.situation.empty() ? "" : " --situation " + options.situation);
     return fmt::format("build/release/tests/sim_test --seed {}{}{}{}{} --verbose", options.seed,
                        options.ensemble ? " --ensemble" : "",
@@ -65,7 +68,7 @@ Outcome run_seed(const ScenarioOptions& options) {
         fmt::format("seed {} aborted; replay: {}\n", options.seed, replay_command(options));
     std::memset(replay_line, 0, sizeof replay_line);
     std::memcpy(replay_line, line.data(), std::min(line.size(), sizeof replay_line - 1));
-    return run_scenario(options);
+    return options.link.empty() ? run_scenario(options) : link::run_linked_sites(options);
 }
 
 std::string describe(const SituationCounts& situations) {
@@ -166,6 +169,9 @@ int run_all(const Arguments& arguments) {
         replays += outcome.replays;
         has_situation = has_situation || outcome.situations.contains(arguments.scenario.situation);
         ++run;
+        if (failed > 0 && arguments.stops_at_failure) {
+            break;
+        }
     }
     fmt::print(
         "{} of {} seeds passed, through {} power losses of servers and {} replays of journals, {:.1f} s of CPU\n",
@@ -213,6 +219,10 @@ int main(int argc, char** argv) {
     app.add_option("--storage", scenario.storage, "a storage scenario with three brokers")
         ->check(CLI::IsMember(millrace::sim::storage_scenario_names()))
         ->excludes("--ensemble", "--brokers");
+    app.add_option("--link", scenario.link, "a scenario with two clusters and a link between them")
+        ->check(CLI::IsMember(millrace::sim::link::scenario_names()))
+        ->excludes("--ensemble", "--transactions", "--transactions-v2", "--queues",
+                   "--consumer-groups", "--features", "--brokers", "--replicas", "--storage");
     app.add_option("--expect-loss", arguments.expected,
                    "passes when a check reports a loss with this text");
     app.add_flag("--expect-torn", arguments.expects_tear,
@@ -222,9 +232,11 @@ int main(int argc, char** argv) {
     app.add_option("--situation", scenario.situation,
                    "provokes a rare situation, and fails unless it occurs in some seed")
         ->check(CLI::IsMember(millrace::sim::situation_names()));
+    app.add_flag("--abort", arguments.stops_at_failure, "end a series at its first failed seed");
     app.add_flag("--regressions", arguments.regressions, "the seeds that failed once");
     app.add_flag("--lying-disks", scenario.lying_disks,
-                 "disks make nothing durable; passes when a check notices");
+                 "disks make nothing durable; passes when a check notices")
+        ->excludes("--link");
     app.add_flag("--verbose", scenario.verbose, "print every event and the servers' log");
     CLI11_PARSE(app, argc, argv);
     scenario.transactions = scenario.transactions || scenario.transactions_v2;
