@@ -231,6 +231,18 @@ millrace_interop_test(broker_compaction 120 FOREIGN ${BIN})
 millrace_interop_test(broker_retention_hold 60 ${BIN})
 millrace_interop_test(broker_java 180 FOREIGN LONG ${BROKER} ${COORDINATOR})
 
+# Cluster links.
+millrace_interop_test(link_basics 120 ${BIN})
+millrace_interop_test(link_sources 1200 FOREIGN LONG ${BIN} kafka)
+millrace_interop_test(link_bad_sources 900 FOREIGN LONG ${BIN} kafka)
+millrace_interop_test(link_security 900 FOREIGN LONG ${BIN} kafka)
+millrace_interop_test(link_cut_over 1200 FOREIGN LONG ${BIN})
+millrace_interop_test(link_kills 5400 FOREIGN LONG ${BIN} 4.4)
+millrace_interop_test(link_kills.kafka_3_9 5400 FOREIGN LONG ${BIN} 3.9)
+millrace_interop_test(aged_link 900 LONG ${BIN})
+millrace_interop_test(migration_kraft 400 FOREIGN LONG ${CMAKE_SOURCE_DIR}/docs/migration/from-kraft.md ${BIN})
+millrace_interop_test(page_walk.second_site 70 ${CMAKE_SOURCE_DIR}/docs/operations/second-site.md ${BIN} "Processed a total of 4 messages")
+
 millrace_interop_test(operator_start 120 ${OPERATOR})
 millrace_interop_test(operator_local 300 ${OPERATOR})
 millrace_interop_test(operator_privacy 120 ${BIN})

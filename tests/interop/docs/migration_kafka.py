@@ -14,12 +14,13 @@ import sys
 
 from harness.aged_checker import faults_of
 from harness.aged_cluster import AgedCluster
-from harness.kafka_servers import Checks, RecordLoad, kafka_jars, kafka_logging
+from harness.java_scripts import apache_kafka
+from harness.kafka_servers import Checks, RecordLoad, kafka_jars
 from harness.kraft import kafka_4_jars
 from harness.page_shell import type_page
 from harness.paths import SUPPORT
 from harness.waiting import eventually, holds_within
-from harness.zk_servers import SKIPPED, java_command
+from harness.zk_servers import SKIPPED
 
 SECONDS = 500
 PROGRESS_SECONDS = 60
@@ -32,16 +33,6 @@ KAFKA_4_SCRIPTS = {"kafka-features.sh": "org.apache.kafka.tools.FeatureCommand",
                    "kafka-producer-perf-test.sh": "org.apache.kafka.tools.ProducerPerformance",
                    "kafka-console-consumer.sh": "org.apache.kafka.tools.consumer.ConsoleConsumer",
                    "kafka-console-share-consumer.sh": "org.apache.kafka.tools.consumer.ConsoleShareConsumer"}
-
-
-def apache_kafka(home, jars, scripts):
-    """A folder as of an unpacked Apache Kafka, with what the page uses of it."""
-    (home / "bin").mkdir(parents=True)
-    for name, main_class in scripts.items():
-        java = " ".join(f"'{word}'" for word in java_command(jars, main_class, kafka_logging(home)))
-        (home / "bin" / name).write_text(f'#!/usr/bin/env bash\nexec {java} "$@"\n')
-        (home / "bin" / name).chmod(0o755)
-    return str(home)
 
 
 def updated_producer(folder, program, librdkafka):

@@ -1,0 +1,101 @@
+#!/usr/bin/env python3
+"""The life of a link between two single brokers: the copy, its promotion, the way back, and the end of the feature level.
+
+Usage: link_basics.py BIN
+"""
+import contextlib
+import json
+import pathlib
+import subprocess
+import sys
+import tempfile
+
+from harness.kafka_servers import Checks
+from harness.link_sites import EPOCH_DISTANCE, LINK_FEATURE, Link, millrace_site
+
+checks = Checks("link_basics")
+ORDERS = "orders-0"
+
+
+def lower_level(binaries, site):
+    return subprocess.run([binaries / "kafka-features.sh", "--bootstrap-server", site.addresses, "downgrade", "--feature",
+                           f"{LINK_FEATURE}=0"], capture_output=True, text=True, timeout=60, check=False)
+
+
+def copy(binaries, link):
+    first, second = link.source, link.target
+    first.create("orders", 2, {"max.message.bytes": "500000"})
+    first.create("private")
+    first.producer().send(ORDERS, ["a", "b"])
+    payer = first.producer("payer")
+    for commit in False, True:
+        payer.send(ORDERS, ["c"])
+        payer.end(commit)
+    first.commit("billing", ORDERS, 2)
+    first.commit("other", ORDERS, 1)
+    checks.check("create names the topics", "orders" in link.create("ord.*", "--groups", "billing"), link.printed)
+    link.await_copy(ORDERS, "orders-1")
+    checks.equal("a consumer gets only the committed records", second.records(ORDERS), first.records(ORDERS))
+    checks.check("other topics are not copied", "private" not in second.topics())
+    checks.check("the leader epoch is above the source's", second.leader_epoch(ORDERS) >= first.leader_epoch(ORDERS) + EPOCH_DISTANCE)
+    checks.check("a write is refused", second.is_read_only(ORDERS))
+    checks.equal("the settings are copied", second.settings("orders")["max.message.bytes"], "500000")
+    link.await_offsets("billing", {ORDERS: 2})
+    checks.equal("other groups are not copied", second.committed("other"), {})
+    checks.check("the status shows the state", "mirroring" in link.run("status", "--wait"), link.printed)
+    checks.check("it is JSON on request", first.cluster_id() in json.dumps(json.loads(link.run("status", "--json"))), link.printed)
+    checks.check("a link with mirror topics is not deleted", "orders" in link.run("delete", status=1), link.printed)
+    checks.check("its level is not lowered", lower_level(binaries, second).returncode != 0)
+
+
+def promote(link):
+    first, second = link.source, link.target
+    first.write(ORDERS, "last")
+    end = first.offset(ORDERS)
+    first.commit("billing", ORDERS, end)
+    link.run("check")
+    link.run("promote")
+    checks.equal("the promotion has waited for the last record", second.batches(ORDERS)[:-1], first.batches(ORDERS))
+    checks.equal("and for the last commit", second.committed("billing"), {ORDERS: end})
+    checks.equal("the status has the cut-over offset", link.partition(ORDERS)["cut_over_offset"], end)
+    producer = second.producer()
+    checks.check("a new producer has an id that the source has not given out", producer.id >= 1 << 48, producer.id)
+    checks.equal("its record follows the control record", producer.send(ORDERS, ["new"])[0]["offset"], end + 1)
+    second.commit("billing", ORDERS, end + 2)
+
+
+def go_back(link):
+    second, first = link.source, link.target
+    link.create("orders", "--groups", "billing", "--reverse")
+    link.await_copy(ORDERS, "orders-1")
+    checks.check("the reversed link makes the old topic a mirror", first.is_read_only(ORDERS))
+    link.run("promote")
+    checks.equal("the group goes on where it was", first.committed("billing"), second.committed("billing"))
+    first.write(ORDERS, "home")
+    checks.equal("the first cluster has all records", first.values(ORDERS), [*second.values(ORDERS), "home"])
+
+
+def main(binaries):
+    binaries = pathlib.Path(binaries).resolve()
+    with tempfile.TemporaryDirectory(prefix="link-") as folder, contextlib.ExitStack() as stack:
+        first, second = (millrace_site(stack, binaries, pathlib.Path(folder) / name).start() for name in ("first", "second"))
+        there, back = Link(binaries, "there", first, second), Link(binaries, "back", second, first)
+        try:
+            copy(binaries, there)
+            promote(there)
+            go_back(back)
+            for link in there, back:
+                link.run("delete")
+                lowered = lower_level(binaries, link.target)
+                checks.check(f"after the deletion of '{link.name}' the level is lowered", lowered.returncode == 0, lowered)
+                link.target.write(ORDERS, "free")
+                checks.equal("its topics stay", link.target.values(ORDERS)[-1], "free")
+        except AssertionError as error:
+            checks.check("the test comes to its end", False, error)
+        if checks.failures:
+            print(first.report(), second.report(), sep="\n")
+    return checks.exit_code()
+
+
+if __name__ == "__main__":
+    sys.exit(main(*sys.argv[1:]))

@@ -1,0 +1,88 @@
+#!/usr/bin/env python3
+"""The previous release has no links, and would accept writes to a mirror. It refuses a cluster whose link level is raised. After the link
+is deleted and the level is lowered, it runs on the promoted topics, with their control records and raised leader epochs.
+
+Usage: link_marks.py BIN_DIRECTORY [OLD_BROKER]. Without OLD_BROKER the previous release is built from the git history, below the build
+directory. Exits with status 77 (skipped) without that history.
+"""
+import contextlib
+import pathlib
+import sys
+import tempfile
+
+from harness.kafka_servers import START_SECONDS, Checks
+from harness.link_sites import COMPACTED, LINK_FEATURE, Link, millrace_site
+from harness.old_releases import PREVIOUS_RELEASE, build_release
+from harness.sasl_cluster import run
+from harness.waiting import holds_within
+from harness.zk_servers import SKIPPED
+
+checks = Checks("link_marks")
+
+
+def check_refuses(link, old_broker, when):
+    """Begins and ends with the new release running."""
+    broker = link.target.brokers[0]
+    broker.stop()
+    new, broker.command, seen = broker.command, [old_broker], len(broker.log_text(1 << 30))
+    broker.spawn()
+    checks.check(f"{when}, the previous release names the feature that it lacks",
+                 holds_within(lambda: LINK_FEATURE in broker.log_text(1 << 30)[seen:], START_SECONDS), broker.log_text())
+    checks.check("and does not become ready", not holds_within(broker.ready, 2))
+    broker.kill()
+    broker.command = new
+    link.target.start()
+
+
+def main(binaries, old_broker=None):
+    binaries = pathlib.Path(binaries).resolve()
+    old_broker = old_broker or build_release(PREVIOUS_RELEASE, binaries.parent / "releases" / PREVIOUS_RELEASE, "millrace-coordinator")
+    if old_broker is None:
+        print("skipped: it needs a checkout with its git history")
+        return SKIPPED
+    old_broker = pathlib.Path(old_broker).resolve()
+    with tempfile.TemporaryDirectory(prefix="link-") as folder, contextlib.ExitStack() as stack:
+        source, target = (millrace_site(stack, binaries, pathlib.Path(folder) / name).start() for name in ("source", "target"))
+        link, places = Link(binaries, "old", source, target), [source.create("orders"), source.create("profiles", settings=COMPACTED)]
+        payer = source.producer("payer")
+        for commit in True, False, None:
+            for place in places:
+                payer.send(place, ["ann", "bob"])
+            if commit is not None:
+                payer.end(commit)
+        source.commit("billing", places[0], 2)
+        link.create("orders|profiles", "--groups", "billing")
+        link.wait(lambda: all(link.partition(place).get("end_offset") == source.offset(place) for place in places), "all is copied")
+        link.await_offsets("billing", {places[0]: 2})
+        check_refuses(link, old_broker, "while a link copies")
+        link.run("failover")
+        producer = target.producer()
+        for place in places:
+            producer.send(place, ["ann"])
+        link.run("delete")
+        check_refuses(link, old_broker, "until the level is lowered")
+        lowered = run(binaries / "kafka-features.sh", "--bootstrap-server", target.addresses, "downgrade", "--feature", f"{LINK_FEATURE}=0")
+        checks.check("the level is lowered", lowered.returncode == 0, lowered)
+
+        wanted, broker = (target.records(places[0]), target.latest(places[1])), target.brokers[0]
+        epoch = target.leader_epoch(places[0])
+        broker.command = [old_broker]
+        for how in "stop", "kill":
+            getattr(broker, how)()
+            target.start()
+            checks.equal(f"after a {how}, the previous release serves every record", (target.records(places[0]), target.latest(places[1])),
+                         wanted)
+        checks.equal("and the copied offsets", target.committed("billing"), {places[0]: 2})
+        checks.check("the leader epoch has not gone back", target.leader_epoch(places[0]) >= epoch)
+        written = [each.send(places[0], ["eve"])[0]["value"] for each in (producer, target.producer())]
+        checks.equal("an old and a new producer write", target.values(places[0])[-2:], written)
+
+        def is_compacted():
+            target.send(places[1], [("ann", "last"), ("bob", "last")])
+            return not any(b"value-" in batch for batch in target.batches(places[1]))
+        checks.check("it compacts the log across the control record", holds_within(is_compacted, START_SECONDS, 0.2), broker.log_text())
+    return checks.exit_code()
+
+
+if __name__ == "__main__":
+    sys.exit(main(*sys.argv[1:]))
