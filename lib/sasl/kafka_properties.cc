@@ -249,20 +249,32 @@ Result<std::unique_ptr<ServerMechanism>> kerberos_server(const Reader& reader,
 }
 
 // Kafka also starts with a section that is written for SCRAM alone.
-Result<std::map<std::string, std::string>> plain_users(runtime::FileSystem& files,
-                                                       const Reader& reader) {
+Result<std::unique_ptr<ServerMechanism>> plain_server(runtime::FileSystem& files,
+                                                      const Reader& reader,
+                                                      ScramDirectory directory) {
     constexpr std::string_view kModule = "PlainLoginModule";
     std::map<std::string, std::string> passwords;
+    std::optional<std::string> credentials;
     for (const JaasEntry& entry : TRY(reader.entries(files, {kModule, "ScramLoginModule"}))) {
         if (entry.short_name() == kModule) {
             passwords.merge(entry.users());
+            credentials = credentials ? credentials : entry.option("scramCredentials");
         }
+    }
+    if (credentials) {
+        const ScramKind* kind = find_scram(*credentials);
+        if (kind == nullptr || !passwords.empty()) {
+            return fail(Errc::invalid_argument,
+                        "the JAAS option scramCredentials must be SCRAM-SHA-256 or SCRAM-SHA-512, "
+                        "and cannot be combined with options user_<name>");
+        }
+        return make_plain_server(*kind, std::bind_front(std::move(directory), *kind));
     }
     if (passwords.empty()) {
         log_warning("sasl", "PLAIN lets nobody in: no JAAS entry of {} has an option user_<name>",
                     kModule);
     }
-    return passwords;
+    return make_plain_server(std::move(passwords));
 }
 
 Result<TokenValidator> validator_of(runtime::Loop& loop, runtime::FileSystem& files,
@@ -337,7 +349,7 @@ Result<std::unique_ptr<ServerMechanism>> make_kafka_server(runtime::Loop& loop,
     const Reader reader(mechanism, properties);
     if (mechanism == "PLAIN") {
         TRY(reader.known_class(kServerHandler, {"PlainServerCallbackHandler"}));
-        return make_plain_server(TRY(plain_users(files, reader)));
+        return plain_server(files, reader, std::move(directory));
     }
     if (const ScramKind* kind = find_scram(mechanism)) {
         TRY(reader.known_class(kServerHandler, {"ScramServerCallbackHandler"}));

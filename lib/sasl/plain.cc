@@ -2,6 +2,9 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <functional>
+
 #include "lib/base/text.h"
 #include "lib/sasl/crypto.h"
 #include "lib/sasl/text.h"
@@ -10,6 +13,8 @@ namespace millrace::sasl {
 namespace {
 
 using Passwords = std::map<std::string, std::string>;
+// Returns the reason for the log if the password is not that of the user, or an empty string.
+using PasswordCheck = std::function<std::string(const std::string& user, std::string_view)>;
 
 class PlainClient final : public ClientExchange {
  public:
@@ -39,7 +44,7 @@ class PlainLogin final : public Login {
 
 class PlainExchange final : public ServerExchange {
  public:
-    explicit PlainExchange(const Passwords& passwords) : x_passwords(passwords) {}
+    explicit PlainExchange(const PasswordCheck& check) : x_check(check) {}
 
     Result<Bytes> step(BytesView response) override {
         const auto parts = split_text(as_text(response), '\0', 4);
@@ -52,14 +57,9 @@ class PlainExchange final : public ServerExchange {
             return refuse(fmt::format("Authentication failed: {} not specified",
                                       user.empty() ? "username" : "password"));
         }
-        const auto known = x_passwords.find(user);
-        const bool is_known = known != x_passwords.end();
-        if (!is_same_secret(parts[2], is_known ? known->second : "")) {
+        if (std::string refusal = x_check(user, parts[2]); !refusal.empty()) {
             x_reason = "Authentication failed: Invalid username or password";
-            return fail(Errc::invalid_argument,
-                        is_known
-                            ? fmt::format("wrong password for user {}", shown(user))
-                            : fmt::format("the JAAS configuration has no user {}", shown(user)));
+            return fail(Errc::invalid_argument, std::move(refusal));
         }
         if (!parts[0].empty() && parts[0] != user) {
             return refuse(std::string(kOtherAuthorizationId));
@@ -76,21 +76,21 @@ class PlainExchange final : public ServerExchange {
         return fail(Errc::invalid_argument, x_reason);
     }
 
-    const Passwords& x_passwords;
+    const PasswordCheck& x_check;
     std::optional<Identity> x_identity;
     std::string x_reason;
 };
 
 class PlainServer final : public ServerMechanism {
  public:
-    explicit PlainServer(Passwords passwords) : x_passwords(std::move(passwords)) {}
+    explicit PlainServer(PasswordCheck check) : x_check(std::move(check)) {}
 
     std::unique_ptr<ServerExchange> begin(WallTime) override {
-        return std::make_unique<PlainExchange>(x_passwords);
+        return std::make_unique<PlainExchange>(x_check);
     }
 
  private:
-    Passwords x_passwords;
+    PasswordCheck x_check;
 };
 
 }  // namespace
@@ -101,7 +101,34 @@ std::unique_ptr<Login> make_plain_login(std::string_view user, std::string_view 
 }
 
 std::unique_ptr<ServerMechanism> make_plain_server(Passwords passwords) {
-    return std::make_unique<PlainServer>(std::move(passwords));
+    return std::make_unique<PlainServer>(
+        [passwords = std::move(passwords)](const std::string& user, std::string_view password) {
+            const auto known = passwords.find(user);
+            const bool is_known = known != passwords.end();
+            if (is_same_secret(password, is_known ? known->second : "")) {
+                return std::string();
+            }
+            return is_known ? fmt::format("wrong password for user {}", shown(user))
+                            : fmt::format("the JAAS configuration has no user {}", shown(user));
+        });
+}
+
+// The check of a decoy takes as long as that of a real credential.
+std::unique_ptr<ServerMechanism> make_plain_server(const ScramKind& kind, ScramAccounts accounts) {
+    return std::make_unique<PlainServer>([hash = kind.hash, accounts = std::move(accounts)](
+                                             const std::string& user, std::string_view password) {
+        const ScramAccount account = accounts(user, false).value_or(ScramAccount{.is_decoy = true});
+        const ScramCredential& stored = account.credential;
+        const int iterations = std::max(stored.iterations, kScramIterationsMin);
+        const auto given = ScramCredential::of_salted_password(
+            hash, pbkdf2(hash, password, stored.salt, iterations), stored.salt, iterations);
+        if (account.is_decoy) {
+            return fmt::format("no credential for user {}", shown(user));
+        }
+        return is_same_secret(given.stored_key, stored.stored_key)
+                   ? std::string()
+                   : fmt::format("wrong password for user {}", shown(user));
+    });
 }
 
 }  // namespace millrace::sasl

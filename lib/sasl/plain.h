@@ -6,6 +6,7 @@
 #include <string>
 
 #include "lib/sasl/mechanism.h"
+#include "lib/sasl/scram.h"
 
 namespace millrace::sasl {
 
@@ -13,5 +14,8 @@ std::unique_ptr<Login> make_plain_login(std::string_view user, std::string_view 
 
 // `passwords` are by the name of the user.
 std::unique_ptr<ServerMechanism> make_plain_server(std::map<std::string, std::string> passwords);
+
+// Checks the password against the SCRAM credential of the user, so that no password is stored.
+std::unique_ptr<ServerMechanism> make_plain_server(const ScramKind& kind, ScramAccounts accounts);
 
 }  // namespace millrace::sasl

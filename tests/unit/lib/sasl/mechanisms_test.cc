@@ -129,6 +129,22 @@ TEST_CASE("PLAIN takes a user's own password only") {
     REQUIRE_FALSE(server->begin(kNow)->step(as_bytes("bob\0ann\0secret"sv)));  // CVE-2017-12610
 }
 
+TEST_CASE("PLAIN can check a password against the SCRAM credential of its user") {
+    const ScramKind& kind = kScramKinds[1];
+    const auto stored = ScramCredential::of_password(kind.hash, "secret", kScramIterationsMin);
+    const auto server = make_plain_server(kind, [&](const std::string& name, bool) {
+        return name == "nobody" ? std::nullopt
+                                : std::optional(ScramAccount{stored, {}, name == "decoy"});
+    });
+    const auto as = [&](std::string_view user, std::string_view password) {
+        return outcome(*exchange_of(*make_plain_login(user, password)), *server);
+    };
+    REQUIRE(as("ann", "secret") == "ann");
+    REQUIRE(as("ann", "other") == "refused: wrong password for user 'ann'");
+    REQUIRE(as("decoy", "secret") == "refused: no credential for user 'decoy'");
+    REQUIRE(as("nobody", "secret") == "refused: no credential for user 'nobody'");
+}
+
 TEST_CASE("both sides of SCRAM make the messages of RFC 7677") {
     const auto login = make_scram_login(kScramKinds[0], {"user", "pencil"},
                                         [] { return std::string(kClientNonce); });
