@@ -15,12 +15,13 @@ namespace {
 using nlohmann::json;
 
 constexpr std::string_view kCollection = "/apis/millrace.dev/v1alpha1/";
-constexpr std::array<std::pair<std::string_view, std::string_view>, 5> kKindsByPlural{{
+constexpr std::array<std::pair<std::string_view, std::string_view>, 6> kKindsByPlural{{
     {"coordinatorensembles", "CoordinatorEnsemble"},
     {"kafkaclusters", "KafkaCluster"},
     {"brokerpools", "BrokerPool"},
     {"kafkatopics", "KafkaTopic"},
     {"kafkausers", "KafkaUser"},
+    {"clusterlinks", "ClusterLink"},
 }};
 
 // Of an ensemble, or of the listener of a cluster whose address is shown.

@@ -19,11 +19,12 @@ struct Kind {
     std::string_view short_name;
 };
 // Causes come before their effects.
-constexpr std::array<Kind, 7> kKinds{{{"ClusterNode", "clusternode", "cnode"},
+constexpr std::array<Kind, 8> kKinds{{{"ClusterNode", "clusternode", "cnode"},
                                       {"CoordinatorEnsemble", "coordinatorensemble", "cens"},
                                       {"BrokerPool", "brokerpool", "bpl"},
                                       {"Rebalance", "rebalance", "rbl"},
                                       {"KafkaCluster", "kafkacluster", "kcl"},
+                                      {"ClusterLink", "clusterlink", "clk"},
                                       {"KafkaTopic", "kafkatopic", "ktp"},
                                       {"KafkaUser", "kafkauser", "kus"}}};
 constexpr std::ptrdiff_t kEventsMax = 3;  // for each resource
@@ -62,7 +63,8 @@ bool is_part_of(const json& part, const json& whole) {
 }
 
 bool is_client_side(const json& resource) {
-    return is_a(resource, "KafkaTopic") || is_a(resource, "KafkaUser");
+    return is_a(resource, "KafkaTopic") || is_a(resource, "KafkaUser") ||
+           is_a(resource, "ClusterLink");
 }
 
 bool depends_on(const json& resource, const json& other) {
@@ -164,6 +166,15 @@ std::string node_line(const json& node, const json& whole) {
                        is_ready(node) ? work : field_text(readiness(node), "/message"));
 }
 
+std::string link_line(const json& link) {
+    const std::string state = field_text(link, "/status/state");
+    const std::string lag = field_text(link, "/status/lagRecords");
+    const bool has_ended = state == "Promoted" || state == "FailedOver";
+    return fmt::format("  {}: {}{}: {}\n", title_of(link), state.empty() ? "not created" : state,
+                       state.empty() || has_ended ? "" : ", lag " + (lag.empty() ? "unknown" : lag),
+                       field_text(readiness(link), "/message"));
+}
+
 std::string summary_of(const json& list, const json& whole) {
     std::string text =
         fmt::format("{}: {}: {}\n", title_of(whole), is_ready(whole) ? "ready" : "not ready",
@@ -185,6 +196,8 @@ std::string summary_of(const json& list, const json& whole) {
         } else if (is_a(part, "Rebalance")) {
             text += fmt::format("  {}: {}: {}\n", title_of(part), field_text(part, "/status/phase"),
                                 field_text(readiness(part), "/message"));
+        } else if (is_a(part, "ClusterLink")) {
+            text += link_line(part);
         } else {
             auto& [ready, all] = counts[field_text(part, "/kind")];
             ready += is_ready(part) ? 1 : 0;

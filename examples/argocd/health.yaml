@@ -33,3 +33,4 @@ data:
   resource.customizations.health.millrace.dev_KafkaTopic: *health
   resource.customizations.health.millrace.dev_KafkaUser: *health
   resource.customizations.health.millrace.dev_Rebalance: *health
+  resource.customizations.health.millrace.dev_ClusterLink: *health

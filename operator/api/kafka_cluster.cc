@@ -71,6 +71,8 @@ void describe_features(FieldVisitor& v, FeaturesStatus& status) {
           "The level of share.version. Level 1 offers share groups.");
     level("transactionVersion", kafka::Feature::transaction,
           "The level of transaction.version. Level 2 offers version 2 of transactions.");
+    level("linkVersion", kafka::Feature::link,
+          "The level of millrace.link.version. The first cluster link raises it to 1.");
     v.boolean("lowering", status.is_lowering,
               "Whether a level was lowered and the brokers have not finished cleaning up.", false);
     v.end_object();

@@ -5,8 +5,8 @@ namespace {
 
 void describe_password(FieldVisitor& v, KafkaUserSpec& spec) {
     v.begin_object("password",
-                   {.doc = "The password for scram-sha-512 authentication. If unset, the operator "
-                           "generates a random password."});
+                   {.doc = "The password for the types scram-sha-512, scram-sha-256 and plain. "
+                           "If unset, the operator generates a random password."});
     v.begin_object("valueFrom", {.doc = "The source of the password.", .required = true});
     v.begin_object(
         "secretKeyRef",
@@ -27,14 +27,16 @@ void describe_user_authentication(FieldVisitor& v, KafkaUserSpec& spec) {
         .doc =
             "Authentication settings of the user. If unset, the operator creates no "
             "credentials.",
-        .rules = {{"!has(self.password) || self.type == 'scram-sha-512'",
-                   "a password needs type scram-sha-512"}}};
+        .rules = {
+            {"!has(self.password) || self.type in ['scram-sha-512', 'scram-sha-256', 'plain']",
+             "a password needs type scram-sha-512, scram-sha-256 or plain"}}};
     v.begin_object("authentication", field);
     v.text("type", spec.authentication,
            {.doc = "The authentication type. tls uses a client certificate that the operator "
                    "issues. tls-external uses a client certificate that is issued outside "
-                   "the operator. scram-sha-512 uses SASL SCRAM-SHA-512 with a password.",
-            .allowed = {"tls", "tls-external", "scram-sha-512"},
+                   "the operator. scram-sha-512, scram-sha-256 and plain use the SASL mechanism "
+                   "of that name with a password.",
+            .allowed = {"tls", "tls-external", "scram-sha-512", "scram-sha-256", "plain"},
             .required = true});
     describe_password(v, spec);
     v.end_object();

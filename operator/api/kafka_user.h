@@ -19,7 +19,7 @@ struct AclRule {
 struct KafkaUserSpec {
     std::string cluster;
     std::string cluster_namespace;  // empty: that of the resource
-    std::string authentication;     // tls, tls-external or scram-sha-512; empty: no credentials
+    std::string authentication;     // tls, tls-external or a password login; empty: none
     std::string password_secret;    // empty: the operator makes up the password
     std::string password_key;
     std::string authorization;  // simple, or empty

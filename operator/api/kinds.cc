@@ -4,6 +4,7 @@
 
 #include "lib/base/text.h"
 #include "operator/api/broker_pool.h"
+#include "operator/api/cluster_link.h"
 #include "operator/api/cluster_node.h"
 #include "operator/api/coordinator_ensemble.h"
 #include "operator/api/kafka_cluster.h"
@@ -231,6 +232,29 @@ Kind rebalance_kind() {
         .describe_status = describe_fresh<RebalanceStatus>};
 }
 
+Kind link_kind() {
+    return {.kind = "ClusterLink",
+            .plural = "clusterlinks",
+            .short_name = "clk",
+            .doc =
+                "A link that copies topics and group offsets from another Kafka cluster into a "
+                "KafkaCluster. Every record keeps its offset.",
+            .columns = {{"Cluster", "string", ".spec.clusterRef.name"},
+                        {"Source", "string", ".spec.source.bootstrapServers", 1},
+                        {"State", "string", ".status.state"},
+                        {"Topics", "integer", ".status.topics"},
+                        {"Lag", "integer", ".status.lagRecords"},
+                        {"Lag Seconds", "integer", ".status.lagSeconds", 1},
+                        {"Stopped", "integer", ".status.stoppedPartitionCount", 1},
+                        {"Ready", "string", kReady},
+                        {"Status", "string", kReadyMessage},
+                        kAge},
+            .spec_rules = {{"self.clusterRef.name == oldSelf.clusterRef.name",
+                            "clusterRef cannot change"}},
+            .describe_spec = describe_fresh<ClusterLinkSpec>,
+            .describe_status = describe_fresh<ClusterLinkStatus>};
+}
+
 json columns_json(const Kind& kind) {
     json columns = json::array();
     for (const PrinterColumn& column : kind.columns) {
@@ -281,7 +305,7 @@ json version_json(const Kind& kind) {
 std::span<const Kind> all_kinds() {
     static const std::vector<Kind> kinds{ensemble_kind(), cluster_kind(), pool_kind(),
                                          node_kind(),     topic_kind(),   rebalance_kind(),
-                                         user_kind()};
+                                         link_kind(),     user_kind()};
     return kinds;
 }
 

@@ -182,13 +182,15 @@ void describe_authentication(FieldVisitor& v, ListenerSpec& listener) {
              "validIssuerUri, jwksEndpointUri, audiences, userNameClaim and "
              "trustedCertificate need type oauth"}}};
     v.begin_object("authentication", field);
-    v.text("type", listener.authentication,
-           {.doc = "The authentication type. tls requires a client certificate that is "
-                   "signed by the clients CA. scram-sha-512 uses SASL SCRAM-SHA-512 with a "
-                   "password. oauth uses SASL OAUTHBEARER with a signed token.",
-            .length_max = 16,
-            .allowed = {"tls", "scram-sha-512", "oauth"},
-            .required = true});
+    v.text(
+        "type", listener.authentication,
+        {.doc =
+             "The authentication type. tls requires a client certificate that is "
+             "signed by the clients CA. scram-sha-512, scram-sha-256 and plain use the SASL "
+             "mechanism of that name with a password. oauth uses SASL OAUTHBEARER with a signed token.",
+         .length_max = 16,
+         .allowed = {"tls", "scram-sha-512", "scram-sha-256", "plain", "oauth"},
+         .required = true});
     describe_oauth(v, listener.oauth);
     v.end_object();
 }

@@ -67,7 +67,7 @@ struct ListenerSpec {
     std::int64_t port = 9092;
     std::string type;  // internal, cluster-ip, nodeport, loadbalancer, ingress, tlsroute or route
     bool tls = false;
-    std::string authentication{};  // tls, scram-sha-512 or oauth; empty: none
+    std::string authentication{};  // tls, oauth or a password login; empty: none
     std::string host_template{};
     std::string port_template{};
     std::vector<BrokerAddress> brokers{};

@@ -5,6 +5,7 @@
 
 #include "lib/base/log.h"
 #include "lib/base/text.h"
+#include "lib/kafka/client/link_admin.h"
 #include "lib/kafka/configs.h"
 #include "lib/kafka/metadata.h"
 #include "lib/kafka/topics.h"
@@ -191,6 +192,25 @@ TopicLink::TopicLink(runtime::Loop& loop, runtime::Network& network,
 void TopicLink::observe(const std::string& topic, Callback<std::optional<ObservedTopic>> then) {
     x_looks.push_back({topic, std::move(then)});
     look_at_next();
+}
+
+void TopicLink::observe_links(std::move_only_function<void(const Links&)> then) {
+    x_link_looks.push_back(std::move(then));
+    observe_links_next();
+}
+
+void TopicLink::observe_links_next() {
+    if (x_link_looks.empty() || std::exchange(x_is_observing_links, true)) {
+        return;
+    }
+    auto looks = std::make_shared<decltype(x_link_looks)>(std::exchange(x_link_looks, {}));
+    kafka::describe_links(x_client, {}, [self = shared_from_this(), looks](const Links& links) {
+        for (auto& then : *looks) {
+            then(links);
+        }
+        self->x_is_observing_links = false;
+        self->observe_links_next();
+    });
 }
 
 void TopicLink::look_at_next() {

@@ -12,6 +12,7 @@
 #include "lib/runtime/runtime.h"
 #include "operator/kube/client.h"
 #include "operator/pki/certificates.h"
+#include "operator/reconcile/topics/link_report.h"
 #include "operator/reconcile/topics/plan_topic.h"
 
 namespace millrace::kube_operator::server {
@@ -62,6 +63,10 @@ class TopicLink : public std::enable_shared_from_this<TopicLink> {
     // A topic that is gone already counts as deleted.
     void remove(const reconcile::DeleteTopic& topic, Callback<void> then);
 
+    using Links = Result<std::vector<reconcile::ObservedLink>>;
+    // The cluster links, as they are after this call. Errors: those of kafka::describe_links.
+    void observe_links(std::move_only_function<void(const Links&)> then);
+
     // For rebalances and users, which share the connections.
     kafka::ClusterClient& client() { return x_client; }
 
@@ -79,12 +84,15 @@ class TopicLink : public std::enable_shared_from_this<TopicLink> {
     void read_configs(std::vector<Look> looks);
     void end_looks(std::vector<Look> looks);
     void create_next();
+    void observe_links_next();
 
     runtime::Loop& x_loop;
     std::unique_ptr<runtime::Network> x_secure;
     kafka::ClusterClient x_client;
     std::deque<Look> x_looks;
     std::deque<Creation> x_creations;
+    std::vector<std::move_only_function<void(const Links&)>> x_link_looks;
+    bool x_is_observing_links = false;
     bool x_is_looking = false;
     bool x_is_creating = false;
 };

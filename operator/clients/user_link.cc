@@ -17,8 +17,8 @@ using reconcile::UserAcl;
 
 constexpr std::string_view kUserEntity = "user";
 
-const sasl::ScramKind& scram() {
-    return *sasl::find_scram("SCRAM-SHA-512");
+const sasl::ScramKind& scram(bool is_sha_256) {
+    return *sasl::find_scram(is_sha_256 ? "SCRAM-SHA-256" : "SCRAM-SHA-512");
 }
 
 template <class Word>
@@ -196,7 +196,8 @@ void observe_user(kafka::ClusterClient& client, const std::string& username,
         TRY(answer_status(answer));
         for (const auto& user : answer.results) {
             for (const auto& credential : user.credential_infos) {
-                seen->has_password = seen->has_password || credential.mechanism == scram().number;
+                seen->has_password |= credential.mechanism == scram(false).number;
+                seen->has_sha_256_password |= credential.mechanism == scram(true).number;
             }
         }
         return judge_all(answer.results, ErrorCode::resource_not_found);
@@ -208,9 +209,12 @@ void change_user(kafka::ClusterClient& client, const std::string& username,
                  const reconcile::UserChanges& changes, const std::string& password,
                  std::move_only_function<void(Status)> then) {
     const auto calls = std::make_shared<Calls>(client, std::move(then));
-    if (changes.removes_password) {
+    for (const bool is_sha_256 : {false, true}) {
+        if (!(is_sha_256 ? changes.removes_sha_256_password : changes.removes_password)) {
+            continue;
+        }
         kafka::AlterUserScramCredentialsRequest request;
-        request.deletions.push_back({.name = username, .mechanism = scram().number});
+        request.deletions.push_back({.name = username, .mechanism = scram(is_sha_256).number});
         calls->add(std::move(request), [](const auto& answer) {
             return judge_all(answer.results, ErrorCode::resource_not_found);
         });
@@ -226,17 +230,17 @@ void change_user(kafka::ClusterClient& client, const std::string& username,
         calls->add(std::move(request),
                    [](const auto& answer) { return judge_all(answer.entries); });
     }
-    if (changes.sets_password) {
+    if (changes.sets_password || changes.sets_sha_256_password) {
+        const sasl::ScramKind& kind = scram(changes.sets_sha_256_password);
         // It has the form of the salt that a broker makes up for an unknown user.
         const std::string salt = sasl::make_scram_nonce();
         kafka::AlterUserScramCredentialsRequest request;
-        request.upsertions.push_back(
-            {.name = username,
-             .mechanism = scram().number,
-             .iterations = sasl::kScramIterationsMin,
-             .salt = to_bytes(salt),
-             .salted_password =
-                 to_bytes(sasl::pbkdf2(scram().hash, password, salt, sasl::kScramIterationsMin))});
+        request.upsertions.push_back({.name = username,
+                                      .mechanism = kind.number,
+                                      .iterations = sasl::kScramIterationsMin,
+                                      .salt = to_bytes(salt),
+                                      .salted_password = to_bytes(sasl::pbkdf2(
+                                          kind.hash, password, salt, sasl::kScramIterationsMin))});
         calls->add(std::move(request),
                    [](const auto& answer) { return judge_all(answer.results); });
     }

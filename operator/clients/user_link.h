@@ -1,4 +1,4 @@
-// What the brokers hold of one user: ACLs, quotas and the SCRAM-SHA-512 credential. All is asked of the controller, which reads its own
+// What the brokers hold of one user: ACLs, quotas and the SCRAM credentials. All is asked of the controller, which reads its own
 // writes.
 #pragma once
 

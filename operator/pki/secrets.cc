@@ -6,6 +6,7 @@
 #include "lib/base/text.h"
 #include "lib/sasl/crypto.h"
 #include "operator/api/kinds.h"
+#include "operator/api/password_logins.h"
 #include "operator/api/take_over.h"
 #include "operator/kube/json_text.h"
 #include "operator/state/resource_types.h"
@@ -212,6 +213,21 @@ Result<std::string> trusted_in(const Secrets& secrets, const std::string& name,
                     fmt::format("Secret {}: {} holds no PEM certificate", name, entry));
     }
     return text;
+}
+
+std::string jaas_quoted(std::string_view value) {
+    std::string quoted = "\"";
+    for (const char c : value) {
+        const std::size_t special = std::string_view("\n\r\"\\").find(c);
+        quoted += special == std::string_view::npos ? std::string{c}
+                                                    : std::string{'\\', "nr\"\\"[special]};
+    }
+    return quoted + '"';
+}
+
+std::string password_jaas(std::string_view type, std::string_view user, std::string_view password) {
+    return fmt::format("{} required username={} password={};", api::login_module_of(type),
+                       jaas_quoted(user), jaas_quoted(password));
 }
 
 std::string make_password() {

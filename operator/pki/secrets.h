@@ -68,6 +68,11 @@ Result<std::string> key_store_in(const Secrets& secrets, const api::ListenerCert
 Result<std::string> trusted_in(const Secrets& secrets, const std::string& name,
                                std::string_view entry);
 
+// The value of a JAAS option, in quotes.
+std::string jaas_quoted(std::string_view value);
+// The sasl.jaas.config of a client. type: one of api::is_password_login.
+std::string password_jaas(std::string_view type, std::string_view user, std::string_view password);
+
 // 32 letters and digits.
 std::string make_password();
 

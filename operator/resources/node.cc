@@ -119,7 +119,7 @@ std::string Node::settings_hash() const {
     add_texts("labels", pod.labels);
     add_texts("annotations", pod.annotations);
     add_texts("machine", machine_needs);
-    for (const std::string& choice : {pod.log_level, pod.user_ids}) {
+    for (const std::string& choice : {pod.log_level, pod.user_ids, encoder_version}) {
         if (!choice.empty()) {
             hash.add(choice);
         }
@@ -180,6 +180,10 @@ std::string log_directory(std::int64_t id) {
 
 std::string certificates_name(const Node& node) {
     return node.name() + "-tls";
+}
+
+std::string encoder_secret_name(std::string_view cluster) {
+    return fmt::format("{}-password-encoder", cluster);
 }
 
 std::string nodes_service(std::string_view cluster, Role role) {

@@ -64,6 +64,8 @@ inline constexpr std::string_view kAnnotationAbandoned = "millrace.dev/abandoned
 inline constexpr std::string_view kAnnotationClusterRestart = "millrace.dev/cluster-restart";
 inline constexpr std::string_view kAnnotationPoolRestart = "millrace.dev/pool-restart";
 inline constexpr std::string_view kAnnotationTls = "millrace.dev/tls";  // of a pod; absent: off
+// Of a pod: Node::encoder_version.
+inline constexpr std::string_view kAnnotationEncoder = "millrace.dev/password-encoder";
 // Of a pod: Node::machine_needs and Node::machine_values, as JSON objects.
 inline constexpr std::string_view kAnnotationMachineNeeds = "millrace.dev/machine-needs";
 inline constexpr std::string_view kAnnotationMachineValues = "millrace.dev/machine-values";
@@ -133,6 +135,8 @@ struct Node {
     bool mounts_certificates = false;  // its Secret, at kCertificatesPath
     TlsStep tls = TlsStep::off;
     std::string coordinator_secret;  // with which a broker calls its coordinators; empty: none
+    // Identifies the password.encoder.secret in encoder_secret_name(); empty: it gets none.
+    std::string encoder_version{};
     // The claims that were taken over from an Apache server, by volume ID.
     std::map<std::int64_t, api::ExistingClaim> existing_claims{};
     bool keeps_claims = false;  // spec.takeOver lists them, so they are never replaced
@@ -159,6 +163,10 @@ std::string claim_name(const Node& node);
 
 // Name of the Secret with a node's key and certificates.
 std::string certificates_name(const Node& node);
+
+// The Secret with the password.encoder.secret of a cluster's brokers, and its entry.
+std::string encoder_secret_name(std::string_view cluster);
+inline constexpr const char* kEncoderEntry = "secret";
 
 // The node once for each of its claims, with the storage, the volume_id and the mark of that claim. None for ephemeral storage.
 std::vector<Node> per_claim(const Node& node);

@@ -77,6 +77,11 @@ json environment(const Node& node) {
         const json key = {{"name", config_map_name(node)}, {"key", name}};
         variables.push_back({{"name", name}, {"valueFrom", {{"configMapKeyRef", key}}}});
     }
+    if (!node.encoder_version.empty()) {
+        const json key = {{"name", encoder_secret_name(node.cluster)}, {"key", kEncoderEntry}};
+        variables.push_back(
+            {{"name", "KAFKA_PASSWORD_ENCODER_SECRET"}, {"valueFrom", {{"secretKeyRef", key}}}});
+    }
     return variables;
 }
 
@@ -303,6 +308,7 @@ std::string pod(const Node& node) {
     }
     set_unless_empty(meta["annotations"], kAnnotationClusterRestart, node.cluster_restart);
     set_unless_empty(meta["annotations"], kAnnotationPoolRestart, node.pool_restart);
+    set_unless_empty(meta["annotations"], kAnnotationEncoder, node.encoder_version);
     json spec = {{"hostname", node.name()},
                  {"subdomain", nodes_service(node.cluster, node.role)},
                  {"terminationGracePeriodSeconds", 60},

@@ -1,4 +1,4 @@
 millrace_module(
-  LINK lib_base lib_runtime lib_metrics lib_zk lib_kafka lib_rebalance operator_api operator_resources
-    operator_reconcile operator_kube operator_state operator_pki operator_clients
+  LINK lib_base lib_runtime lib_metrics lib_zk lib_kafka lib_kafka_client lib_rebalance operator_api
+    operator_resources operator_reconcile operator_kube operator_state operator_pki operator_clients
   PRIVATE_LINK nlohmann_json::nlohmann_json)

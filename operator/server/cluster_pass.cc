@@ -7,6 +7,7 @@
 #include "operator/clients/stored_holds.h"
 #include "operator/kube/json_text.h"
 #include "operator/pki/cluster_certificates.h"
+#include "operator/pki/encoder_secret.h"
 #include "operator/pki/node_keys.h"
 #include "operator/reconcile/cluster/listener_services.h"
 #include "operator/reconcile/cluster/listeners.h"
@@ -121,6 +122,7 @@ class ClusterPass : public std::enable_shared_from_this<ClusterPass> {
         x_input.rebalances = own_rebalances(caches, cluster.metadata);
         x_input.services = listener_services(caches, x_name);
         x_input.console = read_console(caches, cluster);
+        x_input.encoder_version = encoder_version(caches, x_name);
         x_input.risks.emplace();
         x_input.environment = x_world.environment();
         reconcile::screen_specs(x_input);

@@ -41,7 +41,7 @@ struct World : PkiContext {
     std::string key_secret{};        // as in reconcile::Environment
     bool platform_user_ids = false;  // as in reconcile::Environment
     IdleChecks idle{};
-    // Emptied whenever an object other than a topic or a user changes.
+    // Emptied whenever an object other than a topic, a user or a link changes.
     std::map<kube::ObjectName, ClusterView> cluster_views{};
     reconcile::NetworkOptions network{};
     runtime::DiskLane key_lane{};  // on which the RSA keys of users are generated
@@ -69,6 +69,7 @@ void run_ensemble_pass(World& world, const kube::ObjectName& name, PassDone done
 void run_cluster_pass(World& world, const kube::ObjectName& name, PassDone done);
 void run_topic_pass(World& world, const kube::ObjectName& name, PassDone done);
 void run_user_pass(World& world, const kube::ObjectName& name, PassDone done);
+void run_link_pass(World& world, const kube::ObjectName& name, PassDone done);
 // Looks at all topics of a cluster in a few requests, and enqueues those that are no longer as their own passes saw them.
 void run_drift_pass(World& world, const kube::ObjectName& cluster, PassDone done);
 void run_rebalance_pass(World& world, const kube::ObjectName& cluster, PassDone done);

@@ -24,6 +24,7 @@ constexpr Duration kAfterChange = 300ms;
 // Between changes that had no lasting effect, for example because another program undoes them.
 constexpr Duration kAfterVainChange = 5s;
 constexpr Duration kWhileNoBrokerServes = 30s;
+constexpr Duration kWhileLinked = 30s;
 
 // A broker of the topic's cluster that has not served yet; empty: none.
 std::string find_new_broker(const Caches& caches, const ObjectName& cluster) {
@@ -119,14 +120,44 @@ class TopicPass : public std::enable_shared_from_this<TopicPass> {
             decide();
             return;
         }
-        x_link->observe(topic_name(x_input.topic),
-                        [self = shared_from_this()](auto observed) { self->take(observed); });
+        x_link->observe(topic_name(x_input.topic), [self = shared_from_this()](auto observed) {
+            self->check_links(std::move(observed));
+        });
     }
 
  private:
     ObjectName cluster_name() const { return cluster_of(*x_object); }
     bool is_denied() const {
         return !x_input.access.refusal.empty() || !x_input.access.owner.empty();
+    }
+
+    // The brokers are asked for their links only if they can have any.
+    void check_links(TopicLink::Observation observed) {
+        std::vector<api::ClusterLink> declared;
+        for (const JsonPtr& one : x_world.caches.referring("ClusterLink", cluster_name())) {
+            if (Result<api::ClusterLink> read = read_resource<api::ClusterLink>(one)) {
+                declared.push_back(std::move(*read));
+            }
+        }
+        if (!observed || (declared.empty() &&
+                          !x_input.cluster->status.features.levels.has(kafka::Feature::link))) {
+            take(observed);
+            return;
+        }
+        x_link->observe_links([self = shared_from_this(), observed = std::move(observed),
+                               declared = std::move(declared)](const auto& links) mutable {
+            if (!links && links.error().code != Errc::unsupported) {
+                self->decide();
+                return;
+            }
+            const auto known =
+                links ? std::span(*links) : std::span<const reconcile::ObservedLink>();
+            const auto mirroring =
+                reconcile::mirroring_of(topic_name(self->x_input.topic), known, declared);
+            self->x_input.mirrored_by = mirroring.mirrored_by;
+            self->x_input.expected_from = mirroring.expected_from;
+            self->take(observed);
+        });
     }
 
     void take(TopicLink::Observation& observed) {
@@ -301,6 +332,11 @@ class TopicPass : public std::enable_shared_from_this<TopicPass> {
         }
         if (!x_input.access.unread.empty()) {
             return reconcile::kWhileSettled;
+        }
+        // A link that has no resource can end without any change that is watched.
+        if (ready != nullptr &&
+            (ready->reason == "Mirrored" || ready->reason == "WaitingForLink")) {
+            return kWhileLinked;
         }
         // What others change is found by the drift pass.
         return x_input.cluster_reachable || is_denied() ? Duration{}

@@ -86,6 +86,38 @@ void add_owning_topic(const json& object, std::vector<WorkKey>& keys) {
     }
 }
 
+// The passes of a link write its figures all the time, which must not lead to further passes.
+void add_for_link(const Caches& caches, const JsonPtr& before, const JsonPtr& after,
+                  std::vector<WorkKey>& keys) {
+    const auto differs = [&](std::string_view part, std::string_view field) {
+        return !before || !after ||
+               value_at(*before, {part, field}) != value_at(*after, {part, field});
+    };
+    const json& object = after ? *after : *before;
+    const kube::ObjectName name = kube::name_of(object);
+    const bool is_declared_anew = differs("metadata", "uid") || differs("metadata", "generation") ||
+                                  differs("metadata", "deletionTimestamp");
+    if (is_declared_anew || differs("metadata", "finalizers")) {
+        keys.push_back({Subject::link, name});
+    }
+    if (!is_declared_anew && !differs("status", "state") && !differs("status", "writableTopics")) {
+        return;
+    }
+    const kube::ObjectName cluster{name.name_space,
+                                   text_at(object, {"spec", "clusterRef", "name"})};
+    for (const auto& [claimed, topics] : caches.claims("KafkaTopic").of(cluster)) {
+        for (const kube::ObjectName& topic : topics) {
+            keys.push_back({Subject::topic, topic});
+        }
+    }
+}
+
+void add_links(const Caches& caches, const kube::ObjectName& cluster, std::vector<WorkKey>& keys) {
+    for (const JsonPtr& link : caches.referring("ClusterLink", cluster)) {
+        keys.push_back({Subject::link, kube::name_of(*link)});
+    }
+}
+
 // A console is restarted when the credentials of its KafkaUser change.
 void add_console_using(const Caches& caches, const json& secret, std::vector<WorkKey>& keys) {
     const kube::ObjectName user = kube::name_of(secret);
@@ -121,6 +153,7 @@ std::vector<WorkKey> touched_keys(const Caches& caches, const JsonPtr& before,
         }
         if (concerns_topics(before, after)) {
             add_topics_and_users(caches, name, keys);
+            add_links(caches, name, keys);
             keys.push_back({Subject::drift, name});
         }
     } else if (kind == "KafkaTopic") {
@@ -128,6 +161,8 @@ std::vector<WorkKey> touched_keys(const Caches& caches, const JsonPtr& before,
             keys.push_back({Subject::topic, name});
         }
         add_rivals(caches, before, after, Subject::topic, keys);
+    } else if (kind == "ClusterLink") {
+        add_for_link(caches, before, after, keys);
     } else if (kind == "KafkaUser") {
         keys.push_back({Subject::user, name});
         add_rivals(caches, before, after, Subject::user, keys);

@@ -1,5 +1,6 @@
 #include <nlohmann/json.hpp>
 
+#include "operator/api/password_logins.h"
 #include "operator/clients/user_link.h"
 #include "operator/pki/secrets.h"
 #include "operator/reconcile/model/conditions.h"
@@ -86,8 +87,8 @@ class UserPass : public std::enable_shared_from_this<UserPass> {
                       checked](const Result<reconcile::ObservedUser>& seen) {
                          if (!seen) {
                              self->failed(seen.error());
-                         } else if (!seen->has_password && seen->quotas.empty() &&
-                                    (!seen->acls || seen->acls->empty())) {
+                         } else if (!seen->has_password && !seen->has_sha_256_password &&
+                                    seen->quotas.empty() && (!seen->acls || seen->acls->empty())) {
                              self->claim_if_unknown(unread, checked + 1);
                          } else if (self->is_held()) {
                              self->hold(false);
@@ -133,7 +134,7 @@ class UserPass : public std::enable_shared_from_this<UserPass> {
         } else if (reconcile::is_retired(x_user)) {
             observe();
         } else if (x_user.spec.authentication == "tls" ||
-                   x_user.spec.authentication == "scram-sha-512") {
+                   api::is_password_login(x_user.spec.authentication)) {
             read_authorities();
         } else {
             drop_credentials();
@@ -273,18 +274,9 @@ class UserPass : public std::enable_shared_from_this<UserPass> {
         } else if (password.empty()) {
             password = make_password();
         }
-        std::string quoted;
-        for (const char c : password) {
-            quoted += c == '\n'               ? "\\n"
-                      : c == '"' || c == '\\' ? std::string{'\\', c}
-                                              : std::string{c};
-        }
         return SecretEntries{
             {"password", password},
-            {"sasl.jaas.config",
-             fmt::format("org.apache.kafka.common.security.scram.ScramLoginModule required "
-                         "username=\"{}\" password=\"{}\";",
-                         x_name.name, quoted)}};
+            {"sasl.jaas.config", password_jaas(spec.authentication, x_name.name, password)}};
     }
 
     Result<SecretEntries> certificate_entries(const Secret& present) {
@@ -328,7 +320,10 @@ class UserPass : public std::enable_shared_from_this<UserPass> {
     void take_credentials(const Secret& secret, std::string_view password_key = "password") {
         x_status.secret = x_name.name;
         x_password = secret.entry(password_key);
-        x_password_version = x_password.empty() ? "" : secret.uid + "/" + secret.resource_version;
+        x_password_version = x_password.empty()
+                                 ? ""
+                                 : reconcile::password_version_of(
+                                       x_user, secret.uid + "/" + secret.resource_version);
         observe();
     }
 

@@ -136,6 +136,7 @@ void read_requests(const json& pod, reconcile::PodView& view) {
     }
     view.cluster_restart = text_at(annotations, {resources::kAnnotationClusterRestart});
     view.pool_restart = text_at(annotations, {resources::kAnnotationPoolRestart});
+    view.encoder_version = text_at(annotations, {resources::kAnnotationEncoder});
     const auto& steps = resources::kTlsStepNames;
     const auto step = std::ranges::find(steps, text_at(annotations, {resources::kAnnotationTls}));
     if (step != steps.end()) {

@@ -14,6 +14,7 @@ import traceback
 
 from gitops import GitOps
 from harness.strimzi_files import import_files
+from links import Links
 from logins import Logins
 from machines import Machines
 from network import Network
@@ -50,6 +51,7 @@ def all_steps(testbed):
              "from-zookeeper": ZooKeeperTakeOver(testbed).steps(),
              "logins": Logins(testbed).steps(),
              "teams": Teams(testbed).steps(),
+             "links": Links(testbed).steps(),
              "network": Network(testbed).steps(),
              "templates": Templates(testbed).steps(),
              "restore": Restore(testbed).steps(),

@@ -1380,10 +1380,12 @@ spec:
                           - secretName
                           type: object
                         type:
-                          description: "The authentication type. tls requires a client certificate that is signed by the clients CA. scram-sha-512 uses SASL SCRAM-SHA-512 with a password. oauth uses SASL OAUTHBEARER with a signed token."
+                          description: "The authentication type. tls requires a client certificate that is signed by the clients CA. scram-sha-512, scram-sha-256 and plain use the SASL mechanism of that name with a password. oauth uses SASL OAUTHBEARER with a signed token."
                           enum:
                           - tls
                           - scram-sha-512
+                          - scram-sha-256
+                          - plain
                           - oauth
                           maxLength: 16
                           type: string
@@ -1960,6 +1962,10 @@ spec:
                 properties:
                   groupVersion:
                     description: "The level of group.version. Level 1 offers the consumer group protocol."
+                    format: int64
+                    type: integer
+                  linkVersion:
+                    description: "The level of millrace.link.version. The first cluster link raises it to 1."
                     format: int64
                     type: integer
                   lowering:
@@ -3445,6 +3451,432 @@ kind: CustomResourceDefinition
 metadata:
   annotations:
     helm.sh/resource-policy: keep
+  name: clusterlinks.millrace.dev
+spec:
+  group: millrace.dev
+  names:
+    categories:
+    - millrace
+    kind: ClusterLink
+    listKind: ClusterLinkList
+    plural: clusterlinks
+    shortNames:
+    - clk
+    singular: clusterlink
+  scope: Namespaced
+  versions:
+  - additionalPrinterColumns:
+    - jsonPath: ".spec.clusterRef.name"
+      name: Cluster
+      type: string
+    - jsonPath: ".spec.source.bootstrapServers"
+      name: Source
+      priority: 1
+      type: string
+    - jsonPath: ".status.state"
+      name: State
+      type: string
+    - jsonPath: ".status.topics"
+      name: Topics
+      type: integer
+    - jsonPath: ".status.lagRecords"
+      name: Lag
+      type: integer
+    - jsonPath: ".status.lagSeconds"
+      name: "Lag Seconds"
+      priority: 1
+      type: integer
+    - jsonPath: ".status.stoppedPartitionCount"
+      name: Stopped
+      priority: 1
+      type: integer
+    - jsonPath: ".status.conditions[?(@.type==\"Ready\")].status"
+      name: Ready
+      type: string
+    - jsonPath: ".status.conditions[?(@.type==\"Ready\")].message"
+      name: Status
+      type: string
+    - jsonPath: ".metadata.creationTimestamp"
+      name: Age
+      type: date
+    name: v1alpha1
+    schema:
+      openAPIV3Schema:
+        description: "A link that copies topics and group offsets from another Kafka cluster into a KafkaCluster. Every record keeps its offset."
+        properties:
+          apiVersion:
+            type: string
+          kind:
+            type: string
+          metadata:
+            type: object
+          spec:
+            description: "The desired state of the resource."
+            properties:
+              acls:
+                description: "Whether the source's ACLs are copied. Defaults to false."
+                type: boolean
+              clusterRef:
+                description: "The KafkaCluster that holds the copy. Cannot be changed."
+                properties:
+                  name:
+                    description: "The name of the resource, which must be in the same namespace."
+                    maxLength: 63
+                    pattern: "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"
+                    type: string
+                required:
+                - name
+                type: object
+              connections:
+                description: "The number of connections from each broker to each broker of the source. If unset, the brokers choose it."
+                format: int64
+                minimum: 1
+                type: integer
+              cutOvers:
+                description: "Topics that are cut over while the link goes on with the others."
+                items:
+                  properties:
+                    state:
+                      description: "Promoted or FailedOver, as in spec.state. FailedOver applies once, to the topics that the link has at that time."
+                      enum:
+                      - Promoted
+                      - FailedOver
+                      maxLength: 16
+                      type: string
+                    topics:
+                      description: "The topics, in the form of spec.topics."
+                      maxLength: 4096
+                      pattern: "^.+$"
+                      type: string
+                  required:
+                  - topics
+                  - state
+                  type: object
+                maxItems: 64
+                type: array
+              deletionPolicy:
+                default: Delete
+                description: "What happens to the link when the resource is deleted. Delete (the default) waits until the link has no mirror topics, and then removes it. Retain leaves it in the brokers as it is. Neither changes a topic."
+                enum:
+                - Delete
+                - Retain
+                maxLength: 16
+                type: string
+              followLogStart:
+                default: true
+                description: "Whether records that are deleted from the start of a source partition are deleted in the copy too. Defaults to true."
+                type: boolean
+              groups:
+                description: "The groups whose offsets are copied, in the same form. If unset, no offsets are copied."
+                maxLength: 4096
+                type: string
+              quietMillis:
+                description: "For how many milliseconds the source's offsets must stand still before a promotion completes. If unset, the brokers use 3000."
+                format: int64
+                minimum: 0
+                type: integer
+              quotas:
+                description: "Whether the source's quotas are copied. Defaults to false."
+                type: boolean
+              rateBytesPerSecond:
+                description: "The maximum number of bytes per second that the whole link copies. If unset, there is no limit."
+                format: int64
+                minimum: 1
+                type: integer
+              replicas:
+                description: "The replication factor of new mirror topics. If unset, the brokers choose it."
+                format: int64
+                maximum: 32767
+                minimum: 1
+                type: integer
+              reverse:
+                description: "Whether topics that the source once promoted from this cluster become its mirrors. Records that the source never received are set aside. Defaults to false."
+                type: boolean
+              source:
+                description: "The cluster that is copied. The brokers connect to it as an ordinary client."
+                properties:
+                  authentication:
+                    description: "SASL authentication to the source. If unset, the link does not use SASL."
+                    properties:
+                      key:
+                        default: password
+                        description: "The key in the Secret that contains the password or the client secret. Defaults to password."
+                        maxLength: 253
+                        type: string
+                      scope:
+                        description: "For type oauth, the scope that the brokers request."
+                        maxLength: 253
+                        type: string
+                      secretName:
+                        description: "The name of a Secret in the same namespace with the password, or with the client secret for type oauth."
+                        maxLength: 253
+                        pattern: "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"
+                        type: string
+                      tokenEndpointUri:
+                        description: "The URL from which the brokers obtain tokens. Required for type oauth."
+                        maxLength: 1024
+                        pattern: "^https?://[^ $]+$"
+                        type: string
+                      trustedCertificate:
+                        description: "For type oauth, the CA certificates with which brokers verify tokenEndpointUri. The container image has no CA certificates of its own."
+                        properties:
+                          certificate:
+                            description: "The key in the Secret that contains the CA certificates in PEM format. Defaults to ca.crt."
+                            maxLength: 253
+                            type: string
+                          secretName:
+                            description: "The name of a Secret in the same namespace."
+                            maxLength: 253
+                            pattern: "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"
+                            type: string
+                        required:
+                        - secretName
+                        type: object
+                      type:
+                        description: "The authentication type. scram-sha-512, scram-sha-256 and plain use the SASL mechanism of that name. oauth uses OAUTHBEARER with a token that the brokers obtain with client credentials."
+                        enum:
+                        - scram-sha-512
+                        - scram-sha-256
+                        - plain
+                        - oauth
+                        maxLength: 16
+                        type: string
+                      username:
+                        description: "The user name, or the client ID for type oauth."
+                        maxLength: 253
+                        type: string
+                    required:
+                    - type
+                    - username
+                    - secretName
+                    type: object
+                    x-kubernetes-validations:
+                    - message: "tokenEndpointUri is needed for type oauth, and only for it"
+                      rule: "(self.type == 'oauth') == has(self.tokenEndpointUri)"
+                    - message: "scope and trustedCertificate need type oauth"
+                      rule: "self.type == 'oauth' || !(has(self.scope) || has(self.trustedCertificate))"
+                  bootstrapServers:
+                    description: "The address of the source, as host:port[,host:port]. It may change only to another address of the same cluster."
+                    maxLength: 1024
+                    pattern: "^[^/, ]+:[0-9]+(,[^/, ]+:[0-9]+)*$"
+                    type: string
+                  tls:
+                    description: "TLS settings for connections to the source. If unset, brokers connect in plaintext."
+                    properties:
+                      certificate:
+                        description: "The client certificate that brokers present to the source. If unset, they present none."
+                        properties:
+                          certificate:
+                            description: "The key in the Secret that contains the certificate chain in PEM format. Defaults to tls.crt."
+                            maxLength: 253
+                            type: string
+                          key:
+                            description: "The key in the Secret that contains the private key in PEM format. Defaults to tls.key."
+                            maxLength: 253
+                            type: string
+                          secretName:
+                            description: "The name of a Secret in the same namespace."
+                            maxLength: 253
+                            pattern: "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"
+                            type: string
+                        required:
+                        - secretName
+                        type: object
+                      trustedCertificate:
+                        description: "The CA certificates with which the source's brokers are verified. The container image has no CA certificates of its own."
+                        properties:
+                          certificate:
+                            description: "The key in the Secret that contains the CA certificates in PEM format. Defaults to ca.crt."
+                            maxLength: 253
+                            type: string
+                          secretName:
+                            description: "The name of a Secret in the same namespace."
+                            maxLength: 253
+                            pattern: "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"
+                            type: string
+                        required:
+                        - secretName
+                        type: object
+                      verifyHostName:
+                        default: true
+                        description: "Whether the certificate of a source broker must name its host. Defaults to true."
+                        type: boolean
+                    required:
+                    - trustedCertificate
+                    type: object
+                required:
+                - bootstrapServers
+                type: object
+              state:
+                default: Mirroring
+                description: "The desired state. Mirroring (the default) copies. Paused stops copying. Promoted makes the topics writable once nothing is missing. FailedOver makes them writable at once, without the source and without what was not copied. The last two end the link, which cannot be undone."
+                enum:
+                - Mirroring
+                - Paused
+                - Promoted
+                - FailedOver
+                maxLength: 16
+                type: string
+              topics:
+                description: "The topics to copy, as a regular expression in which a comma means \"or\". The link also copies matching topics that the source gets later."
+                maxLength: 4096
+                pattern: "^.+$"
+                type: string
+            required:
+            - clusterRef
+            - source
+            - topics
+            type: object
+            x-kubernetes-validations:
+            - message: "clusterRef cannot change"
+              rule: "self.clusterRef.name == oldSelf.clusterRef.name"
+          status:
+            default:
+              observedGeneration: -1
+            description: "The most recently observed state of the resource. The operator writes it."
+            properties:
+              abortedTransactions:
+                description: "The number of open transactions that cut-overs have aborted, counted in each partition."
+                format: int64
+                minimum: 0
+                type: integer
+              bytesPerSecond:
+                description: "The present rate of copying."
+                format: int64
+                minimum: 0
+                type: integer
+              conditions:
+                description: "The latest observations of the resource's state."
+                items:
+                  properties:
+                    lastTransitionTime:
+                      description: "The time at which the status of the condition last changed."
+                      format: date-time
+                      maxLength: 253
+                      type: string
+                    message:
+                      description: "A human-readable explanation of the status."
+                      maxLength: 4096
+                      type: string
+                    observedGeneration:
+                      description: "The metadata.generation on which the condition is based."
+                      format: int64
+                      type: integer
+                    reason:
+                      description: "A machine-readable reason for the status, in CamelCase."
+                      maxLength: 256
+                      type: string
+                    status:
+                      description: "The status of the condition: True, False or Unknown."
+                      enum:
+                      - "True"
+                      - "False"
+                      - Unknown
+                      maxLength: 253
+                      type: string
+                    type:
+                      description: "The type of the condition, such as Ready."
+                      maxLength: 64
+                      type: string
+                  required:
+                  - type
+                  type: object
+                maxItems: 16
+                type: array
+                x-kubernetes-list-map-keys:
+                - type
+                x-kubernetes-list-type: map
+              failedOver:
+                description: "The patterns in spec.cutOvers whose failover has been requested."
+                items:
+                  maxLength: 4096
+                  type: string
+                maxItems: 64
+                type: array
+              lagRecords:
+                description: "The number of offsets that the copy lacks. It is absent while it is unknown."
+                format: int64
+                minimum: 0
+                type: integer
+              lagSeconds:
+                description: "For how many seconds the copy has been behind, rounded up. It is absent while it is unknown."
+                format: int64
+                minimum: 0
+                type: integer
+              lateRecords:
+                description: "The number of offsets that the source has beyond the cut-over of the writable topics. It is absent while it is unknown."
+                format: int64
+                minimum: 0
+                type: integer
+              observedGeneration:
+                description: "The metadata.generation that the operator last reconciled."
+                format: int64
+                type: integer
+              secondsLeft:
+                description: "The estimated number of seconds until the lag is zero."
+                format: int64
+                minimum: 0
+                type: integer
+              settingsVersion:
+                description: "Identifies the settings and credentials that were last given to the brokers. It reveals nothing about them."
+                maxLength: 253
+                type: string
+              sourceClusterId:
+                description: "The cluster ID of the source."
+                maxLength: 253
+                type: string
+              state:
+                description: "The state that the brokers last reported: Mirroring, Paused, Stopped, Promoting, FailingOver, Promoted or FailedOver."
+                maxLength: 32
+                type: string
+              stoppedPartitionCount:
+                description: "The number of partitions that have stopped copying."
+                format: int64
+                minimum: 0
+                type: integer
+              stoppedPartitions:
+                description: "The first of the stopped partitions."
+                items:
+                  properties:
+                    message:
+                      description: "Why the partition has stopped, and the command that goes on."
+                      maxLength: 1024
+                      type: string
+                    partition:
+                      description: "The partition number."
+                      format: int64
+                      type: integer
+                    topic:
+                      description: "The name of the topic."
+                      maxLength: 253
+                      type: string
+                  type: object
+                maxItems: 20
+                type: array
+              topics:
+                description: "The number of topics of the link."
+                format: int64
+                minimum: 0
+                type: integer
+              writableTopics:
+                description: "The number of those topics that are promoted or failed over."
+                format: int64
+                minimum: 0
+                type: integer
+            type: object
+        required:
+        - spec
+        type: object
+    served: true
+    storage: true
+    subresources:
+      status: {}
+---
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
+  annotations:
+    helm.sh/resource-policy: keep
   name: kafkausers.millrace.dev
 spec:
   group: millrace.dev
@@ -3497,7 +3929,7 @@ spec:
                 description: "Authentication settings of the user. If unset, the operator creates no credentials."
                 properties:
                   password:
-                    description: "The password for scram-sha-512 authentication. If unset, the operator generates a random password."
+                    description: "The password for the types scram-sha-512, scram-sha-256 and plain. If unset, the operator generates a random password."
                     properties:
                       valueFrom:
                         description: "The source of the password."
@@ -3525,19 +3957,21 @@ spec:
                     - valueFrom
                     type: object
                   type:
-                    description: "The authentication type. tls uses a client certificate that the operator issues. tls-external uses a client certificate that is issued outside the operator. scram-sha-512 uses SASL SCRAM-SHA-512 with a password."
+                    description: "The authentication type. tls uses a client certificate that the operator issues. tls-external uses a client certificate that is issued outside the operator. scram-sha-512, scram-sha-256 and plain use the SASL mechanism of that name with a password."
                     enum:
                     - tls
                     - tls-external
                     - scram-sha-512
+                    - scram-sha-256
+                    - plain
                     maxLength: 253
                     type: string
                 required:
                 - type
                 type: object
                 x-kubernetes-validations:
-                - message: "a password needs type scram-sha-512"
-                  rule: "!has(self.password) || self.type == 'scram-sha-512'"
+                - message: "a password needs type scram-sha-512, scram-sha-256 or plain"
+                  rule: "!has(self.password) || self.type in ['scram-sha-512', 'scram-sha-256', 'plain']"
               authorization:
                 description: "Authorization rules of the user."
                 properties:

@@ -51,6 +51,7 @@ rules:
   - clusternodes.millrace.dev
   - kafkatopics.millrace.dev
   - rebalances.millrace.dev
+  - clusterlinks.millrace.dev
   - kafkausers.millrace.dev
   verbs: [get]
 ---

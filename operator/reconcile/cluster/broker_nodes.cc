@@ -71,6 +71,7 @@ Node wanted_node(const ClusterInput& input, const api::BrokerPool& pool, std::in
     const ListenerLayout layout = listener_layout(input);
     std::map<std::string, std::string> entries = broker_settings(input, pool, id, connect);
     node.arguments = {fmt::format("{}/server.properties", resources::kConfigPath)};
+    node.encoder_version = entries.contains(kEncoderKey) ? "" : input.encoder_version;
     missing = give_listeners(input, layout, node);
     give_broker_tls(input, node);
     // Brokers of an older image are not restarted for it.

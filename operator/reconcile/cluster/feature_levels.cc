@@ -23,8 +23,14 @@ const BrokerReport* controller_report(const ClusterInput& input) {
 std::optional<api::Condition> change_features(const ClusterInput& input,
                                               const BrokerReport* controller, ClusterPlan& plan) {
     const bool is_raising = input.cluster.spec.features == api::kFeaturesAll;
-    const api::FeaturesStatus wanted{is_raising ? kafka::FeatureLevels::of_kafka_4()
-                                                : kafka::FeatureLevels()};
+    const kafka::FeatureLevels asked =
+        is_raising ? kafka::FeatureLevels::of_kafka_4() : kafka::FeatureLevels();
+    // The first link raises its own level, and only None lowers it.
+    api::FeaturesStatus wanted{asked};
+    if (is_raising) {
+        wanted.levels.set(kafka::Feature::link,
+                          plan.status.features.levels.of(kafka::Feature::link));
+    }
     // An earlier request to raise the levels may have taken effect without an answer.
     const bool may_be_raised =
         !is_raising && (controller == nullptr || controller->features.has_value()) &&
@@ -45,7 +51,9 @@ std::optional<api::Condition> change_features(const ClusterInput& input,
     }
     const std::optional<std::string>& answer = input.answers.features;
     if (!answer) {
-        plan.requests.features = wanted.levels;
+        plan.requests.features = asked;
+        plan.requests.lowers_link_level =
+            !is_raising && controller->features->levels.has(kafka::Feature::link);
         return changing(kFeaturesWaiting, "the controller has not answered");
     }
     if (!answer->empty()) {

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "lib/base/text.h"
+#include "operator/api/password_logins.h"
 #include "operator/reconcile/cluster/inner_tls.h"
 #include "operator/reconcile/cluster/listeners.h"
 
@@ -114,9 +115,11 @@ void add_login_settings(const ListenerSpec& listener, std::map<std::string, std:
     } else if (listener.authentication == "oauth") {
         add_oauth_settings(listener, set);
     } else if (!listener.authentication.empty()) {
-        set("sasl.enabled.mechanisms", "SCRAM-SHA-512");
-        set("scram-sha-512.sasl.jaas.config",
-            "org.apache.kafka.common.security.scram.ScramLoginModule required;");
+        const std::string& type = listener.authentication;
+        set("sasl.enabled.mechanisms", upper_case(type));
+        set(type + ".sasl.jaas.config",
+            fmt::format("{} required{};", api::login_module_of(type),
+                        type == api::kPlainLogin ? R"( scramCredentials="SCRAM-SHA-512")" : ""));
     }
     if (listener.name == kInterTls) {
         // super.users names brokers by their whole subject, whatever spec.config does with those of users.

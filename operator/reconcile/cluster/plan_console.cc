@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "lib/base/text.h"
+#include "operator/api/password_logins.h"
 #include "operator/reconcile/cluster/inner_tls.h"
 #include "operator/reconcile/cluster/listeners.h"
 #include "operator/reconcile/model/conditions.h"
@@ -75,7 +77,7 @@ std::string console_bootstrap(const ClusterInput& input, const api::ListenerSpec
 
 void connect_to_brokers(const ClusterInput& input, const api::ListenerSpec& listener,
                         resources::Console& console) {
-    const bool has_password = listener.authentication == "scram-sha-512";
+    const bool has_password = api::is_password_login(listener.authentication);
     std::map<std::string, std::string> properties{
         {"security.protocol",
          fmt::format("{}{}", has_password ? "SASL_" : "", listener.tls ? "SSL" : "PLAINTEXT")}};
@@ -100,7 +102,7 @@ void connect_to_brokers(const ClusterInput& input, const api::ListenerSpec& list
             "org.apache.kafka.common.config.provider.DirectoryConfigProvider";
     }
     if (has_password) {
-        properties["sasl.mechanism"] = "SCRAM-SHA-512";
+        properties["sasl.mechanism"] = upper_case(listener.authentication);
         properties["sasl.jaas.config"] = user_entry("sasl.jaas.config");
     } else if (!listener.authentication.empty()) {
         properties["ssl.keystore.type"] = "PKCS12";

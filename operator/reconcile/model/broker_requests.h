@@ -11,15 +11,18 @@ namespace millrace::kube_operator::reconcile {
 using SettingsChange = std::map<std::string, std::optional<std::string>>;
 
 inline constexpr const char* kRetentionHoldKey = "millrace.retention.hold";
+inline constexpr const char* kEncoderKey = "password.encoder.secret";
 
 struct BrokerRequests {
     std::map<std::int64_t, SettingsChange> settings;  // by broker
     std::optional<NodeIds> cordon;  // the brokers that are to get no new partitions
     std::map<std::int64_t, std::set<std::string>> drains;  // log directories to empty, by broker
     bool elects_leaders = false;                           // the preferred ones
-    std::optional<kafka::FeatureLevels> features;          // the highest levels, or all at 0
-    SettingsChange defaults;                               // of the whole cluster
-    NodeIds hold_resets;  // the brokers whose own value of kRetentionHoldKey is removed
+    std::optional<kafka::FeatureLevels> features;          // those of Kafka 4, or all at 0
+    // Otherwise the request leaves out the feature of links, which earlier images do not know.
+    bool lowers_link_level = false;
+    SettingsChange defaults;  // of the whole cluster
+    NodeIds hold_resets;      // the brokers whose own value of kRetentionHoldKey is removed
 
     bool empty() const {
         return settings.empty() && !cordon && drains.empty() && !elects_leaders && !features &&

@@ -16,7 +16,9 @@ bool is_passing(const std::string& reason) {
            reason == "ChangingReplicas" || reason == "ContainerCreating" ||
            reason == "PodInitializing" || reason == kWaitingForNodes ||
            reason == kWaitingForClients || reason == "ConsoleStarting" ||
-           reason == "ConsoleServing" || reason == "Releasing";
+           reason == "ConsoleServing" || reason == "Releasing" || reason == "WaitingForRollout" ||
+           reason == "WaitingForLink" || reason == "NoTopics" || reason == "Promoting" ||
+           reason == "FailingOver";
 }
 
 std::optional<Announce> change_of(const api::Condition* before, const api::Condition& after) {

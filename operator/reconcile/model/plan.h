@@ -73,6 +73,7 @@ struct PodView {
     std::string resize_problem{};            // why its machine does not resize it; empty: none
     resources::TlsStep tls = resources::TlsStep::off;
     bool has_coordinator_secret = false;
+    std::string encoder_version{};  // as in resources::Node
     PodMachine machine{};
     std::optional<std::string> size_limit{};  // of the emptyDir with its data; empty: unlimited
     PodOrigin origin{};
@@ -185,7 +186,8 @@ struct ClusterInput {
     std::string certificates_problem;                 // why none can be issued; empty: they can
     std::string
         access_problem;  // why the Secrets that spec.access names are of no use; empty: they are
-    std::string nodes_problem;  // why a wanted_node_check could not read Nodes; empty: it could
+    std::string nodes_problem;    // why a wanted_node_check could not read Nodes; empty: it could
+    std::string encoder_version;  // of the generated password.encoder.secret; empty: there is none
     ConsoleView console;
     Environment environment;
 };

@@ -9,7 +9,7 @@ namespace millrace::kube_operator::reconcile {
 // The reason of Stalled that mark_stalled() sets for a rollout. It takes precedence over others.
 inline constexpr std::string_view kNoProgress = "NoProgress";
 
-// For a KafkaUser, a Rebalance or a BrokerPool without a cluster.
+// For a KafkaUser, a ClusterLink, a Rebalance or a BrokerPool without a cluster.
 void mark_progress(std::vector<api::Condition>& conditions, std::int64_t generation, WallTime now);
 
 // These include the ClusterNodes and the pools of the plan. Pools share their cluster's rollout.

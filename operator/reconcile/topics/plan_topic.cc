@@ -207,6 +207,14 @@ TopicPlan plan_removal(const TopicInput& input, TopicPlan plan) {
         plan.actions.emplace_back(SetFinalizer{false});
         return plan;
     }
+    if (!input.mirrored_by.empty()) {
+        plan.actions.emplace_back(
+            Announce{false, "Mirrored",
+                     fmt::format("Topic {} is kept, because it is a mirror of link {}.",
+                                 topic_name(input.topic), input.mirrored_by)});
+        plan.actions.emplace_back(SetFinalizer{false});
+        return plan;
+    }
     if (input.cluster_reachable) {
         plan.actions.emplace_back(Announce{
             false, "TopicDeleted",
@@ -279,6 +287,15 @@ void plan_missing(const TopicInput& input, TopicPlan& plan, api::Condition& read
     const std::string name = topic_name(input.topic);
     plan.status.drift.clear();
     plan.status.drift_summary = "-";
+    // A link cannot mirror a topic that exists here already.
+    if (!input.expected_from.empty()) {
+        ready =
+            not_ready("WaitingForLink",
+                      fmt::format("link {} creates topic {} if its source has it; otherwise take "
+                                  "the name out of the link's pattern",
+                                  input.expected_from, name));
+        return;
+    }
     // A topic that was there once and is gone was deleted by somebody else.
     if (!input.topic.status.topic_id.empty() && !mends_drift(input)) {
         plan.status.drift = {{"topic", "present", "deleted"}};
@@ -321,6 +338,13 @@ void plan_present(const TopicInput& input, TopicPlan& plan, api::Condition& read
     const auto keys = to_vector<std::string>(plan.status.drift, &api::TopicDrift::key);
     plan.status.drift_summary = keys.empty() ? "-" : fmt::format("{}", fmt::join(keys, ","));
     ready = condition("Ready", true, "InSync", "the topic is as declared");
+    if (!input.mirrored_by.empty()) {
+        ready = condition("Ready", true, "Mirrored",
+                          fmt::format("the topic follows the source of link {}; the spec applies "
+                                      "after the cut-over",
+                                      input.mirrored_by));
+        return;
+    }
     if (keys.empty()) {
         return;
     }
@@ -381,7 +405,10 @@ TopicPlan plan_topic(const TopicInput& input) {
         const bool creates = std::ranges::any_of(plan.actions, [](const TopicAction& action) {
             return std::holds_alternative<CreateTopic>(action);
         });
-        if (input.observed || creates || api::applied_generation(topic.status) != 0) {
+        // A mirror is adopted after its cut-over, with the settings that it has then.
+        if (input.observed && !input.mirrored_by.empty()) {
+            plan.status.applied_generation = 0;
+        } else if (input.observed || creates || api::applied_generation(topic.status) != 0) {
             plan.status.applied_generation = topic.metadata.generation;
         }
     }

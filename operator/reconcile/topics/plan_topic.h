@@ -51,6 +51,8 @@ struct TopicInput {
     bool cluster_reachable = false;
     std::string new_broker;  // a broker of the cluster that has not served yet; empty: none
     std::optional<ObservedTopic> observed;  // none: the brokers know no such topic
+    std::string mirrored_by;                // the link whose mirror the topic is; empty: none
+    std::string expected_from;              // a link that has to create it; empty: none
     NameAccess access;
     std::string name_proof;                  // for the status, once the resource holds its name
     std::vector<api::Rebalance> rebalances;  // those that the resource owns

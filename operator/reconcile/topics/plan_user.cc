@@ -2,8 +2,12 @@
 
 #include <algorithm>
 
+#include "operator/api/password_logins.h"
+
 namespace millrace::kube_operator::reconcile {
 namespace {
+
+constexpr const char* kSha256Suffix = "/sha-256";
 
 std::string capitalized(std::string word) {
     if (!word.empty() && word.front() >= 'a') {
@@ -44,6 +48,10 @@ bool is_retired(const api::KafkaUser& user) {
            (!user.status.username.empty() && user.status.username != username_of(user));
 }
 
+std::string password_version_of(const api::KafkaUser& user, const std::string& secret_version) {
+    return secret_version + (user.spec.authentication == api::kScram256Login ? kSha256Suffix : "");
+}
+
 UserChanges plan_user(const api::KafkaUser& user, const ObservedUser& observed,
                       const std::string& password_version) {
     const api::KafkaUserSpec spec = is_retired(user) ? api::KafkaUserSpec() : user.spec;
@@ -66,10 +74,16 @@ UserChanges plan_user(const api::KafkaUser& user, const ObservedUser& observed,
             changes.quotas[key] = wanted;
         }
     }
-    const bool needs_password = spec.authentication == "scram-sha-512";
+    const bool needs_sha_256 = spec.authentication == api::kScram256Login;
+    const bool needs_password = api::is_password_login(spec.authentication) && !needs_sha_256;
+    const bool is_new = user.status.password_version != password_version;
+    const bool owns_sha_256 = user.spec.authentication == api::kScram256Login ||
+                              user.status.password_version.ends_with(kSha256Suffix);
     changes.removes_password = observed.has_password && !needs_password;
-    changes.sets_password = needs_password && (!observed.has_password ||
-                                               user.status.password_version != password_version);
+    changes.sets_password = needs_password && (!observed.has_password || is_new);
+    changes.removes_sha_256_password =
+        observed.has_sha_256_password && owns_sha_256 && !needs_sha_256;
+    changes.sets_sha_256_password = needs_sha_256 && (!observed.has_sha_256_password || is_new);
     return changes;
 }
 

@@ -76,6 +76,23 @@ TEST_CASE("the operator changes feature levels only if spec.features differs fro
     }
 }
 
+TEST_CASE("All leaves the level of links alone, and None lowers it only if it is raised") {
+    const api::FeaturesStatus with_links{kafka::FeatureLevels::highest()};
+    ClusterPlan plan = plan_cluster(running("All", with_links));
+    REQUIRE((!plan.requests.features && changing(plan).empty()));
+
+    api::FeaturesStatus only_links;
+    only_links.levels.set(kafka::Feature::link, 1);
+    ClusterInput input = running("All", only_links);
+    plan = plan_cluster(input);
+    REQUIRE((plan.requests.features == kRaised.levels && !plan.requests.lowers_link_level));
+    input.answers.features = "";
+    REQUIRE(plan_cluster(input).status.features == with_links);
+
+    REQUIRE(plan_cluster(running("None", only_links)).requests.lowers_link_level);
+    REQUIRE_FALSE(plan_cluster(running("None", kRaised)).requests.lowers_link_level);
+}
+
 TEST_CASE("a report from before the levels were raised does not show them as lowered") {
     ClusterInput input = running("None", api::FeaturesStatus());
     input.cluster.status.features = kRaised;

@@ -45,6 +45,32 @@ TEST_CASE("a topic that is not there is created with the declared counts") {
     REQUIRE(ready_reason(plan) == "Creating");
 }
 
+TEST_CASE("a topic of a link is neither created, changed nor deleted until its cut-over") {
+    TopicInput input = input_of(std::nullopt);
+    input.expected_from = "old";
+    REQUIRE(plan_topic(input).actions.empty());
+    REQUIRE(ready_reason(plan_topic(input)) == "WaitingForLink");
+
+    input.mirrored_by = "old";
+    input.topic.status.applied_generation = 1;
+    input.observed = {.topic_id = "id", .partitions = 3, .config = {{"retention.ms", "5"}}};
+    TopicPlan plan = plan_topic(input);
+    REQUIRE(ready_reason(plan) == "Mirrored");
+    REQUIRE(plan.actions.empty());
+    mark_progress(plan.status, 1, input.environment.now);
+    input.topic.status = plan.status;
+
+    TopicInput deleted = input;
+    deleted.topic.metadata.deletion_timestamp = "2026-01-01T00:00:00Z";
+    plan = plan_topic(deleted);
+    REQUIRE((find<DeleteTopic>(plan) == nullptr && !find<SetFinalizer>(plan)->present));
+
+    input.mirrored_by.clear();
+    plan = plan_topic(input);
+    REQUIRE((find<AddPartitions>(plan) != nullptr && find<AlterTopicConfig>(plan) == nullptr));
+    REQUIRE(plan.status.adopted_config.at("retention.ms") == "5");
+}
+
 TEST_CASE("a new topic waits for brokers that start for the first time, but not for ever") {
     TopicInput input = input_of(std::nullopt);
     stamp(input.cluster->status.conditions, condition("Ready", false, "Starting", ""), 1,

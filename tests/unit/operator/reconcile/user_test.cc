@@ -56,6 +56,32 @@ TEST_CASE("nothing stays of a user that is deleted or has another name") {
     REQUIRE(!changes.quotas.at("producer_byte_rate"));
 }
 
+TEST_CASE("a user of PLAIN has the credential of SCRAM-SHA-512") {
+    api::KafkaUser user = alice();
+    user.spec.authentication = "plain";
+    REQUIRE(plan_user(user, {}, "v1").sets_password);
+    REQUIRE_FALSE(plan_user(user, as_wanted(), "v1").removes_password);
+}
+
+TEST_CASE("a change of the mechanism removes the former credential, but not a foreign one") {
+    api::KafkaUser user = alice();
+    ObservedUser both = as_wanted();
+    both.has_sha_256_password = true;
+    REQUIRE_FALSE(plan_user(user, both, "v1").removes_sha_256_password);
+
+    user.spec.authentication = "scram-sha-256";
+    const std::string version = password_version_of(user, "v1");
+    UserChanges changes = plan_user(user, both, version);
+    REQUIRE((changes.removes_password && changes.sets_sha_256_password && !changes.sets_password));
+    user.status.password_version = version;
+    changes = plan_user(user, both, version);
+    REQUIRE((!changes.sets_sha_256_password && !changes.removes_sha_256_password));
+
+    user.spec.authentication = "scram-sha-512";
+    changes = plan_user(user, both, password_version_of(user, "v1"));
+    REQUIRE((changes.removes_sha_256_password && changes.sets_password));
+}
+
 TEST_CASE("a status can retire only a spelling of the resource's own name") {
     api::KafkaUser user = alice();
     user.status.username = GENERATE("legacy", "CN=legacy", "alice2", "CN=alice");

@@ -1,0 +1,121 @@
+#include "operator/reconcile/topics/link_report.h"
+
+#include <algorithm>
+
+#include "lib/base/text.h"
+#include "lib/java/java_pattern.h"
+#include "operator/reconcile/model/plan.h"
+
+namespace millrace::kube_operator::reconcile {
+namespace {
+
+std::optional<std::int64_t> known_figure(std::int64_t figure) {
+    return figure < 0 ? std::nullopt : std::optional(figure);
+}
+
+std::optional<std::int64_t> known_seconds(std::int64_t millis) {
+    return known_figure(millis).transform(
+        [](std::int64_t known) { return (known + kMillisPerSecond - 1) / kMillisPerSecond; });
+}
+
+bool selects_topic(std::string_view pattern, std::string_view topic) {
+    const Result<kafka::JavaPattern> filter = kafka::topic_filter(pattern);
+    return filter && filter->matches(topic).value_or(false);
+}
+
+void add_stopped_partitions(const ObservedMirror& topic, api::LinkFigures& figures) {
+    for (const auto& partition : topic.partitions) {
+        if (!partition.is_stopped) {
+            continue;
+        }
+        figures.stopped_count = figures.stopped_count.value_or(0) + 1;
+        if (std::ssize(figures.stopped) < api::kStoppedPartitionsMax) {
+            figures.stopped.push_back(
+                {topic.name, partition.index, partition.problem.substr(0, api::kLinkMessageMax)});
+        }
+    }
+}
+
+}  // namespace
+
+bool is_cut_over(std::string_view state) {
+    return state == kafka::link_state::kPromoted || state == kafka::link_state::kFailedOver;
+}
+
+Result<std::vector<std::string_view>> states_matching(const ObservedLink& link,
+                                                      std::string_view pattern) {
+    const kafka::JavaPattern filter = TRY(kafka::topic_filter(pattern));
+    std::vector<std::string_view> states;
+    for (const ObservedMirror& topic : link.topics) {
+        if (TRY(filter.matches(topic.name))) {
+            states.emplace_back(topic.state);
+        }
+    }
+    return states;
+}
+
+std::string setting_of(const ObservedLink& link, std::string_view name) {
+    const auto found = std::ranges::find(link.settings, name, &kafka::LinkSetting::name);
+    return found == link.settings.end() ? "" : found->value.value_or("");
+}
+
+std::string link_state_name(std::string_view state) {
+    std::string name;
+    for (const std::string_view word : split_text(state, '-')) {
+        if (!word.empty()) {
+            name.append(upper_case(word.substr(0, 1))).append(word.substr(1));
+        }
+    }
+    return name;
+}
+
+api::LinkFigures figures_of(const ObservedLink& link) {
+    api::LinkFigures figures{.topics = std::ssize(link.topics), .stopped_count = 0};
+    std::int64_t writable = 0;
+    std::int64_t aborted = 0;
+    std::int64_t late = 0;  // -1 as soon as it is unknown for one topic
+    for (const ObservedMirror& topic : link.topics) {
+        add_stopped_partitions(topic, figures);
+        if (is_cut_over(topic.state)) {
+            ++writable;
+            aborted += topic.aborted_count;
+            late = late < 0 || topic.late_records < 0 ? -1 : late + topic.late_records;
+        }
+    }
+    figures.writable_topics = writable;
+    if (writable > 0) {
+        figures.aborted_transactions = aborted;
+        figures.late_records = known_figure(late);
+    }
+    if (!is_cut_over(link.state) && !link.topics.empty()) {
+        figures.lag_records = known_figure(link.lag_records);
+        figures.lag_s = known_seconds(link.lag_ms);
+        figures.bytes_per_second = known_figure(link.bytes_per_second);
+        figures.seconds_left = known_seconds(link.time_left_ms);
+    }
+    return figures;
+}
+
+TopicMirroring mirroring_of(const std::string& topic, std::span<const ObservedLink> observed,
+                            std::span<const api::ClusterLink> declared) {
+    TopicMirroring mirroring;
+    for (const ObservedLink& link : observed) {
+        const auto found = std::ranges::find(link.topics, topic, &ObservedMirror::name);
+        if (found != link.topics.end() && !is_cut_over(found->state)) {
+            mirroring.mirrored_by = link.name;
+        } else if (found == link.topics.end() && !is_cut_over(link.state) &&
+                   selects_topic(setting_of(link, kafka::link_setting::kTopics), topic)) {
+            mirroring.expected_from = link.name;
+        }
+    }
+    for (const api::ClusterLink& link : declared) {
+        const auto found = std::ranges::find(observed, link.metadata.name, &ObservedLink::name);
+        const bool has_ended = found != observed.end() && is_cut_over(found->state);
+        if (!has_ended && !link.metadata.deleting() && selects_topic(link.spec.topics, topic)) {
+            mirroring.expected_from = link.metadata.name;
+        }
+    }
+    return mirroring;
+}
+
+}  // namespace millrace::kube_operator::reconcile

@@ -1,0 +1,39 @@
+// What the brokers report about a cluster link, for the ClusterLink's status and for KafkaTopics.
+#pragma once
+
+#include <span>
+
+#include "lib/kafka/link_terms.h"
+#include "lib/kafka/links.h"
+#include "operator/api/cluster_link.h"
+
+namespace millrace::kube_operator::reconcile {
+
+using ObservedLink = kafka::DescribeLinksResponse::Link;
+using ObservedMirror = ObservedLink::Topic;
+
+// For the state of a link or of one of its topics.
+bool is_cut_over(std::string_view state);
+
+// The states of the link's topics that match the pattern. Errors: invalid_argument.
+Result<std::vector<std::string_view>> states_matching(const ObservedLink& link,
+                                                      std::string_view pattern);
+
+// An empty string if the link has no such setting, or if it is a secret.
+std::string setting_of(const ObservedLink& link, std::string_view name);
+
+// "failed-over" as a status spells it: "FailedOver".
+std::string link_state_name(std::string_view state);
+
+api::LinkFigures figures_of(const ObservedLink& link);
+
+// The link that a topic belongs to. If neither name is set, it is an ordinary topic.
+struct TopicMirroring {
+    std::string mirrored_by;
+    std::string expected_from;  // this link creates the topic if the source has it
+};
+// declared: the cluster's ClusterLinks, of which the brokers may not know yet.
+TopicMirroring mirroring_of(const std::string& topic, std::span<const ObservedLink> observed,
+                            std::span<const api::ClusterLink> declared);
+
+}  // namespace millrace::kube_operator::reconcile

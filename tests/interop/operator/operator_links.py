@@ -1,0 +1,151 @@
+#!/usr/bin/env python3
+"""ClusterLinks on the embedded API server with real brokers.
+
+Usage: operator_links.py BIN PART. The part "sites" runs docs/kubernetes/links.md. The part "life" takes a link with a client certificate
+through refusals, a stopped partition, the cut-over of single topics and its deletion. The part "up" starts a link with `millrace up`.
+"""
+import itertools
+import json
+import os
+import pathlib
+import re
+import subprocess
+import sys
+import tempfile
+
+from harness.cluster_life import READY_SECONDS
+from harness.link_scenario import LinkScenario
+from harness.operator_cluster import run_steps
+
+BIN = pathlib.Path(sys.argv[1]).resolve()
+
+
+class LocalSites(LinkScenario):
+    def __init__(self, operator, cluster):
+        super().__init__(cluster.kubectl, READY_SECONDS)
+        self.operator, self.cluster = operator, cluster
+
+    def run(self, *command, text_in=None):
+        done = subprocess.run(command, input=text_in, text=True, capture_output=True, timeout=360, check=False,
+                              env={**os.environ, "KUBECONFIG": str(self.cluster.kubeconfig)})
+        assert done.returncode == 0, f"{command}: {done.stdout}{done.stderr}"
+        return done.stdout
+
+    def shell(self, script):
+        return self.run("bash", "-euo", "pipefail", "-c", script)
+
+    def tool(self, site, properties, program, option, *words, text_in=None):
+        file = self.operator.directory.parent / f"{site}.properties"
+        file.write_text(properties)
+        return self.run(BIN / program, option, file, *words, text_in=text_in)
+
+
+def resource(kind, name, **spec):
+    return {"kind": kind, "metadata": {"name": name}, "spec": spec}
+
+
+def small_cluster(name, **spec):
+    return [resource("KafkaCluster", name, ensembleRef={"name": "zoo"}, **spec),
+            resource("BrokerPool", name, clusterRef={"name": name}, replicas=1)]
+
+
+class Life(LocalSites):
+    TOPICS = ("a", "b", "c")
+
+    def steps(self):
+        return [(step.__name__, step) for step in (self.create, self.refusals, self.stop, self.cut_over, self.remove)]
+
+    def link_resource(self, name="old", **spec):
+        tls = {"trustedCertificate": {"secretName": "old-cluster-ca-cert"},
+               "certificate": {"secretName": "link", "certificate": "user.crt", "key": "user.key"}}
+        return resource("ClusterLink", name, **{"clusterRef": {"name": "new"}, "topics": "a,b,c", "quietMillis": 200,
+                                                "source": {"bootstrapServers": "old-bootstrap.default.svc:9093", "tls": tls}, **spec})
+
+    def says(self, name, reason):
+        return self.wait_reason("default", name, reason)
+
+    def kcat(self, name, *words, text_in=None):
+        return self.cluster.kcat(*words, text_in=text_in, bootstrap=self.cluster.bootstrap(name))
+
+    def create(self):
+        """Everything is applied at once, so the new cluster needs no restart."""
+        listeners = [{"name": "open", "port": 9092}, {"name": "tls", "port": 9093, "tls": True, "authentication": {"type": "tls"}}]
+        self.cluster.apply(self.link_resource(), resource("CoordinatorEnsemble", "zoo", members=1), *small_cluster("old", listeners=listeners),
+                           *small_cluster("new", features="All"),
+                           resource("KafkaUser", "link", clusterRef={"name": "old"}, authentication={"type": "tls"}),
+                           *(resource("KafkaTopic", name, clusterRef={"name": "old"}, partitions=1) for name in self.TOPICS))
+        for name in self.TOPICS:
+            self.says(f"ktp/{name}", "InSync")
+            self.kcat("old", "-P", "-t", name, text_in=f"in {name}\n")
+        self.wait(lambda: self.says("clk/old", "Mirroring")["topics"] == 3, "all topics are mirrored")
+        for name in self.TOPICS:
+            assert self.kcat("new", "-C", "-c", "1", "-t", name) == f"in {name}\n"
+        self.wait(lambda: self.says("kcl/new", "Serving")["features"]["linkVersion"] == 1, "the status shows the raised level")
+        assert self.cluster.condition("kcl", "new", "ChangingFeatures") is None
+        assert "PodCreated" not in self.cluster.events("new") and self.cluster.get("secret", "old-password-encoder") is None
+        assert "clusterlink/old: Mirroring, lag " in self.run(BIN / "kubectl-millrace", "status", "kcl/new")
+
+    def refusals(self):
+        login = {"bootstrapServers": "old-bootstrap.default.svc:9092",
+                 "authentication": {"type": "plain", "username": "ann", "secretName": "absent"}}
+        self.cluster.apply(self.link_resource("itself", source={"bootstrapServers": "new-bootstrap.default.svc:9092"}, topics="x"),
+                           self.link_resource("nameless", source=login, topics="y"), self.link_resource("late", state="FailedOver", topics="z"))
+        for name, reason in (("itself", "LinkRefused"), ("nameless", "NoCredentials"), ("late", "LinkMissing")):
+            assert "state" not in self.says(f"clk/{name}", reason)
+        self.cluster.kubectl("delete", "clk", "itself", "nameless", "late")
+        login["authentication"]["type"] = "oauth"
+        self.cluster.refused(self.link_resource("token", source=login), "tokenEndpointUri is needed")
+
+    def stop(self):
+        self.cluster.kubectl("delete", "ktp/c")
+        stopped, = self.says("clk/old", "PartitionsStopped")["stoppedPartitions"]
+        assert stopped["topic"] == "c" and "millrace link" in stopped["message"], stopped
+        assert self.kcat("new", "-C", "-e", "-t", "c") == "in c\n"
+
+    def cut_over(self):
+        self.patch("default", "clk/old", cutOvers=[{"topics": "c", "state": "FailedOver"}, {"topics": "b", "state": "Promoted"}])
+        status = self.says("clk/old", "Mirroring")
+        assert status["writableTopics"] == 2 and status["failedOver"] == ["c"], status
+        for name in ("b", "c"):
+            self.kcat("new", "-P", "-t", name, text_in="more\n")
+
+    def remove(self):
+        self.cluster.kubectl("delete", "clk/old", "--wait=false")
+        self.says("clk/old", "DeletionBlocked")
+        self.patch("default", "clk/old", deletionPolicy="Retain")
+        self.wait(lambda: self.cluster.get("clk", "old") is None, "the resource is gone")
+        self.kcat("old", "-P", "-t", "a", text_in="without a resource\n")
+        assert self.kcat("new", "-C", "-c", "2", "-t", "a") == "in a\nwithout a resource\n"
+        self.cluster.apply(self.link_resource())
+        assert self.says("clk/old", "Mirroring")["writableTopics"] == 2
+        self.cluster.kubectl("delete", "clk/old", "--wait=false")
+        self.patch("default", "clk/old", state="Promoted")
+        self.wait(lambda: self.cluster.get("clk", "old") is None, "the promoted link is gone")
+        self.kcat("new", "-P", "-t", "a", text_in="more\n")
+        self.patch("default", "kcl/new", features="None")
+        self.wait(lambda: self.get("default", "kcl/new")["status"]["features"]["linkVersion"] == 0, "the level is lowered")
+        log = self.operator.directory.with_suffix(".log").read_text() + json.dumps(self.cluster.items("events"))
+        assert "PRIVATE KEY" not in log
+
+
+def up():
+    """`millrace up` waits for a link as it does for every other resource."""
+    link = resource("ClusterLink", "old", clusterRef={"name": "new"}, source={"bootstrapServers": "old-bootstrap.default.svc:9092"}, topics="a")
+    things = [resource("CoordinatorEnsemble", "zoo", members=1), *small_cluster("old"), *small_cluster("new"), link,
+              resource("KafkaTopic", "a", clusterRef={"name": "old"})]
+    with tempfile.TemporaryDirectory(prefix="link-up-") as folder:
+        file = pathlib.Path(folder, "link.yaml")
+        file.write_text("".join(f"---\n{json.dumps({'apiVersion': 'millrace.dev/v1alpha1', **one})}\n" for one in things))
+        with subprocess.Popen([BIN / "millrace", "up", "--dir", folder, file], stdout=subprocess.PIPE, text=True) as cluster:
+            try:
+                shown = "".join(itertools.takewhile(lambda line: "It runs until Ctrl-C" not in line, cluster.stdout))
+                assert re.search("ClusterLink old +ready", shown), shown
+            finally:
+                cluster.terminate()
+                cluster.communicate()
+
+
+if __name__ == "__main__" and sys.argv[2] == "up":
+    up()
+elif __name__ == "__main__":
+    run_steps(BIN / "millrace-operator", [], lambda *both: {"sites": LocalSites, "life": Life}[sys.argv[2]](*both).steps())
