@@ -8,6 +8,7 @@
 #include <fstream>
 #include <nlohmann/json.hpp>
 
+#include "lib/base/text.h"
 #include "lib/base/unicode.h"
 #include "operator/importer/bitnami/import.h"
 #include "operator/importer/conversion/losses.h"
@@ -82,6 +83,15 @@ Status print_outcome(strimzi::Outcome outcome, const std::set<conversion::LossKi
         return fail(Errc::invalid_argument,
                     "there is nothing to import; pass files with Kafka, KafkaNodePool, "
                     "KafkaTopic or KafkaUser resources");
+    }
+    // A link comes first, so that the operator does not create the topics that it is to mirror.
+    for (const nlohmann::json& proposal : outcome.proposals) {
+        const std::string text = "---\n" + kube::to_yaml(proposal);
+        for (const std::string_view line : split_text(text, '\n')) {
+            if (!line.empty()) {
+                fmt::print("# {}\n", line);
+            }
+        }
     }
     for (const nlohmann::json& resource : outcome.resources) {
         fmt::print("---\n{}", kube::to_yaml(resource));

@@ -6,6 +6,7 @@
 #include <ranges>
 
 #include "operator/importer/strimzi/cluster.h"
+#include "operator/importer/strimzi/link.h"
 #include "operator/importer/strimzi/members.h"
 #include "operator/importer/strimzi/metadata.h"
 #include "operator/importer/strimzi/other_kinds.h"
@@ -142,6 +143,9 @@ class Import {
         for (Cluster& cluster : x_clusters) {
             import_cluster(cluster, kafkas.size() == 1 ? "brokers" : cluster.name,
                            x_options.takes_over, outcome.resources);
+            if (auto link = x_options.takes_over ? std::nullopt : propose_link(cluster)) {
+                outcome.proposals.push_back(std::move(*link));
+            }
             for (const NodePool& pool : cluster.pools) {
                 if (pool.has_brokers) {
                     outcome.node_ids[cluster.namespace_name + "/" + pool.name] = pool.ids;

@@ -20,6 +20,8 @@ struct Options {
 // Notes and errors have the form "Kind name: path: text".
 struct Outcome {
     std::vector<nlohmann::json> resources;
+    // ClusterLinks. They are printed as comments, because they need preparation at the source.
+    std::vector<nlohmann::json> proposals;
     std::vector<std::string> notes;        // one for each field that was changed or left out
     std::vector<std::string> errors;       // if there are any, the resources must not be applied
     std::vector<conversion::Loss> losses;  // of a take-over

@@ -295,4 +295,29 @@ TEST_CASE("the ensemble of a pool with both roles gets its storage and its place
             yaml("matchLabels: {millrace.dev/cluster: depot, millrace.dev/role: broker}"));
 }
 
+TEST_CASE("a KRaft cluster gets a proposal for a ClusterLink that the API server accepts") {
+    const std::string listeners =
+        "listeners: [{name: far, port: 9094, type: nodeport, tls: false}, "
+        "{name: open, port: 9092, type: internal, tls: false}, "
+        "{name: login, port: 9093, type: internal, tls: true, authentication: {type: TYPE}}]";
+    const auto proposed = [&](const std::string& type, std::string_view more) {
+        std::string fields = listeners + std::string(more);
+        fields.replace(fields.find("TYPE"), 4, type);
+        const Imported imported(kafka(fields) + pool("both", "broker, controller", 1));
+        REQUIRE(imported.notes.contains("a ClusterLink in comments"));
+        Outcome proposal{.resources = imported.outcome.proposals};
+        check_resources(proposal);
+        REQUIRE(proposal.errors.empty());
+        return proposal.resources.at(0).at("spec").at("source");
+    };
+    REQUIRE(proposed("tls", "") ==
+            yaml("bootstrapServers: demo-kafka-bootstrap.NAMESPACE.svc:9092"));
+    const std::string_view authorized = ", authorization: {type: simple}";
+    REQUIRE(proposed("tls", authorized)["tls"]["certificate"]["secretName"] == "demo-link");
+    REQUIRE(proposed("scram-sha-512", authorized)["authentication"]["username"] == "demo-link");
+    REQUIRE(Imported(kafka("replicas: 1, listeners: [{name: a, port: 9092, type: internal}]",
+                           "zookeeper: {replicas: 1}"))
+                .outcome.proposals.empty());
+}
+
 }  // namespace millrace::kube_operator::strimzi::import_test
