@@ -104,7 +104,8 @@ void describe_link_copy(FieldVisitor& v, ClusterLinkSpec& spec) {
     v.integer("connections", spec.connections,
               {.doc = "The number of connections from each broker to each broker of the source. "
                       "If unset, the brokers choose it.",
-               .min = 1});
+               .min = 1,
+               .max = 64});
     v.integer("replicas", spec.replicas,
               {.doc = "The replication factor of new mirror topics. If unset, the brokers choose "
                       "it.",
@@ -139,7 +140,8 @@ void describe_link_state(FieldVisitor& v, ClusterLinkSpec& spec) {
     v.integer("quietMillis", spec.quiet_ms,
               {.doc = "For how many milliseconds the source's offsets must stand still before a "
                       "promotion completes. If unset, the brokers use 3000.",
-               .min = 0});
+               .min = 0,
+               .max = 3'600'000});
     v.text("deletionPolicy", spec.deletion_policy,
            {.doc = "What happens to the link when the resource is deleted. Delete (the default) "
                    "waits until the link has no mirror topics, and then removes it. Retain leaves "

@@ -249,6 +249,8 @@ Kind link_kind() {
                         {"Ready", "string", kReady},
                         {"Status", "string", kReadyMessage},
                         kAge},
+            .rules = {{"size(self.metadata.name) <= 64",
+                       "metadata.name must be at most 64 characters: it names the link"}},
             .spec_rules = {{"self.clusterRef.name == oldSelf.clusterRef.name",
                             "clusterRef cannot change"}},
             .describe_spec = describe_fresh<ClusterLinkSpec>,

@@ -3530,6 +3530,7 @@ spec:
               connections:
                 description: "The number of connections from each broker to each broker of the source. If unset, the brokers choose it."
                 format: int64
+                maximum: 64
                 minimum: 1
                 type: integer
               cutOvers:
@@ -3573,6 +3574,7 @@ spec:
               quietMillis:
                 description: "For how many milliseconds the source's offsets must stand still before a promotion completes. If unset, the brokers use 3000."
                 format: int64
+                maximum: 3600000
                 minimum: 0
                 type: integer
               quotas:
@@ -3867,6 +3869,9 @@ spec:
         required:
         - spec
         type: object
+        x-kubernetes-validations:
+        - message: "metadata.name must be at most 64 characters: it names the link"
+          rule: "size(self.metadata.name) <= 64"
     served: true
     storage: true
     subresources:

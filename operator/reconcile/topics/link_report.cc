@@ -42,16 +42,19 @@ bool is_cut_over(std::string_view state) {
     return state == kafka::link_state::kPromoted || state == kafka::link_state::kFailedOver;
 }
 
-Result<std::vector<std::string_view>> states_matching(const ObservedLink& link,
-                                                      std::string_view pattern) {
+Result<Mirrors> topics_matching(const ObservedLink& link, std::string_view pattern) {
+    if (const auto named = std::ranges::find(link.topics, pattern, &ObservedMirror::name);
+        named != link.topics.end()) {
+        return Mirrors{&*named};
+    }
     const kafka::JavaPattern filter = TRY(kafka::topic_filter(pattern));
-    std::vector<std::string_view> states;
+    Mirrors topics;
     for (const ObservedMirror& topic : link.topics) {
         if (TRY(filter.matches(topic.name))) {
-            states.emplace_back(topic.state);
+            topics.push_back(&topic);
         }
     }
-    return states;
+    return topics;
 }
 
 std::string setting_of(const ObservedLink& link, std::string_view name) {

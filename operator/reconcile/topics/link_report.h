@@ -15,9 +15,10 @@ using ObservedMirror = ObservedLink::Topic;
 // For the state of a link or of one of its topics.
 bool is_cut_over(std::string_view state);
 
-// The states of the link's topics that match the pattern. Errors: invalid_argument.
-Result<std::vector<std::string_view>> states_matching(const ObservedLink& link,
-                                                      std::string_view pattern);
+// The topics that a request with this pattern concerns. As in the brokers, the name of a topic
+// stands for that topic alone. Errors: invalid_argument.
+using Mirrors = std::vector<const ObservedMirror*>;
+Result<Mirrors> topics_matching(const ObservedLink& link, std::string_view pattern);
 
 // An empty string if the link has no such setting, or if it is a secret.
 std::string setting_of(const ObservedLink& link, std::string_view name);

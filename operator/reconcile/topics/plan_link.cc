@@ -29,8 +29,8 @@ bool wants_end(const api::ClusterLinkSpec& spec) {
     return spec.state == api::kLinkPromoted || spec.state == api::kLinkFailedOver;
 }
 
-std::vector<std::string_view> states_of(const ObservedLink& link, const api::LinkCutOver& entry) {
-    return states_matching(link, entry.topics).value_or(std::vector<std::string_view>());
+Mirrors topics_of(const ObservedLink& link, const api::LinkCutOver& entry) {
+    return topics_matching(link, entry.topics).value_or(Mirrors());
 }
 
 // Changes of credentials show only in the version, because the brokers do not return them.
@@ -57,7 +57,8 @@ std::optional<LinkRequest> next_failover(const LinkInput& input, api::ClusterLin
             std::ranges::count(status.failed_over, entry.topics) > 0) {
             continue;
         }
-        if (!std::ranges::all_of(states_of(*input.observed, entry), is_failing_over)) {
+        if (!std::ranges::all_of(topics_of(*input.observed, entry), is_failing_over,
+                                 &ObservedMirror::state)) {
             return LinkRequest{LinkAction::failover, entry.topics};
         }
         status.failed_over.push_back(entry.topics);
@@ -70,16 +71,16 @@ bool has_unwanted_promotion(const api::ClusterLinkSpec& spec, const ObservedLink
     if (spec.state == api::kLinkPromoted) {
         return false;
     }
-    ObservedLink promoting;
-    std::ranges::copy_if(link.topics, std::back_inserter(promoting.topics),
-                         [](const auto& topic) { return topic.state == link_state::kPromoting; });
-    std::string wanted;
+    std::set<const ObservedMirror*> wanted;
     for (const api::LinkCutOver& entry : spec.cut_overs) {
-        if (entry.state == api::kLinkPromoted && !states_of(promoting, entry).empty()) {
-            wanted += (wanted.empty() ? "" : ",") + entry.topics;
+        if (entry.state == api::kLinkPromoted) {
+            std::ranges::copy(topics_of(link, entry), std::inserter(wanted, wanted.end()));
         }
     }
-    return states_of(promoting, {.topics = wanted}).size() < promoting.topics.size();
+    return link.state == link_state::kPromoting ||
+           std::ranges::any_of(link.topics, [&wanted](const ObservedMirror& topic) {
+               return topic.state == link_state::kPromoting && !wanted.contains(&topic);
+           });
 }
 
 std::optional<LinkRequest> next_pause_or_resume(const api::ClusterLinkSpec& spec,
@@ -97,13 +98,12 @@ std::optional<LinkRequest> next_pause_or_resume(const api::ClusterLinkSpec& spec
 std::optional<LinkRequest> next_promotion(const api::ClusterLinkSpec& spec,
                                           const ObservedLink& link) {
     if (spec.state == api::kLinkPromoted) {
-        const bool is_due = is_following(link.state) ||
-                            std::ranges::any_of(link.topics, is_following, &ObservedMirror::state);
-        return is_due ? std::optional(LinkRequest{LinkAction::promote}) : std::nullopt;
+        return is_following(link.state) ? std::optional(LinkRequest{LinkAction::promote})
+                                        : std::nullopt;
     }
     for (const api::LinkCutOver& entry : spec.cut_overs) {
         if (entry.state == api::kLinkPromoted &&
-            std::ranges::any_of(states_of(link, entry), is_following)) {
+            std::ranges::any_of(topics_of(link, entry), is_following, &ObservedMirror::state)) {
             return LinkRequest{LinkAction::promote, entry.topics};
         }
     }
@@ -136,14 +136,14 @@ std::optional<api::Condition> cut_over_progress(const ObservedLink& link) {
 std::optional<api::Condition> unmatched_cut_over(const api::ClusterLinkSpec& spec,
                                                  const ObservedLink& link) {
     for (const api::LinkCutOver& entry : spec.cut_overs) {
-        const auto states = states_matching(link, entry.topics);
-        if (!states || states->empty()) {
+        const auto topics = topics_matching(link, entry.topics);
+        if (!topics || topics->empty()) {
             return not_ready("LinkRefused",
                              fmt::format("spec.cutOvers: the pattern {:.300} {:.1000}; correct or "
                                          "remove the entry",
                                          entry.topics,
-                                         states ? "matches no topic of the link"
-                                                : "is invalid: " + states.error().message));
+                                         topics ? "matches no topic of the link"
+                                                : "is invalid: " + topics.error().message));
         }
     }
     return std::nullopt;
@@ -215,10 +215,7 @@ api::Condition plan_present_link(const LinkInput& input, LinkPlan& plan) {
     if (is_cut_over(link.state)) {
         return ended_readiness(spec, link);
     }
-    const bool is_ending =
-        link.state == link_state::kFailingOver &&
-        std::ranges::all_of(link.topics, is_failing_over, &ObservedMirror::state);
-    if (is_ending) {
+    if (link.state == link_state::kFailingOver) {
         return cut_over_progress(link).value_or(
             not_ready("FailingOver", "the link is failing over"));
     }

@@ -135,6 +135,10 @@ TEST_CASE("a promotion of some topics is called off when its entry is removed") 
     REQUIRE((!plan_link(input).request && reason(plan_link(input)) == "Promoting"));
     input.link.spec.cut_overs.clear();
     REQUIRE(plan_link(input).request == LinkRequest{LinkAction::resume});
+
+    input.link.spec.cut_overs = {{"a.b", "Promoted"}};
+    input.observed->topics = {mirror("a.b", "promoted"), mirror("a-b", "mirroring")};
+    REQUIRE_FALSE(plan_link(input).request);
 }
 
 TEST_CASE("deleting the resource changes no mirror topic") {
