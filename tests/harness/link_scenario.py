@@ -107,7 +107,8 @@ class LinkScenario:
         self.wait(lambda: self.get("west", "clk/from-east")["status"].get("lagRecords") == 0, "the status shows no lag")
         self.wait(lambda: self.committed("west") == ["4"], "the offset of the group is copied")
         topics = [{"apiVersion": "millrace.dev/v1alpha1", "kind": "KafkaTopic", "metadata": {"name": name},
-                   "spec": {"clusterRef": {"name": "shop"}, "config": {"segment.bytes": 10_000_000}}} for name in ("orders", "orders-later")]
+                   "spec": {"clusterRef": {"name": "shop"}, "config": {"segment.bytes": 10_000_000}}}
+                  for name in ("orders", "orders-later")]
         self.kubectl("west", "apply", "-f", "-", text_in=json.dumps({"apiVersion": "v1", "kind": "List", "items": topics}))
         assert self.wait_reason("west", "ktp/orders", "Mirrored")["driftSummary"] == "segment.bytes"
         self.wait_reason("west", "ktp/orders-later", "WaitingForLink")

@@ -2,7 +2,8 @@
 """ClusterLinks on the embedded API server with real brokers.
 
 Usage: operator_links.py BIN PART. The part "sites" runs docs/kubernetes/links.md. The part "life" takes a link with a client certificate
-through refusals, a stopped partition, the cut-over of single topics and its deletion. The part "up" starts a link with `millrace up`.
+through refusals, a lost password encoder, a stopped partition, the cut-over of single topics and its deletion.
+The part "up" starts a link with `millrace up`.
 """
 import itertools
 import json
@@ -53,7 +54,7 @@ class Life(LocalSites):
     TOPICS = ("a", "b", "c")
 
     def steps(self):
-        return [(step.__name__, step) for step in (self.create, self.refusals, self.stop, self.cut_over, self.remove)]
+        return [(step.__name__, step) for step in (self.create, self.refusals, self.lose_encoder, self.stop, self.cut_over, self.remove)]
 
     def link_resource(self, name="old", **spec):
         tls = {"trustedCertificate": {"secretName": "old-cluster-ca-cert"},
@@ -70,8 +71,8 @@ class Life(LocalSites):
     def create(self):
         """Everything is applied at once, so the new cluster needs no restart."""
         listeners = [{"name": "open", "port": 9092}, {"name": "tls", "port": 9093, "tls": True, "authentication": {"type": "tls"}}]
-        self.cluster.apply(self.link_resource(), resource("CoordinatorEnsemble", "zoo", members=1), *small_cluster("old", listeners=listeners),
-                           *small_cluster("new", features="All"),
+        self.cluster.apply(self.link_resource(), resource("CoordinatorEnsemble", "zoo", members=1),
+                           *small_cluster("old", listeners=listeners), *small_cluster("new", features="All"),
                            resource("KafkaUser", "link", clusterRef={"name": "old"}, authentication={"type": "tls"}),
                            *(resource("KafkaTopic", name, clusterRef={"name": "old"}, partitions=1) for name in self.TOPICS))
         for name in self.TOPICS:
@@ -89,12 +90,18 @@ class Life(LocalSites):
         login = {"bootstrapServers": "old-bootstrap.default.svc:9092",
                  "authentication": {"type": "plain", "username": "ann", "secretName": "absent"}}
         self.cluster.apply(self.link_resource("itself", source={"bootstrapServers": "new-bootstrap.default.svc:9092"}, topics="x"),
-                           self.link_resource("nameless", source=login, topics="y"), self.link_resource("late", state="FailedOver", topics="z"))
+                           self.link_resource("nameless", source=login, topics="y"),
+                           self.link_resource("late", state="FailedOver", topics="z"))
         for name, reason in (("itself", "LinkRefused"), ("nameless", "NoCredentials"), ("late", "LinkMissing")):
             assert "state" not in self.says(f"clk/{name}", reason)
         self.cluster.kubectl("delete", "clk", "itself", "nameless", "late")
         login["authentication"]["type"] = "oauth"
         self.cluster.refused(self.link_resource("token", source=login), "tokenEndpointUri is needed")
+
+    def lose_encoder(self):
+        before = self.says("clk/old", "Mirroring")["settingsVersion"]
+        self.cluster.kubectl("delete", "secret", "new-password-encoder")
+        self.wait(lambda: self.says("clk/old", "Mirroring")["settingsVersion"] != before, "the credentials are stored again")
 
     def stop(self):
         self.cluster.kubectl("delete", "ktp/c")
@@ -130,7 +137,8 @@ class Life(LocalSites):
 
 def up():
     """`millrace up` waits for a link as it does for every other resource."""
-    link = resource("ClusterLink", "old", clusterRef={"name": "new"}, source={"bootstrapServers": "old-bootstrap.default.svc:9092"}, topics="a")
+    link = resource("ClusterLink", "old", clusterRef={"name": "new"}, topics="a",
+                    source={"bootstrapServers": "old-bootstrap.default.svc:9092"})
     things = [resource("CoordinatorEnsemble", "zoo", members=1), *small_cluster("old"), *small_cluster("new"), link,
               resource("KafkaTopic", "a", clusterRef={"name": "old"})]
     with tempfile.TemporaryDirectory(prefix="link-up-") as folder:

@@ -6,6 +6,7 @@ Usage: operator_strimzi.py BIN PAGE. The shell blocks of PAGE are one of the ste
 import base64
 import os
 import pathlib
+import re
 import subprocess
 import sys
 
@@ -43,6 +44,9 @@ def decisions(cluster):
         noted.setdefault(title, set()).add(path)
     assert done.returncode == 0 and noted == NOTED, done.stderr
     cluster.kubectl("apply", "--dry-run=server", "--validate=strict", "-f", "-", text_in=done.stdout)
+    with_link = re.sub(r"(?m)^# ", "", done.stdout)
+    cluster.kubectl("apply", "--dry-run=server", "--validate=strict", "-f", "-", text_in=with_link)
+    assert next(yaml.safe_load_all(with_link))["spec"]["source"]["tls"]["certificate"]["secretName"] == "bank-link"
     ensemble, kafka, pool, user = (one["spec"] for one in yaml.safe_load_all(done.stdout))
     assert ensemble["members"] == 3 and ensemble["storage"]["size"] == "5Gi" and ensemble["networkPolicyPeers"] == []
     assert ensemble["tls"] == "Required"
