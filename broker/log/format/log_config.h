@@ -21,7 +21,7 @@ enum class TimestampType : std::int8_t { create_time = 0, log_append_time = 1 };
 enum class MirrorRole : std::int8_t {
     none,
     read_only,
-    closed,    // its logs are being cut, and nobody is served
+    closed,    // its logs are being cut, and only followers are served
     promoting  // writes will be accepted soon
 };
 

@@ -17,14 +17,14 @@ class LogParts;
 
 using Snapshots = std::set<std::int64_t>;  // the offsets of the .snapshot files
 
-// The batches of producers that a log has appended while a repair rebuilds their state.
+// The batches that change the state of producers, which a log appends while a repair rebuilds it.
 class AppendTrail {
  public:
     using Batches = std::vector<std::pair<BatchHeader, std::optional<TransactionMarker>>>;
     static constexpr std::size_t kBatchesMax = 64 << 10;
 
     void note(const BatchHeader& header, const std::optional<TransactionMarker>& marker) {
-        if (header.has_producer() && !is_full()) {
+        if ((header.has_producer() || header.resets_producers()) && !is_full()) {
             x_batches.emplace_back(header, marker);
         }
     }

@@ -2,6 +2,7 @@
 
 #include <catch2/catch.hpp>
 
+#include "broker/log/partition/producer_history.h"
 #include "tests/unit/broker/mirror/batches.h"
 
 namespace millrace::broker::mirror::seal_test {
@@ -57,6 +58,12 @@ TEST_CASE("A seal aborts the open transactions and frees the copied producer ids
     mirror.append(batch_at(0, 2, 0, of_producer(0, true)), kSealedFloor + 1);
     REQUIRE(mirror.copy() == CutOver{.offset = 5, .epoch = 4});
     REQUIRE(mirror.missing().empty());
+}
+
+TEST_CASE("A repair that overlaps a seal sees the reset of the producers") {
+    log::AppendTrail trail;
+    trail.note(log::parse_batch_header(Sealed().missing().back()).value(), std::nullopt);
+    REQUIRE(trail.batches().size() == 1);
 }
 
 TEST_CASE("A mirror record survives being stored, and a later version is refused") {
