@@ -17,7 +17,7 @@ import threading
 import traceback
 
 from harness.aged_router import PATIENCE_SECONDS, Fault
-from harness.kafka_servers import Checks, kafka_logging, require
+from harness.kafka_servers import Checks, kafka_logging, require, shorten
 from harness.kraft import KAFKA_4_VERSION, kafka_4_jars
 from harness.link_readers import Program, compiled, go_reader, java_readers, rdkafka_reader
 from harness.link_sites import SMALL_JVM, Link, Site, kraft_site, millrace_site
@@ -117,8 +117,10 @@ class Applications:
     def check(self, site, written, when):
         self.await_lines(site, written)
         for name, program in self.readers.items():
-            by_place = sorted(program.records(name), key=lambda record: record[0])
-            checks.equal(f"{when}: the group {name} has read each of {len(written)} records once, in order", by_place, sorted(written))
+            found = sorted(program.records(name), key=lambda record: record[0])
+            lost, extra = (sorted(collections.Counter(a) - collections.Counter(b)) for a, b in ((written, found), (found, written)))
+            checks.check(f"{when}: the group {name} has read each of {len(written)} records once, in order", found == sorted(written),
+                         f"it has lost {shorten(lost)}, and has also read {shorten(extra)}")
         steps = collections.Counter(word for _, _, value in written for word in value.split())
         wanted = sorted(f"{word} {step + 1}" for word, count in steps.items() for step in range(count))
         eventually(lambda: len(read_committed(site, "counts")) >= len(wanted), SECONDS, 1, what="Streams has written all counts")

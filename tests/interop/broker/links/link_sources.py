@@ -330,7 +330,11 @@ def too_few_replicas(rig):
         broker.stop()
     line = link.await_status("min.insync.replicas")
     source.write(place, "b")
-    rig.checks.check(f"below min.insync.replicas nothing is copied: {line}", not holds_within(lambda: link.target.offset(place) > 1, 2))
+
+    def size():
+        return values_of(link.target.router.call(("broker", 0), "DescribeLogDirs", 2, topics=None), "partition_size")
+    rig.checks.check(f"below min.insync.replicas nothing is copied: {line}",
+                     not holds_within(lambda: size() != [len(source.batches(place)[0])], 2, 0.2), size())
     link.target.start()
     link.await_copy(place)
 
