@@ -158,6 +158,8 @@ def go_back(link, applications, written):
     applications.stop()
     with Load(new, written) as load:
         load.write_more()
+    link.wait(lambda: not new.router.call(("group", "count-lines"), "DescribeGroups", 5, groups=["count-lines"])["groups"][0]["members"],
+              "the session of Streams ends, which does not leave its group")
     link.run("copy-back")
     for topic in "lines", "counts":
         checks.equal(f"the old cluster has the records of {topic} at the same offsets",
