@@ -191,7 +191,8 @@ Status delete_beyond_copy(LinkedSites& sites) {
     sites.allow_deletion(place, start);
     TRY(sites.eventually("the records are deleted",
                          [&] { return sites.source().admin.delete_records(place, start); }));
-    sites.world().run_for(3s);  // until the log start offset is in a checkpoint
+    // A broker writes its first checkpoint of log start offsets 30 s after its start.
+    sites.world().run_for(30s);
     sites.join();
     return survive(sites, before, {kafka::LinkRemedy::skip_lost, "--skip-lost"});
 }
