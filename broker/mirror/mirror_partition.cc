@@ -393,7 +393,7 @@ void MirrorPartition::report_phase(const replica::Partition& partition, Report& 
         // A follower in sync may lead next, and would bring the old log back.
         const auto is_in_sync = [&](std::int32_t broker) { return partition.is_in_sync(broker); };
         report.is_done =
-            has_epoch &&
+            has_epoch && !log.durability().is_syncing() &&
             (x_rewind == nullptr ||
              (x_rewind->is_done() && std::ranges::none_of(uncut_followers(partition), is_in_sync)));
         report.problem = x_rewind == nullptr ? "" : x_rewind->problem();

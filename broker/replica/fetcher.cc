@@ -141,6 +141,12 @@ bool Fetcher::review(Instant& next) {
     for (std::size_t left = x_listed.size(); left > 0; --left) {
         Entry& entry = *x_listed.front();
         Partition* partition = followed_partition(entry);
+        // The leader of a mirror takes the next fetch for the proof that a cut is durable.
+        if (partition != nullptr && partition->log().config().mirror == log::MirrorRole::closed &&
+            partition->log().durability().is_syncing()) {
+            pump_at(x_runtime.loop.now() + 10ms);
+            return false;
+        }
         if (partition != nullptr && !partition->is_stored()) {
             if (!may_run_ahead(entry.second, *partition)) {
                 x_storing = &entry;

@@ -411,6 +411,10 @@ void Durability::note_truncation(bool has_lowered_start) {
     if (has_lowered_start || has_lowered_end) {
         await_checkpoints();
     }
+    // No leader would repeat the cut of a mirror if a power failure undid it on all replicas.
+    if (x_home.config().mirror != MirrorRole::none && !x_life.is_loading()) {
+        sync_soon();
+    }
 }
 
 // A log that restarts has its synced end at once, but its new segment only later.
