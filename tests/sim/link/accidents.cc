@@ -146,10 +146,18 @@ Status elect_unclean_leader(LinkedSites& sites) {
         TRY(source.admin.read(place));
         return {};
     }));
-    TRY(write_entries(sites, place, world.random().between(0, 8)));
+    const std::int64_t written = world.random().between(0, 8);
+    TRY(write_entries(sites, place, written));
+    // Until the old leader has cut its log, the controller may elect it again for the longer one.
     world.start(source.site.broker(leader));
+    TRY(sites.heal());
     sites.join();
-    return survive(sites, before, {kafka::LinkRemedy::set_aside_tail, "--set-aside-tail"});
+    const Remedy remedy{kafka::LinkRemedy::set_aside_tail, "--set-aside-tail"};
+    if (written == 0) {  // that cut is durable only with the next record
+        TRY(await_stop(sites, place, remedy.option));
+        TRY(write_entries(sites, place, 1));
+    }
+    return survive(sites, before, remedy);
 }
 
 // The link sees the topic missing for a while, or only finds another topic of that name.

@@ -136,9 +136,11 @@ Status check_same_below(const LogImage& source, const LogImage& copy, std::int64
         TRY(check_has_batches(source, copy, end, "the source lacks a batch of the copy"));
     }
     // One side may have removed a tombstone already, together with the older values of its key.
-    const auto is_forgotten = [](const LogImage& log, const LogImage& of, const std::string& key) {
+    const auto is_forgotten = [end](const LogImage& log, const LogImage& of,
+                                    const std::string& key) {
         const auto has_key = [&](const auto& record) { return record.second.key == key; };
-        const auto last = std::find_if(of.committed.rbegin(), of.committed.rend(), has_key);
+        const auto last = std::find_if(std::reverse_iterator(of.committed.lower_bound(end)),
+                                       of.committed.rend(), has_key);
         return log.is_compacted() && !last->second.value &&
                std::ranges::none_of(log.committed, has_key);
     };
