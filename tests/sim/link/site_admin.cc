@@ -263,7 +263,7 @@ Result<LogImage> SiteAdmin::read(const Place& place) {
                                                   .fetch_offset = next,
                                                   .partition_max_bytes = 1 << 20}}});
         // The records are borrowed from the frame, so they are taken in the callback.
-        const std::int64_t reached = TRY(await<std::int64_t>([&](auto then) {
+        const std::int64_t reached = TRY(await<std::int64_t>([&](const auto& then) {
             const auto take = [&log, next, then](const Result<kafka::FetchResponse>& response) {
                 const bool is_served = response && nested_error(*response) == ErrorCode::none;
                 then(is_served ? log.add(response->topics.at(0).partitions.at(0), next) : next);
