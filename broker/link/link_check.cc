@@ -184,7 +184,7 @@ Findings findings_in(const LinkStatus& status) {
     return findings;
 }
 
-void check_source(LinkContext& link, SourceWork& work, std::function<void(Findings)> then) {
+void check_source(LinkContext& link, SourceWork& work, const std::function<void(Findings)>& then) {
     work.topics().read_metadata([&link, &work, then](const Status& read) {
         if (!read) {
             then({{"source", true, read.error().message}});

@@ -12,6 +12,6 @@ using Findings = std::vector<LinkStatus::Finding>;
 Findings findings_in(const LinkStatus& status);
 
 // What only the source can tell. `then` is dropped if the work is destroyed before.
-void check_source(LinkContext& link, SourceWork& work, std::function<void(Findings)> then);
+void check_source(LinkContext& link, SourceWork& work, const std::function<void(Findings)>& then);
 
 }  // namespace millrace::broker::link

@@ -11,6 +11,8 @@ using mirror::Phase;
 
 constexpr Duration kSampleInterval = 1s;
 constexpr std::size_t kSamplesMax = 6;
+constexpr Duration kNoticeTimeMax = 5s;
+constexpr std::size_t kMissedMax = 16;  // topics that are watched at one time
 
 void log_change(const MirrorTopic& topic, const mirror::MirrorRecord& next) {
     for (const auto& [index, stop] : next.stops) {
@@ -19,7 +21,7 @@ void log_change(const MirrorTopic& topic, const mirror::MirrorRecord& next) {
                       describe_stop(next.link, topic.name, stop));
         }
     }
-    if (next.phase == Phase::promoted) {
+    if (next.phase == Phase::promoted && topic.record->phase != Phase::promoted) {
         log_info("link", "the topic {} of the link {} is {}; {} transactions were aborted",
                  topic.name, next.link, next.is_failover ? "failed over" : "promoted",
                  next.aborted_count);
@@ -78,16 +80,46 @@ void LinkRunner::write(const MirrorTopic& topic, const mirror::MirrorRecord& nex
         });
 }
 
+// A broker misses a record if its notice is deleted too early, as by a broker with a wrong clock.
+// Another write of the same record makes a new notice.
+bool LinkRunner::is_missed(const MirrorTopic& topic) {
+    const std::int64_t revision = topic.record->revision;
+    const Instant now = x_link.controls.runtime.loop.now();
+    if (!x_link.controls.reports.broker_behind(topic.name, revision)) {
+        x_missed.erase(topic.name);
+        return false;
+    }
+    const auto known = x_missed.find(topic.name);
+    if (known != x_missed.end() && known->second.first == revision) {
+        const bool is_overdue = now - known->second.second >= kNoticeTimeMax;
+        if (is_overdue) {
+            x_missed.erase(known);
+        }
+        return is_overdue;
+    }
+    if (known != x_missed.end() || x_missed.size() < kMissedMax) {
+        x_missed[topic.name] = {revision, now};
+    }
+    return false;
+}
+
 bool LinkRunner::step() {
+    std::erase_if(x_missed,
+                  [this](const auto& one) { return !x_link.controls.records.contains(one.first); });
     bool is_changing = false;
     std::vector<Ending> endings;
     std::vector<kafka::CommitLinkOffsetsRequest::Limit> limits;
     for (const MirrorTopic& topic : x_link.topics()) {
-        if (topic.record->phase == Phase::promoted) {
+        const bool is_promoted = topic.record->phase == Phase::promoted;
+        is_changing |= !is_promoted && topic.record->phase != Phase::mirroring;
+        if (x_link.controls.writer.is_writing(topic.name)) {
             continue;
         }
-        is_changing |= topic.record->phase != Phase::mirroring;
-        if (x_link.controls.writer.is_writing(topic.name)) {
+        if (is_missed(topic)) {
+            write(topic, *topic.record);
+            continue;
+        }
+        if (is_promoted) {
             continue;
         }
         const TopicFacts facts = x_link.facts_of(topic);

@@ -39,6 +39,7 @@ class LinkRunner {
     void write(const MirrorTopic& topic, const mirror::MirrorRecord& next);
     void end_phases(std::vector<Ending> endings,
                     const std::vector<kafka::CommitLinkOffsetsRequest::Limit>& limits);
+    bool is_missed(const MirrorTopic& topic);
     void take_sample();
 
     LinkContext x_link;
@@ -46,6 +47,8 @@ class LinkRunner {
     std::unique_ptr<SourceWork> x_work;  // null without a usable source
     bool x_is_lowering = false;
     std::string x_lowering_problem;
+    // The revision that a broker lacks, by topic, and since when it does.
+    std::map<std::string, std::pair<std::int64_t, Instant>> x_missed;
     std::deque<Sample> x_samples;  // of the last few seconds
     runtime::Life x_life;
 };

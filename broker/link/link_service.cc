@@ -191,7 +191,7 @@ class BrokerLinks final : public LinkService {
 
     // Returns a callback that passes the first result on. resign answers what LinkControl has dropped.
     template <class T>
-    std::function<void(Result<T>)> open_request(std::function<void(Result<T>)> then) {
+    std::function<void(Result<T>)> open_request(const std::function<void(Result<T>)>& then) {
         x_open[++x_requests] = [then](const Error& why) { then(fail(why)); };
         return x_life.guard([this, number = x_requests, then](Result<T> result) {
             if (x_open.erase(number) > 0) {

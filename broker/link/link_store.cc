@@ -73,7 +73,7 @@ void LinkStore::take(const zk::Answer<zk::NodeData>& answer) {
     x_on_change();
 }
 
-void LinkStore::change(std::function<Status(LinkRecords&)> edit, Done then) {
+void LinkStore::change(const std::function<Status(LinkRecords&)>& edit, const Done& then) {
     if (x_client == nullptr) {
         then(coordinator_failure(zk::ErrorCode::session_expired));
         return;
@@ -89,7 +89,7 @@ void LinkStore::change(std::function<Status(LinkRecords&)> edit, Done then) {
 }
 
 void LinkStore::write(const zk::Answer<zk::NodeData>& read,
-                      std::function<Status(LinkRecords&)> edit, Done then) {
+                      const std::function<Status(LinkRecords&)>& edit, const Done& then) {
     const auto edited = [&]() -> Result<Bytes> {
         LinkRecords links = TRY(read.ok() ? decode_links(read.value.data) : LinkRecords());
         TRY(edit(links));
@@ -123,7 +123,7 @@ void LinkStore::write(const zk::Answer<zk::NodeData>& read,
 }
 
 void LinkStore::read_made(const std::string& link, MadeKind kind,
-                          std::function<void(const Result<Made>&)> then) {
+                          const std::function<void(const Result<Made>&)>& then) {
     if (x_client == nullptr) {
         then(coordinator_failure(zk::ErrorCode::session_expired));
         return;
@@ -135,7 +135,8 @@ void LinkStore::read_made(const std::string& link, MadeKind kind,
     });
 }
 
-void LinkStore::write_made(const std::string& link, MadeKind kind, const Made& made, Done then) {
+void LinkStore::write_made(const std::string& link, MadeKind kind, const Made& made,
+                           const Done& then) {
     const std::string path = made_path(link, kind);
     const Bytes data = encode(made);
     if (const Status fits = check_size(data, "the list of what the link has made");

@@ -31,19 +31,19 @@ class LinkStore {
 
     // Applies the change to what the coordinators hold, again if another write comes between.
     // links() shows the result when `then` runs. Errors: those of the change; busy.
-    void change(std::function<Status(LinkRecords&)> edit, Done then);
+    void change(const std::function<Status(LinkRecords&)>& edit, const Done& then);
 
     // Errors: busy, malformed.
     void read_made(const std::string& link, MadeKind kind,
-                   std::function<void(const Result<Made>&)> then);
+                   const std::function<void(const Result<Made>&)>& then);
     // An empty set removes the znode. Errors: busy, too_large.
-    void write_made(const std::string& link, MadeKind kind, const Made& made, Done then);
+    void write_made(const std::string& link, MadeKind kind, const Made& made, const Done& then);
 
  private:
     void watch();
     void take(const zk::Answer<zk::NodeData>& answer);
-    void write(const zk::Answer<zk::NodeData>& read, std::function<Status(LinkRecords&)> edit,
-               Done then);
+    void write(const zk::Answer<zk::NodeData>& read,
+               const std::function<Status(LinkRecords&)>& edit, const Done& then);
 
     std::function<void()> x_on_change;
     zk::Client* x_client = nullptr;

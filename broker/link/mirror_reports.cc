@@ -22,7 +22,7 @@ constexpr Duration kReportAgeMax = 15s;
 MirrorReports::MirrorReports(api::Services& services, const api::Peers& peers)
     : x_services(services), x_clients(api::with_timeouts(peers, kReportTimeout), "link-reports") {}
 
-void MirrorReports::poll(std::function<void()> then) {
+void MirrorReports::poll(const std::function<void()>& then) {
     const controller::MetadataCache& metadata = x_services.metadata;
     std::erase_if(x_brokers, [&](const auto& entry) {
         return !entry.second.is_asked && !metadata.is_alive(entry.first);

@@ -19,7 +19,7 @@ class MirrorReports {
 
     // Asks the brokers that are not being asked. `then` runs once, when they have answered or
     // when they are overdue.
-    void poll(std::function<void()> then);
+    void poll(const std::function<void()>& then);
 
     // The topic must be in this broker's metadata. The result is valid until the next turn.
     TopicFacts facts_of(const std::string& topic, const mirror::MirrorRecord& record) const;

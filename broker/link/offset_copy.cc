@@ -278,6 +278,7 @@ void OffsetCopy::send(std::int32_t broker, std::vector<Group> groups, const Roun
         return;
     }
     std::vector<std::string> ids;
+    ids.reserve(groups.size());
     for (const Group& group : groups) {
         ids.push_back(group.group_id);
     }

@@ -15,7 +15,7 @@ constexpr kafka::VersionRange kDescribeConfigsVersions{1, 4};
 }  // namespace
 
 void SettingsCopy::read(const std::vector<std::string>& topics,
-                        std::function<void(const ByTopic&, const Status&)> then) {
+                        const std::function<void(const ByTopic&, const Status&)>& then) {
     const auto found = std::make_shared<ByTopic>();
     Steps requests;
     for (std::size_t at = 0; at < topics.size(); at += kTopicsPerRequest) {

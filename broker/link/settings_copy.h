@@ -14,7 +14,7 @@ class SettingsCopy {
 
     // A topic whose settings the source refuses is left out, and the status names the first one.
     void read(const std::vector<std::string>& topics,
-              std::function<void(const ByTopic&, const Status&)> then);
+              const std::function<void(const ByTopic&, const Status&)>& then);
     void run(const Done& then);
 
  private:

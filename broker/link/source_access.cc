@@ -102,7 +102,7 @@ Result<PlainSettings> decrypt_secrets(const Config& config, SettingMap stored) {
 // The authorities of the system are in files, which the loop must not wait for.
 void open_source(const runtime::Runtime& runtime, const settings::BrokerConfig& config,
                  const SettingMap& plain, const std::string& cluster_id,
-                 std::function<void(Result<mirror::Source>)> then) {
+                 const std::function<void(Result<mirror::Source>)>& then) {
     Result<Prepared> prepared = prepare_source(runtime, config, plain);
     if (!prepared) {
         runtime.loop.post([then, error = prepared.error()] { then(fail(error)); });

@@ -22,6 +22,6 @@ Result<PlainSettings> decrypt_secrets(const Config& config, SettingMap stored);
 // Errors: invalid_argument, malformed, unsupported; no message holds a secret.
 void open_source(const runtime::Runtime& runtime, const settings::BrokerConfig& config,
                  const SettingMap& plain, const std::string& cluster_id,
-                 std::function<void(Result<mirror::Source>)> then);
+                 const std::function<void(Result<mirror::Source>)>& then);
 
 }  // namespace millrace::broker::link

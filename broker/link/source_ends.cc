@@ -5,9 +5,27 @@
 #include "broker/link/chore.h"
 
 namespace millrace::broker::link {
+namespace {
+
+Status take_ends(const std::map<kafka::TopicPartition, std::int32_t>& asked,
+                 const Result<kafka::ListOffsetsResponse>& response, Ends& ends) {
+    const Ends told = response ? mirror::offsets_in(*response) : Ends();
+    for (const auto& [id, epoch] : asked) {
+        if (!told.contains(id)) {
+            return fail(Errc::busy,
+                        fmt::format("the source does not tell where {} ends{}", id.to_string(),
+                                    response ? "" : ": " + response.error().message));
+        }
+        ends.emplace(id, told.at(id));
+    }
+    return {};
+}
+
+}  // namespace
 
 void ask_source_ends(LinkContext& link, const std::vector<MirrorTopic>& topics,
-                     mirror::SourceOffset which, std::function<void(const Result<Ends>&)> then) {
+                     mirror::SourceOffset which,
+                     const std::function<void(const Result<Ends>&)>& then) {
     std::map<std::int32_t, std::map<kafka::TopicPartition, std::int32_t>> by_leader;
     for (const MirrorTopic& topic : topics) {
         const auto* theirs = link.at_source(topic);
@@ -25,17 +43,7 @@ void ask_source_ends(LinkContext& link, const std::vector<MirrorTopic>& topics,
     for (const auto& [leader, partitions] : by_leader) {
         const auto take = [ends, partitions, done = requests.add()](
                               const Result<kafka::ListOffsetsResponse>& response) {
-            const Ends told = response ? mirror::offsets_in(*response) : Ends();
-            for (const auto& [id, epoch] : partitions) {
-                if (!told.contains(id)) {
-                    done(fail(Errc::busy, fmt::format("the source does not tell where {} ends{}{}",
-                                                      id.to_string(), response ? "" : ": ",
-                                                      response ? "" : response.error().message)));
-                    return;
-                }
-                ends->emplace(id, told.at(id));
-            }
-            done({});
+            done(take_ends(partitions, response, *ends));
         };
         if (leader < 0) {
             take(fail(Errc::busy, "it has no leader"));

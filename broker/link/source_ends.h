@@ -10,6 +10,7 @@ using Ends = std::map<kafka::TopicPartition, std::int64_t>;
 
 // Asks the leaders that the context's metadata names. It fails unless all partitions are answered.
 void ask_source_ends(LinkContext& link, const std::vector<MirrorTopic>& topics,
-                     mirror::SourceOffset which, std::function<void(const Result<Ends>&)> then);
+                     mirror::SourceOffset which,
+                     const std::function<void(const Result<Ends>&)>& then);
 
 }  // namespace millrace::broker::link

@@ -18,8 +18,9 @@ SourceWork::SourceWork(LinkContext& link)
     follow_record();
 }
 
-void SourceWork::start(std::string_view kind, Duration interval, std::function<void(Done)> round) {
-    x_chores.try_emplace(kind, x_link.controls.runtime.loop, interval, std::move(round));
+void SourceWork::start(std::string_view kind, Duration interval,
+                       const std::function<void(Done)>& round) {
+    x_chores.try_emplace(kind, x_link.controls.runtime.loop, interval, round);
 }
 
 void SourceWork::follow_record() {

@@ -29,7 +29,7 @@ class SourceWork {
     std::int64_t late_records(const std::string& topic) const;
 
  private:
-    void start(std::string_view kind, Duration interval, std::function<void(Done)> round);
+    void start(std::string_view kind, Duration interval, const std::function<void(Done)>& round);
     void follow_topics(const Done& then);
     void watch_drain(const Done& then);
     void count_late_records(const Done& then);

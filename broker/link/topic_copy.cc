@@ -30,7 +30,7 @@ api::TopicOutcomes reporting_to(Done then, kafka::ErrorCode expected) {
 }  // namespace
 
 void ask_source_links(mirror::SourceClient& source, bool are_needed,
-                      std::function<void(const Result<SourceLinks>&)> then) {
+                      const std::function<void(const Result<SourceLinks>&)>& then) {
     kafka::describe_links(
         source.cluster(), {.with_partitions = are_needed},
         [are_needed, then](const Result<SourceLinks>& links) {

@@ -9,7 +9,7 @@ namespace millrace::broker::link {
 
 // Gives no links for a source that has none or does not show them, unless they are needed.
 void ask_source_links(mirror::SourceClient& source, bool are_needed,
-                      std::function<void(const Result<SourceLinks>&)> then);
+                      const std::function<void(const Result<SourceLinks>&)>& then);
 
 class TopicCopy {
  public:

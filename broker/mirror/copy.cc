@@ -25,6 +25,31 @@ bool follows_removed_offsets(const log::BatchHeader& header, std::int64_t next_o
            (header.base_offset > next_offset || header.record_count <= header.last_offset_delta);
 }
 
+bool is_cut(BytesView batch) {
+    const auto prefix = kafka::peek_batch(batch);
+    return !prefix || prefix->size > batch.size();
+}
+
+Result<log::BatchHeader> read_batch(BytesView rest, std::size_t checked_bytes,
+                                    std::int64_t expected_offset) {
+    const auto header = log::parse_batch_header(rest);
+    if (!header || header->size > rest.size()) {
+        return fail(
+            Errc::malformed,
+            fmt::format("the source sent a damaged or cut batch at offset {}", expected_offset));
+    }
+    if (header->size > checked_bytes && !log::batch_checksum_ok(rest.first(header->size))) {
+        return fail(Errc::malformed,
+                    fmt::format("the source's batch at offset {} has a wrong checksum",
+                                header->base_offset));
+    }
+    return *header;
+}
+
+bool starts_inside(const OwnLog& log, const log::BatchHeader& header) {
+    return log.is_empty() && header.base_offset < log.end && header.last_offset() >= log.end;
+}
+
 Stop divergence(const log::EpochEnd& diverging, const OwnLog& log) {
     std::int64_t common = std::min(diverging.end_offset, log.end);
     if (const log::EpochEnd own = log.epochs.end_of(diverging.epoch, log.end); own.epoch >= 0) {
@@ -105,23 +130,17 @@ Copy::Step Copy::take_batches(const Answer& answer, const OwnLog& log, const Rul
     std::optional<Step> obstacle;
     for (std::size_t at = 0; !obstacle && at < answer.records.size();) {
         const BytesView rest = answer.records.subspan(at);
-        const auto prefix = kafka::peek_batch(rest);
-        const auto header = log::parse_batch_header(rest);
-        if (at > 0 && (!prefix || prefix->size > rest.size())) {
+        if (at > 0 && is_cut(rest)) {
             break;
         }
-        if (!header || header->size > rest.size()) {
-            obstacle = Wait{
-                fmt::format("the source sent a damaged or cut batch at offset {}", next.offset)};
+        const Result<log::BatchHeader> header = read_batch(
+            rest, answer.checked_bytes - std::min(at, answer.checked_bytes), next.offset);
+        if (!header) {
+            obstacle = Wait{header.error().message};
             break;
         }
         const bool is_first = append.records.empty();
         at += header->size;
-        if (at > answer.checked_bytes && !log::batch_checksum_ok(rest.first(header->size))) {
-            obstacle = Wait{fmt::format("the source's batch at offset {} has a wrong checksum",
-                                        header->base_offset)};
-            break;
-        }
         if (is_first && verifies(log) && header->last_offset() >= log.end - 1) {
             if (const auto stop = compare_last(*header)) {
                 return *stop;
@@ -131,8 +150,7 @@ Copy::Step Copy::take_batches(const Answer& answer, const OwnLog& log, const Rul
                 continue;
             }
         }
-        if (is_first && log.is_empty() && header->base_offset < log.end &&
-            header->last_offset() >= log.end) {
+        if (is_first && starts_inside(log, *header)) {
             append.restart_at = next.offset = header->base_offset;
         }
         first_offset = is_first ? header->base_offset : first_offset;
@@ -140,10 +158,10 @@ Copy::Step Copy::take_batches(const Answer& answer, const OwnLog& log, const Rul
         if (obstacle || (!is_first && header->last_offset() - first_offset > kAppendedOffsetsMax)) {
             break;
         }
-        append.records = {is_first ? rest.data() : append.records.data(),
-                          append.records.size() + header->size};
+        const std::size_t taken = append.records.size() + header->size;
+        append.records = answer.records.subspan(at - taken, taken);
         next = {header->next_offset(), std::max(next.last_epoch, header->leader_epoch)};
-        x_last = header;
+        x_last = *header;
         x_is_verified = true;
         x_doubts_epoch = false;
     }

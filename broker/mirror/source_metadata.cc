@@ -77,7 +77,7 @@ SourceClient::SourceClient(const runtime::Runtime& runtime,
                {.connection = options, .call_timeout = options.request_timeout}) {}
 
 void SourceClient::ask_metadata(std::optional<std::vector<std::string>> topics,
-                                std::function<void(const Result<SourceMetadata>&)> then) {
+                                const std::function<void(const Result<SourceMetadata>&)>& then) {
     // Below version 4, a request cannot forbid the creation of its topics.
     constexpr kafka::VersionRange kVersions{4, kafka::kDefaultMaxVersion<kafka::MetadataRequest>};
     kafka::MetadataRequest request;

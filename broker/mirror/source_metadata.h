@@ -56,7 +56,7 @@ class SourceClient {
     // Asks for all topics if none are given. The brokers take turns, since one may be cut off from
     // its controller. Errors: those of kafka::Client.
     void ask_metadata(std::optional<std::vector<std::string>> topics,
-                      std::function<void(const Result<SourceMetadata>&)> then);
+                      const std::function<void(const Result<SourceMetadata>&)>& then);
     // The callers repeat their work anyway, so a call is tried only a few times.
     template <class Request, class Then>
     void call(kafka::Target target, Request request, kafka::VersionRange versions, Then then) {

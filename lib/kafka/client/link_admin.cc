@@ -54,8 +54,8 @@ void raise_link_level(ClusterClient& client, std::function<void(Status)> then) {
                 [then = std::move(then)](const Result<UpdateFeaturesResponse>& response) {
                     Status raised = check_link_response(response);
                     if (raised && !response->results.empty()) {
-                        raised = check_link_response(Result<UpdateFeaturesResponse::Feature>(
-                            response->results.front()));
+                        raised = check_link_response(
+                            Result<UpdateFeaturesResponse::Feature>(response->results.front()));
                     }
                     then(with_context(fmt::format("cannot raise {}", kLinkFeature), raised));
                 });
@@ -77,7 +77,7 @@ void send_link_change(ClusterClient& client, AlterLinkRequest request, bool has_
 
 // The controller checks a creation before it looks at the level, so a refused link raises nothing.
 void alter_link(ClusterClient& client, AlterLinkRequest request,
-                std::function<void(Result<LinkChange>)> then) {
+                const std::function<void(Result<LinkChange>)>& then) {
     const auto retry_raised = [&client, request, then](const Status& raised) {
         if (raised) {
             send_link_change(client, request, true, then);
@@ -103,8 +103,9 @@ void alter_link(ClusterClient& client, AlterLinkRequest request,
     });
 }
 
-void describe_links(ClusterClient& client, DescribeLinksRequest request,
-                    std::function<void(Result<std::vector<DescribeLinksResponse::Link>>)> then) {
+void describe_links(
+    ClusterClient& client, DescribeLinksRequest request,
+    const std::function<void(Result<std::vector<DescribeLinksResponse::Link>>)>& then) {
     const auto take = [then](Result<DescribeLinksResponse> response) {
         if (const Status accepted = check_link_response(response); !accepted) {
             then(fail(accepted.error()));

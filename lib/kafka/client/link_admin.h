@@ -17,10 +17,11 @@ struct LinkChange {
 // Errors: those of the client; unsupported (the cluster has no links); not_found (no such link);
 // invalid_argument (the cluster refuses, and the message says why).
 void alter_link(ClusterClient& client, AlterLinkRequest request,
-                std::function<void(Result<LinkChange>)> then);
+                const std::function<void(Result<LinkChange>)>& then);
 
 // Errors: as above.
-void describe_links(ClusterClient& client, DescribeLinksRequest request,
-                    std::function<void(Result<std::vector<DescribeLinksResponse::Link>>)> then);
+void describe_links(
+    ClusterClient& client, DescribeLinksRequest request,
+    const std::function<void(Result<std::vector<DescribeLinksResponse::Link>>)>& then);
 
 }  // namespace millrace::kafka

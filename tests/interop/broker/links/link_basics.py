@@ -6,9 +6,12 @@ Usage: link_basics.py BIN
 import contextlib
 import json
 import pathlib
+import signal
 import subprocess
 import sys
 import tempfile
+
+from kazoo.client import KazooClient
 
 from harness.kafka_servers import Checks
 from harness.link_sites import EPOCH_DISTANCE, LINK_FEATURE, Link, millrace_site
@@ -75,6 +78,32 @@ def go_back(link):
     checks.equal("the first cluster has all records", first.values(ORDERS), [*second.values(ORDERS), "home"])
 
 
+def miss_notice(link):
+    """A broker stands still while the notice of the next phase comes and is deleted."""
+    link.source.create("missed", 2)
+    link.source.write("missed-0", "copied")
+    link.create("missed")
+    link.run("status", "--wait")
+    with contextlib.closing(KazooClient(link.target.coordinator.address)) as tree:
+        tree.start()
+        controller = json.loads(tree.get("/controller")[0])["brokerid"]
+        link.address = link.target.brokers[controller].address
+        other = link.target.brokers[1 - controller].process
+        before = set(tree.get_children("/config/changes"))
+        other.send_signal(signal.SIGSTOP)
+        failover = subprocess.Popen(link.command("failover"), stdout=subprocess.DEVNULL)
+        try:
+            link.wait(lambda: set(tree.get_children("/config/changes")) - before, "the failover has begun")
+            for notice in set(tree.get_children("/config/changes")) - before:
+                tree.delete(f"/config/changes/{notice}")
+            other.send_signal(signal.SIGCONT)
+            link.wait(lambda: failover.poll() is not None, "the failover ends")
+            checks.equal("a failover ends although a broker has missed a notice", failover.returncode, 0)
+        finally:
+            failover.kill()
+            tree.stop()
+
+
 def main(binaries):
     binaries = pathlib.Path(binaries).resolve()
     with tempfile.TemporaryDirectory(prefix="link-") as folder, contextlib.ExitStack() as stack:
@@ -90,6 +119,7 @@ def main(binaries):
                 checks.check(f"after the deletion of '{link.name}' the level is lowered", lowered.returncode == 0, lowered)
                 link.target.write(ORDERS, "free")
                 checks.equal("its topics stay", link.target.values(ORDERS)[-1], "free")
+            miss_notice(Link(binaries, "pair", first, millrace_site(stack, binaries, pathlib.Path(folder) / "pair", 2).start()))
         except AssertionError as error:
             checks.check("the test comes to its end", False, error)
         if checks.failures:
