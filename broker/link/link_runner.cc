@@ -221,11 +221,11 @@ LinkStatus LinkRunner::status(bool with_partitions) const {
     return status;
 }
 
-void LinkRunner::check(std::function<void(Findings)> then) {
+void LinkRunner::check(const std::function<void(Findings)>& then) {
     if (x_work == nullptr) {
         then({{"source", true, x_source_problem}});
     } else {
-        check_source(x_link, *x_work, std::move(then));
+        check_source(x_link, *x_work, then);
     }
 }
 

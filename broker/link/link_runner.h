@@ -21,7 +21,7 @@ class LinkRunner {
 
     LinkStatus status(bool with_partitions) const;
     // Lists what only the source can tell. `then` is dropped if the runner is destroyed before.
-    void check(std::function<void(Findings)> then);
+    void check(const std::function<void(Findings)>& then);
     const LinkContext& context() const { return x_link; }
 
  private:

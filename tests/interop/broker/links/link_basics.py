@@ -87,7 +87,7 @@ def miss_notice(link):
     with contextlib.closing(KazooClient(link.target.coordinator.address)) as tree:
         tree.start()
         controller = json.loads(tree.get("/controller")[0])["brokerid"]
-        link.address = link.target.brokers[controller].address
+        link.options = ["--bootstrap-server", link.target.brokers[controller].address]
         other = link.target.brokers[1 - controller].process
         before = set(tree.get_children("/config/changes"))
         other.send_signal(signal.SIGSTOP)
