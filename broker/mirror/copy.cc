@@ -126,9 +126,9 @@ std::optional<Copy::Step> Copy::judge(const log::BatchHeader& header, const Posi
 Copy::Step Copy::take_batches(const Answer& answer, const OwnLog& log, const Rules& rules) {
     Append append;
     Position next{log.end, log.epochs.latest()};
-    std::int64_t first_offset = log.end;
+    std::int64_t first_offset = INT64_MAX;
     std::optional<Step> obstacle;
-    for (std::size_t at = 0; !obstacle && at < answer.records.size();) {
+    for (std::size_t at = 0; at < answer.records.size();) {
         const BytesView rest = answer.records.subspan(at);
         if (at > 0 && is_cut(rest)) {
             break;
@@ -153,7 +153,7 @@ Copy::Step Copy::take_batches(const Answer& answer, const OwnLog& log, const Rul
         if (is_first && starts_inside(log, *header)) {
             append.restart_at = next.offset = header->base_offset;
         }
-        first_offset = is_first ? header->base_offset : first_offset;
+        first_offset = std::min(first_offset, header->base_offset);
         obstacle = judge(*header, next, answer, rules);
         if (obstacle || (!is_first && header->last_offset() - first_offset > kAppendedOffsetsMax)) {
             break;

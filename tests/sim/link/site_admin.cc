@@ -193,15 +193,15 @@ Result<std::int64_t> SiteAdmin::write(const Place& place, const Entry& entry) {
 
 Status SiteAdmin::alter_link(const kafka::AlterLinkRequest& request) {
     const auto change = await<kafka::LinkChange>(
-        [&](auto then) { kafka::alter_link(*x_cluster, request, std::move(then)); });
+        [&](const auto& then) { kafka::alter_link(*x_cluster, request, then); });
     x_world.note(x_name, fmt::format("AlterLink {}", request.action),
                  change ? "done" : change.error().message);
     return without_value(change);
 }
 
 Result<LinkStatus> SiteAdmin::link_status() {
-    std::vector<LinkStatus> links = TRY(await<std::vector<LinkStatus>>([&](auto then) {
-        kafka::describe_links(*x_cluster, {.with_partitions = true}, std::move(then));
+    std::vector<LinkStatus> links = TRY(await<std::vector<LinkStatus>>([&](const auto& then) {
+        kafka::describe_links(*x_cluster, {.with_partitions = true}, then);
     }));
     if (links.size() != 1) {
         return fail(Errc::not_found, fmt::format("{} has {} links", x_site.name(), links.size()));
