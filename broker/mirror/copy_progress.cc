@@ -9,11 +9,19 @@ namespace {
 constexpr std::size_t kPaceBytes = 4 << 20;
 // A topic that keeps its tombstones for a moment only could otherwise never be copied.
 constexpr std::int64_t kFirstCopyMsMin = 600'000;
+constexpr std::int64_t kAnswerAgeMsMax = 1000;  // to the last one that was heard
 
 }  // namespace
 
 void CopyProgress::heard(std::int64_t source_end, std::int64_t at,
                          std::int64_t own_high_watermark) {
+    // Times that lie in the future, after the clock was set back, would hide a later lag.
+    if (const std::int64_t back = std::max(x_heard_at, x_complete_at) - at;
+        back > kAnswerAgeMsMax) {
+        x_complete_at -= back;
+        x_heard_at = at;
+        x_mark.reset();
+    }
     x_source_end = source_end;
     x_heard_at = std::max(x_heard_at, at);
     committed(own_high_watermark);

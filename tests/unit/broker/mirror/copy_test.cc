@@ -168,5 +168,12 @@ TEST_CASE("The leader runs ahead of its followers by one large answer at most") 
     REQUIRE(progress.may_fetch(100));
 }
 
+TEST_CASE("A clock that was set back does not hide a later lag") {
+    CopyProgress progress(3'000'000, false);
+    progress.heard(10, 3'000'000, 10);
+    progress.heard(10, 100'000, 10);
+    REQUIRE(progress.overdue_ms(5000, 110'000) == 10'000);
+}
+
 }  // namespace
 }  // namespace millrace::broker::mirror::copy_test
