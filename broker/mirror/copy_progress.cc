@@ -9,7 +9,8 @@ namespace {
 constexpr std::size_t kPaceBytes = 4 << 20;
 // A topic that keeps its tombstones for a moment only could otherwise never be copied.
 constexpr std::int64_t kFirstCopyMsMin = 600'000;
-constexpr std::int64_t kAnswerAgeMsMax = 1000;  // to the last one that was heard
+// An answer that is older than the last one by more than this means that the clock was set back.
+constexpr std::int64_t kAnswerAgeMsMax = 1000;
 
 }  // namespace
 
