@@ -15,9 +15,12 @@ void write_stamp(wire::Writer& out, const Stamp& stamp);
 Stamp read_stamp(wire::Reader& in);
 
 // The magic has eight letters.
-wire::Writer begin_envelope(std::string_view magic, const Stamp& stamp);
+wire::Writer begin_envelope(std::string_view magic, const Stamp& stamp, std::uint16_t version = 1);
 Bytes end_envelope(wire::Writer out);
 // Returns the content. Errors: malformed, unsupported (a later release has written it).
-Result<BytesView> open_envelope(BytesView bytes, std::string_view magic, const Stamp& stamp);
+Result<BytesView> open_envelope(BytesView bytes, std::string_view magic, const Stamp& stamp,
+                                std::uint16_t version_max = 1);
+// Of an envelope that has been opened.
+std::uint16_t version_of_envelope(BytesView bytes);
 
 }  // namespace millrace::broker::bucket

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <array>
 #include <cctype>
 #include <charconv>
@@ -42,8 +43,13 @@ std::optional<Stamp> Stamp::parse(std::string_view text) {
     return is_sound ? std::optional(stamp) : std::nullopt;
 }
 
-// The 0 is the incarnation of the cluster (decision 0015). Kafka accepts any text as a cluster id.
-std::string topics_prefix(std::string_view cluster_id) {
+const Origin* origin_of(const Origins& origins, const Stamp& stamp) {
+    const auto found = std::ranges::upper_bound(origins, stamp.epoch, {}, &Origin::below_epoch);
+    return found == origins.end() ? nullptr : &*found;
+}
+
+// Kafka accepts any text as a cluster id.
+std::string cluster_directory(std::string_view cluster_id) {
     std::string prefix;
     for (const char letter : cluster_id) {
         const auto byte = static_cast<unsigned char>(letter);
@@ -51,7 +57,15 @@ std::string topics_prefix(std::string_view cluster_id) {
             byte < 0x80 && (std::isalnum(byte) != 0 || byte == '-' || byte == '_');
         prefix += is_plain ? std::string(1, letter) : fmt::format("!{:02x}", byte);
     }
-    return prefix + "/0/topics/";
+    return prefix;
+}
+
+std::string cluster_prefix(std::string_view cluster_id) {
+    return cluster_directory(cluster_id) + "/0/";
+}
+
+std::string topics_prefix(std::string_view cluster_id) {
+    return cluster_prefix(cluster_id) + "topics/";
 }
 
 std::string topic_prefix(std::string_view cluster_id, const kafka::Uuid& topic_id) {

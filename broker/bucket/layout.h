@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "lib/kafka/uuid.h"
 
@@ -37,7 +38,21 @@ struct ObjectName {
     auto operator<=>(const ObjectName&) const = default;
 };
 
+// A restored cluster reads the segments and pages whose stamps have lower epochs than this one below
+// the prefix of the cluster that it was restored from.
+struct Origin {
+    std::int32_t below_epoch = 0;
+    std::string cluster_id;
+    bool operator==(const Origin&) const = default;
+};
+using Origins = std::vector<Origin>;  // the epochs ascend
+// Null if the cluster has written the object itself.
+const Origin* origin_of(const Origins& origins, const Stamp& stamp);
+
+// A cluster id as it stands in keys.
+std::string cluster_directory(std::string_view cluster_id);
 // These prefixes end with a slash.
+std::string cluster_prefix(std::string_view cluster_id);
 std::string topics_prefix(std::string_view cluster_id);
 std::string topic_prefix(std::string_view cluster_id, const kafka::Uuid& topic_id);
 std::string partition_prefix(std::string_view cluster_id, const kafka::Uuid& topic_id,

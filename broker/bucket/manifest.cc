@@ -9,6 +9,7 @@ namespace {
 
 constexpr std::string_view kManifestMagic = "MILLMNFT";
 constexpr std::string_view kPageMagic = "MILLPAGE";
+constexpr std::uint16_t kVersionWithOrigins = 2;
 constexpr std::size_t kExtentBytes = 40;
 constexpr std::uint64_t kExtentBytesMax = std::uint64_t{1} << 48;
 
@@ -161,13 +162,19 @@ std::int64_t Lineage::newest_millis() const {
 }
 
 Bytes encode_manifest(const Manifest& manifest) {
-    wire::Writer out = begin_envelope(kManifestMagic, manifest.stamp);
+    wire::Writer out = begin_envelope(kManifestMagic, manifest.stamp,
+                                      manifest.origins.empty() ? 1 : kVersionWithOrigins);
     out.uint16(static_cast<std::uint16_t>(manifest.topic.size()));
     out.text(manifest.topic);
     write_lineage(out, manifest.current);
     out.uint32(static_cast<std::uint32_t>(manifest.set_aside.size()));
     for (const Lineage& lineage : manifest.set_aside) {
         write_lineage(out, lineage);
+    }
+    for (const Origin& origin : manifest.origins) {
+        out.int32(origin.below_epoch);
+        out.uint16(static_cast<std::uint16_t>(origin.cluster_id.size()));
+        out.text(origin.cluster_id);
     }
     return end_envelope(std::move(out));
 }
@@ -180,11 +187,19 @@ Bytes encode_label(const std::string& topic, const Lineage& one_segment) {
 
 Result<Manifest> decode_manifest(BytesView bytes, const Stamp& stamp) {
     constexpr std::size_t kLineageBytesMin = 21;
-    wire::Reader in(TRY(open_envelope(bytes, kManifestMagic, stamp)));
+    wire::Reader in(TRY(open_envelope(bytes, kManifestMagic, stamp, kVersionWithOrigins)));
     Manifest manifest{stamp, std::string(in.text(in.uint16())), read_lineage(in)};
     for (std::size_t left = in.checked_count(in.uint32(), kLineageBytesMin); left > 0 && in.ok();
          --left) {
         manifest.set_aside.push_back(read_lineage(in));
+    }
+    while (version_of_envelope(bytes) == kVersionWithOrigins && !in.at_end()) {
+        const std::int32_t before =
+            manifest.origins.empty() ? 0 : manifest.origins.back().below_epoch;
+        manifest.origins.push_back({in.int32(), std::string(in.text(in.uint16()))});
+        if (manifest.origins.back().below_epoch <= before) {
+            in.fail();
+        }
     }
     if (!in.ok() || !in.at_end()) {
         return inconsistent_list();

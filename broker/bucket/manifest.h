@@ -82,6 +82,7 @@ struct Manifest {
     Lineage current = {};
     // What unclean elections have taken out of the log, oldest first. They share objects.
     std::vector<Lineage> set_aside = {};
+    Origins origins = {};
 };
 
 Bytes encode_manifest(const Manifest& manifest);

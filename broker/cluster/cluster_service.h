@@ -30,6 +30,12 @@ class ClusterService : public api::Cluster {
     void cluster_changed() { x_awaited.check(); }
 
     void keep_producer_ids_apart(Random& random) { x_producer_ids.keep_apart(random); }
+    void set_lowest_producer_id(std::int64_t id) { x_producer_ids.set_lowest(id); }
+    // While it returns true, no topic comes, grows or goes, and no producer gets an id.
+    void set_restore_gate(const std::function<bool()>& is_closed) {
+        x_is_closed = is_closed;
+        x_topics.set_restore_gate(is_closed);
+    }
 
     bool is_controller() const override { return x_controller.core().is_active(); }
     void create_topics(std::vector<controller::TopicSpec> topics, api::CreateOptions options,
@@ -62,7 +68,8 @@ class ClusterService : public api::Cluster {
         x_config_writer.alter(std::move(entity), std::move(changes), replace, std::move(then));
     }
     void new_producer_id(std::function<void(kafka::ErrorCode, std::int64_t)> then) override {
-        x_producer_ids.next(std::move(then));
+        x_is_closed() ? then(kafka::ErrorCode::coordinator_load_in_progress, -1)
+                      : x_producer_ids.next(std::move(then));
     }
     void elect_leaders(controller::ElectionKind kind,
                        const std::set<kafka::TopicPartition>& partitions, std::int32_t timeout_ms,
@@ -94,6 +101,7 @@ class ClusterService : public api::Cluster {
     TopicAdmin x_topics;
     ConfigWriter x_config_writer;
     ProducerIdBlocks x_producer_ids;
+    std::function<bool()> x_is_closed = [] { return false; };
 };
 
 }  // namespace millrace::broker::server

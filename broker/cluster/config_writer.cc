@@ -58,6 +58,7 @@ void ConfigWriter::change_config(const ConfigChangePtr& change) {
             write.config = std::move(*present);
         } else if (auto replaced = controller::decode_config(answer.value.data)) {
             write.config.insert(replaced->extract(std::string(settings::kMirrorSetting)));
+            write.config.insert(replaced->extract(std::string(settings::kRestoreSetting)));
         }
         for (const auto& [key, value] : change->changes) {
             if (value) {

@@ -21,6 +21,11 @@ void ProducerIdBlocks::keep_apart(Random& random) {
     }
 }
 
+void ProducerIdBlocks::set_lowest(std::int64_t id) {
+    x_lowest_id = std::max(x_lowest_id, id);
+    x_last_producer_id = x_next_producer_id < x_lowest_id ? -1 : x_last_producer_id;
+}
+
 void ProducerIdBlocks::next(std::function<void(kafka::ErrorCode, std::int64_t)> then) {
     if (x_id_waiters.size() >= kProducerIdWaitersMax) {
         then(kafka::ErrorCode::coordinator_load_in_progress, -1);
@@ -58,7 +63,7 @@ void ProducerIdBlocks::fetch_block() {
                 return;
             }
             const std::int64_t first =
-                *first_free < kApartIdMin ? std::max(*first_free, x_apart_start) : *first_free;
+                std::max({*first_free, x_lowest_id, *first_free < kApartIdMin ? x_apart_start : 0});
             const controller::ProducerIdBlock block{
                 .broker_id = x_broker_id,
                 .first = first,
@@ -84,7 +89,7 @@ void ProducerIdBlocks::fetch_block() {
 void ProducerIdBlocks::use_block(std::int64_t first) {
     x_remember([this, first](bool is_valid) {
         x_fetching_ids = false;
-        if (is_valid && (x_apart_start == 0 || first >= kApartIdMin)) {
+        if (is_valid && first >= x_lowest_id && (x_apart_start == 0 || first >= kApartIdMin)) {
             x_next_producer_id = first;
             x_last_producer_id = first + controller::kProducerIdBlockSize - 1;
         }

@@ -24,6 +24,8 @@ class ProducerIdBlocks {
     // Other clusters count their ids from 0 too. From now on, this one's lie far above those, at a
     // random place (docs/decisions/0014-links-copy-bytes.md).
     void keep_apart(Random& random);
+    // Gives out no id below this one, not even from the block that it has.
+    void set_lowest(std::int64_t id);
     // Implements api::Cluster::new_producer_id.
     void next(std::function<void(kafka::ErrorCode, std::int64_t)> then);
 
@@ -36,6 +38,7 @@ class ProducerIdBlocks {
     Remember x_remember;
     zk::Client* x_client = nullptr;
     std::int64_t x_apart_start = 0;  // where ids go on if they are not apart yet
+    std::int64_t x_lowest_id = 0;
     std::int64_t x_next_producer_id = 0;
     std::int64_t x_last_producer_id = -1;
     bool x_fetching_ids = false;

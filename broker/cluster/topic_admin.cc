@@ -61,7 +61,12 @@ void TopicAdmin::take_turn(const JobPtr& job) {
     const std::size_t end = std::min(job->outcomes.size(), job->finished + kTopicsUnderWayMax);
     const std::size_t finished_before = job->finished;
     while (job->begun < end) {
-        job->begin(job, job->begun++);
+        if (x_is_closed && x_is_closed()) {
+            finish_topic(job, job->begun++, kafka::ErrorCode::policy_violation,
+                         "The cluster waits for a restore; see millrace backup status.");
+        } else {
+            job->begin(job, job->begun++);
+        }
     }
     job->is_turn_due = false;
     if (job->finished == job->outcomes.size()) {

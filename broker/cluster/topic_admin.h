@@ -31,6 +31,8 @@ class TopicAdmin {
     void set_client(zk::Client* client) { x_client = client; }
 
     // As the members of api::Cluster.
+    void set_restore_gate(std::function<bool()> is_closed) { x_is_closed = std::move(is_closed); }
+
     void create_topics(std::vector<controller::TopicSpec> topics, api::CreateOptions options,
                        api::TopicOutcomes then);
     void add_partitions(std::vector<controller::MorePartitions> topics, api::CreateOptions options,
@@ -92,6 +94,7 @@ class TopicAdmin {
     AwaitedChanges& x_awaited;
     zk::Client* x_client = nullptr;
     std::set<std::string, std::less<>> x_being_created;  // automatic ones: asked for once
+    std::function<bool()> x_is_closed;
     runtime::Life x_life;
 };
 

@@ -32,6 +32,9 @@ std::string_view advice_for_users_of(kafka::Feature feature) {
     if (feature == kafka::Feature::tier) {
         return "Set remote.storage.enable=false on those topics";
     }
+    if (feature == kafka::Feature::backup) {
+        return "End that";
+    }
     return feature == kafka::Feature::group
                ? "Stop those clients, or restart them with group.protocol=classic,"
                : "Stop those clients";

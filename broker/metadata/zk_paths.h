@@ -34,6 +34,9 @@ constexpr std::string_view kSurvey = "/millrace_features/survey";
 constexpr std::string_view kLinks = "/millrace_links";
 // A child for the id of each topic with objects in the bucket, and below it one for each partition.
 constexpr std::string_view kTier = "/millrace_tier";
+// The restores, and what the controllers tell each other about the backup.
+constexpr std::string_view kBackup = "/millrace_backup";
+constexpr std::string_view kBackupHead = "/millrace_backup/head";
 // A child of kTier with this suffix behind a topic id orders the deletion of the topic's objects.
 constexpr std::string_view kDeletedTopicSuffix = ".deleted";
 

@@ -96,8 +96,7 @@ ErrorCode Partition::check_replica(std::int32_t client_epoch) const {
         x_log.config().mirror == log::MirrorRole::none && x_around.awaits_bucket(*this)) {
         return ErrorCode::not_leader_or_follower;
     }
-    const bool is_served =
-        (leads() || follows()) && x_log.config().mirror != log::MirrorRole::closed;
+    const bool is_served = (leads() || follows()) && !x_log.config().serves_only_followers();
     return is_served ? ErrorCode::none : ErrorCode::not_leader_or_follower;
 }
 
@@ -284,6 +283,16 @@ void Partition::on_progress() {
 }
 
 void Partition::decide() {
+    if (x_around.hold->is_on()) {
+        if (!std::exchange(x_is_deferred, true)) {
+            x_around.hold->defer([this, alive = x_alive] {
+                if (*alive && std::exchange(x_is_deferred, false) && !x_leader.isr().empty()) {
+                    decide();
+                }
+            });
+        }
+        return;
+    }
     x_leader.stored(stored_end());
     Leader::Decision decision =
         x_leader.decide(x_log.log_end_offset(), limits(), x_around.loop.now());

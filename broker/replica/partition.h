@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "broker/log/partition/partition_log.h"
+#include "broker/replica/hold.h"
 #include "broker/replica/leader.h"
 #include "broker/replica/statistics.h"
 #include "lib/kafka/error_code.h"
@@ -37,6 +38,7 @@ struct Surroundings {
     std::shared_ptr<Statistics> statistics = std::make_shared<Statistics>();
     // Whether a leader with an empty log must not serve yet, because a bucket may have its records.
     std::function<bool(const Partition&)> awaits_bucket = nullptr;
+    std::shared_ptr<Hold> hold = std::make_shared<Hold>();
 };
 
 // What a partition can have to tell. A new leadership is told to all who wait.
@@ -179,6 +181,7 @@ class Partition {
     Leader x_leader;
     TopicMeter x_meter;
     bool x_is_handing_over = false;
+    bool x_is_deferred = false;  // it decides when the hold ends
     std::int64_t x_follower_lag = 0;
     std::int64_t x_told_end = 0;  // to those who wait for the log end
     std::int64_t x_told_stored = 0;

@@ -281,6 +281,11 @@ void HistoryWatch::end_round() {
     }
 }
 
+void HistoryWatch::raise_epochs_above(std::int32_t epoch) {
+    x_raise_above = std::max(x_raise_above.value_or(0), epoch);
+    changed();
+}
+
 bool HistoryWatch::admits(const replica::Partition& partition, replica::EpochGate::Offer offer) {
     using enum replica::EpochGate::Verdict;
     note_epoch(offer.log_epoch, partition.log().epochs().latest());
@@ -300,8 +305,7 @@ bool HistoryWatch::admits(const replica::Partition& partition, replica::EpochGat
                         "{}: the log has the leader epoch {}, and the controller says {}; the "
                         "partition waits until the epochs have been raised",
                         name, offer.log_epoch, offer.leader_epoch);
-            x_raise_above = std::max(x_raise_above.value_or(0), offer.log_epoch);
-            changed();
+            raise_epochs_above(offer.log_epoch);
             return false;
         case admitted_behind:
             log_error("replica",

@@ -44,6 +44,8 @@ class HistoryWatch {
     // Runs a round at once, and calls then when its result is stored. The argument is false if what
     // was read from the coordinators before must not be used, because the session has ended.
     void remember(std::function<void(bool)> then);
+    // Raises the floor of all leader epochs above this one, and deposes the controller.
+    void raise_epochs_above(std::int32_t epoch);
     // Runs a last round, and calls then when the session is no longer needed.
     void finish(std::function<void()> then);
     // Calls then when no file is being written.

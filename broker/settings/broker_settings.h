@@ -51,6 +51,14 @@ struct TierSettings {
     std::uint64_t cache_bytes = 0;
 };
 
+struct BackupSettings {
+    bool is_enabled = false;
+    bool expects_restore = false;
+    Duration interval{};
+    std::int64_t retention_ms = 0;
+    std::string secret;
+};
+
 // Times that end a wait are at most kCenturyMs.
 struct BrokerSettings {
     // identity and coordinators
@@ -102,6 +110,7 @@ struct BrokerSettings {
     std::int64_t producer_id_expiration_ms = 0;
     log::CleanerConfig cleaner;
     TierSettings tier;
+    BackupSettings backup;
 
     // topics and groups
     TopicSettings topics;  // of topics that do not say otherwise

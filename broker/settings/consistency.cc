@@ -216,6 +216,22 @@ Conflict bucket_rule(const Config& config) {
                        "Kafka has uploaded cannot be read here; set the URL, or remove this key");
 }
 
+Conflict backup_rule(const Config& config) {
+    constexpr std::size_t kSecretLengthMin = 16;
+    for (const std::string_view key : {"millrace.backup.enable", "millrace.restore.expected"}) {
+        if (config.boolean(key) && text_if_set(config, "millrace.bucket.url").empty()) {
+            return conflict_of(config, key, "it needs millrace.bucket.url");
+        }
+        if (config.boolean(key) &&
+            text_if_set(config, "millrace.backup.secret").size() < kSecretLengthMin) {
+            return conflict_of(config, key,
+                               "it needs millrace.backup.secret, with at least 16 characters. Keep "
+                               "a copy of the secret outside this cluster and its bucket");
+        }
+    }
+    return std::nullopt;
+}
+
 constexpr auto kRulesAtAnyTime = std::to_array<ConsistencyRule>(
     {broker_id_rule, cleaner_rule, fetch_wait_rule, request_size_rule, address_limit_rule,
      authentication_delay_rule, inter_broker_rule, control_plane_rule, listener_port_rule});
@@ -264,6 +280,7 @@ Status check_consistency(const Config& config) {
         TRY(refusal_for(rule(config)));
     }
     TRY(refusal_for(bucket_rule(config)));
+    TRY(refusal_for(backup_rule(config)));
     return refusal_for(compaction_lag_rule(config));
 }
 

@@ -67,6 +67,8 @@ Owner& part_of(BrokerSettings& settings) {
         return settings.cleaner;
     } else if constexpr (std::is_same_v<Owner, TierSettings>) {
         return settings.tier;
+    } else if constexpr (std::is_same_v<Owner, BackupSettings>) {
+        return settings.backup;
     } else if constexpr (std::is_same_v<Owner, journal::Options>) {
         return settings.journal;
     } else {

@@ -1,4 +1,4 @@
-// Settings of tiered storage: Kafka's own, and those that name the bucket.
+// Settings of the bucket, and of what uses it: tiered storage and backups.
 #include "broker/settings/declarations.h"
 
 namespace millrace::broker::settings {
@@ -115,6 +115,41 @@ std::vector<Setting> tier_work_settings() {
     };
 }
 
+std::vector<Setting> backup_settings() {
+    return {
+        {.name = "millrace.backup.enable",
+         .type = T::boolean,
+         .fallback = "false",
+         .into = into<&BackupSettings::is_enabled>,
+         .doc = "Backs the whole cluster up to the bucket. All brokers need it, and "
+                "millrace.bucket.url and millrace.backup.secret too"},
+        {.name = "millrace.backup.interval.ms",
+         .type = T::int64,
+         .fallback = "10000",
+         .min = 100,
+         .into = into_millis<&BackupSettings::interval>,
+         .doc = "How often a cut is taken. A restore loses the records since the last one"},
+        {.name = "millrace.backup.retention.ms",
+         .type = T::int64,
+         .fallback = "604800000",
+         .min = 1000,
+         .change = any_time,
+         .into = into<&BackupSettings::retention_ms>,
+         .doc = "How far back a restore can go. The last whole cut is kept in any case"},
+        {.name = "millrace.backup.secret",
+         .type = T::password,
+         .into = into<&BackupSettings::secret>,
+         .doc = "Encrypts the users, ACLs, tokens and links in a backup. It has at least 16 "
+                "characters, and a restore of the whole cluster needs it"},
+        {.name = "millrace.restore.expected",
+         .type = T::boolean,
+         .fallback = "false",
+         .into = into<&BackupSettings::expects_restore>,
+         .doc = "Keeps clients from using a cluster without topics until a backup has been "
+                "restored into it"},
+    };
+}
+
 // lib/object_store reads and checks these by name.
 std::vector<Setting> bucket_settings() {
     const auto text = [](std::string_view name, std::string_view doc, KeyType type = T::text) {
@@ -212,7 +247,8 @@ std::vector<Setting> unused_tier_settings() {
 
 std::vector<Setting> tier_settings() {
     std::vector<Setting> all = tiered_topic_settings();
-    for (auto* part : {tier_work_settings, bucket_settings, unused_tier_settings}) {
+    for (auto* part :
+         {tier_work_settings, backup_settings, bucket_settings, unused_tier_settings}) {
         append(all, part());
     }
     return all;

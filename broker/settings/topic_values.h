@@ -14,6 +14,8 @@ namespace millrace::broker::settings {
 // Among the stored settings of a mirror topic, this name holds its state. Clients neither see nor
 // change it.
 inline constexpr std::string_view kMirrorSetting = "millrace.mirror";
+// A topic has this one while it is being restored. The value is the floor of its leader epochs.
+inline constexpr std::string_view kRestoreSetting = "millrace.restore";
 
 // The value in its usual spelling, in which it is stored, shown and used: "5" for " +5", "true" for "True".
 // Errors: invalid_argument with the message that Kafka's clients see for a key or a value that does not pass.

@@ -24,6 +24,19 @@ Result<replica::Partition*> Catalog::partition() const {
     return held;
 }
 
+std::string Catalog::prefix_of(const bucket::Stamp& stamp) const {
+    const bucket::Origin* origin = bucket::origin_of(x_origins, stamp);
+    return origin == nullptr ? x_prefix
+                             : bucket::partition_prefix(origin->cluster_id, x_key.topic_id,
+                                                        x_key.id.partition.value());
+}
+
+void Catalog::note_origins(const bucket::Manifest& manifest) {
+    if (!manifest.origins.empty()) {
+        x_origins = manifest.origins;
+    }
+}
+
 Result<log::PartitionLog*> Catalog::log() const {
     return &TRY(partition())->log();
 }
@@ -99,7 +112,9 @@ Job<Shared<bucket::Manifest>> Catalog::manifest() {
     if (x_kept != nullptr && x_kept->stamp == x_head->committed) {
         co_return x_kept;
     }
-    co_return co_await x_context.cache.manifest(x_prefix, x_head->committed);
+    const auto stored = CO_TRY(co_await x_context.cache.manifest(x_prefix, x_head->committed));
+    note_origins(*stored);
+    co_return stored;
 }
 
 Job<LogInBucket> Catalog::find_log(std::int64_t needed_end) {
@@ -120,8 +135,9 @@ Job<SegmentRun> Catalog::segments_of(const bucket::PageEntry* page) {
     if (page == nullptr) {
         co_return SegmentRun{};
     }
-    const auto stored = CO_TRY(co_await x_context.cache.page(x_prefix, page->stamp));
-    co_return SegmentRun{stored, CO_TRY(with_context(bucket::key_of(x_prefix, page->name()),
+    const std::string prefix = prefix_of(page->stamp);
+    const auto stored = CO_TRY(co_await x_context.cache.page(prefix, page->stamp));
+    co_return SegmentRun{stored, CO_TRY(with_context(bucket::key_of(prefix, page->name()),
                                                      bucket::live_segments(*page, *stored)))};
 }
 

@@ -32,8 +32,12 @@ class Catalog {
     const PartitionKey& key() const { return x_key; }
     const std::string& prefix() const { return x_prefix; }
     Counters& counters() const { return *x_counters; }
+    // Where a segment or a page lies. Those of a restored partition may belong to another cluster.
+    std::string prefix_of(const bucket::Stamp& stamp) const;
+    const bucket::Origins& origins() const { return x_origins; }
+    void note_origins(const bucket::Manifest& manifest);
     SegmentPlace place_of(const bucket::RemoteSegment& segment) const {
-        return {x_prefix, segment};
+        return {prefix_of(segment.stamp), segment};
     }
 
     // Both are valid until the job waits. Errors: conflict (the replica is gone or offline).
@@ -79,6 +83,7 @@ class Catalog {
     std::shared_ptr<Counters> x_counters;
     std::optional<bucket::Head> x_head;
     Shared<bucket::Manifest> x_kept;
+    bucket::Origins x_origins;
 };
 
 }  // namespace millrace::broker::tier

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "broker/api/call/backups.h"
 #include "broker/metadata/zk_paths.h"
 #include "broker/settings/topic_values.h"
 #include "lib/base/limited_log.h"
@@ -104,7 +105,8 @@ Job<> ControllerDuties::forget_topic(kafka::Uuid id) {
         co_return {};
     }
     if (x_heads.topics().contains(id)) {
-        if (settings.topics.log.is_retention_held) {
+        if (settings.topics.log.is_retention_held ||
+            (x_services.backups != nullptr && x_services.backups->may_need_topic(id))) {
             co_return {};
         }
         CO_TRY(with_context(

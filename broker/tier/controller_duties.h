@@ -5,8 +5,9 @@
 #include <map>
 
 #include "broker/api/call/services.h"
+#include "broker/bucket/store_access.h"
 #include "broker/tier/head_store.h"
-#include "broker/tier/store_access.h"
+#include "broker/tier/turns.h"
 
 namespace millrace::broker::tier {
 

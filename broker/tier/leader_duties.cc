@@ -110,7 +110,8 @@ Job<> LeaderDuties::continue_from_bucket() {
     const bucket::Lineage& lineage = manifest->current;
     if (const log::PartitionLog& log = *CO_TRY(x_ledger.led_log());
         log.log_end_offset() > 0 || lineage.end() == 0 ||
-        log.config().mirror != log::MirrorRole::none) {
+        (log.config().mirror != log::MirrorRole::none &&
+         log.config().mirror != log::MirrorRole::restoring)) {
         co_return {};
     }
     CO_TRY(co_await x_catalog.rely_on_bucket());
@@ -126,8 +127,14 @@ Job<> LeaderDuties::continue_from_bucket() {
     const std::int64_t end = base.end;
     CO_TRY(log::start_above_remote(log, std::move(base)));
     log.set_high_watermark(end);
-    log.begin_leader_epoch(x_leader_epoch);
+    const bool is_restored = log.config().mirror == log::MirrorRole::restoring;
+    if (!is_restored) {
+        log.begin_leader_epoch(x_leader_epoch);
+    }
     CO_TRY(x_catalog.partition())->lead_anew();
+    if (is_restored) {
+        co_return {};
+    }
     log_warning("tier",
                 "{} leads with an empty log, and goes on at offset {}, behind the records in the "
                 "bucket. Records that were never uploaded are lost",

@@ -14,6 +14,7 @@ constexpr std::size_t kGarbageKeptMax = 4096;  // a sweep finds the rest
 // Without a reason, the objects are listed after so many deletion delays: six hours by default.
 constexpr int kDelaysBetweenSweeps = 360;
 constexpr int kLossRecheckDelays = 5;
+constexpr int kBackupRechecks = 36;  // between two sweeps
 
 Duration time_between_sweeps(const settings::TierSettings& settings) {
     return std::clamp<Duration>(settings.delete_delay, 1s, 240s) * kDelaysBetweenSweeps;
@@ -121,6 +122,9 @@ Job<Shared<bucket::Manifest>> Ledger::find_manifest() {
         (found.error().code == Errc::not_found || found.error().code == Errc::malformed)) {
         co_return co_await rebuild_manifest(found.error());
     }
+    if (found) {
+        x_catalog.note_origins(**found);
+    }
     if (!found || head.has_manifest || CO_TRY(led_log())->has_remote_part()) {
         co_return found;
     }
@@ -207,6 +211,7 @@ Job<> Ledger::write_manifest(bucket::Manifest next, Names garbage) {
     CO_TRY(led_log());
     next.stamp = new_stamp();
     next.topic = x_catalog.key().id.topic;
+    next.origins = x_catalog.origins();
     const auto stored = std::make_shared<const bucket::Manifest>(std::move(next));
     CO_TRY(co_await context.store.put(
         bucket::key_of(x_catalog.prefix(), {bucket::ObjectKind::manifest, stored->stamp}),
@@ -243,6 +248,9 @@ Instant Ledger::collection_due() const {
 }
 
 Job<> Ledger::remove(Names names) {
+    if (x_catalog.context().leaves_deletions_to_backup()) {
+        co_return {};
+    }
     Counters& counters = x_catalog.counters();
     counters.delete_requests += names.size();
     const Status removed =
@@ -296,8 +304,13 @@ Job<> Ledger::sweep() {
             return std::ranges::count(waiting.names, name) > 0;
         });
     }
+    // The head of a partition that has left the bucket stays until the backup has removed its objects.
+    const bool is_backed_up = context.leaves_deletions_to_backup();
+    if (is_backed_up && !survey.unneeded.empty() && !x_catalog.head()->has_manifest) {
+        x_orphans_settled = context.now() + time_between_sweeps(context.settings) / kBackupRechecks;
+    }
     CO_TRY(co_await remove(std::move(survey.unneeded)));
-    x_expects_orphans = survey.has_more_unneeded || began < x_orphans_settled;
+    x_expects_orphans = (survey.has_more_unneeded && !is_backed_up) || began < x_orphans_settled;
     x_sweep_due = x_expects_orphans ? x_orphans_settled
                                     : context.now() + time_between_sweeps(context.settings);
     if (survey.lost_count > 0) {

@@ -8,8 +8,9 @@
 #include <string>
 
 #include "broker/bucket/segment_index.h"
+#include "broker/bucket/store_access.h"
 #include "broker/settings/broker_settings.h"
-#include "broker/tier/store_access.h"
+#include "broker/tier/turns.h"
 
 namespace millrace::broker::tier {
 

@@ -49,7 +49,8 @@ void ReadAhead::read_from(const LogInBucket& log, std::int64_t offset, std::uint
     for (std::size_t count = 0; count < kSegmentsAheadMax && offset < end && ahead < window_bytes;
          ++count) {
         const bucket::PageEntry* page = bucket::page_at(*log.lineage, offset);
-        const auto stored = page ? cache.page_ahead(x_catalog.prefix(), page->stamp) : nullptr;
+        const auto stored =
+            page ? cache.page_ahead(x_catalog.prefix_of(page->stamp), page->stamp) : nullptr;
         if (page != nullptr && stored == nullptr) {
             return;
         }

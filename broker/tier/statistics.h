@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 
+#include "broker/bucket/layout.h"
 #include "broker/log/partition/remote_part.h"
 #include "lib/kafka/ids.h"
 
@@ -22,6 +23,13 @@ struct Counters {
     std::uint64_t delete_errors = 0;
     std::uint64_t follower_starts = 0;  // from the bucket
     std::uint64_t follower_start_errors = 0;
+};
+
+// The last commit of a partition, as its leader knows it.
+struct TierPoint {
+    bucket::Stamp committed;
+    bool has_manifest = false;
+    log::RemoteFigures figures;  // empty unless its segments are whole and fit the log
 };
 
 struct PartitionReport {

@@ -16,7 +16,8 @@ Job<> add_needed(Catalog& catalog, const bucket::Lineage& lineage, bool is_curre
                  NeededObjects& needed) {
     const auto add = [&](bucket::SegmentSpan segments) {
         for (const bucket::RemoteSegment& segment : segments) {
-            needed.try_emplace(segment.name(), is_current ? segment.object_bytes() : 0,
+            const bool is_own = bucket::origin_of(catalog.origins(), segment.stamp) == nullptr;
+            needed.try_emplace(segment.name(), is_current && is_own ? segment.object_bytes() : 0,
                                segment.end_offset);
         }
     };
@@ -42,17 +43,12 @@ void note_unneeded(Survey& survey, const bucket::ObjectName& name, const bucket:
 // Calls visit with the name and the size of each of our objects below a prefix.
 template <class Visit>
 Job<> visit_objects(Catalog& catalog, std::string prefix, Visit visit) {
-    std::string token;
-    do {
-        const auto page = CO_TRY(co_await catalog.context().store.list(prefix, token));
-        for (const object_store::Object& object : page.objects) {
+    return catalog.context().store.visit(
+        std::move(prefix), [&catalog, visit](const object_store::Object& object) {
             if (const auto name = bucket::parse_key(catalog.prefix(), object.key)) {
                 visit(*name, object.size);
             }
-        }
-        token = page.next;
-    } while (!token.empty());
-    co_return {};
+        });
 }
 
 // The lineage of one segment, as the end of its object has it.

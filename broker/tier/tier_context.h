@@ -36,6 +36,10 @@ struct TierContext {
     Instant now() const { return runtime.loop.now(); }
     // Without the level, a broker that cannot read the bucket might become the leader.
     bool may_tier() const { return services.features.has(kafka::Feature::tier); }
+    // A cut may need what no manifest does any more, so the collector of the backup deletes it.
+    bool leaves_deletions_to_backup() const {
+        return services.features.has(kafka::Feature::backup);
+    }
 };
 
 }  // namespace millrace::broker::tier

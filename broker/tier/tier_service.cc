@@ -83,6 +83,10 @@ class BrokerTier final : public TierService {
         }
         return copies;
     }
+    std::optional<TierPoint> point_of(const replica::Partition& partition) const override {
+        const auto found = x_partitions.find(partition.id());
+        return found == x_partitions.end() ? std::nullopt : found->second->point();
+    }
     std::uint64_t cached_bytes() const override { return x_context ? x_context->cache.bytes() : 0; }
 
  private:

@@ -33,6 +33,8 @@ class TierService {
     // The replicas that are tiered or still have a remote part, sorted by topic and partition.
     virtual std::vector<PartitionReport> partitions() const = 0;
     virtual std::map<std::string, Counters> counters() const = 0;  // by topic
+    // Nothing unless this broker leads the partition and has read its manifest.
+    virtual std::optional<TierPoint> point_of(const replica::Partition& partition) const = 0;
     virtual std::uint64_t cached_bytes() const = 0;
 };
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <ranges>
 
+#include "broker/api/call/backups.h"
 #include "broker/log/partition/local_part.h"
 #include "lib/base/limited_log.h"
 
@@ -60,8 +61,13 @@ Job<> TieredPartition::pass() {
     Status led;
     const log::PartitionLog& log = *CO_TRY(x_catalog.log());
     const bool lacks_level = log.config().is_tiered() && !x_catalog.context().may_tier();
-    if (x_leader && lacks_level && !log.has_remote_part() &&
-        !x_catalog.context().heads.topics().contains(key().topic_id)) {
+    const api::Backups* backups = x_catalog.context().services.backups;
+    if (x_leader && backups != nullptr && backups->has_conflict()) {
+        led =
+            fail(Errc::already_exists,
+                 "another cluster writes to this prefix of the bucket; see millrace backup status");
+    } else if (x_leader && lacks_level && !log.has_remote_part() &&
+               !x_catalog.context().heads.topics().contains(key().topic_id)) {
         led = fail(Errc::conflict, "millrace.tier.version is not raised");
     } else if (x_leader) {
         led = co_await x_leader->pass();
@@ -187,6 +193,17 @@ bool TieredPartition::has_followed_cut() const {
     return log && ((x_leader && x_leader->has_followed_cut(**log)) ||
                    (!x_catalog.context().may_tier() &&
                     !x_catalog.context().heads.topics().contains(key().topic_id)));
+}
+
+std::optional<TierPoint> TieredPartition::point() const {
+    const auto log = x_catalog.log();
+    const auto& head = x_catalog.head();
+    if (!log || !figures() || x_catalog.kept() == nullptr || !x_leader->has_followed_cut(**log)) {
+        return std::nullopt;
+    }
+    const bool is_usable = x_catalog.head_fits(**log) && head->lost_end == 0;
+    return TierPoint{head->committed, head->has_manifest,
+                     is_usable ? head->figures : log::RemoteFigures()};
 }
 
 bool TieredPartition::awaits_bucket(const replica::Partition& partition) const {

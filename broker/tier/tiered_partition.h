@@ -24,6 +24,7 @@ class TieredPartition final : public log::RemotePart,
     void stop();
     // For a leader with an empty log: whether it must not serve yet.
     bool awaits_bucket(const replica::Partition& partition) const;
+    std::optional<TierPoint> point() const;
     PartitionReport report(const replica::Partition& partition) const;
 
     void read(const log::RemoteRead& request, Done<log::RemoteRecords> done) override;

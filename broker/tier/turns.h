@@ -6,12 +6,15 @@
 #include <functional>
 #include <memory>
 
+#include "broker/bucket/store_access.h"
 #include "lib/runtime/job.h"
 #include "lib/runtime/life.h"
 #include "lib/runtime/loop.h"
 
 namespace millrace::broker::tier {
 
+using bucket::off_the_loop;
+using bucket::StoreAccess;
 using runtime::Answer;
 using runtime::Job;
 

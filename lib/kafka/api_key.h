@@ -92,6 +92,9 @@ enum class ApiKey : std::int16_t {
     describe_links = 20001,
     report_mirrors = 20002,
     commit_link_offsets = 20003,
+    describe_backup = 20004,
+    run_backup_command = 20005,
+    backup_work = 20006,
 };
 
 // Only Millrace serves these APIs, and ApiVersions does not list them.

@@ -17,6 +17,7 @@ enum class Feature : std::uint8_t {
     transaction,  // 1: flexible state records; 2: transactions, version 2 (KIP-890)
     link,         // 1: cluster links, which only Millrace has
     tier,         // 1: tiered storage in the formats of Millrace
+    backup,       // 1: continuous backup and restore
 };
 
 struct FeatureInfo {
@@ -26,12 +27,13 @@ struct FeatureInfo {
 };
 
 // In the order of the enumeration.
-inline constexpr std::array<FeatureInfo, 5> kFeatures{{
+inline constexpr std::array<FeatureInfo, 6> kFeatures{{
     {Feature::group, "group.version", 1},
     {Feature::share, "share.version", 1},
     {Feature::transaction, "transaction.version", 2},
     {Feature::link, "millrace.link.version", 1},
     {Feature::tier, "millrace.tier.version", 1},
+    {Feature::backup, "millrace.backup.version", 1},
 }};
 
 constexpr const FeatureInfo& info_of(Feature feature) {
@@ -39,7 +41,7 @@ constexpr const FeatureInfo& info_of(Feature feature) {
 }
 // Whether no release of Kafka has the feature. The first use of such a feature raises its level.
 constexpr bool is_own_feature(Feature feature) {
-    return feature == Feature::link || feature == Feature::tier;
+    return feature == Feature::link || feature == Feature::tier || feature == Feature::backup;
 }
 std::optional<Feature> feature_named(std::string_view name);
 

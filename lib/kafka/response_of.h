@@ -3,6 +3,7 @@
 
 #include <utility>
 
+#include "lib/kafka/backup.h"
 #include "lib/kafka/configs.h"
 #include "lib/kafka/controller.h"
 #include "lib/kafka/groups.h"
@@ -101,6 +102,9 @@ AlterLinkResponse to(const AlterLinkRequest&);
 DescribeLinksResponse to(const DescribeLinksRequest&);
 ReportMirrorsResponse to(const ReportMirrorsRequest&);
 CommitLinkOffsetsResponse to(const CommitLinkOffsetsRequest&);
+DescribeBackupResponse to(const DescribeBackupRequest&);
+RunBackupCommandResponse to(const RunBackupCommandRequest&);
+BackupWorkResponse to(const BackupWorkRequest&);
 
 }  // namespace response
 

@@ -42,6 +42,7 @@ ErrorCode check_epochs(Services& services, const Request& request) {
 }
 
 void follow_leadership(Services& services, replica::Partition& partition, bool begins) {
+    begins = begins && partition.log().config().mirror != log::MirrorRole::restoring;
     if (partition.id().topic == kafka::kTransactionTopic) {
         if (begins) {
             services.transactions.lead(partition);
@@ -448,6 +449,16 @@ void forget_deleted_topics(Services& services, const std::map<std::string, kafka
         }
     }
     services.groups.perform(services.groups.core().forget_topics(names, services.groups.moment()));
+}
+
+void open_restored_replica(Services& services, replica::Partition& partition) {
+    if (!partition.leads()) {
+        return;
+    }
+    if (partition.log().config().mirror == log::MirrorRole::none) {
+        partition.log().begin_leader_epoch(partition.leadership().leader_epoch);
+    }
+    follow_leadership(services, partition, true);
 }
 
 void handle_leader_and_isr(Services& services, LeaderAndIsrRequest request,

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/api/call/access.h"
+#include "broker/api/call/backups.h"
 #include "broker/api/call/config_entries.h"
 #include "broker/api/call/handlers.h"
 #include "lib/base/collections.h"
@@ -134,6 +135,8 @@ void describe_asked(Services& services, const MetadataRequest& request,
             response.topics.push_back(refused(name, {}));
         } else if (const controller::CachedTopic* topic = services.metadata.topic(name)) {
             response.topics.push_back(describe_topic(services, call, name, *topic));
+        } else if (services.backups != nullptr && services.backups->is_closed()) {
+            response.topics.push_back(missing(name, {}, ErrorCode::leader_not_available));
         } else if (creates && !access.may_create_topic(name)) {
             response.topics.push_back(missing(name, {}, ErrorCode::topic_authorization_failed));
         } else if (!kafka::check_topic_name(name)) {

@@ -2,6 +2,7 @@
 #include <set>
 
 #include "broker/api/call/access.h"
+#include "broker/api/call/backups.h"
 #include "broker/api/call/config_entries.h"
 #include "broker/api/call/handlers.h"
 #include "broker/api/call/links.h"
@@ -303,6 +304,41 @@ void handle_create_partitions(Services& services, kafka::CreatePartitionsRequest
         });
 }
 
+namespace {
+
+// The last cut of a topic that is deleted by mistake is to have all its records. Meanwhile a name
+// may pass to another topic, which stays.
+void delete_after_cut(Services& services, const std::vector<std::string>& names,
+                      std::int32_t timeout_ms, const TopicOutcomes& then) {
+    const auto id_of = [&services](const std::string& name) {
+        const controller::CachedTopic* topic = services.metadata.topic(name);
+        return topic == nullptr ? kafka::Uuid() : topic->id;
+    };
+    std::vector<TopicOutcome> wanted;
+    for (const std::string& name : names) {
+        wanted.push_back({name, ErrorCode::unknown_topic_or_partition, "", id_of(name)});
+    }
+    const auto go_on = [&services, id_of, wanted, timeout_ms, then] {
+        std::vector<std::string> same;
+        std::vector<TopicOutcome> gone;
+        for (const TopicOutcome& topic : wanted) {
+            if (topic.topic_id.is_zero() || id_of(topic.topic) == topic.topic_id) {
+                same.push_back(topic.topic);
+            } else {
+                gone.push_back(topic);
+            }
+        }
+        services.cluster.delete_topics(
+            std::move(same), timeout_ms, [gone, then](std::vector<TopicOutcome> outcomes) {
+                outcomes.insert(outcomes.end(), gone.begin(), gone.end());
+                then(std::move(outcomes));
+            });
+    };
+    services.backups == nullptr ? go_on() : services.backups->after_next_cut(go_on);
+}
+
+}  // namespace
+
 void handle_delete_topics(Services& services, kafka::DeleteTopicsRequest request,
                           Call<kafka::DeleteTopicsRequest> call) {
     const std::int32_t timeout_ms = request.timeout_ms;
@@ -340,11 +376,11 @@ void handle_delete_topics(Services& services, kafka::DeleteTopicsRequest request
                                  .topic_id = topic->id});
         }
     }
-    services.cluster.delete_topics(
-        std::move(admitted), timeout_ms, [answer, throttled](std::vector<TopicOutcome> outcomes) {
-            outcomes.insert(outcomes.end(), throttled.begin(), throttled.end());
-            answer(std::move(outcomes));
-        });
+    delete_after_cut(services, admitted, timeout_ms,
+                     [answer, throttled](std::vector<TopicOutcome> outcomes) {
+                         outcomes.insert(outcomes.end(), throttled.begin(), throttled.end());
+                         answer(std::move(outcomes));
+                     });
 }
 
 }  // namespace millrace::broker::api

@@ -80,6 +80,10 @@ Handler<kafka::InitProducerIdRequest> handle_init_producer_id;
 Handler<kafka::AlterLinkRequest> handle_alter_link;
 Handler<kafka::DescribeLinksRequest> handle_describe_links;
 Handler<kafka::ReportMirrorsRequest> handle_report_mirrors;
+// backups.cc
+Handler<kafka::DescribeBackupRequest> handle_describe_backup;
+Handler<kafka::RunBackupCommandRequest> handle_run_backup_command;
+Handler<kafka::BackupWorkRequest> handle_backup_work;
 // link_offsets.cc
 Handler<kafka::CommitLinkOffsetsRequest> handle_commit_link_offsets;
 // update_features.cc
@@ -119,6 +123,8 @@ Handler<kafka::DeleteAclsRequest> handle_delete_acls;
 // controller_requests.cc
 // For topics whose deletion this broker has missed: stops their replicas and drops their offsets.
 void forget_deleted_topics(Services& services, const std::map<std::string, kafka::Uuid>& topics);
+// For a replica whose restore has ended: a leader begins its epoch, and its coordinator loads it.
+void open_restored_replica(Services& services, replica::Partition& partition);
 Handler<kafka::LeaderAndIsrRequest> handle_leader_and_isr;
 Handler<kafka::StopReplicaRequest> handle_stop_replica;
 Handler<kafka::UpdateMetadataRequest> handle_update_metadata;

@@ -35,6 +35,7 @@ class Replication;
 
 namespace millrace::broker::api {
 
+class Backups;
 class DelegationTokens;
 class GroupService;
 class Links;
@@ -150,6 +151,7 @@ struct Services {
     DelegationTokens* tokens = nullptr;
     // Null where no server runs the handlers.
     Links* links = nullptr;
+    Backups* backups = nullptr;
     replica::FetchSessions fetch_sessions;
     quota::ClientQuotas quotas{
         {config.values().quota_samples, config.values().quota_sample},

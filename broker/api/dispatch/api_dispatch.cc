@@ -33,6 +33,7 @@ constexpr bool is_between_brokers(std::int16_t key) {
                                kafka::WriteTxnMarkersRequest::kApiKey,
                                kafka::ReportMirrorsRequest::kApiKey,
                                kafka::CommitLinkOffsetsRequest::kApiKey,
+                               kafka::BackupWorkRequest::kApiKey,
                                kafka::InitializeShareGroupStateRequest::kApiKey,
                                kafka::ReadShareGroupStateRequest::kApiKey,
                                kafka::WriteShareGroupStateRequest::kApiKey,
@@ -207,6 +208,9 @@ constexpr std::array kServed{
     serve<kafka::DescribeLinksRequest, handle_describe_links>(Listed::never),
     serve<kafka::ReportMirrorsRequest, handle_report_mirrors>(Listed::never),
     serve<kafka::CommitLinkOffsetsRequest, handle_commit_link_offsets>(Listed::never),
+    serve<kafka::DescribeBackupRequest, handle_describe_backup>(Listed::never),
+    serve<kafka::RunBackupCommandRequest, handle_run_backup_command>(Listed::never),
+    serve<kafka::BackupWorkRequest, handle_backup_work>(Listed::never),
 };
 
 const Served* find_served(std::int16_t key) {

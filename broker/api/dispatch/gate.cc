@@ -144,6 +144,25 @@ Refusal<kafka::DescribeLinksRequest> refusal(const Access& access,
     return answer(request, on_cluster(access, describe));
 }
 
+Refusal<kafka::BackupWorkRequest> refusal(const Access& access,
+                                          const kafka::BackupWorkRequest& request, std::int16_t) {
+    return answer(request, on_cluster(access, cluster_action));
+}
+
+Refusal<kafka::DescribeBackupRequest> refusal(const Access& access,
+                                              const kafka::DescribeBackupRequest& request,
+                                              std::int16_t) {
+    return answer(request, on_cluster(access, describe));
+}
+
+// A list names all topics, and a restore copies any of them. The right to alter the cluster
+// includes that to grant all others.
+Refusal<kafka::RunBackupCommandRequest> refusal(const Access& access,
+                                                const kafka::RunBackupCommandRequest& request,
+                                                std::int16_t) {
+    return answer(request, on_cluster(access, alter));
+}
+
 Refusal<kafka::InitializeShareGroupStateRequest> refusal(
     const Access& access, const kafka::InitializeShareGroupStateRequest& request, std::int16_t) {
     return share_state_refusal(access, request);

@@ -29,6 +29,7 @@ Gate<kafka::DeleteShareGroupStateRequest> refusal;
 Gate<kafka::ReadShareGroupStateSummaryRequest> refusal;
 Gate<kafka::ReportMirrorsRequest> refusal;
 Gate<kafka::CommitLinkOffsetsRequest> refusal;
+Gate<kafka::BackupWorkRequest> refusal;
 Gate<kafka::FetchRequest> refusal;  // of followers; the handler checks the topics of consumers
 
 // Groups and transactions. Their handlers check the topics that a request names.
@@ -60,6 +61,8 @@ Gate<kafka::DescribeUserScramCredentialsRequest> refusal;
 Gate<kafka::UpdateFeaturesRequest> refusal;
 Gate<kafka::AlterLinkRequest> refusal;
 Gate<kafka::DescribeLinksRequest> refusal;
+Gate<kafka::DescribeBackupRequest> refusal;
+Gate<kafka::RunBackupCommandRequest> refusal;
 
 template <class Request>
 concept HasGate = requires(const Access& access, const Request& request) {

@@ -229,8 +229,7 @@ replica::Partition* FetchReader::admit(const AskedTopic& topic, const AskedParti
     // A mirror whose log is being changed serves its followers alone, so that they change theirs.
     if (is_follower() && served.error == ErrorCode::not_leader_or_follower) {
         replica::Partition* held = x_services.replicas.find(*name, asked.partition);
-        if (held != nullptr && held->leads() &&
-            held->log().config().mirror == log::MirrorRole::closed) {
+        if (held != nullptr && held->leads() && held->log().config().serves_only_followers()) {
             served = {held, ErrorCode::none};
         }
     }

@@ -231,8 +231,16 @@ void OffsetListing::go_on() {
 void OffsetListing::answer_or_search(const Item& item) {
     const Asked& asked = *item.asked;
     const auto find = x_request.replica_id == kDebuggingConsumer ? find_replica : find_led;
-    const ServedPartition served =
+    ServedPartition served =
         find(x_services, *item.topic, asked.partition_index, asked.current_leader_epoch);
+    // The followers of a log that is being restored have to find its start.
+    if (x_request.replica_id >= 0 && served.error == ErrorCode::not_leader_or_follower) {
+        replica::Partition* held = x_services.replicas.find(*item.topic, asked.partition_index);
+        if (held != nullptr && held->leads() &&
+            held->log().config().mirror == log::MirrorRole::restoring) {
+            served = {held, ErrorCode::none};
+        }
+    }
     if (served.partition == nullptr) {
         item.answer->error_code = wire_code(served.error);
         return;

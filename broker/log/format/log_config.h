@@ -23,8 +23,9 @@ enum class TimestampType : std::int8_t { create_time = 0, log_append_time = 1 };
 enum class MirrorRole : std::int8_t {
     none,
     read_only,
-    closed,    // its logs are being cut, and only followers are served
-    promoting  // writes will be accepted soon
+    closed,     // its logs are being cut, and only followers are served
+    promoting,  // writes will be accepted soon
+    restoring   // its logs are being copied from a backup, and only followers are served
 };
 
 // Times in milliseconds, sizes in bytes.
@@ -63,6 +64,9 @@ struct LogConfig {
     std::int64_t local_retention_bytes = kAsWholeLog;
     MirrorRole mirror = MirrorRole::none;
 
+    bool serves_only_followers() const {
+        return mirror == MirrorRole::closed || mirror == MirrorRole::restoring;
+    }
     bool is_tiered() const { return has_bucket && has_remote_storage && !cleanup_compact; }
     std::int64_t local_retention_ms_in_force() const {
         return local_retention_ms == kAsWholeLog ? retention_ms : local_retention_ms;

@@ -15,6 +15,7 @@ struct ReadRequest {
     bool whole_batch_min = false;  // yield the first batch even when it is above max_bytes
     bool always_check = false;     // also what was written a moment ago
     bool shares_checks = false;    // a long range that another read has just verified is trusted
+    bool reads_deleted = false;    // below the start of the log, while the segment is still there
 };
 
 // A stretch of whole batches in a file.

@@ -44,7 +44,8 @@ CompactionPlan compaction_plan_of(const LogParts& log) {
             : log.producers().last_stable_offset();
     const CompactionBounds bounds{
         .log_start = log.segments().start_offset(),
-        .stable_end = std::min(stable_end, log.durability().replaceable_end()),
+        .stable_end = std::min({stable_end, log.durability().replaceable_end(),
+                                log.claims().compactions().limit_at(log.now_millis())}),
         .cleaned_to = log.segments().cleaned_to(),
         .now_millis = log.now_millis()};
     const bool needs_times =
@@ -73,6 +74,7 @@ void prepare_compaction(LogParts& log, LookUpDone then) {
 }
 
 void compact(LogParts& log, const CompactionPlan& plan, CompactionJob job) {
+    log.claims().compactions().note_begin(plan.end);
     std::make_shared<Compaction>(log, plan, std::move(job))->start();
 }
 

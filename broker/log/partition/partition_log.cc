@@ -112,6 +112,9 @@ AppendGate& PartitionLog::gate() const {
 Durability& PartitionLog::durability() const {
     return x_parts->durability();
 }
+CompactionWatch& PartitionLog::compactions() const {
+    return x_parts->claims().compactions();
+}
 const ProducerState& PartitionLog::producers() const {
     return x_parts->producers().state();
 }

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/log/format/compaction_watch.h"
 #include "broker/log/format/damage.h"
 #include "broker/log/format/load_hints.h"
 #include "broker/log/format/log_ends.h"
@@ -90,6 +91,7 @@ class PartitionLog {
     // A move to another log directory replaces the parts of a log, so nobody keeps these references.
     AppendGate& gate() const;
     Durability& durability() const;
+    CompactionWatch& compactions() const;
     const ProducerState& producers() const;
     const LeaderEpochs& epochs() const;
     LogParts& parts() const { return *x_parts; }  // for broker/log alone

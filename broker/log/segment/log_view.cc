@@ -278,7 +278,8 @@ Status LogView::load_indexes(Segment& segment) {
 
 Result<ReadResult> LogView::read(const ReadRequest& request) {
     // Without this check, offsets below the first segment would pass for a gap of compaction.
-    const std::int64_t local_start = segments().local_start_offset();
+    const std::int64_t local_start =
+        request.reads_deleted ? segments().begin()->first : segments().local_start_offset();
     if (request.offset < local_start || request.offset > segments().end_offset()) {
         return fail(Errc::not_found, fmt::format("offset {} is outside of [{}, {}]", request.offset,
                                                  local_start, segments().end_offset()));

@@ -6,6 +6,7 @@
 #include <memory>
 #include <utility>
 
+#include "broker/log/format/compaction_watch.h"
 #include "lib/base/check.h"
 
 namespace millrace::broker::log {
@@ -27,7 +28,10 @@ class SegmentClaims {
     // Segments are being replaced, so nothing but a truncation may drop or replace one.
     bool is_rewriting() const { return has(Purpose::compaction) || has(Purpose::repair); }
 
+    auto& compactions(this auto& self) { return self.x_compactions; }
+
  private:
+    CompactionWatch x_compactions;
     std::array<std::weak_ptr<const Purpose>, 3> x_claims;
 };
 

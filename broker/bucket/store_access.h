@@ -6,11 +6,14 @@
 #include <vector>
 
 #include "broker/bucket/layout.h"
-#include "broker/tier/turns.h"
 #include "lib/object_store/store.h"
+#include "lib/runtime/job.h"
 #include "lib/runtime/runtime.h"
 
-namespace millrace::broker::tier {
+namespace millrace::broker::bucket {
+
+using runtime::Answer;
+using runtime::Job;
 
 // Runs work with submit, which is given two tasks as DiskPool takes them. The work must own all
 // that it uses, because its job may be destroyed meanwhile.
@@ -34,8 +37,11 @@ class StoreAccess {
     Answer<SharedBytes> get(const std::string& key, std::uint64_t bytes_max);
     Answer<SharedBytes> get_range(const std::string& key, object_store::Range range);
     Answer<object_store::Listing> list(const std::string& prefix, const std::string& token);
+    // Calls visit for each object below a prefix.
+    Job<> visit(std::string prefix, std::function<void(const object_store::Object&)> visitor);
+    Job<> remove_keys(std::vector<std::string> keys);
     // Removes objects of a partition, and the unfinished uploads that some of them stand for.
-    Job<> remove(std::string partition_prefix, std::vector<bucket::ObjectName> names);
+    Job<> remove(std::string partition_prefix, std::vector<ObjectName> names);
 
     // For checksums and decompression.
     template <class T, class Work>
@@ -53,4 +59,4 @@ class StoreAccess {
     std::unique_ptr<object_store::Store> x_store;
 };
 
-}  // namespace millrace::broker::tier
+}  // namespace millrace::broker::bucket

@@ -1,6 +1,6 @@
-#include "broker/tier/store_access.h"
+#include "broker/bucket/store_access.h"
 
-namespace millrace::broker::tier {
+namespace millrace::broker::bucket {
 namespace {
 
 // Only a wrong checksum shows that records are corrupt, and an answer that is not understood does not.
@@ -35,21 +35,38 @@ Answer<object_store::Listing> StoreAccess::list(const std::string& prefix,
         [&](const auto& done) { x_store->list(prefix, token, done); });
 }
 
-Job<> StoreAccess::remove(std::string partition_prefix, std::vector<bucket::ObjectName> names) {
+Job<> StoreAccess::remove(std::string partition_prefix, std::vector<ObjectName> names) {
     std::vector<std::string> keys;
-    for (const bucket::ObjectName& name : names) {
-        if (name.kind == bucket::ObjectKind::upload) {
-            const std::string key = bucket::key_of(
-                partition_prefix, {bucket::ObjectKind::segment, name.stamp, name.base_offset});
+    for (const ObjectName& name : names) {
+        if (name.kind == ObjectKind::upload) {
+            const std::string key =
+                key_of(partition_prefix, {ObjectKind::segment, name.stamp, name.base_offset});
             CO_TRY(co_await Answer<>([&](const auto& done) { x_store->abort_uploads(key, done); }));
         }
-        keys.push_back(bucket::key_of(partition_prefix, name));
-        if (keys.size() == object_store::kRemovedAtOnceMax || &name == &names.back()) {
-            CO_TRY(co_await Answer<>(
-                [&](const auto& done) { x_store->remove(std::exchange(keys, {}), done); }));
-        }
+        keys.push_back(key_of(partition_prefix, name));
+    }
+    co_return co_await remove_keys(std::move(keys));
+}
+
+Job<> StoreAccess::remove_keys(std::vector<std::string> keys) {
+    for (std::span<const std::string> left = keys; !left.empty();) {
+        const auto some = left.first(std::min(left.size(), object_store::kRemovedAtOnceMax));
+        left = left.subspan(some.size());
+        CO_TRY(co_await Answer<>(
+            [&](const auto& done) { x_store->remove({some.begin(), some.end()}, done); }));
     }
     co_return {};
 }
 
-}  // namespace millrace::broker::tier
+Job<> StoreAccess::visit(std::string prefix,
+                         std::function<void(const object_store::Object&)> visitor) {
+    std::string token;
+    do {
+        const auto page = CO_TRY(co_await list(prefix, token));
+        std::ranges::for_each(page.objects, visitor);
+        token = page.next;
+    } while (!token.empty());
+    co_return {};
+}
+
+}  // namespace millrace::broker::bucket
