@@ -108,10 +108,15 @@ class Tiered(Testbed):
         return float(self.first.admin("/metrics").partition(f'remotecopybytes_total{{topic="{topic}"}} ')[2].partition("\n")[0])
 
 
+def store_apart(stack):
+    """A real store runs on other machines. This one stays off the brokers' disk, and gets only the CPU time that they leave."""
+    return Minio(temporary_folder(stack, "/dev/shm") / "minio", is_idle=True)
+
+
 class OnMinio(Tiered):
-    def __init__(self, stack, options, brokers, segment_bytes, local_bytes):
+    def __init__(self, stack, options, brokers, segment_bytes, local_bytes, is_apart=False):
         try:
-            self.store = stack.enter_context(Minio(temporary_folder(stack) / "minio"))
+            self.store = stack.enter_context(store_apart(stack) if is_apart else Minio(temporary_folder(stack) / "minio"))
         except SystemExit:
             raise RuntimeError("MinIO cannot be installed") from None
         self.proxy = stack.enter_context(HttpDelayingProxy(self.store.port, DELAY_SECONDS))
@@ -192,7 +197,7 @@ def producing(options):
         return bed.send(bed.streams([topic], MESSAGES, 1), bed.seconds(10), 5, rate).p99 * 1000
 
     with contextlib.ExitStack() as stack:
-        bed = OnMinio(stack, options, 1, (4 if options.quick else 16) * MIB, -2)
+        bed = OnMinio(stack, options, 1, (4 if options.quick else 16) * MIB, -2, is_apart=True)
         plain, tiered = bed.create("produced", 2, [[0]])
         bed.enable_tiering(tiered)
         p99(tiered)

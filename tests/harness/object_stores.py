@@ -36,6 +36,7 @@ class ObjectStore:
 
     program = ""
     region = "us-east-1"
+    launcher = ()  # the words before the program
     bucket = "tier"
 
     def __init__(self, folder):
@@ -77,7 +78,8 @@ class ObjectStore:
     def launch(self):
         words, environment = self.command()
         with open(self.folder / "server.log", "ab") as log:
-            self.process = subprocess.Popen([self.binary, *words], env={"HOME": str(self.folder), **environment}, stdout=log, stderr=log)
+            self.process = subprocess.Popen([*self.launcher, self.binary, *words], env={"HOME": str(self.folder), **environment},
+                                            stdout=log, stderr=log)
 
     def wait_for(self, action):
         """Repeats the action until the server takes it."""
@@ -153,8 +155,9 @@ class Minio(ObjectStore):
 
     program = "minio"
 
-    def __init__(self, folder, authority=None):
+    def __init__(self, folder, authority=None, is_idle=False):
         super().__init__(folder)
+        self.launcher = ["chrt", "--idle", "0"] if is_idle else []
         (self.folder / "certs").mkdir()
         if authority:
             authority.issue("minio")
