@@ -5,6 +5,7 @@
 
 #include "broker/api/call/config_entries.h"
 #include "broker/api/call/handlers.h"
+#include "broker/backup/backup_service.h"
 #include "broker/cluster/acl_store.h"
 #include "broker/cluster/stored_passwords.h"
 #include "broker/link/link_service.h"
@@ -56,7 +57,12 @@ LogDirectories::Hooks Node::directory_hooks() {
                (topic->id.is_zero() || log.topic_id().value_or(topic->id) == topic->id);
     };
     hooks.knows_assignment = [this] { return x_metadata_epochs.first >= 0; };
-    hooks.on_failure = [this] { directory_failed(); };
+    hooks.on_failure = [this] {
+        if (x_replicas != nullptr) {  // otherwise the first LeaderAndIsr finds it out
+            api::stop_failed_replicas(*x_services);
+            x_session.notify_directory_failure();
+        }
+    };
     hooks.on_last_failure = [this] { end(kExitDisk); };
     return hooks;
 }
@@ -91,6 +97,7 @@ Status Node::start(const std::function<void(std::string)>& on_progress, unsigned
     }
     TRY(x_listeners.prepare());
     TRY(x_session.prepare());
+    TRY(backup::BackupService::check_settings(config()));
     x_tier = TRY(tier::TierService::make(x_runtime, config()));
     x_state = BrokerState::recovery;
     TRY(x_directories.open(on_progress, processors));
@@ -176,6 +183,7 @@ void Node::use_session() {
     x_feature_watch->attach(x_session.client(), *x_session.reads());
     x_links->attach(x_session.client(), *x_session.reads());
     x_tier->attach(x_session.client(), *x_session.reads());
+    x_backups->attach(x_session.client(), *x_session.reads());
     x_configs.attach(x_session.client(), broker_id(),
                      [this] { x_feature_watch->when_known([this] { load_stored_state(); }); });
 }
@@ -197,6 +205,7 @@ void Node::session_ended() {
         x_feature_watch->detach();
         x_links->detach();
         x_tier->detach();
+        x_backups->detach();
         x_cluster->set_client(nullptr);
         x_controller->session_expired();
     }
@@ -230,7 +239,10 @@ void Node::make_controller() {
         controller_options(settings(), broker_id(), x_listeners.listeners().inter_broker);
     options.client = peer_client();
     options.own_address = [this] { return own_address(x_listeners.listeners()); };
-    options.epoch_floor = [this](const std::string& topic) { return x_links->epoch_floor(topic); };
+    options.epoch_floor = [this](const std::string& topic) {
+        return std::max(x_links->epoch_floor(topic),
+                        backup::restore_floor(x_configs.of(topic_entity(topic))));
+    };
     options.unclean_election = [this](const std::string& topic) {
         return topic_settings(topic).unclean_leader_election;
     };
@@ -240,12 +252,7 @@ void Node::make_controller() {
             x_shutdown->controller_changed();
         }
     };
-    options.on_step = [this] {
-        if (x_cluster != nullptr) {
-            x_cluster->cluster_changed();
-            x_links->controller_changed();
-        }
-    };
+    options.on_step = [this] { cluster_changed(); };
     x_controller = std::make_unique<ControllerDriver>(x_runtime, std::move(options));
 }
 
@@ -299,12 +306,22 @@ void Node::make_services() {
     x_services->check_settings = [this](const Config& next) {
         return x_listeners.check_settings(next);
     };
+    make_links_and_backups(peers);
+}
+
+void Node::make_links_and_backups(const api::Peers& peers) {
     x_links = link::LinkService::make(
         peers, *x_services,
         {.check_epoch_floor = [this](const auto& topic) { x_controller->settings_changed(topic); },
          .on_used = [this] { x_cluster->keep_producer_ids_apart(loop().random()); }});
     x_services->links = x_links.get();
     x_tier->connect(*x_services);
+    x_backups = backup::BackupService::make(
+        peers, *x_services, *x_tier,
+        {std::bind_front(&HistoryWatch::raise_epochs_above, &x_history),
+         std::bind_front(&ClusterService::set_lowest_producer_id, x_cluster.get())});
+    x_services->backups = x_backups.get();
+    x_cluster->set_restore_gate([this] { return x_backups->is_closed(); });
 }
 
 void Node::make_feature_watch() {
@@ -415,6 +432,14 @@ std::optional<runtime::Endpoint> Node::address_of(std::int32_t id) const {
     return runtime::Endpoint{broker->host, static_cast<std::uint16_t>(broker->port)};
 }
 
+void Node::cluster_changed() {
+    if (x_backups != nullptr) {
+        x_cluster->cluster_changed();
+        x_links->controller_changed();
+        x_backups->controller_changed();
+    }
+}
+
 void Node::metadata_changed() {
     x_history.changed();
     const std::pair epochs(x_session.identity().broker_epoch, controller_epoch());
@@ -428,34 +453,12 @@ void Node::metadata_changed() {
         x_scram_users.set_group_topic_id(topic->id);
         learn_group_topic([] {});
     }
-    x_cluster->cluster_changed();
-    x_links->controller_changed();
+    cluster_changed();
     // A new controller takes requests from the moment when it sends its own first.
     if (x_shutdown != nullptr &&
         std::exchange(x_shutdown_epoch, controller_epoch()) != controller_epoch()) {
         x_shutdown->controller_changed();
     }
-}
-
-// Kafka's ReplicaManager.handleLogDirFailure.
-void Node::directory_failed() {
-    if (x_replicas == nullptr) {
-        return;  // the first LeaderAndIsr finds it out
-    }
-    for (replica::Partition* partition : x_replicas->all()) {
-        if (!partition->log().failed()) {
-            continue;
-        }
-        partition->stop();
-        if (partition->id().topic == kafka::kGroupTopic) {
-            x_groups->resign(partition->id().partition.value(), std::nullopt);
-        } else if (partition->id().topic == kafka::kTransactionTopic) {
-            x_transactions->resign(partition->id().partition.value());
-        } else if (partition->id().topic == kafka::kShareTopic) {
-            x_share->coordinator().resign(partition->id().partition.value());
-        }
-    }
-    x_session.notify_directory_failure();
 }
 
 void Node::config_changed(const std::string& entity) {
@@ -486,6 +489,9 @@ void Node::update_listeners() {
 settings::TopicSettings Node::topic_settings(const std::string& topic) const {
     auto own = settings::with_own(settings().topics, x_configs.of(topic_entity(topic)));
     own.log.mirror = x_links == nullptr ? log::MirrorRole::none : x_links->role_of(topic);
+    if (backup::restore_floor(x_configs.of(topic_entity(topic))) > 0) {
+        own.log.mirror = log::MirrorRole::restoring;
+    }
     return own;
 }
 
@@ -512,22 +518,13 @@ void Node::apply_topic_settings(const std::optional<std::string>& only) {
         if (is_new) {
             at->second = topic_settings(topic).log;
         }
-        partition->log().set_config(at->second);
+        api::set_replica_config(*x_services, *partition, at->second);
     }
-    throttle_replicas(only);
-    x_controller->settings_changed(only);
-}
-
-void Node::throttle_replicas(const std::optional<std::string>& only) {
-    replica::Throttles& throttles = x_replication->throttles();
-    throttles.leader.set_rate(settings().leader_throttle);
-    throttles.follower.set_rate(settings().follower_throttle);
-    x_replicas->mover().set_rate(settings().directory_move_throttle);
+    set_throttle_rates(*x_services);
     if (only) {
-        const settings::TopicSettings topic = topic_settings(*only);
-        throttles.leader.set_replicas(*only, topic.throttled_leaders, broker_id());
-        throttles.follower.set_replicas(*only, topic.throttled_followers, broker_id());
+        set_throttled_replicas(*x_services, *only, topic_settings(*only));
     }
+    x_controller->settings_changed(only);
 }
 
 void Node::stop() {
@@ -571,6 +568,7 @@ void Node::finish_stop() {
     }
     x_listeners.stop();
     if (x_replication != nullptr) {
+        x_backups->stop();
         x_links->stop();
         x_tier->stop();
         x_tier->detach();

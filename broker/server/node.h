@@ -24,6 +24,10 @@
 #include "broker/server/log_directories.h"
 #include "broker/server/zk_session.h"
 
+namespace millrace::broker::backup {
+class BackupService;
+}  // namespace millrace::broker::backup
+
 namespace millrace::broker::link {
 class LinkService;
 }  // namespace millrace::broker::link
@@ -111,12 +115,12 @@ class Node {
     // Loads what else must be known before the broker serves, once the settings and levels are.
     void load_stored_state();
     void session_ended();
-    void directory_failed();
     void update_listeners();
     // then runs when the delegation tokens are known, if there can be any.
     void load_tokens(std::function<void()> then);
     void make_services();
     void make_replicas();
+    void make_links_and_backups(const api::Peers& peers);
     void make_controller();
     void make_feature_watch();
     // then runs when the ACLs are known, if the broker has an authorizer.
@@ -127,13 +131,13 @@ class Node {
     void learn_transaction_topic();
     // The settings of topics and brokers are known.
     void settings_loaded();
+    // The metadata or the state of the controller have changed.
+    void cluster_changed();
     void metadata_changed();
     void config_changed(const std::string& entity);
     void set_broker_config();
     // To the logs of one topic, or of all.
     void apply_topic_settings(const std::optional<std::string>& only);
-    // The rates, and which replicas of the topic count for them.
-    void throttle_replicas(const std::optional<std::string>& only);
     void finish_stop();
     void end(int exit_code);
 
@@ -169,6 +173,7 @@ class Node {
     std::unique_ptr<queue::Queues> x_queues;
     std::unique_ptr<link::LinkService> x_links;
     std::unique_ptr<tier::TierService> x_tier;
+    std::unique_ptr<backup::BackupService> x_backups;
     std::unique_ptr<ControlledShutdown> x_shutdown;
     std::int32_t x_shutdown_epoch = 0;  // of the controller that x_shutdown has last asked
     bool x_stopping = false;

@@ -33,4 +33,19 @@ ControllerDriverOptions controller_options(const settings::BrokerSettings& setti
     return options;
 }
 
+void set_throttle_rates(api::Services& services) {
+    const settings::BrokerSettings& settings = services.config.values();
+    replica::Throttles& throttles = services.replication.throttles();
+    throttles.leader.set_rate(settings.leader_throttle);
+    throttles.follower.set_rate(settings.follower_throttle);
+    services.replicas.mover().set_rate(settings.directory_move_throttle);
+}
+
+void set_throttled_replicas(api::Services& services, const std::string& topic,
+                            const settings::TopicSettings& settings) {
+    replica::Throttles& throttles = services.replication.throttles();
+    throttles.leader.set_replicas(topic, settings.throttled_leaders, services.broker_id);
+    throttles.follower.set_replicas(topic, settings.throttled_followers, services.broker_id);
+}
+
 }  // namespace millrace::broker::server

@@ -1,6 +1,7 @@
 // The options of a broker's services, as far as its settings decide them.
 #pragma once
 
+#include "broker/api/call/services.h"
 #include "broker/cluster/controller_driver.h"
 #include "broker/replica/replication.h"
 #include "broker/settings/broker_settings.h"
@@ -11,5 +12,10 @@ replica::Replication::Options replication_options(const settings::BrokerSettings
                                                   std::int32_t broker_id);
 ControllerDriverOptions controller_options(const settings::BrokerSettings& settings,
                                            std::int32_t broker_id, const std::string& listener);
+
+// These two change while the broker runs.
+void set_throttle_rates(api::Services& services);
+void set_throttled_replicas(api::Services& services, const std::string& topic,
+                            const settings::TopicSettings& settings);
 
 }  // namespace millrace::broker::server

@@ -451,8 +451,21 @@ void forget_deleted_topics(Services& services, const std::map<std::string, kafka
     services.groups.perform(services.groups.core().forget_topics(names, services.groups.moment()));
 }
 
-void open_restored_replica(Services& services, replica::Partition& partition) {
-    if (!partition.leads()) {
+void stop_failed_replicas(Services& services) {
+    for (replica::Partition* partition : services.replicas.all()) {
+        if (partition->log().failed()) {
+            partition->stop();
+            resign_coordinators(services, partition->id(), std::nullopt);
+        }
+    }
+}
+
+void set_replica_config(Services& services, replica::Partition& partition,
+                        const log::LogConfig& config) {
+    const bool ends_restore = partition.log().config().mirror == log::MirrorRole::restoring &&
+                              config.mirror != log::MirrorRole::restoring;
+    partition.log().set_config(config);
+    if (!ends_restore || !partition.leads()) {
         return;
     }
     if (partition.log().config().mirror == log::MirrorRole::none) {

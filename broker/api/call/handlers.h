@@ -123,8 +123,11 @@ Handler<kafka::DeleteAclsRequest> handle_delete_acls;
 // controller_requests.cc
 // For topics whose deletion this broker has missed: stops their replicas and drops their offsets.
 void forget_deleted_topics(Services& services, const std::map<std::string, kafka::Uuid>& topics);
-// For a replica whose restore has ended: a leader begins its epoch, and its coordinator loads it.
-void open_restored_replica(Services& services, replica::Partition& partition);
+// For a log directory that has gone offline, as Kafka's ReplicaManager.handleLogDirFailure.
+void stop_failed_replicas(Services& services);
+// If the settings end a restore, a leader begins its epoch, and its coordinator loads it.
+void set_replica_config(Services& services, replica::Partition& partition,
+                        const log::LogConfig& config);
 Handler<kafka::LeaderAndIsrRequest> handle_leader_and_isr;
 Handler<kafka::StopReplicaRequest> handle_stop_replica;
 Handler<kafka::UpdateMetadataRequest> handle_update_metadata;

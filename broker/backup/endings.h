@@ -1,0 +1,46 @@
+// What a restore concludes from the records of a cut, and appends to the logs. Pure.
+#pragma once
+
+#include <map>
+#include <set>
+
+#include "broker/group/records.h"
+#include "broker/log/format/producer_state.h"
+#include "broker/txn/transaction.h"
+
+namespace millrace::broker::backup {
+
+// The transactions that are open at the end of __transaction_state. A marker follows the record that
+// prepares it, and that follows the acknowledged data. So a cut has all data of a prepared one.
+class OpenTransactions {
+ public:
+    // Takes whole batches in order. Errors: malformed, unsupported.
+    Status replay(BytesView batches);
+    void add(const OpenTransactions& other) {
+        x_open.insert(other.x_open.begin(), other.x_open.end());
+    }
+    const std::map<std::string, txn::Transaction>& all() const { return x_open; }
+
+ private:
+    std::map<std::string, txn::Transaction> x_open;
+};
+
+// The members that the groups of one partition of __consumer_offsets have at its end.
+class GroupMembers {
+ public:
+    // Takes whole batches in order, and passes over records that a coordinator would skip.
+    Status replay(BytesView batches);
+    // The batches that leave every group empty.
+    std::vector<Bytes> dismissals(std::int64_t now_millis) const;
+
+ private:
+    std::map<std::string, group::GroupValue> x_classic;
+    std::map<std::string, std::set<group::ModernKey>> x_modern;
+};
+
+// A marker for each transaction that is open below end_offset. Those of other producers than
+// `committed` are aborted.
+std::vector<Bytes> ending_markers(const log::ProducerState& producers, std::int64_t end_offset,
+                                  const std::set<std::int64_t>& committed, std::int64_t now_millis);
+
+}  // namespace millrace::broker::backup

@@ -1,0 +1,32 @@
+// What a restore creates from a cut, and what it tells the administrator at its end. Pure.
+#pragma once
+
+#include "broker/archive/cut.h"
+#include "broker/backup/endings.h"
+#include "broker/metadata/topic_creation.h"
+
+namespace millrace::broker::backup {
+
+// The topics of the cut that an order restores, by their ids there.
+using RestoredTopics = std::map<kafka::Uuid, archive::Shared<archive::Topic>>;
+RestoredTopics topics_to_restore(const kafka::RestoreOrder& order, const archive::Cut& cut);
+
+// The topics are closed to clients, and are no mirrors yet. They are in the order of `topics`.
+std::vector<controller::TopicPlan> plan_topics(const kafka::RestoreOrder& order,
+                                               const RestoredTopics& topics,
+                                               const kafka::BrokerRacks& brokers);
+
+kafka::CopyOrders copy_orders(const kafka::RestoreOrder& order, const RestoredTopics& topics,
+                              const OpenTransactions& transactions);
+
+struct RestoreFacts {
+    std::vector<std::string> paused_links = {};
+    bool lacks_authorizer = false;  // the backup has ACLs
+};
+
+std::vector<std::string> restore_report(const kafka::RestoreOrder& order,
+                                        const archive::CutName& cut, const RestoredTopics& topics,
+                                        const OpenTransactions& transactions,
+                                        const RestoreFacts& facts);
+
+}  // namespace millrace::broker::backup
