@@ -18,7 +18,7 @@ std::optional<std::string> setting_of(const Config& config, std::string_view nam
     return is_given ? std::optional(found->second.text) : std::nullopt;
 }
 
-Answer<> BackupContext::sleep(Duration time) const {
+Answer<> BackupContext::after(Duration time) const {
     return Answer<>([&](const auto& done) { loop().run_after(time, [done] { done({}); }); });
 }
 
@@ -79,7 +79,7 @@ Job<> BackupContext::raise_level(kafka::Feature feature, std::int16_t level) con
         });
     });
     CO_TRY(with_context(name + " cannot be raised", raised));
-    co_return co_await sleep({});
+    co_return co_await after({});
 }
 
 }  // namespace millrace::broker::backup

@@ -50,7 +50,7 @@ class BackupContext {
     runtime::Loop& loop() const { return services.loop; }
     const settings::BackupSettings& settings() const { return services.config.values().backup; }
     std::int64_t now_ms() const { return loop().wall_now().millis; }
-    Answer<> sleep(Duration time) const;
+    Answer<> after(Duration time) const;
 
     // The store is opened at its first use. Errors of both: invalid_argument.
     Result<bucket::StoreAccess*> store();

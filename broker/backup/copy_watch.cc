@@ -99,7 +99,7 @@ Job<> CopyWatch::run(std::function<Job<>()> check) {
             return next == x_pending.end() || next->first.topic_id != topic.topic_id;
         });
         CO_TRY(co_await check());
-        CO_TRY(co_await x_context.broker.sleep(std::clamp<Duration>(
+        CO_TRY(co_await x_context.broker.after(std::clamp<Duration>(
             kCopyPollPerPartition * x_pending.size(), kCopyPollMin, kCopyPollMax)));
     }
     co_return {};

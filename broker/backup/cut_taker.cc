@@ -219,7 +219,7 @@ Job<> CutTaker::take_cut() {
 Job<> CutTaker::keep_collecting() {
     runtime::Loop& loop = x_context.broker.loop();
     for (std::optional<Instant> ran_at;;) {
-        CO_TRY(co_await x_context.broker.sleep(kCollectorTick));
+        CO_TRY(co_await x_context.broker.after(kCollectorTick));
         const Duration usual = 1ms * idle_millis_max(x_context.broker.settings());
         const Duration pause =
             x_collector_problem.empty() ? usual : std::min(usual, kCollectorRetry);

@@ -101,7 +101,7 @@ Job<HeldInstant> hold_cluster(ControlContext& context) {
         if (count_answered(released) == count_answered(brokers)) {
             break;
         }
-        CO_TRY(co_await context.broker.sleep(kHoldRetry));
+        CO_TRY(co_await context.broker.after(kHoldRetry));
     }
     const Bodies reports = CO_TRY(co_await ask_all(context, released, Work::report, order));
     instant.topics = merge_topics(std::move(instant.topics), known_topics(context.services));

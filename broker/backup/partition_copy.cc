@@ -66,14 +66,14 @@ Job<replica::Partition*> PartitionCopy::wait_until_open() {
         if (log.gate().prepare() && !log.gate().is_backlogged() && !log.is_truncating()) {
             co_return partition;
         }
-        CO_TRY(co_await x_context.sleep(kLogBusyWait));
+        CO_TRY(co_await x_context.after(kLogBusyWait));
     }
 }
 
 Job<> PartitionCopy::run() {
     for (Status status = co_await attempt(); !status; status = co_await attempt()) {
         x_problem = status.error().message;
-        CO_TRY(co_await x_context.sleep(kCopyRetry));
+        CO_TRY(co_await x_context.after(kCopyRetry));
     }
     x_problem.clear();
     co_return {};
@@ -117,7 +117,7 @@ Job<> PartitionCopy::await_adoption() {
         x_problem = !log.config().has_bucket ? "its leader lacks remote.log.storage.system.enable"
                     : remote != nullptr      ? remote->problem()
                                              : "";
-        CO_TRY(co_await x_context.sleep(kAdoptionWait));
+        CO_TRY(co_await x_context.after(kAdoptionWait));
     }
     co_return {};
 }
@@ -138,7 +138,7 @@ Job<> PartitionCopy::copy_records() {
         ends.push_back(CO_TRY(led())->log().log_end_offset());
         for (; ends.size() > kUnreplicatedChunksMax; ends.pop_front()) {
             while (CO_TRY(led())->high_watermark() < ends.front()) {
-                CO_TRY(co_await x_context.sleep(kLogBusyWait));
+                CO_TRY(co_await x_context.after(kLogBusyWait));
             }
         }
     }
@@ -159,7 +159,7 @@ Job<> PartitionCopy::append(SharedBytes batches) {
         CO_TRY(status_of(partition.append_copied(left.first(size), batches)));
         left = left.subspan(size);
         if (!left.empty()) {
-            CO_TRY(co_await x_context.sleep({}));
+            CO_TRY(co_await x_context.after({}));
         }
     }
     co_return {};

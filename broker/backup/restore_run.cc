@@ -68,7 +68,7 @@ Job<> RestoreRun::run() {
         if (!status) {
             log_limited(LogLevel::warning, "backup", x_context.broker.loop().now(),
                         "restore {} waits: {}", x_order.id, x_problem);
-            CO_TRY(co_await x_context.broker.sleep(kRestoreRetry));
+            CO_TRY(co_await x_context.broker.after(kRestoreRetry));
         }
     }
     co_return {};
@@ -160,7 +160,7 @@ Job<> RestoreRun::raise_numbers() {
         if (!has_asked) {
             x_context.broker.hooks.raise_epochs_above(x_order.epoch_floor);
         }
-        CO_TRY(co_await x_context.broker.sleep(kFloorWait));
+        CO_TRY(co_await x_context.broker.after(kFloorWait));
     }
 }
 

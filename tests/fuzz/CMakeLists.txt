@@ -63,6 +63,7 @@ millrace_fuzz_target(share_records LINK lib_java broker_group broker_share_state
 millrace_fuzz_target(acl_nodes LINK broker_acl)
 millrace_fuzz_target(link_input LINK broker_link)
 millrace_fuzz_target(bucket_formats LINK broker_bucket)
+millrace_fuzz_target(backup_formats LINK broker_archive)
 millrace_fuzz_target(operator_texts LINK operator_server operator_local operator_importer_strimzi operator_importer_bitnami nlohmann_json::nlohmann_json)
 millrace_fuzz_target(operator_rules LINK operator_local nlohmann_json::nlohmann_json)
 millrace_fuzz_target(operator_api LINK operator_local tests_support nlohmann_json::nlohmann_json)

@@ -124,7 +124,7 @@ TEST_CASE("A manifest is refused after any change, under another name, and in a 
         REQUIRE_FALSE(decode_manifest(BytesView(bytes).first(at), manifest.stamp));
     }
     Bytes later(bytes.begin(), bytes.end() - 4);
-    later[9] = std::byte{2};
+    later[9] = std::byte{3};
     wire::Writer sealed(later);
     sealed.uint32(wire::crc32c(later));
     REQUIRE(decode_manifest(sealed.view(), manifest.stamp).error().code == Errc::unsupported);

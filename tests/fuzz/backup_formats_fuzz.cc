@@ -1,0 +1,67 @@
+// What is read of a backup. The first byte chooses: a cut, the index of a pack, a name, or a znode.
+// The first two need no valid checksum, which the search would never find.
+#include "broker/archive/image_rules.h"
+#include "broker/archive/pack.h"
+#include "lib/base/check.h"
+#include "lib/kafka/versioned.h"
+#include "tests/fuzz/fuzz_input.h"
+
+namespace millrace::broker::archive {
+namespace {
+
+// The input is applied twice, so that it is read as a full cut and as differences.
+void check_cut(BytesView content) {
+    wire::Reader in(content);
+    const auto body = kafka::CutBody::decode(in, 0);
+    Cut cut;
+    if (!body || !apply_cut(cut, *body)) {
+        return;
+    }
+    cut.name = {.number = 1, .time_ms = 1, .is_full = true};
+    Cut again;
+    CHECK(apply_cut(again, decode_cut(encode_cut(cut, nullptr), cut.name).value()).has_value());
+    CHECK(again.topics.size() == cut.topics.size());
+    (void)apply_cut(again, *body);
+}
+
+void check_pack(BytesView content) {
+    wire::Reader in(content);
+    Bytes pack(content.begin(), content.end());
+    if (const auto index = kafka::PackIndex::decode(in, 0)) {
+        end_pack(pack, {}, *index);
+    }
+    if (erase_from_pack(pack, {}, {})) {
+        CHECK(!erase_from_pack(pack, {}, {}).value(), "a second purge changes a pack");
+    }
+}
+
+void check_name(std::string_view text) {
+    const auto cut = CutName::parse(text);
+    const auto object = ObjectId::parse(text);
+    CHECK(!cut || (cut->number >= 0 && cut->time_ms >= 0 && !cut->describe().empty()));
+    CHECK(!object || (object->birth >= 0 && !cut));
+    CHECK(!Pin::parse(text) || !cut);
+    CHECK(RestoreNote::parse(text).value_or(RestoreNote()).epoch_floor >= 0);
+}
+
+}  // namespace
+}  // namespace millrace::broker::archive
+
+extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+    namespace archive = millrace::broker::archive;
+    namespace kafka = millrace::kafka;
+    millrace::fuzz::Input input(data, size);
+    const std::size_t choice = input.choice(4);
+    if (choice == 0) {
+        archive::check_cut(input.rest());
+    } else if (choice == 1) {
+        archive::check_pack(input.rest());
+    } else if (choice == 2) {
+        archive::check_name(input.text());
+    } else {
+        const millrace::BytesView bytes = input.rest();
+        (void)kafka::decode_versioned<kafka::BackupRecord>(bytes);
+        (void)kafka::decode_versioned<kafka::BackupHead>(bytes);
+    }
+    return 0;
+}

@@ -1,0 +1,122 @@
+#include "broker/backup/endings.h"
+
+#include <catch2/catch.hpp>
+
+#include "broker/backup/restore_plan.h"
+#include "lib/kafka/record.h"
+
+namespace endings_test {
+
+using namespace millrace;
+using namespace millrace::broker;
+using namespace millrace::broker::backup;
+
+Bytes batch_of(const Bytes& key, const std::optional<Bytes>& value,
+               const kafka::BatchOptions& options = {}) {
+    kafka::RecordBatchBuilder builder(options);
+    builder.add({.timestamp = 1, .key = key, .value = value});
+    return builder.build();
+}
+
+OpenTransactions transactions_in(const std::vector<std::pair<std::string, txn::State>>& changes) {
+    OpenTransactions open;
+    for (std::int64_t id = 0; const auto& [name, state] : changes) {
+        const txn::Transaction transaction{
+            .producer = {++id, 0}, .state = state, .partitions = {{"t", kafka::PartitionId(1)}}};
+        REQUIRE(open.replay(batch_of(txn::encode_key(name), txn::encode_value(transaction))));
+    }
+    return open;
+}
+
+TEST_CASE(
+    "Only transactions that were prepared to commit are committed, and the report names all") {
+    using enum txn::State;
+    const OpenTransactions open = transactions_in({{"done", prepare_commit},
+                                                   {"done", complete_commit},
+                                                   {"half\n", ongoing},
+                                                   {"whole", prepare_commit},
+                                                   {"undone", prepare_abort}});
+    const auto image = std::make_shared<const archive::Image>(archive::Image{.is_missed = false});
+    const RestoredTopics topics{
+        {{}, std::make_shared<const archive::Topic>(archive::Topic{"t", 1, {}, {image, image}})}};
+    const kafka::RestoreOrder order{.brokers = {0}};
+    CHECK(copy_orders(order, topics, open).restores.at(0).topics.at(0).commits ==
+          std::vector{kafka::PreparedCommit{1, 4}});
+    const auto report = restore_report(order, {1, 0}, topics, open, {});
+    CHECK(report.at(1) == R"(Transactions that were open and are aborted: "half\n"; "undone".)");
+    CHECK(report.at(2).contains("whole"));
+}
+
+TEST_CASE("Open transactions get their markers once") {
+    log::ProducerState producers;
+    const auto apply = [&](const Bytes& batch, std::int64_t offset) {
+        log::BatchHeader header = log::parse_batch_header(batch).value();
+        header.base_offset = offset;
+        return producers.apply(header, header.control() ? log::parse_marker(batch) : std::nullopt);
+    };
+    for (const std::int64_t id : {1, 2}) {
+        apply(batch_of({}, std::nullopt,
+                       {.producer_id = kafka::ProducerId(id),
+                        .producer_epoch = kafka::ProducerEpoch(3),
+                        .base_sequence = 0,
+                        .transactional = true}),
+              id);
+    }
+    const auto markers = ending_markers(producers, 3, {2}, 0);
+    REQUIRE(markers.size() == 2);
+    CHECK(apply(markers[0], 3).value().aborted);
+    CHECK(!apply(markers[1], 4).value().aborted);
+    CHECK(producers.find(1)->epoch == 4);
+    CHECK(ending_markers(producers, 3, {2}, 0).empty());
+}
+
+TEST_CASE("Groups lose their members and nothing else") {
+    GroupMembers members;
+    const group::GroupValue classic{
+        .protocol_type = "consumer", .generation = 7, .members = {{.member_id = "m"}}};
+    REQUIRE(members.replay(
+        batch_of(group::encode_group_key("old"), group::encode_group_value(classic))));
+    REQUIRE(members.replay(batch_of(group::encode_offset_key({"old", {"t", {}}}), Bytes(1))));
+    for (const group::ModernKey& key :
+         std::vector<group::ModernKey>{{3}, {5, "m"}, {16, "t.*"}, {8, "m"}}) {
+        REQUIRE(members.replay(batch_of(group::encode_modern_key("new", key), Bytes(1))));
+    }
+    const auto batches = members.dismissals(9);
+    REQUIRE(batches.size() == 1);
+    auto reader = kafka::RecordReader::open(kafka::BatchView::parse(batches[0]).value(), 0).value();
+    REQUIRE(reader.next());
+    const auto emptied = group::decode_group_value(reader.record().value.value()).value();
+    CHECK((emptied.members.empty() && emptied.generation == 8 &&
+           emptied.protocol_type == "consumer"));
+    std::vector<int> removed;
+    while (reader.next()) {
+        CHECK(!reader.record().value);
+        removed.push_back(
+            std::get<group::ModernGroupKey>(group::decode_key(*reader.record().key).value())
+                .key.type);
+    }
+    CHECK(removed == std::vector{8, 5, 16});
+    REQUIRE(members.replay(batches[0]));
+    CHECK(members.dismissals(9).empty());
+}
+
+TEST_CASE("Restored topics are closed, and spread over the brokers that there are") {
+    RestoredTopics topics;
+    for (const std::byte id : {std::byte{1}, std::byte{2}}) {
+        topics[{{id}}] = std::make_shared<const archive::Topic>(
+            archive::Topic{"t",
+                           3,
+                           {{to_bytes("millrace.mirror"), to_bytes("m")},
+                            {to_bytes("retention.ms"), to_bytes("5")}},
+                           {nullptr}});
+    }
+    const auto plans = plan_topics({.epoch_floor = 10'000}, topics, {{7, ""}, {8, ""}});
+    CHECK(plans.at(0).record.partitions.at(0).replicas == std::vector{7, 8});
+    CHECK(plans.at(1).record.partitions.at(0).replicas == std::vector{8, 7});
+    CHECK(plans[0].configs ==
+          controller::ConfigMap{{"millrace.restore", "10000"}, {"retention.ms", "5"}});
+    const kafka::RestoreOrder one{.source_topic_id = topics.begin()->first, .new_name = "again"};
+    CHECK(plan_topics(one, topics, {{7, ""}}).at(0).configs.at("retention.ms") == "-1");
+}
+
+}  // namespace endings_test
