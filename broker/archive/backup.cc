@@ -170,6 +170,15 @@ Job<> Backup::unpin(Pin pin) const {
     return x_store->remove_keys({x_keys.pins() + pin.to_string()});
 }
 
+Job<std::vector<Pin>> Backup::unpin_all(std::function<bool(const Pin&)> is_wanted) const {
+    auto pins = CO_TRY(co_await list_pins());
+    std::erase_if(pins, std::not_fn(is_wanted));
+    for (const Pin& pin : pins) {
+        CO_TRY(co_await unpin(pin));
+    }
+    co_return pins;
+}
+
 Job<> Backup::condemn(std::int64_t number) const {
     const std::string own = fmt::format("{:012}", number);
     auto names = CO_TRY(co_await list_names(x_keys.condemned()));

@@ -45,6 +45,8 @@ class Backup {
     Job<> pin(Pin pin) const;
     Job<> write_pin(Pin pin) const;
     Job<> unpin(Pin pin) const;
+    // Removes the pins that are wanted, and returns them.
+    Job<std::vector<Pin>> unpin_all(std::function<bool(const Pin&)> is_wanted) const;
     // Condemns the cuts below a number.
     Job<> condemn(std::int64_t number) const;
     Job<std::int64_t> condemned_below() const;

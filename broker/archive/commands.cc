@@ -107,14 +107,12 @@ Job<Response> verify_cut(Backup backup, Command command, std::shared_ptr<Progres
 }
 
 Job<Response> unpin_owner(Backup backup, std::string owner) {
-    const auto pins = CO_TRY(co_await backup.list_pins());
+    const auto pins = CO_TRY(co_await backup.unpin_all(
+        [&](const Pin& pin) { return pin.owner == owner || pin.owner.starts_with(owner + "."); }));
     Response response;
     for (const Pin& pin : pins) {
-        if (pin.owner == owner || pin.owner.starts_with(owner + ".")) {
-            CO_TRY(co_await backup.unpin(pin));
-            response.notes.push_back(
-                fmt::format("{} no longer pins {}.", pin.owner, pin.cut.describe()));
-        }
+        response.notes.push_back(
+            fmt::format("{} no longer pins {}.", pin.owner, pin.cut.describe()));
     }
     if (response.notes.empty()) {
         co_return fail(Errc::not_found,

@@ -65,7 +65,7 @@ void CutCheck::collect(const Cut& cut, std::vector<WantedObject>& objects,
                 }
             }
             if (image->tier.end_offset > 0) {
-                tiered.push_back({{id, index}, image});
+                tiered.push_back({{id, index}, image, x_adopts && x_adopts(*topic)});
             }
             ++index;
         }
@@ -113,11 +113,16 @@ Job<> CutCheck::check_segment(const TieredPart& part, bucket::RemoteSegment segm
         const SharedBytes bytes = CO_TRY(co_await part.read_blocks(segment, blocks));
         x_progress->done_bytes += static_cast<std::int64_t>(bytes.size());
     }
+    CO_TRY(co_await check_state(part, segment));
+    x_intact_segments.insert(segment.stamp);
+    co_return {};
+}
+
+Job<> CutCheck::check_state(const TieredPart& part, bucket::RemoteSegment segment) {
     const std::string key = part.key_of(segment);
     const SharedBytes state = CO_TRY(co_await x_backup.store().get_range(
         key, {segment.bytes + segment.index_bytes, segment.state_bytes}));
     CO_TRY(about_object(key, bucket::decode_state(state.view(), segment.stamp)));
-    x_intact_segments.insert(segment.stamp);
     co_return {};
 }
 
@@ -128,6 +133,9 @@ Job<> CutCheck::check_tiered(WantedTier wanted, std::int64_t spoiled_from) {
         co_return note(fail(part.error()), spoiled_from);
     }
     std::map<std::string, std::uint64_t> sizes;
+    // A restored log begins with the state of the producers behind the last adopted segment.
+    const auto adopted = wanted.is_adopted ? part->adopt(image, 1) : std::nullopt;
+    const std::int64_t adopted_end = adopted ? adopted->current.end() : 0;
     std::set<std::string> listed;
     bucket::RemoteSegments unread;
     for (const bucket::RemoteSegment& segment :
@@ -144,7 +152,10 @@ Job<> CutCheck::check_tiered(WantedTier wanted, std::int64_t spoiled_from) {
             (void)note(fail(Errc::not_found, "the object " + key + " is missing"), spoiled_from);
         } else if (found->second != segment.object_bytes()) {
             (void)note(wrong_size(key, found->second, segment.object_bytes()), spoiled_from);
-        } else if (x_depth == Depth::everything && !x_intact_segments.contains(segment.stamp)) {
+        } else if (segment.end_offset == adopted_end) {
+            CO_TRY(note(co_await check_state(*part, segment), spoiled_from));
+        } else if (x_depth != Depth::sizes && segment.end_offset > adopted_end &&
+                   !x_intact_segments.contains(segment.stamp)) {
             x_progress->total_bytes += static_cast<std::int64_t>(segment.bytes);
             unread.push_back(segment);
         }
@@ -181,7 +192,7 @@ Job<Findings> CutCheck::check(CutName name) {
                                 x_depth == Depth::sizes ? kSizesAskedAtOnce : kObjectsReadAtOnce,
                                 [&](std::size_t i) { return check_object(objects[i]); }));
     CO_TRY(co_await in_parallel(
-        tiered.size(), x_depth == Depth::everything ? kObjectsReadAtOnce : kSizesAskedAtOnce,
+        tiered.size(), x_depth == Depth::sizes ? kSizesAskedAtOnce : kObjectsReadAtOnce,
         [&](std::size_t i) { return check_tiered(tiered[i], name.number); }));
     co_return x_findings;
 }

@@ -13,7 +13,7 @@ struct Progress {
 
 enum class Depth : std::uint8_t {
     sizes,
-    pieces,  // reads all but the tiered segments
+    pieces,  // reads all that a restore downloads
     everything,
 };
 
@@ -37,6 +37,8 @@ class CutCheck {
           x_topic_id(topic_id),
           x_progress(std::move(progress)) {}
 
+    // Tells the topics whose tiered segments a restore leaves where they are.
+    void set_adoption(std::function<bool(const Topic&)> adopts) { x_adopts = std::move(adopts); }
     Job<Findings> check(CutName name);
     // A sentence that names the newest cut that passes the check.
     Job<std::string> advice();
@@ -50,6 +52,7 @@ class CutCheck {
     struct WantedTier {
         PartitionId id;
         Shared<Image> image;
+        bool is_adopted = false;
     };
 
     void collect(const Cut& cut, std::vector<WantedObject>& objects,
@@ -58,12 +61,14 @@ class CutCheck {
     Job<> check_object(const WantedObject& object);
     Job<> read_object(const WantedObject& object);
     Job<> check_tiered(WantedTier wanted, std::int64_t spoiled_from);
+    Job<> check_state(const TieredPart& part, bucket::RemoteSegment segment);
     Job<> check_segment(const TieredPart& part, bucket::RemoteSegment segment);
 
     Backup x_backup;
     Depth x_depth;
     kafka::Uuid x_topic_id;
     std::shared_ptr<Progress> x_progress;
+    std::function<bool(const Topic&)> x_adopts;
     Findings x_findings;
     std::set<std::pair<ObjectId, std::uint32_t>> x_intact_pieces;
     std::set<bucket::Stamp> x_intact_segments;

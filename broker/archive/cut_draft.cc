@@ -168,6 +168,7 @@ void CutDraft::take(std::int32_t broker, std::span<const UploadResult> results) 
         Image& image = edit(led);
         if (!result.problem.empty()) {
             miss(led, result.problem);
+            image.rewrite = {};
         } else if (x_rewrites ? take_rewrite(image, result)
                               : take_upload(image, led.position, result)) {
             queue.push_back(place);
@@ -183,7 +184,8 @@ void CutDraft::drop(std::int32_t broker, const std::string& cause) {
     }
 }
 
-// Merges come first, since they are short and their lists grow with every cut.
+// Rewrites that have begun come first, since they stop the cleaner. Merges follow, since they are short
+// and their lists grow with every cut.
 void CutDraft::plan_rewrites(const RewriteClock& clock) {
     CHECK(busy_brokers().empty());
     (void)cut();
@@ -192,13 +194,20 @@ void CutDraft::plan_rewrites(const RewriteClock& clock) {
     for (std::size_t place = 0; place < x_led.size(); ++place) {
         Led& led = x_led[place];
         const Image& image = stored(led);
-        const auto rewrite = image.rewrite.end_offset > 0 ? std::optional(image.rewrite)
-                                                          : due_rewrite(image, led.position, clock);
+        const bool has_begun = image.rewrite.reached > image.rewrite.base_offset;
+        const auto rewrite =
+            has_begun ? std::optional(image.rewrite) : due_rewrite(image, led.position, clock);
         if (image.is_missed || !rewrite) {
             continue;
         }
         edit(led).rewrite = *rewrite;
-        rewrite->is_whole_log ? whole_logs.push_back(place) : x_queues[led.broker].push_back(place);
+        if (has_begun) {
+            x_queues[led.broker].push_front(place);
+        } else if (rewrite->is_whole_log) {
+            whole_logs.push_back(place);
+        } else {
+            x_queues[led.broker].push_back(place);
+        }
     }
     for (const std::size_t place : whole_logs) {
         x_queues[x_led[place].broker].push_back(place);

@@ -215,7 +215,9 @@ UploadOrder next_upload(const Image& image, const Position& position) {
     order.from = image.uploaded_end;
     order.to = image.end_offset;
     order.is_shared = true;
-    order.stops_cleaner = image.rewrite.is_whole_log;
+    order.stops_cleaner =
+        image.rewrite.is_whole_log && image.rewrite.reached > image.rewrite.base_offset;
+    order.has_tiered = image.tier.end_offset > 0;
     order.has_last_crc = !image.pieces.empty() && image.pieces.back().end_offset == order.from;
     order.has_last_epoch =
         order.has_last_crc || (order.from > 0 && image.tier.end_offset == order.from);

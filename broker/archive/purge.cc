@@ -12,7 +12,7 @@ namespace {
 
 constexpr std::size_t kPacksAtOnce = 4;
 
-// A topic whose cuts have all left the window may still have bytes in packs, so any id will do.
+// An id that no cut knows may be that of a topic which is newer than the last cut.
 Result<kafka::Uuid> topic_to_purge(const Cut& newest, const std::set<kafka::Uuid>& purged,
                                    const std::string& topic) {
     const auto all = departures_named(newest, topic);
@@ -32,9 +32,13 @@ Result<kafka::Uuid> topic_to_purge(const Cut& newest, const std::set<kafka::Uuid
                     fmt::format("the topic {} exists in {}; delete it, and wait for the next cut",
                                 topic, newest.name.describe()));
     }
-    return with_context(
-        fmt::format("the backup knows no deleted topic {:.249}, nor is that an id", topic),
-        kafka::Uuid::parse(topic), Errc::not_found);
+    if (const auto id = kafka::Uuid::parse(topic); id && purged.contains(*id)) {
+        return *id;
+    }
+    return fail(
+        Errc::not_found,
+        fmt::format("the backup knows no deleted topic {:.249}; millrace backup list shows them",
+                    topic));
 }
 
 Job<> check_no_pin(const Backup& backup, kafka::Uuid id) {
@@ -62,7 +66,7 @@ Job<> check_no_pin(const Backup& backup, kafka::Uuid id) {
 
 struct PackErasure {
     const Backup& backup;
-    kafka::Uuid topic_id;
+    std::set<kafka::Uuid> topic_ids;
     Progress& progress;
     std::size_t changed_count = 0;
     std::vector<std::string> unreadable = {};
@@ -76,9 +80,12 @@ struct PackErasure {
             co_return read || read.error().code == Errc::not_found ? Status() : fail(read.error());
         }
         auto erased = backup.store().compute<SharedBytes>(
-            [bytes = *read, id, topic = topic_id]() -> Result<SharedBytes> {
+            [bytes = *read, id, topics = topic_ids]() -> Result<SharedBytes> {
                 Bytes pack(bytes.view().begin(), bytes.view().end());
-                const bool has_changed = TRY(erase_from_pack(pack, *id, topic));
+                bool has_changed = false;
+                for (const kafka::Uuid& topic : topics) {
+                    has_changed |= TRY(erase_from_pack(pack, *id, topic));
+                }
                 return has_changed ? SharedBytes(std::move(pack)) : SharedBytes();
             });
         const auto pack = about_object(object.key, co_await erased);
@@ -91,6 +98,39 @@ struct PackErasure {
         co_return {};
     }
 };
+
+// Another purge may write a pack back with bytes that this one has erased. So each erases all purged
+// topics, and goes over the packs again if one was added meanwhile.
+Job<> erase_from_packs(PackErasure& erasure) {
+    for (;;) {
+        auto purged = CO_TRY(co_await erasure.backup.list_purged());
+        if (std::exchange(erasure.topic_ids, purged) == purged) {
+            co_return {};
+        }
+        std::vector<object_store::Object> packs;
+        Progress& progress = erasure.progress;
+        progress.done_bytes = progress.total_bytes = 0;
+        CO_TRY(co_await erasure.backup.store().visit(
+            erasure.backup.keys().packs(), [&](const auto& object) {
+                packs.push_back(object);
+                progress.total_bytes += static_cast<std::int64_t>(object.size);
+            }));
+        CO_TRY(co_await in_parallel(packs.size(), kPacksAtOnce,
+                                    [&](std::size_t i) { return erasure.erase(packs[i]); }));
+    }
+}
+
+// As with a condemned cut, a restore that pins meanwhile sees the mark, or is seen here.
+Job<> mark_as_purged(const Backup& backup, kafka::Uuid id) {
+    const std::string key = backup.keys().purged() + id.to_string();
+    CO_TRY(co_await check_no_pin(backup, id));
+    CO_TRY(co_await backup.store().put(key, {}));
+    const Status unpinned = co_await check_no_pin(backup, id);
+    if (!unpinned) {
+        CO_TRY(co_await backup.store().remove_keys({key}));
+    }
+    co_return unpinned;
+}
 
 Job<std::size_t> remove_objects_of(const Backup& backup, kafka::Uuid id) {
     const std::string tiered = bucket::topic_prefix(backup.cluster_id(), id);
@@ -120,18 +160,12 @@ Job<std::vector<std::string>> purge_topic(Backup backup, std::string topic,
     const Cut newest = CO_TRY(co_await backup.load(last));
     const auto purged = CO_TRY(co_await backup.list_purged());
     const kafka::Uuid id = CO_TRY(topic_to_purge(newest, purged, topic));
-    CO_TRY(co_await check_no_pin(backup, id));
-    CO_TRY(co_await backup.store().put(backup.keys().purged() + id.to_string(), {}));
+    if (!purged.contains(id)) {
+        CO_TRY(co_await mark_as_purged(backup, id));
+    }
     const std::size_t removed = CO_TRY(co_await remove_objects_of(backup, id));
-    std::vector<object_store::Object> packs;
-    progress->done_bytes = progress->total_bytes = 0;
-    CO_TRY(co_await backup.store().visit(backup.keys().packs(), [&](const auto& object) {
-        packs.push_back(object);
-        progress->total_bytes += static_cast<std::int64_t>(object.size);
-    }));
-    PackErasure erasure{backup, id, *progress};
-    CO_TRY(co_await in_parallel(packs.size(), kPacksAtOnce,
-                                [&](std::size_t i) { return erasure.erase(packs[i]); }));
+    PackErasure erasure{backup, {}, *progress};
+    CO_TRY(co_await erase_from_packs(erasure));
     if (!erasure.unreadable.empty()) {
         co_return fail(
             Errc::malformed,
@@ -144,7 +178,9 @@ Job<std::vector<std::string>> purge_topic(Backup backup, std::string topic,
                     "objects were deleted, and {} packs were overwritten.",
                     topic, id.to_string(), removed, erasure.changed_count),
         std::string(
-            "A bucket with versioning keeps the former versions until they are deleted too.")};
+            "A bucket with versioning keeps the former versions until they are deleted too."),
+        std::string(
+            "If this cluster was restored from another one, the objects of that one may have the topic too.")};
 }
 
 }  // namespace millrace::broker::archive

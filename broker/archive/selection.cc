@@ -165,10 +165,13 @@ Job<Selection> select_cut(Backup backup, Command command, std::int64_t current_u
                                            command.allows_partial || has_topic, current_until_ms}));
     if (has_topic) {
         CO_TRY(co_await select_topic(backup, command, selection));
-    } else if (command.cut < 0 && command.time_ms < 0 && selection.cut != selection.cuts.back()) {
+    }
+    const CutName last =
+        CO_TRY(choose_cut(selection.cuts, {command.cut, command.time_ms, true, current_until_ms}));
+    if (!has_topic && last != selection.cut) {
         selection.notes.push_back(fmt::format(
             "The later cuts, up to {}, lack partitions. --allow-partial takes the last of them.",
-            selection.cuts.back().describe()));
+            last.describe()));
     }
     co_return selection;
 }

@@ -147,7 +147,8 @@ void BackupControl::report(kafka::Dependents& out) {
     for (const kafka::RestoreOrder& order : x_context.watch.record().restores) {
         if (is_running(order)) {
             out.clients.add(fmt::format("restore {} is running", order.id));
-        } else if (order.is_pinning && x_context.services.features.has(kafka::Feature::tier)) {
+        } else if (!order.origins.empty() &&
+                   x_context.services.features.has(kafka::Feature::tier)) {
             out.clients.add(
                 fmt::format("tiered topics may have segments of the cluster {}, until "
                             "millrace.tier.version is lowered",

@@ -127,9 +127,12 @@ class BrokerBackups final : public BackupService {
         return x_context.settings().expects_restore && services().metadata.topics().empty();
     }
     bool has_conflict() const override { return has_level() && !x_watch.record().conflict.empty(); }
+    bool has_cuts() const override {
+        return has_level() && (!x_watch.is_known() || x_watch.record().has_cuts);
+    }
     bool may_need_topic(const kafka::Uuid& id) const override {
         const CutTaker* taker = x_control == nullptr ? nullptr : x_control->taker();
-        return has_level() && (taker == nullptr || taker->may_need_topic(id));
+        return has_cuts() && (taker == nullptr || taker->may_need_topic(id));
     }
     const api::BackupFigures& figures() const override { return x_context.figures; }
 
@@ -204,6 +207,9 @@ class BrokerBackups final : public BackupService {
         }
         if (kind != Work::copy && !x_context.settings().is_enabled) {
             return fail(Errc::invalid_argument, "it does not have millrace.backup.enable=true");
+        }
+        if (kind != Work::copy && !x_watch.record().has_cuts) {
+            return fail(Errc::busy, "it does not know yet that the backup has begun");
         }
         return {};
     }

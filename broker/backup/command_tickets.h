@@ -45,7 +45,7 @@ Response refusal_of(const Error& error) {
                                   : error.code == Errc::busy             ? request_timed_out
                                   : error.code == Errc::invalid_argument ? invalid_request
                                   : error.code == Errc::unsupported      ? invalid_request
-                                                                         : kafka_storage_error;
+                                                                         : unknown_server_error;
     return {.error_code = std::to_underlying(code),
             .error_message = error.message.substr(0, kMessageBytesMax)};
 }

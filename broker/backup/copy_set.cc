@@ -1,6 +1,6 @@
 #include "broker/backup/copy_set.h"
 
-#include "broker/settings/topic_values.h"
+#include "broker/backup/restore_plan.h"
 #include "lib/kafka/topic_name.h"
 
 namespace millrace::broker::backup {
@@ -74,11 +74,11 @@ void CopySet::follow_topic(const CopyPlan& common, const archive::Topic& topic,
                              ? std::make_shared<const archive::Image>()
                              : topic.partitions.begin()[index];
             plan.leader_epoch = epoch;
-            plan.stays_mirror = wanted.topic_id == wanted.source_topic_id &&
-                                topic.setting(settings::kMirrorSetting);
+            plan.stays_mirror = !plan.is_renamed() && is_mirror(topic);
             for (const kafka::PreparedCommit& commit : wanted.commits) {
                 if (commit.index == index) {
-                    plan.committed.insert(commit.producer_id);
+                    plan.committed.insert(plan.is_renamed() ? retired_id(commit.producer_id)
+                                                            : commit.producer_id);
                 }
             }
             entry.copy.reset();

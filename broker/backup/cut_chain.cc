@@ -26,6 +26,13 @@ kafka::BackupHead head_in(const Znodes::Node& node) {
     return kafka::decode_versioned<kafka::BackupHead>(data_of(node)).value_or(kafka::BackupHead());
 }
 
+Job<> set_has_cuts(ControlContext& context, bool has_cuts) {
+    return context.watch.change(context.znodes, [has_cuts](kafka::BackupRecord& record) {
+        record.has_cuts = has_cuts;
+        return Status();
+    });
+}
+
 Job<> change_head(Znodes& znodes, std::function<void(kafka::BackupHead&)> edit) {
     const std::string path(kBackupHead);
     co_return co_await znodes.change(path, [&](const Znodes::Node& node) {
@@ -53,7 +60,7 @@ Job<> CutChain::begin_anew(ControlContext& context, archive::Backup backup) {
 }
 
 Job<> CutChain::end(ControlContext& context) {
-    CO_TRY(co_await context.znodes.create(std::string(controller::paths::kBackup)));
+    CO_TRY(co_await set_has_cuts(context, false));
     co_return co_await change_head(context.znodes, [](kafka::BackupHead& head) {
         head = {.next_number = head.next_number, .trusted_below = head.next_number};
     });
@@ -112,8 +119,8 @@ Job<> CutChain::load_last(std::vector<CutName> cuts) {
 
 // A former controller may still write the cuts that it has claimed, and no later one builds on them.
 Job<Cut> CutChain::open() {
-    CO_TRY(co_await x_context.znodes.create(std::string(controller::paths::kBackup)));
     CO_TRY(co_await x_backup.mark());
+    CO_TRY(co_await set_has_cuts(x_context, true));
     CO_TRY(
         co_await change_head(x_context.znodes, [this](kafka::BackupHead& head) { x_head = head; }));
     const auto cuts = CO_TRY(co_await list_checked(x_backup.keys().cuts()));

@@ -255,6 +255,7 @@ Job<> CutTaker::collect() {
                   result.lost.size(), newest->name.describe(), result.lost.begin()->to_string());
         note_lost(result.lost);
     }
+    CO_TRY(co_await release_stray_pins(result.pins));
     if (!result.oldest_kept) {
         co_return {};
     }
@@ -271,14 +272,40 @@ Job<> CutTaker::collect() {
 Job<> CutTaker::release_origin(archive::CutName oldest_kept) {
     const std::vector<kafka::RestoreOrder> orders = x_context.watch.record().restores;
     for (const kafka::RestoreOrder& order : orders) {
-        if (order.is_pinning && order.opened_ms >= 0 && order.opened_ms < oldest_kept.time_ms) {
-            const archive::Backup origin(x_backup.store(), order.source);
-            CO_TRY(co_await origin.unpin(pin_of(order, x_backup.cluster_id(), true)));
-            CO_TRY(co_await x_context.watch.change_order(
-                x_context.znodes, order.id,
-                [](kafka::RestoreOrder& own) { own.is_pinning = false; }));
-            log_info("backup", "this cluster needs no object of the cluster {} any more",
-                     order.source);
+        if (order.origins.empty() || order.opened_ms < 0 ||
+            order.opened_ms >= oldest_kept.time_ms) {
+            continue;
+        }
+        const std::string owner = pin_of(order, x_backup.cluster_id(), true).owner;
+        for (const std::string& id : order.origins) {
+            const archive::Backup origin(x_backup.store(), id);
+            CO_TRY(co_await origin.unpin_all(
+                [&](const archive::Pin& pin) { return pin.owner == owner; }));
+            log_info("backup", "this cluster needs no object of the cluster {} any more", id);
+        }
+        CO_TRY(co_await x_context.watch.change_order(
+            x_context.znodes, order.id, [](kafka::RestoreOrder& own) { own.origins.clear(); }));
+    }
+    co_return {};
+}
+
+// A controller that has died in the middle of an order leaves such a pin. One that is found twice
+// belongs to no order that is about to be stored.
+Job<> CutTaker::release_stray_pins(std::vector<archive::Pin> pins) {
+    const std::string own = bucket::cluster_directory(x_backup.cluster_id()) + ".";
+    const auto is_needed = [&](const archive::Pin& pin) {
+        return !pin.owner.starts_with(own) ||
+               std::ranges::any_of(x_context.watch.record().restores, [&](const auto& order) {
+                   return is_running(order) &&
+                          pin_of(order, x_backup.cluster_id(), false).owner == pin.owner;
+               });
+    };
+    std::erase_if(pins, is_needed);
+    const std::set<std::string> before = std::exchange(x_stray_pins, {});
+    for (const archive::Pin& pin : pins) {
+        x_stray_pins.insert(pin.owner);
+        if (before.contains(pin.owner)) {
+            CO_TRY(co_await x_backup.unpin(pin));
         }
     }
     co_return {};

@@ -35,6 +35,7 @@ class CutTaker {
     Job<> keep_collecting();
     Job<> collect();
     Job<> release_origin(archive::CutName oldest_kept);
+    Job<> release_stray_pins(std::vector<archive::Pin> pins);
 
     ControlContext& x_context;
     archive::Backup x_backup;
@@ -47,7 +48,8 @@ class CutTaker {
     std::string x_collector_problem;
     std::set<archive::ObjectId> x_lost;
     std::optional<std::set<kafka::Uuid>> x_pinned_topics;  // nothing before the first collection
-    std::int64_t x_kept_from = 0;  // the number of the oldest cut that is kept
+    std::int64_t x_kept_from = 0;        // the number of the oldest cut that is kept
+    std::set<std::string> x_stray_pins;  // their owners
     std::vector<std::function<void()>> x_waiters;
     std::size_t x_answered_waiters = 0;  // the first ones, which came before the present hold
     std::function<void(Status)> x_wake;

@@ -100,6 +100,34 @@ std::vector<Bytes> GroupMembers::dismissals(std::int64_t now_millis) const {
     return batches;
 }
 
+AppendSlice first_append(BytesView batches, std::size_t bytes_max) {
+    const std::int64_t base = log::parse_batch_header(batches).value().base_offset;
+    AppendSlice slice;
+    while (slice.size < batches.size()) {
+        const log::BatchHeader next = log::parse_batch_header(batches.subspan(slice.size)).value();
+        if (slice.size > 0 &&
+            (slice.size + next.size > bytes_max || next.last_offset() - base > INT32_MAX)) {
+            break;
+        }
+        slice = {slice.size + next.size, next.next_offset()};
+    }
+    return slice;
+}
+
+Bytes retire_producers(BytesView batches) {
+    Bytes copy(batches.begin(), batches.end());
+    for (std::span<std::byte> left = copy; !left.empty();) {
+        const log::BatchHeader header = log::parse_batch_header(left).value();
+        if (header.has_producer()) {
+            kafka::set_producer(left.first(header.size),
+                                kafka::ProducerId(retired_id(header.producer_id)),
+                                kafka::ProducerEpoch(header.producer_epoch), header.base_sequence);
+        }
+        left = left.subspan(header.size);
+    }
+    return copy;
+}
+
 // The higher epoch keeps a surviving producer out even where transactions are not verified.
 std::vector<Bytes> ending_markers(const log::ProducerState& producers, std::int64_t end_offset,
                                   const std::set<std::int64_t>& committed,

@@ -38,6 +38,21 @@ class GroupMembers {
     std::map<std::string, std::set<group::ModernKey>> x_modern;
 };
 
+// The first batches that one append takes: they fit into the limit and into one segment. There is at
+// least one.
+struct AppendSlice {
+    std::size_t size = 0;
+    std::int64_t end_offset = 0;
+};
+AppendSlice first_append(BytesView batches, std::size_t bytes_max);
+
+// A topic that is restored into a living cluster gets producer ids that no cluster gives out. A living
+// producer would otherwise meet its old sequence numbers there, and lose records as duplicates.
+constexpr std::int64_t retired_id(std::int64_t producer_id) {
+    return producer_id | std::int64_t{1} << 62;
+}
+Bytes retire_producers(BytesView batches);
+
 // A marker for each transaction that is open below end_offset. Those of other producers than
 // `committed` are aborted.
 std::vector<Bytes> ending_markers(const log::ProducerState& producers, std::int64_t end_offset,

@@ -6,7 +6,6 @@
 
 #include "broker/backup/endings.h"
 #include "broker/backup/log_chunk.h"
-#include "broker/mirror/seal.h"
 #include "lib/kafka/record.h"
 #include "lib/kafka/topic_name.h"
 
@@ -20,19 +19,6 @@ constexpr std::size_t kAppendBytesUsual = 1 << 20;
 constexpr std::uint64_t kSmallPartitionBytes = 512 << 10;
 // Followers that fell further behind would leave the ISR.
 constexpr std::size_t kUnreplicatedChunksMax = 4;
-
-// Of the first batches that fit into the limit, and at least of one.
-std::size_t size_of_batches(BytesView batches, std::size_t limit) {
-    std::size_t size = 0;
-    while (size < batches.size()) {
-        const std::size_t next = log::parse_batch_header(batches.subspan(size)).value().size;
-        if (size > 0 && size + next > limit) {
-            break;
-        }
-        size += next;
-    }
-    return size;
-}
 
 Status status_of(const log::AppendResult& result) {
     return result.ok() ? Status()
@@ -128,9 +114,15 @@ Job<> PartitionCopy::copy_records() {
                                 std::max(own_end, x_start));
     std::deque<std::int64_t> ends;
     for (;;) {
-        const SharedBytes batches = CO_TRY(co_await reader.next());
+        SharedBytes batches = CO_TRY(co_await reader.next());
         if (batches.empty()) {
             co_return {};
+        }
+        if (x_plan.is_renamed()) {
+            auto retired = x_plan.backup.store().compute<SharedBytes>([batches] {
+                return Result<SharedBytes>(SharedBytes(retire_producers(batches.view())));
+            });
+            batches = CO_TRY(co_await retired);
         }
         CO_TRY(co_await append(batches));
         x_problem.clear();
@@ -155,8 +147,13 @@ Job<> PartitionCopy::append(SharedBytes batches) {
     for (BytesView left = batches.view(); !left.empty();) {
         replica::Partition& partition = *CO_TRY(co_await wait_until_open());
         const auto segment_bytes = static_cast<std::size_t>(partition.log().config().segment_bytes);
-        const std::size_t size = size_of_batches(left, std::min(kAppendBytesUsual, segment_bytes));
+        const auto [size, end] = first_append(left, std::min(kAppendBytesUsual, segment_bytes));
         CO_TRY(status_of(partition.append_copied(left.first(size), batches)));
+        if (partition.log().log_end_offset() < end) {
+            co_return fail(Errc::malformed,
+                           fmt::format("the log has not taken the batch at offset {}",
+                                       partition.log().log_end_offset()));
+        }
         left = left.subspan(size);
         if (!left.empty()) {
             CO_TRY(co_await x_context.after({}));
@@ -188,7 +185,6 @@ Job<> PartitionCopy::append_endings(std::vector<Bytes> batches) {
     co_return {};
 }
 
-// A producer that lives beside a restored topic counts its sequence numbers there from 0.
 Job<> PartitionCopy::end_transactions() {
     const log::PartitionLog& log = CO_TRY(co_await wait_until_open())->log();
     if (log.is_in_doubt()) {
@@ -197,11 +193,8 @@ Job<> PartitionCopy::end_transactions() {
     if (x_plan.stays_mirror) {
         co_return {};
     }
-    auto batches = ending_markers(log.producers(), x_end, x_plan.committed, x_context.now_ms());
-    if (x_plan.topic_id != x_plan.source.topic_id && !log.producers().producers().empty()) {
-        batches.push_back(mirror::producer_reset_batch(x_context.now_ms()));
-    }
-    co_return co_await append_endings(std::move(batches));
+    co_return co_await append_endings(
+        ending_markers(log.producers(), x_end, x_plan.committed, x_context.now_ms()));
 }
 
 // A member that has survived could otherwise commit an offset from the records that were lost.

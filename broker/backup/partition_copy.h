@@ -17,6 +17,8 @@ struct CopyPlan {
     bool adopts_tiered = false;
     bool stays_mirror = false;  // its open transactions are ended by its source
     std::set<std::int64_t> committed = {};
+
+    bool is_renamed() const { return topic_id != source.topic_id; }
 };
 
 // How many partitions of a broker are copied at a time.

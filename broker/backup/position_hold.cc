@@ -80,7 +80,7 @@ Result<kafka::PositionReport> PositionHold::report(const kafka::HoldOrder& order
         position.needs_bucket = log.config().is_tiered() || log.has_remote_part();
         if (const auto point = x_context.tier.point_of(**partition)) {
             position.tier_epoch = point->committed.epoch;
-            position.tier_number = point->committed.number;
+            position.tier_number = point->has_loss ? -1 : point->committed.number;
         }
     }
     return report;

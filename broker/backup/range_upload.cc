@@ -67,6 +67,8 @@ Status RangeUpload::pass_tiered(const replica::Partition& partition) {
         return may_have_uploads ? fail(Errc::busy, "its leader has not read its manifest yet")
                                 : Status();
     }
+    // The records then come from the disk, or the cut says that it lacks them.
+    x_result.is_diverged = point->has_loss && x_order.has_tiered;
     const bool is_usable = point->figures.segments > 0 &&
                            point->figures.start <= x_order.start_offset &&
                            (log.config().is_tiered() || log.has_remote_part());
@@ -152,6 +154,9 @@ Job<UploadResult> RangeUpload::run() {
     }
     if (const Status passed = x_order.is_rewrite ? Status() : pass_tiered(**partition); !passed) {
         co_return UploadResult{.problem = passed.error().message};
+    }
+    if (x_result.is_diverged) {
+        co_return x_result;
     }
     const auto before = std::exchange((*partition)->log().compactions().limit,
                                       {0, x_context.now_ms() + kCleanerLimitMillis});

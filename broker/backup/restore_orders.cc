@@ -252,6 +252,8 @@ Job<CommandResponse> confirm_restore(ControlContext& context) {
         co_return CommandResponse{.restore_id = order.id,
                                   .notes = {"The restore was confirmed before."}};
     }
+    const archive::Backup source = CO_TRY(context.broker.backup_of(order.source));
+    (void)co_await source.unpin(pin_of(order, context.services.cluster_id, false));
     for (const std::string& name : order.paused_links) {
         CO_TRY(co_await resume_link(context.services, name));
     }

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 
+#include "broker/mirror/mirror_record.h"
 #include "broker/settings/topic_values.h"
 #include "lib/base/time.h"
 #include "lib/kafka/features.h"
@@ -82,16 +83,20 @@ void report_shortfalls(const kafka::RestoreOrder& order, const RestoredTopics& t
 
 void report_cluster(const kafka::RestoreOrder& order, const RestoreFacts& facts,
                     std::vector<std::string>& report) {
+    if (facts.purged_count > 0) {
+        report.push_back(
+            fmt::format("It lacks {} topics that have been purged.", facts.purged_count));
+    }
     if (facts.lacks_authorizer) {
         report.emplace_back(
             "The ACLs are restored, but nothing enforces them: the brokers have no "
             "authorizer.class.name.");
     }
-    if (order.is_pinning) {
+    if (!order.origins.empty()) {
         report.push_back(
-            fmt::format("Tiered segments are read where the cluster {} has written them. Do "
-                        "not delete its objects while it has a pin of this cluster.",
-                        order.source));
+            fmt::format("Tiered segments are read where they were written, below the cluster "
+                        "id {}. Do not delete those objects while this cluster has a pin there.",
+                        fmt::join(order.origins, " and ")));
     }
     if (!facts.paused_links.empty()) {
         report.push_back(
@@ -107,6 +112,15 @@ void report_cluster(const kafka::RestoreOrder& order, const RestoreFacts& facts,
 }
 
 }  // namespace
+
+bool is_mirror(const archive::Topic& topic) {
+    const auto stored = topic.setting(settings::kMirrorSetting);
+    if (!stored) {
+        return false;
+    }
+    const auto record = mirror::decode_mirror(std::string(*stored));
+    return !record || record->role() != log::MirrorRole::none;
+}
 
 RestoredTopics topics_to_restore(const kafka::RestoreOrder& order, const archive::Cut& cut) {
     RestoredTopics topics = cut.topics;

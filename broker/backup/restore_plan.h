@@ -11,6 +11,9 @@ namespace millrace::broker::backup {
 using RestoredTopics = std::map<kafka::Uuid, archive::Shared<archive::Topic>>;
 RestoredTopics topics_to_restore(const kafka::RestoreOrder& order, const archive::Cut& cut);
 
+// A topic that has been promoted still has the record of a mirror.
+bool is_mirror(const archive::Topic& topic);
+
 // The topics are closed to clients, and are no mirrors yet. They are in the order of `topics`.
 std::vector<controller::TopicPlan> plan_topics(const kafka::RestoreOrder& order,
                                                const RestoredTopics& topics,
@@ -21,6 +24,7 @@ kafka::CopyOrders copy_orders(const kafka::RestoreOrder& order, const RestoredTo
 
 struct RestoreFacts {
     std::vector<std::string> paused_links = {};
+    std::size_t purged_count = 0;   // of the cut's topics
     bool lacks_authorizer = false;  // the backup has ACLs
 };
 

@@ -108,10 +108,15 @@ Job<> RestoreRun::give_up(std::string why) {
     });
 }
 
+bool RestoreRun::adopts(const archive::Topic& topic) const {
+    return x_order.adopts_tiered && is_tiered_here(x_context.services, topic);
+}
+
 Job<> RestoreRun::check() {
     archive::CutCheck checks(x_backup,
                              x_order.is_quick ? archive::Depth::sizes : archive::Depth::pieces,
                              x_order.source_topic_id, x_progress);
+    checks.set_adoption([this](const archive::Topic& topic) { return adopts(topic); });
     archive::Findings findings = CO_TRY(co_await checks.check(cut_of(x_order)));
     if (findings.count == 0) {
         co_return co_await update([](auto& order) { order.state = restore_state::kCopying; });
@@ -127,7 +132,10 @@ Job<> RestoreRun::load() {
     if (x_cut) {
         co_return {};
     }
-    archive::Cut cut = CO_TRY(co_await x_backup.load_without_purged(cut_of(x_order)));
+    archive::Cut cut = CO_TRY(co_await x_backup.load(cut_of(x_order)));
+    const auto purged = CO_TRY(co_await x_backup.list_purged());
+    x_purged_count =
+        std::erase_if(cut.topics, [&](const auto& topic) { return purged.contains(topic.first); });
     x_topics = topics_to_restore(x_order, cut);
     if (is_whole(x_order)) {
         x_nodes = CO_TRY(co_await open_metadata(x_context.broker, x_backup, cut.metadata()));
@@ -183,9 +191,7 @@ Job<> RestoreRun::place_tiered(archive::PartitionId id, const archive::Topic& to
                                TieredBytes& bytes) {
     const archive::Image& image = *topic.partitions.begin()[id.index];
     const auto part = CO_TRY(co_await archive::TieredPart::read(x_backup, id, image.tier));
-    const auto manifest = x_order.adopts_tiered && is_tiered_here(x_context.services, topic)
-                              ? part.adopt(image, x_order.epoch_floor)
-                              : std::nullopt;
+    const auto manifest = adopts(topic) ? part.adopt(image, x_order.epoch_floor) : std::nullopt;
     for (const bucket::RemoteSegment& segment :
          part.segments(manifest ? manifest->current.end() : image.start_offset,
                        std::min(image.tier.end_offset, image.end_offset))) {
@@ -194,10 +200,33 @@ Job<> RestoreRun::place_tiered(archive::PartitionId id, const archive::Topic& to
     if (!manifest || x_order.has_topics) {
         co_return {};
     }
-    x_order.is_pinning = true;
+    for (const bucket::Origin& origin : manifest->origins) {
+        if (std::ranges::count(x_order.origins, origin.cluster_id) == 0) {
+            x_order.origins.push_back(origin.cluster_id);
+        }
+    }
     co_return co_await x_backup.store().put(
         archive::manifest_key(x_context.services.cluster_id, id, manifest->stamp),
         SharedBytes(bucket::encode_manifest(*manifest)));
+}
+
+// The pins that the source has in its own origins go when it does, so this cluster takes the same.
+Job<> RestoreRun::pin_origins() {
+    const archive::Pin own = pin_of(x_order, x_context.services.cluster_id, true);
+    for (const std::string& id : x_order.origins) {
+        const archive::Backup origin(x_backup.store(), id);
+        auto pins = CO_TRY(co_await origin.list_pins());
+        std::erase_if(pins, [this](const archive::Pin& pin) {
+            return !pin.is_for_tiered || pin.owner != bucket::cluster_directory(x_order.source);
+        });
+        if (id == x_order.source) {
+            pins = {own};
+        }
+        for (const archive::Pin& pin : pins) {
+            CO_TRY(co_await origin.write_pin({pin.cut, true, own.owner}));
+        }
+    }
+    co_return {};
 }
 
 Job<TieredBytes> RestoreRun::place_all_tiered() {
@@ -302,16 +331,13 @@ Job<> RestoreRun::copy() {
     const OpenTransactions transactions = CO_TRY(co_await read_transactions());
     const TieredBytes tiered = CO_TRY(co_await place_all_tiered());
     if (!x_order.has_topics) {
-        if (x_order.is_pinning) {
-            CO_TRY(
-                co_await x_backup.write_pin(pin_of(x_order, x_context.services.cluster_id, true)));
-        }
+        CO_TRY(co_await pin_origins());
         CO_TRY(co_await create_topics());
     }
     CopyWatch copies(x_context, x_topics, tiered, copy_orders(x_order, x_topics, transactions),
                      *x_progress, x_problem);
     CO_TRY(co_await copies.run([this] { return check_topic_exists(); }));
-    const RestoreFacts facts{running_links(x_nodes),
+    const RestoreFacts facts{running_links(x_nodes), x_purged_count,
                              has_acls(x_nodes) && x_context.services.authorization == nullptr};
     co_return co_await update([&](kafka::RestoreOrder& order) {
         order.state = restore_state::kOpening;
@@ -338,11 +364,12 @@ Job<> RestoreRun::open() {
                 });
         }));
     CO_TRY(co_await import_links(x_context.znodes, x_nodes));
-    CO_TRY(co_await x_backup.unpin(pin_of(x_order, x_context.services.cluster_id, false)));
-    co_return co_await update([this](kafka::RestoreOrder& order) {
+    CO_TRY(co_await update([this](kafka::RestoreOrder& order) {
         order.state = is_whole(order) ? restore_state::kUnconfirmed : restore_state::kDone;
         order.opened_ms = x_context.broker.now_ms();
-    });
+    }));
+    // If this fails, the confirmation or the collector removes the pin.
+    co_return co_await x_backup.unpin(pin_of(x_order, x_context.services.cluster_id, false));
 }
 
 }  // namespace millrace::broker::backup

@@ -20,12 +20,14 @@ class RestoreRun {
     Job<> step();
     Job<> update(std::function<void(kafka::RestoreOrder&)> edit);
     Job<> give_up(std::string why);
+    bool adopts(const archive::Topic& topic) const;
     Job<> check();
     Job<> load();
     Job<> prepare_cluster();
     Job<> raise_numbers();
     Job<> place_tiered(archive::PartitionId id, const archive::Topic& topic, TieredBytes& bytes);
     Job<TieredBytes> place_all_tiered();
+    Job<> pin_origins();
     Job<> create_topic(const controller::TopicPlan& plan);
     Job<> create_topics();
     Job<> check_topic_exists();
@@ -39,6 +41,7 @@ class RestoreRun {
     kafka::RestoreOrder x_order;
     std::optional<archive::Cut> x_cut;
     RestoredTopics x_topics;
+    std::size_t x_purged_count = 0;
     MetadataNodes x_nodes;  // empty if one topic is restored
     std::shared_ptr<archive::Progress> x_progress = std::make_shared<archive::Progress>();
     // The first figures of the present state, from which the rate is taken.

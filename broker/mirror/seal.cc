@@ -6,6 +6,8 @@
 #include "lib/kafka/record.h"
 
 namespace millrace::broker::mirror {
+namespace {
+
 // The key has a version and a type. The type is the one that KIP-1279 proposes for this purpose.
 Bytes producer_reset_batch(std::int64_t now_millis) {
     constexpr std::array kKey{std::byte{0}, std::byte{0}, std::byte{0}, std::byte{7}};
@@ -18,6 +20,8 @@ Bytes producer_reset_batch(std::int64_t now_millis) {
     builder.add(record);
     return builder.build();
 }
+
+}  // namespace
 
 CutOver end_of_copy(const log::LeaderEpochs& epochs, std::int64_t log_end,
                     const log::ProducerState& producers, std::int32_t epoch_floor) {

@@ -14,9 +14,6 @@ namespace millrace::broker::mirror {
 CutOver end_of_copy(const log::LeaderEpochs& epochs, std::int64_t log_end,
                     const log::ProducerState& producers, std::int32_t epoch_floor);
 
-// A control batch behind which the log knows no producer.
-Bytes producer_reset_batch(std::int64_t now_millis);
-
 // The markers that abort those transactions, and a control batch that resets the producer state.
 // The result is empty for a log that has them, whatever was written behind them.
 std::vector<Bytes> sealing_batches(const CutOver& copy, std::int64_t log_end,

@@ -30,6 +30,7 @@ struct TierPoint {
     bucket::Stamp committed;
     bool has_manifest = false;
     log::RemoteFigures figures;  // empty unless its segments are whole and fit the log
+    bool has_loss = false;       // segments of the log are missing in the bucket
 };
 
 struct PartitionReport {

@@ -4,6 +4,7 @@
 #include <map>
 #include <string>
 
+#include "broker/api/call/backups.h"
 #include "broker/api/call/services.h"
 #include "broker/tier/head_store.h"
 #include "broker/tier/object_cache.h"
@@ -38,7 +39,7 @@ struct TierContext {
     bool may_tier() const { return services.features.has(kafka::Feature::tier); }
     // A cut may need what no manifest does any more, so the collector of the backup deletes it.
     bool leaves_deletions_to_backup() const {
-        return services.features.has(kafka::Feature::backup);
+        return services.backups != nullptr && services.backups->has_cuts();
     }
 };
 

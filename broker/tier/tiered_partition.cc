@@ -201,9 +201,10 @@ std::optional<TierPoint> TieredPartition::point() const {
     if (!log || !figures() || x_catalog.kept() == nullptr || !x_leader->has_followed_cut(**log)) {
         return std::nullopt;
     }
-    const bool is_usable = x_catalog.head_fits(**log) && head->lost_end == 0;
+    const bool has_loss = head->lost_end > (*log)->log_start_offset();
+    const bool is_usable = x_catalog.head_fits(**log) && !has_loss;
     return TierPoint{head->committed, head->has_manifest,
-                     is_usable ? head->figures : log::RemoteFigures()};
+                     is_usable ? head->figures : log::RemoteFigures(), has_loss};
 }
 
 bool TieredPartition::awaits_bucket(const replica::Partition& partition) const {

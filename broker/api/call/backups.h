@@ -37,6 +37,8 @@ class Backups {
     virtual bool is_closed() const = 0;
     // Whether another cluster with the same id writes to the bucket.
     virtual bool has_conflict() const = 0;
+    // Whether cuts may need objects that tiered storage has no more use for.
+    virtual bool has_cuts() const = 0;
     // On the controller: whether a cut may need the objects of a deleted topic.
     virtual bool may_need_topic(const kafka::Uuid& id) const = 0;
 

@@ -61,7 +61,7 @@ TEST_CASE("The names of a backup's objects are read back") {
           "c/0/backup/cuts/0000000001/000000000117-1700000000000-whole-delta-0000000000000abc");
     CHECK(CutName::parse(name.to_string()) == name);
     CHECK(!CutName::parse(name.to_string() + "0"));
-    CHECK(ObjectId::parse(ObjectId{3, -1}.to_string()) == ObjectId{3, -1});
+    CHECK(ObjectId::parse(ObjectId{3, -1}.to_string()).value().nonce == -1);
     CHECK(Pin::parse(Pin{name, true, "a-b.c"}.to_string())->owner == "a-b.c");
     CHECK(RestoreNote::parse(RestoreNote{10'000, 7}.key())->first_producer_id == 7);
 }

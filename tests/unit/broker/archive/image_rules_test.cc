@@ -223,6 +223,17 @@ TEST_CASE("The records of a lost object are uploaded again") {
     CHECK(model.restore(image).size() == 8);
 }
 
+TEST_CASE("A rewrite stops the cleaner only once it has begun") {
+    Model model;
+    Image image = image_of_epochs(model, 20);
+    model.compact();
+    image.rewrite = due_rewrite(image, model.position(), {0, 1000}).value();
+    REQUIRE(image.rewrite.is_whole_log);
+    CHECK(!next_upload(image, model.position()).stops_cleaner);
+    model.rewrite_once(image, 3);
+    CHECK(next_upload(image, model.position()).stops_cleaner);
+}
+
 constexpr kafka::Uuid kTopic{{std::byte{1}}};
 
 CutDraft draft_of(const Reports& reports, std::int32_t known_epoch) {

@@ -3,6 +3,8 @@
 #include <catch2/catch.hpp>
 
 #include "broker/backup/restore_plan.h"
+#include "broker/metadata/history.h"
+#include "broker/mirror/mirror_record.h"
 #include "lib/kafka/record.h"
 
 namespace endings_test {
@@ -41,7 +43,7 @@ TEST_CASE(
         {{}, std::make_shared<const archive::Topic>(archive::Topic{"t", 1, {}, {image, image}})}};
     const kafka::RestoreOrder order{.brokers = {0}};
     CHECK(copy_orders(order, topics, open).restores.at(0).topics.at(0).commits ==
-          std::vector{kafka::PreparedCommit{1, 4}});
+          std::vector(1, kafka::PreparedCommit(1, 4)));
     const auto report = restore_report(order, {1, 0}, topics, open, {});
     CHECK(report.at(1) == R"(Transactions that were open and are aborted: "half\n"; "undone".)");
     CHECK(report.at(2).contains("whole"));
@@ -70,6 +72,36 @@ TEST_CASE("Open transactions get their markers once") {
     CHECK(ending_markers(producers, 3, {2}, 0).empty());
 }
 
+TEST_CASE("One append spans no more offsets than a segment can") {
+    Bytes batches = batch_of({}, std::nullopt);
+    const std::size_t size = batches.size();
+    for (const std::int64_t offset : {std::int64_t{INT32_MAX}, std::int64_t{3'000'000'000}}) {
+        const Bytes next = batch_of({}, std::nullopt, {.base_offset = kafka::Offset(offset)});
+        batches.insert(batches.end(), next.begin(), next.end());
+    }
+    CHECK(first_append(batches, 1 << 20).size == 2 * size);
+    CHECK(first_append(batches, 1).end_offset == 1);
+}
+
+TEST_CASE("A topic under a new name has producer ids that no cluster gives out") {
+    const Bytes plain = batch_of({}, std::nullopt);
+    CHECK(retire_producers(plain) == plain);
+    const Bytes retired =
+        retire_producers(batch_of({}, std::nullopt, {.producer_id = kafka::ProducerId(0)}));
+    CHECK(log::parse_batch_header(retired).value().producer_id >
+          controller::kPlausibleProducerIdMax);
+    CHECK(log::batch_checksum_ok(retired));
+}
+
+TEST_CASE("The transactions of a promoted mirror are the cluster's own") {
+    const auto topic_in = [](mirror::Phase phase) {
+        const mirror::MirrorRecord record{.link = "l", .phase = phase};
+        return archive::Topic{"t", 1, {{to_bytes("millrace.mirror"), to_bytes(encode(record))}}};
+    };
+    CHECK(is_mirror(topic_in(mirror::Phase::mirroring)));
+    CHECK(!is_mirror(topic_in(mirror::Phase::promoted)));
+}
+
 TEST_CASE("Groups lose their members and nothing else") {
     GroupMembers members;
     const group::GroupValue classic{
@@ -95,7 +127,7 @@ TEST_CASE("Groups lose their members and nothing else") {
             std::get<group::ModernGroupKey>(group::decode_key(*reader.record().key).value())
                 .key.type);
     }
-    CHECK(removed == std::vector{8, 5, 16});
+    CHECK(removed == std::vector({8, 5, 16}));
     REQUIRE(members.replay(batches[0]));
     CHECK(members.dismissals(9).empty());
 }
@@ -111,10 +143,10 @@ TEST_CASE("Restored topics are closed, and spread over the brokers that there ar
                            {nullptr}});
     }
     const auto plans = plan_topics({.epoch_floor = 10'000}, topics, {{7, ""}, {8, ""}});
-    CHECK(plans.at(0).record.partitions.at(0).replicas == std::vector{7, 8});
-    CHECK(plans.at(1).record.partitions.at(0).replicas == std::vector{8, 7});
+    CHECK(plans.at(0).record.partitions.at(0).replicas == std::vector({7, 8}));
+    CHECK(plans.at(1).record.partitions.at(0).replicas == std::vector({8, 7}));
     CHECK(plans[0].configs ==
-          controller::ConfigMap{{"millrace.restore", "10000"}, {"retention.ms", "5"}});
+          controller::ConfigMap({{"millrace.restore", "10000"}, {"retention.ms", "5"}}));
     const kafka::RestoreOrder one{.source_topic_id = topics.begin()->first, .new_name = "again"};
     CHECK(plan_topics(one, topics, {{7, ""}}).at(0).configs.at("retention.ms") == "-1");
 }
