@@ -8,12 +8,14 @@ import struct
 import subprocess
 import sys
 import tempfile
+import time
 
 from harness.zk_servers import SKIPPED
 
 NEW_MOUNTS = 0x20000
 SHUT_DOWN = 0x8004587D  # FS_IOC_SHUTDOWN
 KEEP_NOTHING = struct.pack("I", 2)  # not even what waits for the journal
+LOST_WHILE_STARTING, START_SECONDS_MAX = 0.2, 0.3
 BYTES = 4 << 30  # each takes as much memory as is in it
 
 
@@ -83,3 +85,13 @@ def fail_power(members):
     for member in members:
         member.disk.unmount()
         member.disk.mount()
+
+
+def fail_power_of_brokers(brokers, chance, others=()):
+    """Once, and sometimes again during their recovery. others are further members that lose power with them. chance is a Random."""
+    fail_power([*brokers, *others])
+    if chance.random() < LOST_WHILE_STARTING:
+        for broker in brokers:
+            broker.spawn()
+        time.sleep(chance.random() * START_SECONDS_MAX)
+        fail_power([*brokers, *others])

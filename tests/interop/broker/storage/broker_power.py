@@ -18,7 +18,7 @@ import sys
 import tempfile
 import time
 
-from harness.failing_disks import Disk, fail_power, folder_of_images
+from harness.failing_disks import Disk, fail_power, fail_power_of_brokers, folder_of_images
 from harness.journals import USE_JOURNAL, replay_faults, replays
 from harness.kafka_cluster import PROGRESS_SECONDS, Cluster
 from harness.kafka_servers import Checks, RecordLoad
@@ -27,8 +27,6 @@ from harness.waiting import holds_within
 
 TOPIC = "load"
 RECORDS_BETWEEN_LOSSES = 3000  # at most
-LOST_WHILE_STARTING = 0.2
-START_SECONDS_MAX = 0.3
 DELAY_SECONDS_MAX = 0.05
 SYNCFS = {"x86_64": "306", "aarch64": "267"}  # the number of the system call
 # Segments roll and checkpoints are written all the time, so that a loss of power also hits those.
@@ -115,13 +113,7 @@ def lose_power(cluster, load, chance):
     load.wait_for(chance.randrange(1, RECORDS_BETWEEN_LOSSES), PROGRESS_SECONDS)
     time.sleep(chance.choice([0, chance.random() * DELAY_SECONDS_MAX]))  # right after an acknowledgement, or at any moment
     count = min(chance.choice([1, 2, 3, 3]), len(cluster.brokers))
-    victims = chance.sample(cluster.brokers, count)
-    fail_power(victims)
-    if chance.random() < LOST_WHILE_STARTING:
-        for broker in victims:
-            broker.spawn()
-        time.sleep(chance.random() * START_SECONDS_MAX)
-        fail_power(victims)
+    fail_power_of_brokers(chance.sample(cluster.brokers, count), chance)
     cluster.start()
 
 

@@ -13,7 +13,7 @@ import random
 import sys
 import time
 
-from harness.failing_disks import Disk, fail_power, folder_of_images
+from harness.failing_disks import Disk, fail_power_of_brokers, folder_of_images
 from harness.journals import USE_JOURNAL
 from harness.kafka_cluster import PROGRESS_SECONDS
 from harness.kafka_servers import RecordLoad
@@ -24,7 +24,6 @@ from harness.waiting import eventually
 PARTITIONS = 3
 RECORDS_BETWEEN_LOSSES = 3000  # at most
 DELAY_SECONDS_MAX = 0.02
-LOST_WHILE_STARTING, START_SECONDS_MAX = 0.2, 0.3
 SETTINGS = [*USE_JOURNAL, "millrace.journal.bytes=1048576", "min.insync.replicas=1", "zookeeper.session.timeout.ms=1000",
             "remote.log.manager.task.interval.ms=50", "log.flush.offset.checkpoint.interval.ms=300",
             "log.flush.start.offset.checkpoint.interval.ms=300", "replica.high.watermark.checkpoint.interval.ms=300"]
@@ -52,13 +51,7 @@ def lose_power(site, store, load, chance):
     victims = {*chance.sample(site.brokers, chance.choice([0, 1, len(site.brokers)]))}
     victims.add(eventually(lambda: store.writers(site.brokers), PROGRESS_SECONDS, 0, what="a broker uploads")[0])
     time.sleep(chance.choice([0, chance.random() * DELAY_SECONDS_MAX]))
-    members = [*victims, *[store] * (len(victims) == len(site.brokers))]
-    fail_power(members)
-    if chance.random() < LOST_WHILE_STARTING:
-        for broker in victims:
-            broker.spawn()
-        time.sleep(chance.random() * START_SECONDS_MAX)
-        fail_power(members)
+    fail_power_of_brokers(victims, chance, [store] * (len(victims) == len(site.brokers)))
     site.start()
 
 
