@@ -2,6 +2,7 @@
 import dataclasses
 import operator
 
+import backup_loads
 import everyday_loads
 import link_loads
 import loads
@@ -39,6 +40,8 @@ COORDINATORS = "coordinators, sets on three"
 LINK_CATCHING_UP, LINK_LAG, LINK_PROMOTION, LINK_IDLE = (f"link, {name}" for name in ("catching up", "20 MB/s", "promotion", "idle"))
 TIER_ROWS = tuple(f"tier, {name}" for name in ("uploads and reads", "producing", "new replica", "many segments"))
 TIER_READS, TIER_PRODUCING, TIER_REPLICA, TIER_SEGMENTS = TIER_ROWS
+BACKUP_LOSS, BACKUP_PARTITIONS, BACKUP_RATE, BACKUP_TIERED, BACKUP_IDLE = (
+    f"backup, {name}" for name in ("lost records", "many partitions", "full rate", "tiered topics", "idle"))
 
 JAVA = "Java"  # the other system of a row with only two
 SHARE_OF_DISK = "share of what the disk can write"
@@ -170,9 +173,20 @@ def tier_verdicts(results):
     yield Verdict("a broker's memory with tiering, MiB", peak, AT_MOST, 256, title)
 
 
+def backup_verdicts(results):
+    yield alone(results, "a restore loses the acknowledged records of, s", BACKUP_LOSS, backup_loads.LOSS_SECONDS, AT_MOST, 15)
+    yield alone(results, "the hold of a cut with 10,000 partitions: p99, ms", BACKUP_PARTITIONS, backup_loads.HOLD_MILLIS, AT_MOST, 10)
+    yield alone(results, "ten times the partitions: time of a cut", BACKUP_PARTITIONS, backup_loads.CUT_TO_FEWER, AT_MOST, 12)
+    yield alone(results, "ten times the partitions: time of a restore", BACKUP_PARTITIONS, backup_loads.RESTORE_TO_FEWER, AT_MOST, 12)
+    yield alone(results, "top rate of three brokers with a backup, to none", BACKUP_RATE, backup_loads.RATE_TO_NONE, AT_LEAST, 0.85)
+    yield alone(results, "10 GiB in tiered topics are served after, s", BACKUP_TIERED, backup_loads.SERVING_SECONDS, AT_MOST, 60)
+    yield alone(results, "an idle cluster: writes to the bucket in 50 intervals", BACKUP_IDLE, backup_loads.IDLE_WRITES, AT_MOST, 0)
+
+
 def judge(results):
     """The verdicts as dictionaries: all of --headline, and the others that the run has measured."""
-    measured = [verdict for verdict in (*further_verdicts(results), *tier_verdicts(results)) if verdict.value is not None]
+    others = *further_verdicts(results), *tier_verdicts(results), *backup_verdicts(results)
+    measured = [verdict for verdict in others if verdict.value is not None]
     return [dataclasses.asdict(verdict) for verdict in (*headline_verdicts(results), *measured)]
 
 

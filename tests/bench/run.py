@@ -19,6 +19,7 @@ import tempfile
 import time
 import urllib.request
 
+import backup_loads
 import goals
 import link_loads
 import tier_loads
@@ -290,7 +291,10 @@ class Bench:
         for title, load in ((goals.LINK_CATCHING_UP, link_loads.catching_up), (goals.LINK_LAG, link_loads.steady_lag),
                             (goals.LINK_PROMOTION, link_loads.promotion), (goals.LINK_IDLE, link_loads.idle),
                             (goals.TIER_READS, tier_loads.uploads_and_reads), (goals.TIER_PRODUCING, tier_loads.producing),
-                            (goals.TIER_REPLICA, tier_loads.new_replica), (goals.TIER_SEGMENTS, tier_loads.many_segments)):
+                            (goals.TIER_REPLICA, tier_loads.new_replica), (goals.TIER_SEGMENTS, tier_loads.many_segments),
+                            (goals.BACKUP_LOSS, backup_loads.lost_records), (goals.BACKUP_PARTITIONS, backup_loads.many_partitions),
+                            (goals.BACKUP_RATE, backup_loads.full_rate), (goals.BACKUP_TIERED, backup_loads.tiered_topics),
+                            (goals.BACKUP_IDLE, backup_loads.idle)):
             self.alone(title, functools.partial(load, self.arguments))
         self.alone("ns of an ACL decision", self.acl_decisions)
         self.alone("operator idle", lambda: self.run_idle(lambda: (self.operator(), [])))

@@ -3,7 +3,7 @@ import collections
 
 from harness.aged_clients import (ITERATIONS, SCRAM_SHA_512, ClassicMember, ConsumerMember, Producer, TransactionalProducer, Worker,
                                   salted)
-from harness.aged_ledger import ABORTED, OPEN, Ledger, split
+from harness.aged_ledger import ABORTED, Ledger, split
 from harness.aged_router import ANY, CONTROLLER, NotYet, Router, connect
 from harness.kafka_messages import errors_of, values_of
 
@@ -79,13 +79,15 @@ class AgedCluster:
         """Starts the clients that never restart. As in Kafka, that aborts the open transactions of their predecessors."""
         router, ledger = self.router, self.ledger
         self.producer = Producer(router, ledger)
-        self.payers = [TransactionalProducer(router, ledger, f"payer-{protocol}", protocol) for protocol in (1, 2)[:1 + ledger.features]]
-        for record in sum(ledger.records.values(), []):
-            if record["outcome"] == OPEN:
-                record["outcome"] = ABORTED
+        self.start_payers()
         self.members = [ClassicMember(router, ledger, "invoicing", "events")]
         if ledger.features:
             self.members += [ConsumerMember(router, ledger, "shipping", "events"), self.new_worker(router, "workers")]
+
+    def start_payers(self):
+        router, ledger = self.router, self.ledger
+        self.payers = [TransactionalProducer(router, ledger, f"payer-{protocol}", protocol) for protocol in (1, 2)[:1 + ledger.features]]
+        ledger.abort_open()
 
     def new_worker(self, router, group):
         self.alter(GROUP, group, {"share.auto.offset.reset": "earliest"})

@@ -65,6 +65,11 @@ class Ledger:
     def first_open(self, place):
         return min((record["offset"] for record in self.records[place] if record["outcome"] == OPEN), default=None)
 
+    def abort_open(self):
+        for record in sum(self.records.values(), []):
+            if record["outcome"] == OPEN:
+                record["outcome"] = ABORTED
+
     def visible(self, place):
         """The records that a consumer with read_committed gets if nothing is compacted."""
         limit = self.first_open(place)

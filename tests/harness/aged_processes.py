@@ -26,15 +26,18 @@ SETTINGS = ["zookeeper.session.timeout.ms=4000", "zookeeper.connection.timeout.m
 
 
 class Processes(Cluster):
-    """The nodes of an AgedCluster. Each broker also has a listener for SCRAM, and the coordinator has its AdminServer."""
+    """The nodes of an AgedCluster. Each broker also has a listener for SCRAM, and the coordinator has its AdminServer. The first
+    brokers listen on the given ports."""
 
-    def __init__(self, binaries, folder, settings=(), zookeeper=None):
+    def __init__(self, binaries, folder, settings=(), zookeeper=None, count=3, ports=()):
         binaries, folder = pathlib.Path(binaries).resolve(), pathlib.Path(folder)
         self.admin_port = free_port()
         zookeeper = zookeeper or Server([binaries / "millrace-coordinator"], folder / "coordinator", folder / "coordinator/data", [
             "tickTime=500", "preAllocSize=64", "admin.enableServer=true", "admin.serverAddress=127.0.0.1",
             f"admin.serverPort={self.admin_port}", "admin.rateLimiterIntervalInMS=0"])
-        super().__init__(binaries, folder, [*SETTINGS, *settings], zookeeper=zookeeper)
+        super().__init__(binaries, folder, [*SETTINGS, *settings], zookeeper=zookeeper, count=count)
+        for broker, port in zip(self.brokers, ports, strict=False):
+            broker.port = port
         scram = [f"127.0.0.1:{free_port()}" for _ in self.brokers]
         self.scram = ",".join(scram)
         for broker, address in zip(self.brokers, scram, strict=True):

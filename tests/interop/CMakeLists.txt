@@ -254,6 +254,11 @@ millrace_interop_test(tier_aged 900 FOREIGN LONG ${BIN})
 millrace_interop_test(tier_power 900 LONG ${BIN} $<TARGET_FILE:rdkafka_load>)
 set_property(TEST interop/tier_power APPEND PROPERTY LABELS power)
 
+# Backups and restores.
+millrace_interop_test(backup_basics 120 ${BIN})
+millrace_interop_test(backup_faults 900 LONG ${BIN})
+millrace_interop_test(backup_aged 1200 FOREIGN LONG ${BIN})
+
 millrace_interop_test(operator_start 120 ${OPERATOR})
 millrace_interop_test(operator_local 300 ${OPERATOR})
 millrace_interop_test(operator_privacy 120 ${BIN})
