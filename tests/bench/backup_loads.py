@@ -19,8 +19,7 @@ from tier_loads import DELAY_SECONDS, GIB, MESSAGES, MIB, STEADY_BYTES_PER_SECON
 ENABLED = (*WITH_SECRET, "millrace.backup.enable=true")
 FULL_RATE_BYTES_MAX = 4 * GIB  # The bucket of that row is in memory.
 KEPT_UP_SECONDS = 4  # the highest age of the last cut with an interval of 1 s
-HOLD_P99 = re.compile(r'^millrace_backup_hold_seconds\{quantile="0.99"\} (\S+)', re.MULTILINE)
-HOLD_COUNT = re.compile(r"^millrace_backup_hold_seconds_count (\S+)", re.MULTILINE)
+HOLD = "millrace_backup_hold_seconds"
 
 # The names of the figures that goals.py reads.
 LOSS_SECONDS = "the longer of the two, s"
@@ -34,6 +33,12 @@ IDLE_WRITES = "writes and deletions"
 
 def every(millis):
     return (*ENABLED, f"millrace.backup.interval.ms={millis}")
+
+
+def figure(page, metric):
+    if not (found := re.search(rf"^{re.escape(metric)} (\S+)", page, re.MULTILINE)):
+        raise RuntimeError(f"a broker has no metric {metric}")
+    return float(found[1])
 
 
 class Store:
@@ -140,8 +145,8 @@ def cuts_and_restore(options, partitions, seconds):
         bed.backups.await_cut()
         bed.destroy()
         restore = BackedUp(stack, options, 3, [*store.settings, *EXPECTS_RESTORE]).restore_seconds(topics)
-    return {"hold, p99 ms": max(float(HOLD_P99.search(page)[1]) for page in pages) * 1000,
-            "holds": min(float(HOLD_COUNT.search(page)[1]) for page in pages), "cut, ms": statistics.median(millis.values()),
+    return {"hold, p99 ms": max(figure(page, HOLD + '{quantile="0.99"}') for page in pages) * 1000,
+            "holds": min(figure(page, HOLD + "_count") for page in pages), "cut, ms": statistics.median(millis.values()),
             "restore, s": restore, STOLEN: stolen}
 
 

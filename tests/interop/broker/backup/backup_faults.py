@@ -50,13 +50,17 @@ def assert_restored(target, ledger, *places):
         target.assert_whole(place)
 
 
+def alter_defaults(site, *words):
+    site.cluster.tool("kafka-configs.sh", "--alter", "--entity-type", "brokers", "--entity-default", *words).check_returncode()
+
+
 def named_cut(text):
     """The number of the newest whole cut, or -1 if the text names none."""
     return int(found[1]) if (found := re.search(r"The newest cut that is whole is cut (\d+)", text)) else -1
 
 
 def shorten_file(file):
-    file.write_bytes(file.read_bytes()[:-10])
+    file.write_bytes(file.read_bytes()[:file.stat().st_size // 2])
 
 
 SPOILERS = {"missing": pathlib.Path.unlink, "short": shorten_file, "altered": lambda file: flip(file, file.stat().st_size // 2)}
@@ -69,7 +73,7 @@ def bad_objects(rig):
     place, source = site.create("events"), site.cluster_id()
     write(site, place, "early", 4)
     early, ledger, before = backups.await_cut(), copy.deepcopy(site.ledger), store.objects()
-    site.configure("events", {"retention.ms": "-1"})
+    alter_defaults(site, "--add-config", "message.max.bytes=2000000")
     backups.await_cut()
     write(site, place, "late")
     last = backups.await_cut()
@@ -85,7 +89,7 @@ def bad_objects(rig):
             for key in keys:
                 spoil(store.folder / key)
             found = backups.run("verify", source=source)
-            for what, text in ("verify", " ".join(found["faults"] + found["notes"])), ("a restore", backups.refusal("restore")):
+            for what, text in ("verify", ". ".join(found["faults"] + found["notes"])), ("a restore", backups.refusal("restore")):
                 whole = named_cut(text)
                 rig.checks.check(f"{how} {kind}: {what} names the object and a whole cut: {text}",
                                  any(key in text for key in keys) and early["number"] <= whole < last["number"])
@@ -244,12 +248,13 @@ def offline_partition(rig):
     rig.checks.equal("when the broker is back, no partition is missed", backups.describe()["missed"], [])
 
 
-def cloned_disks(rig):
+def conflict(rig, settings):
     store = Directory(rig.folder / "bucket")
     site, backups = backed_up(rig, store)
-    place = site.create("events", settings=TIERED)
-    write(site, place, "shared", 10)
-    site.await_remote(place)
+    place, tiered = site.create("events", settings=settings), site.create("tiered", settings=TIERED)
+    for each in place, tiered:
+        write(site, each, "shared", 10)
+    site.await_remote(tiered)
     backups.await_cut()
     site.stop()
     site.coordinator.stop()
@@ -258,31 +263,45 @@ def cloned_disks(rig):
         shutil.copytree(site.folder / folder, clone.folder / folder)
     clone.ledger = copy.deepcopy(site.ledger)
     write(site.start(), place, "original", 4)
-    site.await_remote(place)
+    if settings == TIERED:
+        site.await_remote(place)
     backups.await_cut()
     site.stop()
 
     objects, of_clone = store.objects(), Backups(clone.start().router)
     problem = of_clone.wait(lambda found: found["has_conflict"] and found["problem"], "the clone finds the conflict")
     write(clone, place, "cloned", 6)
-    clone.trim(place, start := 20)
-    clone.ledger.starts[place] = start
+    write(clone, tiered, "cloned", 6)
+    clone.trim(tiered, start := 20)
+    clone.ledger.starts[tiered] = start
     rig.checks.check(f"the clone serves clients, and neither writes nor deletes an object: {problem}",
                      not holds_within(lambda: store.objects() != objects, QUIET_SECONDS + WINDOW_SECONDS, 0.2),
                      set(store.objects()) ^ set(objects))
     target, of_target = restore_target(rig, store)
     of_target.restore()
-    assert_restored(target, site.ledger, place)
+    assert_restored(target, site.ledger, place, tiered)
     rig.passed("the backup is that of the original")
 
     of_clone.run("resume")
     of_clone.await_cut()
+    for each in (place, tiered) if settings == TIERED else (tiered,):
+        clone.await_remote(each)
+        clone.assert_whole(each)
     second, of_second = restore_target(rig, store)
     of_second.restore(source=clone.cluster_id())
-    assert_restored(second, clone.ledger, place)
+    assert_restored(second, clone.ledger, place, tiered)
     target.restart()
-    target.assert_whole(place)
+    assert_restored(target, site.ledger, place, tiered)
     rig.passed("after resume it is that of the clone, and the cluster that was restored before keeps its records")
+
+
+def cloned_disks(rig):
+    conflict(rig, SMALL_SEGMENTS)
+
+
+def cloned_tiered(rig):
+    """Both copies write the same offsets of a tiered topic, with the same leader epoch."""
+    conflict(rig, TIERED)
 
 
 def purge(rig):
@@ -357,10 +376,6 @@ def secrets(rig):
     rig.checks.equal("no secret is logged", [text for text in hidden[:6] if text in logs], [])
 
 
-def hold(site, *words):
-    site.cluster.tool("kafka-configs.sh", "--alter", "--entity-type", "brokers", "--entity-default", *words).check_returncode()
-
-
 def collector(rig):
     def passes(holds, seconds):
         """Further cuts are taken meanwhile."""
@@ -368,7 +383,7 @@ def collector(rig):
 
     store = Directory(rig.folder / "bucket")
     site, backups = backed_up(rig, store, 1, SHORT_WINDOW)
-    hold(site, "--add-config", "millrace.retention.hold=true")
+    alter_defaults(site, "--add-config", "millrace.retention.hold=true")
     ticks, source = site.create("ticks"), site.cluster_id()
     places = {name: site.create(name, settings=settings) for name, settings in (
         ("deleted", SMALL_SEGMENTS), ("tiered", TIERED), ("trimmed", TIERED), ("living", TIERED))}
@@ -384,7 +399,7 @@ def collector(rig):
     rig.checks.check("under millrace.retention.hold nothing is collected",
                      not passes(lambda: objects - set(store.objects()), WINDOW_SECONDS + QUIET_SECONDS), objects - set(store.objects()))
     rig.checks.equal("and the first cut is whole", backups.run("verify", cut=first["number"])["faults"], [])
-    hold(site, "--delete-config", "millrace.retention.hold")
+    alter_defaults(site, "--delete-config", "millrace.retention.hold")
     for name in "deleted", "tiered":
         rig.checks.check(f"without it, the records of the topic '{name}' leave the bucket",
                          passes(lambda name=name: not holding(store, name * 2), 60), holding(store, name * 2))
@@ -485,8 +500,8 @@ def tiered_bytes(rig):
                      holding(store, "tieredtiered"), segments)
 
 
-PARTS = [bad_objects, bad_cuts_and_segments, refusals, outage, offline_partition, cloned_disks, purge, secrets, collector, pins,
-         confirmation, tiered_bytes]
+PARTS = [bad_objects, bad_cuts_and_segments, refusals, outage, offline_partition, cloned_disks, cloned_tiered, purge, secrets, collector,
+         pins, confirmation, tiered_bytes]
 
 if __name__ == "__main__":
     sys.exit(run_parts("backup_faults", PARTS, sys.argv[1], sys.argv[2:]))
