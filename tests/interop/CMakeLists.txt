@@ -257,6 +257,7 @@ set_property(TEST interop/tier_power APPEND PROPERTY LABELS power)
 # Backups and restores.
 millrace_interop_test(backup_basics 120 ${BIN})
 millrace_interop_test(backup_faults 900 LONG ${BIN})
+millrace_interop_test(backup_aftermath 300 LONG ${BIN})
 millrace_interop_test(backup_aged 1200 FOREIGN LONG ${BIN})
 
 millrace_interop_test(operator_start 120 ${OPERATOR})

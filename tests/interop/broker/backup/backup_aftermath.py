@@ -1,0 +1,116 @@
+#!/usr/bin/env python3
+"""What a restore or a purge leaves behind, and what the backup makes of damage among tiered segments.
+
+Usage: backup_aftermath.py BIN [PART...]
+"""
+import concurrent.futures
+import sys
+
+from harness.aged_processes import flip
+from harness.aged_router import Router
+from harness.backup_site import BACKUP, Backups, backed_up, restore_target
+from harness.tiered_site import KEYS, TIERED, Directory, remote_segments, run_parts, wait
+
+
+def with_tiered_topic(rig):
+    """A running cluster, its Backups, its bucket and the topic's partition."""
+    store = Directory(rig.folder / "bucket")
+    site, backups = backed_up(rig, store)
+    place = site.create("events", settings=TIERED)
+    site.fill(place, 5)
+    site.await_remote(place)
+    backups.await_cut()
+    return site, backups, store, place
+
+
+def living_producer(rig):
+    """The producer's first batch in the new topic has the sequence numbers of its first one in the old topic."""
+    site, backups = backed_up(rig, Directory(rig.folder / "bucket"))
+    place, producer = site.create("orders"), site.producer()
+    producer.send(place, KEYS)
+    backups.await_cut()
+    backups.restore(topic="orders", new_name="orders-again")
+    rig.checks.equal("the restored topic ends where the original does", site.offset("orders-again-0"), len(KEYS))
+    producer.send("orders-again-0", KEYS)
+    rig.checks.equal("a producer of the original is not taken for a duplicate", len(site.records("orders-again-0")), 2 * len(KEYS))
+
+
+def third_generation(rig):
+    site, _, store, place = with_tiered_topic(rig)
+    first = site.cluster_id()
+    site.kill()
+    middle, backups = restore_target(rig, store, 1, BACKUP)
+    backups.restore()
+    backups.await_cut()
+    second = middle.cluster_id()
+    middle.kill()
+    last, backups = restore_target(rig, store)
+    report = " ".join(backups.restore(source=second)["report"])
+    backups.run("unpin", source=first, owner=second)
+    rig.checks.equal("a cluster pins every origin of its segments", [pin["owner"] for pin in backups.listing(first)["pins"]],
+                     [last.cluster_id()])
+    rig.checks.check("and its report names them", first in report and second in report, report)
+    last.ledger = site.ledger
+    last.assert_whole(place)
+
+
+def without_own_backup(rig):
+    site, _, store, _ = with_tiered_topic(rig)
+    site.kill()
+    target, backups = restore_target(rig, store)
+    backups.restore()
+    backups.confirm()
+    place = target.create("new", settings=TIERED)
+    target.fill(place, 3)
+    target.await_remote(place)
+    prefix = target.prefix(place)
+    target.delete("new")
+    wait(lambda: not store.objects(prefix), "the objects of the deleted topic go")
+    rig.passed("a restored cluster without a backup deletes its own objects")
+
+
+def downloaded_segment(rig):
+    site, backups, store, place = with_tiered_topic(rig)
+    file = store.folder / remote_segments(store, site.prefix(place))[1][1]
+    flip(file, 100)
+    text = backups.refusal("restore", topic="events", new_name="again")
+    rig.checks.check("an altered segment that has to be downloaded is found first", file.name in text and "again" not in site.topics(),
+                     text)
+
+
+def lost_segment(rig):
+    """The leader lists its objects after a restart."""
+    site, backups, store, place = with_tiered_topic(rig)
+    (store.folder / remote_segments(store, site.prefix(place))[1][1]).unlink()
+    site.restart()
+    missed = backups.wait(lambda found: [cause for cause in found["missed"] if "left the disk" in cause], "the cuts are partial")
+    rig.checks.check("a cut does not count on a tiered segment that is lost", place in missed[0], missed)
+    site.trim(place, remote_segments(store, site.prefix(place))[1][0])
+    backups.await_cut()
+    rig.checks.equal("the cuts are whole again when its records are given up", backups.run("verify")["faults"], [])
+
+
+def two_purges(rig):
+    store = Directory(rig.folder / "bucket")
+    site, backups = backed_up(rig, store)
+    topics = ["first", "second"]
+    places = [site.create(topic) for topic in topics]
+    for _ in range(10):
+        for topic, place in zip(topics, places):
+            site.write(place, f"secret of the {topic}")
+        backups.await_cut()
+    for topic in topics:
+        site.delete(topic)
+    backups.await_cut()
+    with concurrent.futures.ThreadPoolExecutor() as threads:
+        list(threads.map(lambda topic: Backups(Router(site.addresses)).run("purge", topic=topic), topics))
+    rig.checks.equal("two purges at once erase both topics",
+                     [key for key in store.objects() if b"secret of the" in (store.folder / key).read_bytes()], [])
+    text = backups.refusal("purge", topic="AAAAAAAAAAAAAAAAAAAAAQ")
+    rig.checks.check("an id that no cut knows is refused", "knows no deleted topic" in text, text)
+
+
+PARTS = [living_producer, third_generation, without_own_backup, downloaded_segment, lost_segment, two_purges]
+
+if __name__ == "__main__":
+    sys.exit(run_parts("backup_aftermath", PARTS, sys.argv[1], sys.argv[2:]))

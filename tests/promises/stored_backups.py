@@ -1,0 +1,90 @@
+#!/usr/bin/env python3
+"""A backup that an earlier release has written can be restored, and its cluster goes on with it.
+
+Usage: stored_backups.py BIN_DIRECTORY [--record NUMBER]. An archive backups/NUMBER.tar.xz has a bucket, the directories of a stopped
+cluster that was restored from another one in it, and what clients read from that cluster.
+"""
+import json
+import pathlib
+import shutil
+import sys
+import tarfile
+
+from harness.aged_clients import ITERATIONS, SCRAM_SHA_512, salted
+from harness.aged_router import CONTROLLER
+from harness.backup_site import BACKUP, Backups, backed_up, restore_target
+from harness.tiered_site import TIERED, Directory, run_parts
+
+HERE = pathlib.Path(__file__).parent
+FOR_A_CENTURY = f"millrace.backup.retention.ms={100 * 365 * 86_400_000}"
+KEPT = {"retention.ms": "-1"}
+
+
+def read_all(site):
+    users = site.router.call(CONTROLLER, "DescribeUserScramCredentials", users=None)["results"]
+    return json.loads(json.dumps({"records": {place: site.records(place) for place in ("tiered-0", "plain-0")},
+                                  "settings": site.settings("tiered", 1), "users": [user["user"] for user in users]}))
+
+
+def record(rig, number):
+    store = Directory(rig.folder / "bucket")
+    origin, backups = backed_up(rig, store)
+    tiered, plain = origin.create("tiered", settings=TIERED | KEPT), origin.create("plain", settings=KEPT)
+    origin.fill(tiered, 3)
+    origin.await_remote(tiered)
+    payer = origin.producer("payer")
+    for commit in True, False:
+        payer.send(plain, ["ended"])
+        payer.end(commit)
+    origin.router.call(CONTROLLER, "AlterUserScramCredentials", upsertions=[dict(
+        name="reader", mechanism=SCRAM_SHA_512, iterations=ITERATIONS, salt=b"s", salted_password=salted("pass", b"s"))])
+    backups.await_cut()
+    origin.kill()
+    site, backups = restore_target(rig, store, 1, BACKUP)
+    backups.restore()
+    backups.confirm()
+    for place in site.create("deleted", settings=KEPT), plain:
+        site.write(place, "after the restore")
+    site.delete("deleted")
+    backups.await_cut()
+    (rig.folder / "expected.json").write_text(json.dumps({"cluster": site.cluster_id(), "content": read_all(site)}, indent=1))
+    site.stop()
+    site.coordinator.stop()
+
+    def without_owner(member):
+        member.uid, member.gid, member.uname, member.gname = 0, 0, "", ""
+        return member
+
+    with tarfile.open(HERE / f"backups/{number}.tar.xz", "w:xz") as archive:
+        for name, path in (("expected.json", rig.folder / "expected.json"), ("bucket", store.folder), ("broker", site.brokers[0].data),
+                           ("coordinator", site.coordinator.data)):
+            archive.add(path, name, filter=without_owner)
+
+
+def check(rig, archive):
+    root = rig.folder / archive.name
+    shutil.unpack_archive(archive, root)
+    store, expected = Directory(root / "bucket"), json.loads((root / "expected.json").read_text())
+    target, backups = restore_target(rig, store)
+    backups.restore(source=expected["cluster"])
+    rig.checks.equal(f"{archive.name}: the backup is restored", read_all(target), expected["content"])
+    target.kill()
+    site = rig.new_site(store.properties(), 1, [*BACKUP, FOR_A_CENTURY])
+    for name, server in ("broker", site.brokers[0]), ("coordinator", site.coordinator):
+        shutil.copytree(root / name, server.data, dirs_exist_ok=True)
+    backups = Backups(site.start().router)
+    rig.checks.equal(f"{archive.name}: its cluster opens", read_all(site), expected["content"])
+    backups.await_cut()
+    backups.restore(topic="deleted", new_name="again")
+    rig.checks.equal(f"{archive.name}: and goes on from its cuts", site.values("again-0"), ["after the restore"])
+
+
+def stored_backups(rig):
+    if sys.argv[2:3] == ["--record"]:
+        record(rig, int(sys.argv[3]))
+    for archive in sorted(HERE.glob("backups/*.tar.xz")):
+        check(rig, archive)
+
+
+if __name__ == "__main__":
+    sys.exit(run_parts("stored_backups", [stored_backups], sys.argv[1], []))
