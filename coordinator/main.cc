@@ -6,8 +6,10 @@
 #include <optional>
 
 #include "coordinator/admin/admin.h"
+#include "coordinator/admin/bucket_pages.h"
 #include "coordinator/admin/four_letter.h"
 #include "coordinator/admin/monitor.h"
+#include "coordinator/backup/bucket_backup.h"
 #include "coordinator/server/exposure.h"
 #include "coordinator/server/node.h"
 #include "coordinator/settings/config.h"
@@ -142,7 +144,8 @@ Result<Config> load_config(runtime::FileSystem& files, const Arguments& argument
 // long recovery is seen to be alive.
 class Surface {
  public:
-    explicit Surface(server::Node& node) : x_metrics(std::string(kBinary)), x_node(node) {}
+    Surface(server::Node& node, const backup::BucketBackup& bucket)
+        : x_metrics(std::string(kBinary)), x_node(node), x_bucket(bucket) {}
 
     Status open(runtime::FileSystem& files) {
         const server::ServerOptions& options = x_node.options();
@@ -151,6 +154,7 @@ class Surface {
             x_admin = make(tls::make_admin_tls(
                 files, {secure.context, secure.allows_plaintext, secure.reloads}));
             server::add_admin_routes(x_node, *x_admin);
+            server::add_bucket_routes(x_node, x_bucket, *x_admin);
             const Status opened = x_admin->start(*options.admin);
             if (opened) {
                 log_info("admin", "listening on {}", x_admin->local().to_string());
@@ -186,7 +190,10 @@ class Surface {
         }
     }
     // Once the node has started: before, it has no figures.
-    void register_metrics() { server::register_metrics(x_node, x_metrics); }
+    void register_metrics() {
+        server::register_metrics(x_node, x_metrics);
+        server::register_bucket_metrics(x_node, x_bucket, x_metrics);
+    }
 
  private:
     std::unique_ptr<runtime::AdminHttp> make(runtime::AdminTls tls) {
@@ -199,6 +206,7 @@ class Surface {
 
     runtime::Metrics x_metrics;
     server::Node& x_node;
+    const backup::BucketBackup& x_bucket;
     std::unique_ptr<runtime::AdminHttp> x_admin;
     std::unique_ptr<runtime::AdminHttp> x_prometheus;
 };
@@ -212,7 +220,11 @@ int serve(runtime::PosixRuntime& posix, runtime::WaitingFileSystem& files,
                                     error.message);
                           posix.stop(exit_code_of(error));
                       });
-    Surface surface(node);
+    backup::BucketBackup bucket(node);
+    if (const Status usable = bucket.open(system); !usable) {
+        return runtime::log_failed_start("backup", usable.error(), exit_config);
+    }
+    Surface surface(node, bucket);
     const Status opened = surface.open(posix.get().files);
     if (!opened) {
         return runtime::log_failed_start("server", opened.error(), exit_start);
@@ -222,6 +234,7 @@ int serve(runtime::PosixRuntime& posix, runtime::WaitingFileSystem& files,
     if (!started) {
         return runtime::log_failed_start("server", started.error(), exit_code_of(started.error()));
     }
+    bucket.start();
     surface.register_metrics();
     runtime::notify_ready();
     posix.on_terminate([&node, &posix, &files] {

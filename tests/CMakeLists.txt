@@ -47,7 +47,7 @@ millrace_unit_test(coordinator_tree FOLDERS coordinator/tree)
 millrace_unit_test(coordinator_storage FOLDERS coordinator/storage LINK tests_support ZLIB::ZLIB)
 millrace_unit_test(coordinator_zab FOLDERS coordinator/zab LINK tests_support)
 millrace_unit_test(coordinator_server FOLDERS coordinator/database coordinator/clients coordinator/quorum coordinator/server coordinator/admin coordinator/settings
-  LINK tests_support)
+  coordinator/backup LINK tests_support)
 
 millrace_unit_test(broker_journal FOLDERS broker/journal)
 millrace_unit_test(broker_log FOLDERS broker/log LINK tests_support)

@@ -7,6 +7,7 @@
 #include "coordinator/storage/backup.h"
 #include "coordinator/storage/epochs.h"
 #include "coordinator/storage/history_files.h"
+#include "coordinator/tree/backup_id.h"
 #include "lib/base/check.h"
 #include "lib/base/log.h"
 
@@ -442,6 +443,7 @@ void Database::install(storage::ReceivedSnapshot snapshot, std::function<void()>
 void Database::restore(std::unique_ptr<tree::NodeTree> backup, std::int64_t zxid,
                        std::function<void()> then) {
     backup->raise_zxid(zxid);
+    tree::keep_backup_id(*x_nodes, *backup);
     if (x_options.ensemble) {
         backup->set_config(x_views.committed->to_string(), x_views.committed->version());
     }

@@ -115,6 +115,8 @@ class Database {
     // stays in history().
     void read_section(const zab::LogSection& section, SectionRead then);
 
+    // This server has never had a transaction, nor the history of a leader.
+    bool is_blank() const { return x_history.last() == 0 && x_epochs.current == 0; }
     // No further transaction may come before the disk has caught up.
     bool full() const { return x_log->full(); }
     // Not kept beyond a turn: truncate() and install() put another tree in its place.

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "coordinator/database/bucket_options.h"
 #include "coordinator/database/security_options.h"
 #include "coordinator/storage/file_names.h"
 #include "coordinator/tree/access.h"
@@ -126,6 +127,7 @@ struct ServerOptions {
     Duration admin_interval =
         300s;  // between two restores; a thousandth of it between two snapshots
     std::optional<runtime::Endpoint> metrics;
+    BucketOptions bucket;
 
     std::optional<EnsembleOptions> ensemble;  // none: a standalone server
     std::uint8_t server_id = 0;               // marks the ids of sessions

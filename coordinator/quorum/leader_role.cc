@@ -19,15 +19,18 @@ tree::SessionOwner owner_of(zab::LearnerId learner) {
 
 }  // namespace
 
-LeaderRole::LeaderRole(const RoleContext& context, std::unique_ptr<tree::NodeTree> backup)
+LeaderRole::LeaderRole(const RoleContext& context, std::unique_ptr<tree::NodeTree> backup,
+                       Origin* origin)
     : x_context(context),
       x_backup(std::move(backup)),
+      x_origin(origin),
       x_leader({.me = context.ensemble.me,
                 .tick = context.options.tick,
                 .init_limit = context.ensemble.init_limit,
                 .sync_limit = context.ensemble.sync_limit,
                 .reconfig = context.options.reconfig_enabled,
-                .backup = x_backup ? std::optional(x_backup->last_zxid()) : std::nullopt},
+                .backup = x_backup ? std::optional(x_backup->last_zxid()) : std::nullopt,
+                .is_new = origin != nullptr},
                context.database.views(), context.database.epochs(), context.database.history(),
                context.runtime.loop.now()),
       x_port(x_context, *this),
@@ -80,6 +83,11 @@ void LeaderRole::listen() {
     // What this server had logged when it was elected is durable.
     perform(x_leader.synced(x_context.database.history().last()));
     perform(x_leader.tick(x_context.runtime.loop.now()));
+    if (x_origin != nullptr) {
+        x_origin->read(x_life.guard([this](std::int64_t zxid) {
+            perform(x_leader.offer(zxid, x_context.runtime.loop.now()));
+        }));
+    }
 }
 
 void LeaderRole::connected(zab::LearnerId learner) {
@@ -224,6 +232,9 @@ void LeaderRole::commit() {
 }
 
 void LeaderRole::restore(std::int64_t zxid) {
+    if (x_origin != nullptr) {
+        x_backup = x_origin->take();
+    }
     x_context.database.restore(std::move(x_backup), zxid, x_life.guard([this] {
         perform(x_leader.restored(x_context.runtime.loop.now()));
     }));

@@ -13,6 +13,7 @@
 
 #include "coordinator/quorum/leader_server.h"
 #include "coordinator/quorum/learner_port.h"
+#include "coordinator/quorum/origin.h"
 #include "coordinator/quorum/role.h"
 #include "coordinator/zab/keeper_agreement.h"
 #include "coordinator/zab/leader.h"
@@ -23,13 +24,17 @@ namespace millrace::coordinator::server {
 class LeaderRole final : public Role, private LearnerPort::Owner {
  public:
     // backup: takes the place of what the ensemble has; null for none.
+    // origin: has the state that a new ensemble begins with; null for any other ensemble.
     explicit LeaderRole(const RoleContext& context,
-                        std::unique_ptr<tree::NodeTree> backup = nullptr);
+                        std::unique_ptr<tree::NodeTree> backup = nullptr, Origin* origin = nullptr);
     ~LeaderRole() override;
 
     std::string_view mode() const override { return "leader"; }
     const tree::Sessions* sessions() const override;
     bool broadcasts() const override { return x_server != nullptr; }
+    LeaderServer* leader_server() override {
+        return x_is_over || x_hands_over ? nullptr : x_server.get();
+    }
     LeaderFigures leader_figures() const override;
     std::vector<SyncedObserver> observers() const override { return x_port.observers(); }
     void new_views() override;
@@ -73,6 +78,7 @@ class LeaderRole final : public Role, private LearnerPort::Owner {
 
     RoleContext x_context;
     std::unique_ptr<tree::NodeTree> x_backup;  // until a quorum has accepted the epoch
+    Origin* x_origin;
     zab::Leader x_leader;
     LearnerPort x_port;
     zab::KeeperAgreement x_keeper;

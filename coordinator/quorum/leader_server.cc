@@ -138,6 +138,13 @@ bool LeaderServer::write(const ClientRequest& request, tree::SessionOwner from) 
     return true;
 }
 
+void LeaderServer::write_as_server(const tree::WriteOp& op) {
+    if (!x_stopping && !full()) {
+        const tree::Identities super{{.scheme = "super", .id = ""}};
+        propose(x_prepare.write(next(0, 0, &super), op));
+    }
+}
+
 tree::Prepared LeaderServer::reconfigure(const tree::Asking& asking,
                                          const zk::ReconfigRequest& request) {
     if (!x_options.reconfig_enabled) {

@@ -63,6 +63,9 @@ class LeaderServer final : public RequestProcessor {
     // A client has brought the session to this server. False when it has ended.
     bool take_up(std::int64_t session, std::int32_t timeout_ms, tree::SessionOwner owner);
 
+    // Orders a write that no client has asked for. No ACL can refuse it, but it is dropped while the log is full.
+    void write_as_server(const tree::WriteOp& op);
+
     // After the clients have heard of it.
     void applied(const tree::Txn& txn);
 

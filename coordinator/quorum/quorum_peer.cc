@@ -44,7 +44,8 @@ QuorumPeer::~QuorumPeer() {
     x_database.on_new_views({});
 }
 
-void QuorumPeer::start() {
+void QuorumPeer::start(Origin* origin) {
+    x_origin = origin;
     x_election.start();
     choose_leader(std::nullopt);
 }
@@ -89,7 +90,7 @@ void QuorumPeer::drain(std::function<void(bool has_withdrawn)> then) {
 void QuorumPeer::plan_reads() {
     x_runtime.loop.run_after(
         std::max(kReadsAfterMin, x_options.tick), x_life.guard([this, since = x_looks_since] {
-            if (x_stopping || x_role || since != x_looks_since) {
+            if (x_stopping || x_role || since != x_looks_since || needs_origin()) {
                 return;
             }
             log_warning("quorum", "there is no leader; read-only clients are served");
@@ -143,6 +144,9 @@ void QuorumPeer::elected() {
             [this](std::int64_t epoch) {
                 x_election.synced(epoch);
                 x_backoff.reset();
+                if (x_origin != nullptr) {
+                    x_origin->forget();
+                }
                 restored(x_database.nodes().last_zxid());
             },
         .failed = x_events.failed,
@@ -155,7 +159,8 @@ void QuorumPeer::elected() {
                 }));
             }};
     if (x_election.state() == ServerState::leading) {
-        x_role = std::make_unique<LeaderRole>(context, std::move(x_backup));
+        x_role = std::make_unique<LeaderRole>(context, std::move(x_backup),
+                                              needs_origin() ? x_origin : nullptr);
     } else {
         x_role = std::make_unique<LearnerRole>(context, x_election.vote().leader,
                                                x_election.state() == ServerState::observing

@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "coordinator/quorum/election_port.h"
+#include "coordinator/quorum/origin.h"
 #include "coordinator/quorum/read_only_server.h"
 #include "coordinator/quorum/role.h"
 #include "coordinator/zab/rejoin_backoff.h"
@@ -33,7 +34,8 @@ class QuorumPeer {
     QuorumPeer(const QuorumPeer&) = delete;
     QuorumPeer& operator=(const QuorumPeer&) = delete;
 
-    void start();
+    // origin: what the ensemble begins with if it is new; null for an empty tree. It outlives the peer.
+    void start(Origin* origin = nullptr);
     void stop(std::function<void()> stopped);
 
     // Whether this server can restore a backup for the ensemble: it leads. Errors: conflict, with the leader's name.
@@ -65,6 +67,7 @@ class QuorumPeer {
     void choose_leader(std::optional<zab::ServerId> named);
     // Waits until the log is durable. has_withdrawn: that took so long that the server has left the ensemble meanwhile.
     void drain(std::function<void(bool has_withdrawn)> then);
+    bool needs_origin() const { return x_origin != nullptr && x_database.is_blank(); }
     void plan_reads();
     void elected();
     // A restore has come to its end, if there is one.
@@ -86,6 +89,7 @@ class QuorumPeer {
     std::unique_ptr<ReadOnlyServer> x_read_only;  // while there is no leader for long
     std::unique_ptr<tree::NodeTree> x_backup;     // for the next role
     Restored x_restored;
+    Origin* x_origin = nullptr;
     Instant x_looks_since;
     bool x_stopping = false;
     runtime::Life x_life;

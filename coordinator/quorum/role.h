@@ -20,6 +20,8 @@
 
 namespace millrace::coordinator::server {
 
+class LeaderServer;
+
 // All outlive the role.
 struct RoleContext {
     runtime::Runtime runtime;
@@ -72,6 +74,8 @@ class Role {
     virtual const tree::Sessions* sessions() const = 0;
     // A quorum has the history of the leader, and this server has it: transactions go on.
     virtual bool broadcasts() const = 0;
+    // Null unless this server leads and orders writes.
+    virtual LeaderServer* leader_server() { return nullptr; }
     virtual LeaderFigures leader_figures() const { return {}; }
     virtual std::vector<SyncedObserver> observers() const { return {}; }
     // Database::views() has changed.

@@ -64,6 +64,8 @@ Status Node::start(const std::function<void(std::string)>& on_progress) {
     TRY(open_client_ports());
     if (x_options.ensemble) {
         TRY(join_ensemble());
+    } else if (x_origin != nullptr && x_database.is_blank()) {
+        start_alone_from_origin();
     } else {
         serve_alone();
     }
@@ -97,6 +99,27 @@ void Node::serve_alone() {
                            .settled = [this] { x_clients->settled(); }});
     x_server->start();
     x_clients->serve(*x_server, x_database.nodes().last_zxid());
+}
+
+void Node::start_alone_from_origin() {
+    x_origin->read(x_life.guard([this](std::int64_t zxid) {
+        if (x_stopping) {
+            return;
+        }
+        x_database.restore(x_origin->take(), zxid, x_life.guard([this] {
+            if (!x_stopping) {
+                serve_alone();
+            }
+        }));
+    }));
+}
+
+LeaderServer* Node::leader_server() {
+    if (x_stopping) {
+        return nullptr;
+    }
+    Role* role = x_peer ? x_peer->role() : nullptr;
+    return role != nullptr ? role->leader_server() : x_server.get();
 }
 
 void Node::restore(std::string path, Restored then) {
@@ -167,7 +190,7 @@ Status Node::join_ensemble() {
                            },
                            .reconfigured = [this] { listen_elsewhere(); },
                            .failed = x_failed});
-    x_peer->start();
+    x_peer->start(x_origin);
     return {};
 }
 

@@ -14,6 +14,7 @@
 #include "coordinator/database/options.h"
 #include "coordinator/database/statistics.h"
 #include "coordinator/quorum/leader_server.h"
+#include "coordinator/quorum/origin.h"
 #include "coordinator/quorum/quorum_peer.h"
 #include "coordinator/quorum/quorum_transport.h"
 #include "lib/runtime/life.h"
@@ -34,6 +35,8 @@ class Node {
     Node(const Node&) = delete;
     Node& operator=(const Node&) = delete;
 
+    // Before start(): if this server is blank, and all voters of its ensemble are, they serve nobody until they have the origin's state.
+    void set_origin(Origin& origin) { x_origin = &origin; }
     // Takes the folders, recovers the tree and listens. Blocks while it recovers; on_progress hears how far it is, in words.
     // Errors: busy, address_in_use, invalid_argument, malformed, not_found, io_error, disk_full.
     Status start(const std::function<void(std::string)>& on_progress = {});
@@ -56,6 +59,8 @@ class Node {
     // Null for a server that stands alone.
     const QuorumPeer* peer() const { return x_peer.get(); }
     QuorumPeer* peer() { return x_peer.get(); }
+    // Null unless this server orders the writes. While it does, all that it has applied is committed.
+    LeaderServer* leader_server();
     runtime::Endpoint local() const;
     // As conf shows them: -1 for a port that is not there.
     int client_port() const { return x_options.has_client_port ? local().port : -1; }
@@ -84,6 +89,7 @@ class Node {
  private:
     std::unique_ptr<ClientService> make_clients();
     void serve_alone();
+    void start_alone_from_origin();
     void take_over(std::unique_ptr<tree::NodeTree> backup, Restored then);
     Status join_ensemble();
     Status open_client_ports();
@@ -106,6 +112,7 @@ class Node {
     std::unique_ptr<tls::ReloadingContext> x_tls;  // for clients
     std::unique_ptr<runtime::Listener> x_listener;
     std::unique_ptr<runtime::Listener> x_secure_listener;
+    Origin* x_origin = nullptr;
     Instant x_started;
     bool x_stopping = false;
     bool x_restores = false;

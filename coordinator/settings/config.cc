@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "coordinator/settings/config_bucket.h"
 #include "coordinator/settings/config_ensemble.h"
 #include "coordinator/settings/config_security.h"
 #include "coordinator/settings/config_unused.h"
@@ -515,7 +516,9 @@ Result<server::ServerOptions> server_options(
     TRY(read_clients(config, views, options));
     read_access(config, options);
     TRY(read_operations(config, options));
+    TRY(read_bucket(config, options));
     TRY(read_security(config, environment, files, options));
+    TRY(read_secret_file(config, files, options.bucket));
     warn_of_unused_security(config, options);
     keep_admin_on_loopback(config, options);
     const std::int64_t server_id = config.has("serverId") ? config.int64("serverId") : 0;

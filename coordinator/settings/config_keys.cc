@@ -1,5 +1,6 @@
 // The keys of zoo.cfg as ZooKeeper 3.9.5 has them, with its defaults.
 #include "coordinator/settings/config.h"
+#include "coordinator/settings/config_bucket.h"
 #include "coordinator/settings/config_security.h"
 #include "lib/base/java_values.h"
 
@@ -453,6 +454,7 @@ std::vector<ConfigKey> all_keys() {
     add_quorum_ports(keys);
     add_roles(keys);
     add_security_keys(keys);
+    add_bucket_keys(keys);
     return keys;
 }
 

@@ -214,9 +214,24 @@ void Leader::enter(Phase phase, Instant now) {
     x_phase_since = now;
 }
 
+bool Leader::may_begin(const std::set<ServerId>& servers) const {
+    return x_options.is_new ? x_options.backup && std::ranges::includes(servers, x_views.voters())
+                            : x_views.is_quorum(servers);
+}
+
+LeaderStep Leader::offer(std::int64_t backup, Instant now) {
+    LeaderStep step;
+    if (x_phase == Phase::gathers_epochs) {
+        x_options.backup = backup;
+        x_highest_accepted = std::max(x_highest_accepted, epoch_of(backup));
+        advance(now, step);
+    }
+    return step;
+}
+
 // Takes the next step to a serving leader if a quorum is ready for it.
 void Leader::advance(Instant now, LeaderStep& step) {
-    if (x_phase == Phase::gathers_epochs && x_views.is_quorum(x_introduced)) {
+    if (x_phase == Phase::gathers_epochs && may_begin(x_introduced)) {
         x_epoch = x_highest_accepted + 1;
         x_epochs.accepted = x_epoch;
         step.epochs = x_epochs;
@@ -226,7 +241,7 @@ void Leader::advance(Instant now, LeaderStep& step) {
             step.proposed_view->set_version(first_of(x_epoch));
         }
         enter(Phase::stores_epoch, now);
-    } else if (x_phase == Phase::agrees_on_epoch && x_views.is_quorum(x_accepted)) {
+    } else if (x_phase == Phase::agrees_on_epoch && may_begin(x_accepted)) {
         if (x_options.backup) {
             enter(Phase::restores, now);
             step.restore = first_of(x_epoch) + 1;
@@ -422,7 +437,16 @@ void Leader::check_quorum(Instant now, LeaderStep& step) {
                             to_millis(x_options.init_limit), fmt::join(servers, ", ")),
                 step);
     };
-    if (x_phase == Phase::gathers_epochs) {
+    if (x_options.is_new && x_phase <= Phase::agrees_on_epoch) {
+        give_up(x_options.backup
+                    ? fmt::format(
+                          "a new ensemble starts from a snapshot only with all its voting "
+                          "members, and only servers {} have joined within initLimit",
+                          fmt::join(x_phase == Phase::agrees_on_epoch ? x_accepted : x_introduced,
+                                    ", "))
+                    : "the snapshot that the new ensemble starts from has not been read yet",
+                step);
+    } else if (x_phase == Phase::gathers_epochs) {
         late("come", x_introduced);
     } else if (x_phase == Phase::agrees_on_epoch) {
         late("accepted the epoch", x_accepted);

@@ -26,6 +26,9 @@ struct LeaderOptions {
     bool reconfig = false;  // reconfigEnabled: the first leader gives the configuration its version
     // The zxid of a backup that is to take the place of the history.
     std::optional<std::int64_t> backup = {};
+    // The ensemble is to begin with a backup, which offer() announces. The leader waits for that and for every voter, because one that is
+    // absent may have data.
+    bool is_new = false;
     std::size_t output_bytes_max = std::size_t{256} << 20;  // of a learner that does not keep up
 };
 
@@ -70,6 +73,8 @@ class Leader {
     LeaderStep lost(LearnerId learner);
     // The epochs of a step are durable.
     LeaderStep stored(Instant now);
+    // The backup that a new ensemble begins with is at hand, and has this zxid.
+    LeaderStep offer(std::int64_t backup, Instant now);
     // The history is the backup's now, and durable.
     LeaderStep restored(Instant now);
     // This server's own log is durable up to here.
@@ -140,6 +145,8 @@ class Leader {
     void remove(Learners::Map::iterator learner);
 
     void enter(Phase phase, Instant now);
+    // Whether the epoch may be agreed on with these servers.
+    bool may_begin(const std::set<ServerId>& servers) const;
     void advance(Instant now, LeaderStep& step);
     void begin_to_synchronise(Instant now, LeaderStep& step);
     void store_current_epoch(LeaderStep& step);

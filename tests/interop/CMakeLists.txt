@@ -116,6 +116,7 @@ millrace_interop_test(page_walk.zookeeper_security 70 ${CMAKE_SOURCE_DIR}/docs/s
 millrace_interop_test(ensemble_handoff 60 ${COORDINATOR})
 millrace_interop_test(ensemble_backup 60 ${COORDINATOR})
 millrace_interop_test(ensemble_backup.java 180 FOREIGN LONG ${COORDINATOR} java,java,ours)
+millrace_interop_test(ensemble_bucket 60 ${COORDINATOR})
 millrace_interop_test(ensemble_kafka 90 FOREIGN ${COORDINATOR} ${BROKER} $<TARGET_FILE:rdkafka_load> ours)
 millrace_interop_test(ensemble_kafka.java 400 FOREIGN LONG ${COORDINATOR} ${BROKER} $<TARGET_FILE:rdkafka_load> java)
 
