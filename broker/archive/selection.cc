@@ -152,6 +152,11 @@ Job<Backup> select_backup(bucket::StoreAccess& store, std::string own_cluster_id
                                    "and that the brokers had millrace.backup.enable=true",
                                    url, has_own ? " of another cluster" : ""));
     }
+    if (!command.source.empty()) {
+        co_return fail(Errc::not_found,
+                       fmt::format("{} has no backup of the cluster {:.200}, but of {}", url,
+                                   command.source, fmt::join(ids, ", ")));
+    }
     co_return fail(Errc::not_found,
                    fmt::format("{} has backups of the clusters {}; choose one with --from", url,
                                fmt::join(ids, ", ")));

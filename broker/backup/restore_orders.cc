@@ -57,11 +57,12 @@ Status check_target(const api::Services& services, const archive::Command& comma
     return {};
 }
 
-// Null if no restore with that target is running.
+// Null if no restore with that target is running or waits to be confirmed.
 Result<const kafka::RestoreOrder*> find_running(const kafka::BackupRecord& record,
                                                 const archive::Command& command) {
     for (const kafka::RestoreOrder& order : record.restores) {
-        if (!is_running(order) || order.new_name != command.new_name) {
+        const bool is_unconfirmed = order.state == kafka::restore_state::kUnconfirmed;
+        if ((!is_running(order) && !is_unconfirmed) || order.new_name != command.new_name) {
             continue;
         }
         const archive::CutName cut = cut_of(order);
@@ -72,6 +73,9 @@ Result<const kafka::RestoreOrder*> find_running(const kafka::BackupRecord& recor
             (command.topic == order.topic || command.topic == order.source_topic_id.to_string());
         if (is_same) {
             return &order;
+        }
+        if (is_unconfirmed) {
+            continue;
         }
         return refuse_restore(fmt::format("a restore from {} of the cluster {} is running",
                                           cut.describe(), order.source));
