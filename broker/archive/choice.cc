@@ -5,8 +5,6 @@
 #include <algorithm>
 #include <ranges>
 
-#include "lib/base/time.h"
-
 namespace millrace::broker::archive {
 namespace {
 
@@ -44,7 +42,7 @@ Result<CutName> choose_cut(CutNames cuts, const WantedCut& wanted) {
         return fail(Errc::not_found,
                     fmt::format("the time {} is outside the window: {}. Leave the time out to get "
                                 "the latest state",
-                                to_iso8601({wanted.time_ms}), window_of(cuts)));
+                                exact_time(wanted.time_ms), window_of(cuts)));
     }
     bool has_partial = false;
     for (const CutName& cut : cuts | std::views::reverse) {
@@ -63,7 +61,7 @@ Result<CutName> choose_cut(CutNames cuts, const WantedCut& wanted) {
     return fail(Errc::not_found,
                 fmt::format("{} is outside the window: {}",
                             wanted.number >= 0 ? fmt::format("cut {}", wanted.number)
-                                               : "the time " + to_iso8601({wanted.time_ms}),
+                                               : "the time " + exact_time(wanted.time_ms),
                             window_of(cuts)));
 }
 

@@ -84,12 +84,16 @@ Job<> CutCheck::read_object(const WantedObject& object) {
     if (bytes.size() < needed) {
         co_return wrong_size(object.key, bytes.size(), needed);
     }
-    auto checked = store.compute<void>([bytes, pieces = object.pieces]() -> Status {
-        for (const Piece& piece : pieces) {
-            TRY(check_piece(piece, bytes.view().subspan(piece.position, piece.size)));
-        }
-        return {};
-    });
+    auto checked =
+        store.compute<void>([bytes, pieces = object.pieces, depth = x_depth]() -> Status {
+            for (const Piece& piece : pieces) {
+                TRY(check_piece(piece, bytes.view().subspan(piece.position, piece.size)));
+            }
+            if (depth == Depth::everything && pieces.front().is_shared) {
+                TRY(read_pack_index(bytes.view(), object_of(pieces.front())));
+            }
+            return {};
+        });
     co_return about_object(object.key, co_await checked);
 }
 

@@ -45,7 +45,7 @@ std::optional<CutName> CutName::parse(std::string_view text) {
 }
 
 std::string CutName::describe() const {
-    return fmt::format("cut {} of {}", number, to_iso8601({time_ms}));
+    return fmt::format("cut {} of {}", number, exact_time(time_ms));
 }
 
 std::string ObjectId::to_string() const {
@@ -78,6 +78,16 @@ std::optional<RestoreNote> RestoreNote::parse(std::string_view text) {
     std::string_view rest = last_part(text);
     const RestoreNote note{take_digits<std::int32_t>(rest), take_digits<std::int64_t>(rest)};
     return note.key() == text ? std::optional(note) : std::nullopt;
+}
+
+std::string exact_time(std::int64_t time_ms) {
+    std::string text = to_iso8601({time_ms});
+    return text.insert(text.size() - 1,
+                       fmt::format(".{:03}", std::max<std::int64_t>(time_ms, 0) % 1000));
+}
+
+std::string counted(std::size_t count, std::string_view noun) {
+    return fmt::format("{} {}{}", count, noun, count == 1 ? "" : "s");
 }
 
 std::string_view last_part(std::string_view key) {

@@ -24,7 +24,7 @@ struct CutName {
     static std::optional<CutName> parse(std::string_view text);
     bucket::Stamp stamp() const { return {0, number, nonce}; }
     kafka::BackupCut summary() const { return {number, time_ms, is_whole}; }
-    // Such as "cut 17 of 2026-01-31T12:34:56Z".
+    // Such as "cut 17 of 2026-01-31T12:34:56.789Z".
     std::string describe() const;
 };
 
@@ -60,6 +60,11 @@ struct RestoreNote {
 
 inline constexpr std::string_view kMarkersPrefix = "backups/";
 inline constexpr std::string_view kNotesPrefix = "restores/";
+
+// With its milliseconds, so that it selects the same cut when it is given as a time.
+std::string exact_time(std::int64_t time_ms);
+// Such as "1 topic" or "2 topics".
+std::string counted(std::size_t count, std::string_view noun);
 
 // What follows the last slash.
 std::string_view last_part(std::string_view key);

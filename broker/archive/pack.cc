@@ -20,17 +20,23 @@ void end_pack(Bytes& pack, const ObjectId& id, const kafka::PackIndex& index) {
     pack.insert(pack.end(), out.view().begin(), out.view().end());
 }
 
-Result<bool> erase_from_pack(Bytes& pack, const ObjectId& id, const kafka::Uuid& topic_id) {
+Result<kafka::PackIndex> read_pack_index(BytesView pack, const ObjectId& id) {
     const std::size_t end = pack.size() - std::min(pack.size(), kIndexSizeBytes);
-    const std::size_t size =
-        std::min<std::size_t>(wire::Reader(BytesView(pack).subspan(end)).uint32(), end);
-    const auto index = TRY(unwrap<kafka::PackIndex>(kPackMagic, id.stamp(),
-                                                    BytesView(pack).subspan(end - size, size)));
-    bool has_changed = false;
+    const std::size_t size = std::min<std::size_t>(wire::Reader(pack.subspan(end)).uint32(), end);
+    auto index =
+        TRY(unwrap<kafka::PackIndex>(kPackMagic, id.stamp(), pack.subspan(end - size, size)));
     for (const kafka::PackIndex::Range& range : index.ranges) {
         if (std::uint64_t{range.position} + range.size > end - size) {
             return fail(Errc::malformed, "its index does not fit its size");
         }
+    }
+    return index;
+}
+
+Result<bool> erase_from_pack(Bytes& pack, const ObjectId& id, const kafka::Uuid& topic_id) {
+    const kafka::PackIndex index = TRY(read_pack_index(pack, id));
+    bool has_changed = false;
+    for (const kafka::PackIndex::Range& range : index.ranges) {
         if (range.topic_id == topic_id) {
             for (std::byte& byte : std::span(pack).subspan(range.position, range.size)) {
                 has_changed |= std::exchange(byte, std::byte{0}) != std::byte{0};

@@ -1,5 +1,5 @@
 // A pack holds pieces of several topics, and ends with an index of them and the size of that index.
-// Only a purge reads the index. Pure.
+// Only a purge needs the index. Pure.
 #pragma once
 
 #include "broker/archive/cut.h"
@@ -10,8 +10,9 @@ namespace millrace::broker::archive {
 inline constexpr std::uint64_t kObjectBytesMax = std::uint64_t{2} << 30;
 
 void end_pack(Bytes& pack, const ObjectId& id, const kafka::PackIndex& index);
+// Errors of both: malformed, unsupported.
+Result<kafka::PackIndex> read_pack_index(BytesView pack, const ObjectId& id);
 // Overwrites the pieces of a topic with zeros, and returns whether that has changed anything.
-// Errors: malformed, unsupported.
 Result<bool> erase_from_pack(Bytes& pack, const ObjectId& id, const kafka::Uuid& topic_id);
 
 // `bytes` are those of the piece alone. Errors: malformed.

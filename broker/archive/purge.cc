@@ -174,9 +174,11 @@ Job<std::vector<std::string>> purge_topic(Backup backup, std::string topic,
                         erasure.unreadable.size(), erasure.unreadable.front()));
     }
     co_return std::vector{
-        fmt::format("The records of the topic {} with the id {} are erased from all cuts: {} "
-                    "objects were deleted, and {} packs were overwritten.",
-                    topic, id.to_string(), removed, erasure.changed_count),
+        fmt::format(
+            "The records of the topic {} with the id {} are erased from all cuts. The purge has "
+            "deleted {} and overwritten {}.",
+            topic, id.to_string(), counted(removed, "object"),
+            counted(erasure.changed_count, "pack")),
         std::string(
             "A bucket with versioning keeps the former versions until they are deleted too."),
         std::string(

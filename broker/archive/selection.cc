@@ -6,7 +6,6 @@
 #include <algorithm>
 #include <ranges>
 
-#include "lib/base/time.h"
 #include "lib/kafka/backup_terms.h"
 #include "lib/kafka/topic_name.h"
 
@@ -73,7 +72,7 @@ Job<> select_topic(const Backup& backup, const Command& command, Selection& sele
     if (!earlier.empty()) {
         selection.notes.push_back(fmt::format(
             "An earlier topic named {} existed until {}. To get that one, pass --topic {}.",
-            selection.topic, to_iso8601({earlier.front().last_ms}),
+            selection.topic, exact_time(earlier.front().last_ms),
             earlier.front().topic_id.to_string()));
     }
     if (const auto purged = CO_TRY(co_await backup.list_purged());

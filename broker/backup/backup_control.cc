@@ -79,11 +79,13 @@ Job<CommandTickets::Response> BackupControl::resume() {
         co_return CommandTickets::Response{.notes = {"The backup has no conflict."}};
     }
     const archive::Backup own = CO_TRY(x_context.broker.backup_of(x_context.services.cluster_id));
-    CO_TRY(co_await CutChain::begin_anew(x_context, own));
+    const std::int32_t highest_epoch = CO_TRY(co_await CutChain::begin_anew(x_context, own));
     CO_TRY(co_await x_context.watch.change(x_context.znodes, [](kafka::BackupRecord& record) {
         record.conflict.clear();
         return Status();
     }));
+    // The other copy has used leader epochs too, for clients and for its manifests.
+    x_context.broker.hooks.raise_epochs_above(highest_epoch);
     co_return CommandTickets::Response{
         .notes = {"The backup goes on, and uploads all records again. The earlier cuts stay until "
                   "they leave the window."}};

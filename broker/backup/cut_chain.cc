@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <ranges>
 
+#include "broker/metadata/history.h"
 #include "broker/metadata/topic_writes.h"
 #include "broker/metadata/zk_paths.h"
 #include "lib/base/log.h"
@@ -49,14 +50,19 @@ std::int64_t idle_millis_max(const settings::BackupSettings& settings) {
     return std::min(kIdleMillisMax, settings.retention_ms / kFullCutsPerWindow);
 }
 
-Job<> CutChain::begin_anew(ControlContext& context, archive::Backup backup) {
+Job<std::int32_t> CutChain::begin_anew(ControlContext& context, archive::Backup backup) {
     const auto cuts = CO_TRY(co_await backup.list_cuts(backup.keys().cuts()));
     CO_TRY(co_await context.znodes.create(std::string(controller::paths::kBackup)));
-    co_return co_await change_head(context.znodes, [&](kafka::BackupHead& head) {
+    const auto last = cuts.empty() ? Cut() : co_await backup.load(cuts.back());
+    if (!last && !archive::is_damage(last.error())) {
+        co_return fail(last.error());
+    }
+    CO_TRY(co_await change_head(context.znodes, [&](kafka::BackupHead& head) {
         const std::int64_t next =
             std::max(head.next_number, cuts.empty() ? 1 : cuts.back().number + 1);
         head = {.next_number = next, .trusted_below = next};
-    });
+    }));
+    co_return last ? std::min(last->header.highest_epoch, controller::kPlausibleEpochMax) : 0;
 }
 
 Job<> CutChain::end(ControlContext& context) {

@@ -30,7 +30,8 @@ class CutChain {
     bool is_in_doubt() const { return x_is_in_doubt; }
 
     // Makes the next controller accept all cuts in the bucket, and go on from none of them.
-    static Job<> begin_anew(ControlContext& context, archive::Backup backup);
+    // Returns the highest leader epoch that the last of them knows.
+    static Job<std::int32_t> begin_anew(ControlContext& context, archive::Backup backup);
     // Makes it go on from none of the cuts so far.
     static Job<> end(ControlContext& context);
 

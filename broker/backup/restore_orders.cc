@@ -50,9 +50,9 @@ Status check_target(const api::Services& services, const archive::Command& comma
     }
     if (const auto& topics = services.metadata.topics(); !topics.empty()) {
         return refuse_restore(fmt::format(
-            "the target is not empty: it has {} topics, such as {}. Start a new cluster with "
+            "the target is not empty: it has {}, such as {}. Start a new cluster with "
             "millrace.restore.expected=true, which keeps clients out, or restore one topic",
-            topics.size(), topics.begin()->first));
+            archive::counted(topics.size(), "topic"), topics.begin()->first));
     }
     return {};
 }
@@ -68,8 +68,9 @@ Result<const kafka::RestoreOrder*> find_running(const kafka::BackupRecord& recor
         const archive::CutName cut = cut_of(order);
         const bool is_same =
             (command.source.empty() || command.source == order.source) &&
-            (command.cut < 0 || command.cut == cut.number) &&
-            command.time_ms == order.asked_time_ms &&
+            (command.cut == cut.number ||
+             (command.cut == order.asked_cut && command.time_ms == order.asked_time_ms &&
+              command.allows_partial == order.allows_partial)) &&
             (command.topic == order.topic || command.topic == order.source_topic_id.to_string());
         if (is_same) {
             return &order;
@@ -165,7 +166,9 @@ kafka::RestoreOrder order_for(const api::Services& services, const archive::Comm
                               const archive::Selection& selection) {
     kafka::RestoreOrder order{
         .cut = selection.cut.to_string(),
+        .asked_cut = command.cut,
         .asked_time_ms = command.time_ms,
+        .allows_partial = command.allows_partial,
         .source_topic_id = selection.topic_id,
         .topic = selection.topic,
         .new_topic_id =

@@ -7,7 +7,6 @@
 
 #include "broker/mirror/mirror_record.h"
 #include "broker/settings/topic_values.h"
-#include "lib/base/time.h"
 #include "lib/kafka/features.h"
 
 namespace millrace::broker::backup {
@@ -76,16 +75,17 @@ void report_shortfalls(const kafka::RestoreOrder& order, const RestoredTopics& t
                         missed.to_string()));
     }
     if (narrowed.count > 0) {
-        report.push_back(fmt::format("These topics have only {} replicas, one for each broker: {}.",
-                                     order.brokers.size(), narrowed.to_string()));
+        report.push_back(
+            fmt::format("These topics have only {}, since there are no more brokers: {}.",
+                        archive::counted(order.brokers.size(), "replica"), narrowed.to_string()));
     }
 }
 
 void report_cluster(const kafka::RestoreOrder& order, const RestoreFacts& facts,
                     std::vector<std::string>& report) {
     if (facts.purged_count > 0) {
-        report.push_back(
-            fmt::format("It lacks {} topics that have been purged.", facts.purged_count));
+        report.push_back(fmt::format("It lacks {} that a purge has erased.",
+                                     archive::counted(facts.purged_count, "topic")));
     }
     if (facts.lacks_authorizer) {
         report.emplace_back(
@@ -184,12 +184,14 @@ std::vector<std::string> restore_report(const kafka::RestoreOrder& order,
     for (const auto& [id, topic] : topics) {
         partitions += topic->partitions.size();
     }
-    const std::string instant = fmt::format("at {}, from cut {} of the cluster {}",
-                                            to_iso8601({cut.time_ms}), cut.number, order.source);
+    const std::string instant =
+        fmt::format("at {}, from cut {} of the cluster {}", archive::exact_time(cut.time_ms),
+                    cut.number, order.source);
     std::vector report{
         order.topic.empty()
-            ? fmt::format("The cluster is as it was {}. It has {} topics with {} partitions.",
-                          instant, topics.size(), partitions)
+            ? fmt::format("The cluster is as it was {}. It has {} with {}.", instant,
+                          archive::counted(topics.size(), "topic"),
+                          archive::counted(partitions, "partition"))
             : fmt::format("The topic {} is as {} was {}.", order.new_name, order.topic, instant)};
     report_shortfalls(order, topics, report);
     report_transactions(order, transactions, report);
@@ -199,10 +201,10 @@ std::vector<std::string> restore_report(const kafka::RestoreOrder& order,
     }
     const archive::Topic& topic = *topics.begin()->second;
     report.push_back(fmt::format(
-        "No group has offsets in it. It keeps its records until you change retention.ms and "
-        "retention.bytes, which were {} and {}.",
-        topic.setting("retention.ms").value_or("the default"),
-        topic.setting("retention.bytes").value_or("the default")));
+        "No group has offsets in it. It has retention.ms=-1 and retention.bytes=-1, so it keeps its "
+        "records until you change those. The original had retention.ms={} and retention.bytes={}.",
+        topic.setting("retention.ms").value_or("(default)"),
+        topic.setting("retention.bytes").value_or("(default)")));
     return report;
 }
 

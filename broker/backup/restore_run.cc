@@ -123,9 +123,10 @@ Job<> RestoreRun::check() {
     }
     const std::string advice = CO_TRY(co_await checks.advice());
     findings.faults.resize(std::min(findings.faults.size(), kFaultsShown));
-    co_return co_await give_up(fmt::format(
-        "{} has {} damaged objects, and nothing was changed: {}. {}", cut_of(x_order).describe(),
-        findings.count, fmt::join(findings.faults, "; "), advice));
+    co_return co_await give_up(fmt::format("{} has {}, and nothing was changed: {}. {}",
+                                           cut_of(x_order).describe(),
+                                           archive::counted(findings.count, "damaged object"),
+                                           fmt::join(findings.faults, "; "), advice));
 }
 
 Job<> RestoreRun::load() {

@@ -102,7 +102,30 @@ Job<Shared<bucket::Manifest>> Ledger::rebuild_manifest(Error loss) {
                         : fmt::format("; they were written to {}", head.url)));
 }
 
+// A higher manifest may be that of a clone, which has used the same leader epochs for other records.
+// While leaders delete nothing, a log that reaches back to the head's manifest needs no later one.
+// Null if the bucket has to tell.
+Job<Shared<bucket::Manifest>> Ledger::manifest_of_head() {
+    const bucket::Head head = *x_catalog.head();
+    const log::PartitionLog& log = *CO_TRY(led_log());
+    const bool reaches_head = !log.has_remote_part() ||
+                              (head.has_manifest && head.figures.end >= log.local_start_offset());
+    if (!x_catalog.context().leaves_deletions_to_backup() || log.log_end_offset() == 0 ||
+        !reaches_head) {
+        co_return nullptr;
+    }
+    auto found = co_await x_catalog.manifest();
+    if (!found &&
+        (found.error().code == Errc::not_found || found.error().code == Errc::malformed)) {
+        co_return nullptr;
+    }
+    co_return found;
+}
+
 Job<Shared<bucket::Manifest>> Ledger::find_manifest() {
+    if (auto own = CO_TRY(co_await manifest_of_head())) {
+        co_return own;
+    }
     TierContext& context = x_catalog.context();
     const bucket::Head head = *x_catalog.head();
     const auto latest = CO_TRY(co_await find_latest_manifest(x_catalog));

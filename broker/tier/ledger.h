@@ -52,6 +52,7 @@ class Ledger {
     };
 
     Job<> claim();
+    Job<Shared<bucket::Manifest>> manifest_of_head();
     Job<Shared<bucket::Manifest>> find_manifest();
     Job<Shared<bucket::Manifest>> rebuild_manifest(Error loss);
     Job<> note_loss(const Survey& survey);

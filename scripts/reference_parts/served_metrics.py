@@ -80,7 +80,8 @@ def start_coordinator(binaries: pathlib.Path, scratch: pathlib.Path, cleanup: co
     (data / "myid").write_text("1\n")
     server = Server([binaries / "millrace-coordinator"], data.parent, data, [
         "admin.enableServer=true", "admin.serverAddress=127.0.0.1", f"admin.serverPort={port}", "standaloneEnabled=false",
-        "initLimit=10", "syncLimit=5", f"server.1=127.0.0.1:{free_port()}:{free_port()}"])
+        "millrace.backup.enable=true", "millrace.backup.name=zoo", "millrace.backup.secret=sixteen characters",
+        f"millrace.bucket.url=file://{data.parent}", "initLimit=10", "syncLimit=5", f"server.1=127.0.0.1:{free_port()}:{free_port()}"])
     cleanup.callback(server.kill)
     return server.start().address, port
 

@@ -57,7 +57,7 @@ def record(rig, number):
 
     with tarfile.open(HERE / f"backups/{number}.tar.xz", "w:xz") as archive:
         for name, path in (("expected.json", rig.folder / "expected.json"), ("bucket", store.folder), ("broker", site.brokers[0].data),
-                           ("coordinator", site.coordinator.data)):
+                           ("coordinator", site.coordinator.folder / "data")):
             archive.add(path, name, filter=without_owner)
 
 
@@ -70,8 +70,8 @@ def check(rig, archive):
     rig.checks.equal(f"{archive.name}: the backup is restored", read_all(target), expected["content"])
     target.kill()
     site = rig.new_site(store.properties(), 1, [*BACKUP, FOR_A_CENTURY])
-    for name, server in ("broker", site.brokers[0]), ("coordinator", site.coordinator):
-        shutil.copytree(root / name, server.data, dirs_exist_ok=True)
+    for name, folder in ("broker", site.brokers[0].data), ("coordinator", site.coordinator.folder / "data"):
+        shutil.copytree(root / name, folder, dirs_exist_ok=True)
     backups = Backups(site.start().router)
     rig.checks.equal(f"{archive.name}: its cluster opens", read_all(site), expected["content"])
     backups.await_cut()
