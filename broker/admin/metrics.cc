@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cmath>
 
+#include "broker/admin/backup_metrics.h"
 #include "broker/admin/link_metrics.h"
 #include "broker/admin/service_metrics.h"
 #include "broker/api/call/links.h"
@@ -321,6 +322,11 @@ void MetricsPage::collect_services(const std::shared_ptr<runtime::MetricText>& p
     page->family("kafka_broker_info", "Always 1; the label is the id of this broker.");
     page->sample(runtime::label("id", std::to_string(x_node.broker_id())), 1);
     LongSeries long_series = write_service_metrics(*x_node.services(), *page);
+    if (const api::Backups* backups = x_node.services()->backups) {
+        write_backup_state(backups->describe(), x_node.loop().wall_now(), *page);
+        write_backup_work(backups->figures(), x_node.settings().backup.is_enabled,
+                          x_node.loop().now(), *page);
+    }
     std::vector<kafka::DescribeLinksResponse::Link> links;
     if (x_node.services()->links != nullptr) {
         links = x_node.services()->links->snapshot(false);

@@ -19,6 +19,10 @@ from reference_parts.markdown_text import code, prose, table
 # The labels of the metrics that have no series on a healthy single server. All other labels are read from the series.
 RARE_LABELS: dict[str, set[str]] = {
     "kafka_server_fetcherlagmetrics_consumerlag": {"clientId", "topic", "partition"},
+    "millrace_backup_restore_done_bytes": {"restore", "topic"},
+    "millrace_backup_restore_size_bytes": {"restore", "topic"},
+    "millrace_backup_restore_state": {"restore", "state", "topic"},
+    "millrace_backup_restore_time_left_seconds": {"restore", "topic"},
     "millrace_broker_log_damage_position_bytes": {"topic", "partition", "file"},
     "millrace_broker_retention_hold_compaction_bytes": set(),
     "millrace_broker_retention_hold_retention_bytes": set(),
@@ -87,7 +91,7 @@ def start_coordinator(binaries: pathlib.Path, scratch: pathlib.Path, cleanup: co
 
 
 def start_broker(binaries: pathlib.Path, scratch: pathlib.Path, coordinator: str, cleanup: contextlib.ExitStack) -> int:
-    """Starts a broker with a SASL_SSL listener, a tiered topic, a consumer group and a link, which all add metrics.
+    """Starts a broker with a SASL_SSL listener, a tiered topic, a backup, a consumer group and a link, which all add metrics.
 
     Returns its admin port.
     """
@@ -99,6 +103,7 @@ def start_broker(binaries: pathlib.Path, scratch: pathlib.Path, coordinator: str
         f"listeners=PLAINTEXT://{plain},SASL_SSL://127.0.0.1:{free_port()}", "ssl.keystore.type=PEM", f"ssl.keystore.location={store}",
         "sasl.enabled.mechanisms=PLAIN", "offsets.topic.num.partitions=1",
         "remote.log.storage.system.enable=true", f"millrace.bucket.url=file://{scratch}/bucket",
+        "millrace.backup.enable=true", "millrace.backup.secret=only-for-this-page", "millrace.backup.interval.ms=200",
         'listener.name.sasl_ssl.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required user_a="a";'])
     cleanup.callback(broker.kill)
     broker.start()
