@@ -18,6 +18,7 @@ REPLICAS = "kafka_server_replicamanager_"
 CONTROLLER = "kafka_controller_kafkacontroller_"
 REQUESTS = "kafka_network_requestmetrics_"
 TIER = "millrace_broker_tier_"
+BACKUP = "millrace_backup_"
 TOPIC = '{@,topic=~"$topic"}'
 GROUP = '{@,topic=~"$topic",consumergroup=~"$group"}'
 
@@ -72,6 +73,11 @@ def of_links(metric: str, by: str = "link", matchers: str = "{@}", name: str = "
     """The 20 highest lines. Zeros are drawn, so a gap means unknown. Two brokers may report while the controller changes."""
     legend = " ".join("{{" + label + "}}" for label in by.split(","))
     return line(f"topk(20, max by ({by}) (millrace_broker_link_{metric}{matchers}))", f"{legend} {name}".strip())
+
+
+def of_backup(metric: str, name: str) -> Json:
+    """Two brokers may report while the controller changes."""
+    return line(f"max({BACKUP}{metric}{{@}})", name)
 
 
 def rate(metric: str, matchers: str = "{@}") -> str:
@@ -228,6 +234,20 @@ BROKERS = [
     graph("Coordinator requests, 99th percentile", "The time in which ZooKeeper answers 99 % of each broker's requests.", "ms",
           lines('kafka_server_zookeeperclientmetrics_zookeeperrequestlatencyms{@,quantile="0.99"}')),
     *PROCESS,
+    graph("Age of the backup", "The age of the last whole cut. A restore would lose the records of this time. A gap means that the backup is "
+          "off or has no whole cut.", "s", of_backup("age_seconds", "age")),
+    graph("Backup trouble", "The partitions that the last cut has missed, and 1 for any other trouble. millrace backup status has the causes.",
+          "short", of_backup("missed_partitions", "missed partitions"), of_backup("age_unknown", "no whole cut"),
+          of_backup("problem", "problem"), of_backup("conflict", "conflict"), of_backup("restore_unconfirmed", "restore unconfirmed")),
+    graph("Hold for a cut, 99th percentile", "The time for which each broker answers no producer while a cut is taken.", "s",
+          lines(BACKUP + 'hold_seconds{@,quantile="0.99"}')),
+    graph("Traffic of the backup", "The bytes that each broker uploads for cuts, and those that it copies in a restore.", "Bps",
+          lines(rate(BACKUP + "uploaded_bytes_total"), name="uploaded"), lines(rate(BACKUP + "restored_bytes_total"), name="restored")),
+    graph("Work of the backup", "The objects that the brokers upload, and the holds that took too long. An expired hold voids its cut.", "ops",
+          line(f"sum({rate(BACKUP + 'uploaded_objects_total')})", "objects"),
+          line(f"sum({rate(BACKUP + 'expired_holds_total')})", "expired holds")),
+    graph("Progress of restores", "How much of its bytes each restore has checked, and then how much it has copied.", "percentunit",
+          line(f"max by (restore, topic) ({BACKUP}restore_done_bytes{{@}} / ({BACKUP}restore_size_bytes{{@}} > 0))", "{{restore}} {{topic}}")),
 ]
 
 BEHIND = "kafka_cluster_partition_underreplicated" + TOPIC

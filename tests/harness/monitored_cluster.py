@@ -19,6 +19,8 @@ WITHOUT_SERIES = {"MillraceSegmentDamaged", "MillraceResourceNotReady", "Millrac
 OF_LINKS = "millrace_broker_link_"
 # Nor has it a bucket. tier_views.py checks the expressions that match this.
 OF_TIER = re.compile("millrace_broker_tier_|brokertopicmetrics_(build)?remote")
+# backup_views.py checks the expressions that have this prefix.
+OF_BACKUP = "millrace_backup_"
 
 
 def job_of(monitor, pods):
@@ -79,7 +81,7 @@ class Monitored:
     def check(self, prometheus):
         empty = {query for board in BOARDS.values() for query in queries_of(board)}
         empty |= {"sum(up) == 7", *(series for rule in self.rules if rule["alert"] not in WITHOUT_SERIES for series in series_of(rule))}
-        empty = {query for query in empty if OF_LINKS not in query and not OF_TIER.search(query)}
+        empty = {query for query in empty if OF_LINKS not in query and OF_BACKUP not in query and not OF_TIER.search(query)}
         print(f"{len(empty)} expressions")
 
         def all_have_data():

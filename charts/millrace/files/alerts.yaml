@@ -204,6 +204,28 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: "Consumers cannot read {{ $labels.topic }} of {{ $labels.namespace }}/{{ $labels.millrace_cluster }} from the bucket."
+  # The controller reports the next three. They leave out the pod, so that they go on when the controller changes.
+  - alert: MillraceBackupTooOld
+    expr: |-
+      max by (namespace, millrace_cluster) (
+        millrace_backup_age_seconds{millrace_role="broker"} > millrace_backup_interval_seconds{millrace_role="broker"} + 300
+        or millrace_backup_age_unknown{millrace_role="broker"} > 0)
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: "The backup of {{ $labels.namespace }}/{{ $labels.millrace_cluster }} has no recent whole cut."
+  - alert: MillraceBackupConflict
+    expr: max by (namespace, millrace_cluster) (millrace_backup_conflict{millrace_role="broker"}) > 0
+    for: 1m
+    labels: {severity: warning}
+    annotations:
+      summary: "The backup of {{ $labels.namespace }}/{{ $labels.millrace_cluster }} has stopped, because another cluster has written to it."
+  - alert: MillraceRestoreUnconfirmed
+    expr: max by (namespace, millrace_cluster) (millrace_backup_restore_unconfirmed{millrace_role="broker"}) > 0
+    for: 30m
+    labels: {severity: warning}
+    annotations:
+      summary: "The restore of {{ $labels.namespace }}/{{ $labels.millrace_cluster }} waits for a confirmation, and its disks fill meanwhile."
   - alert: MillraceOperatorWithoutLeader
     expr: absent(millrace_operator_leading{millrace_role="operator"} == 1)
     for: 5m

@@ -17,6 +17,7 @@ RULES = CHART / "files" / "alerts.yaml"
 DESIRED, SERVING, LISTED, NOT_READY, EXPIRY = ("millrace_operator_" + name for name in (
     "nodes_desired", "nodes_serving", "namespace_ready", "resource_not_ready", "certificate_expiry_timestamp_seconds"))
 TIER_LAG, READ_ERRORS = "millrace_broker_tier_max_lag_segments", "kafka_server_brokertopicmetrics_remotefetcherrors_total"
+AGE, AGE_UNKNOWN, INTERVAL = ("millrace_backup_" + name for name in ("age_seconds", "age_unknown", "interval_seconds"))
 DAY = 86400
 # Alert: (role, {metric: healthy value}, {metric: faulty value}). "0+5" starts at 0 and grows by 5 a minute.
 CASES = {
@@ -35,6 +36,7 @@ CASES = {
                     {"millrace_broker_log_directory_usable_bytes": 14}),
     "ConsumerStalled": ("broker", {"kafka_consumergroup_members": 1, "kafka_consumergroup_lag": 50,
                                    "kafka_consumergroup_current_offset": "0+5"}, {"kafka_consumergroup_current_offset": 7}),
+    "BackupTooOld": ("broker", {AGE: 900, AGE_UNKNOWN: 0, INTERVAL: 600}, {AGE: 901}),
     "OperatorWithoutLeader": ("operator", {"millrace_operator_leading": 1, LISTED: 1}, {"millrace_operator_leading": 0}),
     "ResourceNotReady": ("operator", {NOT_READY: "_"}, {NOT_READY: 1}),
     **{alert: ("broker", {metric: healthy}, {metric: faulty}) for alert, metric, healthy, faulty in (
@@ -56,6 +58,8 @@ CASES = {
         ("UploadsBehind", TIER_LAG, 2, 3),
         ("BucketFails", "millrace_broker_tier_problem_partitions", 0, 1),
         ("RemoteReadsFail", READ_ERRORS, 3, "0+1"),
+        ("BackupConflict", "millrace_backup_conflict", 0, 1),
+        ("RestoreUnconfirmed", "millrace_backup_restore_unconfirmed", 0, 1),
         ("BrokerBusy", "millrace_broker_loop_cpu_seconds_total", "0+50", "0+58"))},
 }
 OF_PARTITION = 'consumergroup="g",topic="t",partition="0"'
@@ -150,6 +154,19 @@ def bucket_of_two_leaders():
         firing_alert("UploadsBehind", 16, ({**cluster, "topic": "t"}, "A partition of t in shop/demo has 7 segments to upload."))]}
 
 
+def backup_of_two_controllers():
+    """The backup of "new" never has a whole cut. That of "old" is overdue, and from minute 3 on the next controller knows of no cut."""
+    def reported(metric, cluster, pod, values):
+        return {"series": f'{metric}{{millrace_role="broker",namespace="shop",millrace_cluster="{cluster}",pod="{pod}"}}', "values": values}
+
+    series = [reported(AGE_UNKNOWN, "new", "a", "1+0x30"), reported(INTERVAL, "new", "a", "10+0x30"),
+              *(reported(metric, "old", "a", f"{value}+0x2 stale") for metric, value in ((AGE, 400), (AGE_UNKNOWN, 0), (INTERVAL, 10))),
+              reported(AGE_UNKNOWN, "old", "b", "_x3 1+0x30")]
+    both = [({"severity": "warning", "millrace_cluster": name}, f"The backup of shop/{name} has no recent whole cut.") for name in ("new", "old")]
+    return {"interval": "1m", "input_series": series,
+            "alert_rule_test": [firing_alert("BackupTooOld", 4), firing_alert("BackupTooOld", 6, *both)]}
+
+
 def main():
     alerts = [rule["alert"] for rule in yaml.safe_load(RULES.read_text())["groups"][0]["rules"]]
     assert sorted(alerts) == sorted("Millrace" + alert for alert in CASES), "every alert needs a case here"
@@ -158,7 +175,7 @@ def main():
     with tempfile.TemporaryDirectory(prefix="alerts-") as folder:
         tests = pathlib.Path(folder) / "tests.yaml"
         groups = [scenario(False), scenario(True), *map(all_pods_gone, ("reports", "gone", "deleted")), named_resources(),
-                  link_of_two_controllers(), bucket_of_two_leaders()]
+                  link_of_two_controllers(), bucket_of_two_leaders(), backup_of_two_controllers()]
         tests.write_text(json.dumps({"rule_files": [str(RULES)], "tests": groups}))
         run("promtool", "test", "rules", tests)
     print(f"alerts: {len(alerts)} fire when they should")

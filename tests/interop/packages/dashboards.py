@@ -152,6 +152,15 @@ def bucket():
     return test_of("bucket", inputs, [query(find_panel("topics", "Size in the bucket", "timeseries"), sizes)])
 
 
+def backup():
+    """The former controller has not been scraped again yet. A restore of no bytes has no share."""
+    inputs = {series("millrace_backup_" + metric, number, labels): f"{value}+0x40" for number in (0, 1) for metric, labels, value in (
+        ("age_seconds", "", 12), ("restore_done_bytes", 'restore="1"', 25), ("restore_size_bytes", 'restore="1"', 100),
+        ("restore_done_bytes", 'restore="2"', 0), ("restore_size_bytes", 'restore="2"', 0))}
+    return test_of("backup", inputs, [query(find_panel("brokers", "Age of the backup", "timeseries"), {"{}": 12}),
+                                      query(find_panel("brokers", "Progress of restores", "timeseries"), {'{restore="1"}': 0.25})])
+
+
 def main():
     for name, board in BOARDS.items():
         for panel in board["panels"]:
@@ -159,7 +168,7 @@ def main():
             assert panel["type"] != "stat" or colour_of(panel, None) == "red", f"{name}: {panel['title']} is not red without data"
     with tempfile.TemporaryDirectory(prefix="dashboards-") as folder:
         tests = pathlib.Path(folder) / "tests.yaml"
-        groups = [bursts(), types(), links(), bucket(), *(outage(name, *scenario) for name, scenario in SCENARIOS.items())]
+        groups = [bursts(), types(), links(), bucket(), backup(), *(outage(name, *scenario) for name, scenario in SCENARIOS.items())]
         tests.write_text(json.dumps({"evaluation_interval": "15s", "tests": groups}))
         run("promtool", "test", "rules", tests)
     print(f"dashboards: right in {len(SCENARIOS)} scenarios")
