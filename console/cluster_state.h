@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "console/call.h"
+#include "console/cluster_backup.h"
 #include "console/cluster_links.h"
 #include "console/figures.h"
 #include "lib/base/time.h"
@@ -191,6 +192,7 @@ struct ClusterState {
     std::map<std::string, Topic> topics;
     std::map<std::string, Group> groups;
     ClusterLinks links;
+    ClusterBackup backup;
     bool is_slow = false;  // the metadata is overdue
     bool knows_moves = false;
     Trouble moves_trouble;

@@ -6,6 +6,7 @@
 
 #include "console/assets/assets.h"
 #include "console/audit.h"
+#include "console/backup_views.h"
 #include "console/changes.h"
 #include "console/ensemble.h"
 #include "console/group_views.h"
@@ -39,6 +40,7 @@ constexpr auto kViews =
         {"links", show_links},
         {"link", show_link},
         {"link-partitions", show_link_partitions},
+        {"backup", show_backup},
     });
 
 struct ChangeRoute {

@@ -8,6 +8,7 @@
 
 #include "lib/base/text.h"
 #include "lib/kafka/client/link_admin.h"
+#include "lib/kafka/features.h"
 #include "lib/kafka/topic_name.h"
 #include "lib/runtime/count_down.h"
 
@@ -176,6 +177,27 @@ void KafkaLink::describe_links(
             then({}, trouble_of(links.error(), "The controller"));
         }
     });
+}
+
+// A broker without backups would close the connection at a request about them.
+void KafkaLink::describe_backup(const Then<kafka::DescribeBackupRequest>& then) {
+    const auto is_backup = [](const auto& feature) {
+        return feature.name == kafka::info_of(kafka::Feature::backup).name;
+    };
+    ask(kafka::TheController{},
+        kafka::ApiVersionsRequest{.client_software_name = "millrace",
+                                  .client_software_version = "1"},
+        [this, is_backup, then](const kafka::ApiVersionsResponse* versions,
+                                const Trouble& trouble) {
+            if (trouble) {
+                then(nullptr, trouble);
+            } else if (std::ranges::any_of(versions->supported_features, is_backup)) {
+                ask(kafka::TheController{}, kafka::DescribeBackupRequest{}, then);
+            } else {
+                const kafka::DescribeBackupResponse off;
+                then(&off, {});
+            }
+        });
 }
 
 bool KafkaLink::offers(std::int32_t broker, kafka::ApiKey key, std::int16_t version) {

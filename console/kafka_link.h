@@ -61,6 +61,8 @@ class KafkaLink {
     // A cluster that cannot have links, such as Apache Kafka, has an empty list and no trouble.
     void describe_links(
         std::function<void(std::vector<kafka::DescribeLinksResponse::Link>, const Trouble&)> then);
+    // A cluster that cannot have a backup has one that is off, and no trouble.
+    void describe_backup(const Then<kafka::DescribeBackupRequest>& then);
 
     // Whether a connected broker knows this version of an API.
     bool offers(std::int32_t broker, kafka::ApiKey key, std::int16_t version);

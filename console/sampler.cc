@@ -107,6 +107,10 @@ void Sampler::take_metadata(const kafka::MetadataResponse* metadata, const Troub
         !std::exchange(x_is_describing_links, true)) {
         describe_links(open.add());
     }
+    if (x_state.controller >= 0 && x_state.backup.is_due(x_loop.now()) &&
+        !std::exchange(x_is_describing_backup, true)) {
+        describe_backup(open.add());
+    }
     for (const auto& [id, broker] : x_state.brokers) {
         if (broker.is_live && x_probing_since.emplace(id, x_loop.now()).second) {
             probe(id, open.add());
@@ -132,6 +136,7 @@ void Sampler::finish_sample(std::uint64_t number) {
     const Duration pause = interval();
     x_state.expire(x_loop.now() - 3 * pause);
     x_state.links.expire(x_loop.now() - 3 * pause);
+    x_state.backup.expire(x_loop.now() - 3 * pause);
     x_state.record(x_loop.wall_now(), !x_trouble);
     x_loop.cancel(x_timer);
     if (x_finished < x_wanted) {
@@ -166,6 +171,18 @@ void Sampler::describe_links(const std::function<void()>& done) {
             x_state.links.take(trouble, x_loop.now());
         } else {
             x_state.links.take(std::move(links), x_loop.now());
+        }
+        done();
+    });
+}
+
+void Sampler::describe_backup(const std::function<void()>& done) {
+    x_link.describe_backup([this, done](const auto* described, const Trouble& trouble) {
+        x_is_describing_backup = false;
+        if (trouble) {
+            x_state.backup.take(needing("Describe on the cluster", trouble), x_loop.now());
+        } else {
+            x_state.backup.take(*described, x_loop.now(), x_loop.wall_now());
         }
         done();
     });

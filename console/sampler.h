@@ -39,6 +39,7 @@ class Sampler {
     void take_metadata(const kafka::MetadataResponse* metadata, const Trouble& trouble);
     void list_moves(const std::function<void()>& done);
     void describe_links(const std::function<void()>& done);
+    void describe_backup(const std::function<void()>& done);
     void probe(std::int32_t broker, const std::function<void()>& done);
     void list_offsets(std::int32_t broker, OffsetKind kind, const std::function<void()>& done);
     void finish_sample(std::uint64_t number);
@@ -57,6 +58,7 @@ class Sampler {
     bool x_awaits_metadata = false;
     bool x_is_listing_moves = false;
     bool x_is_describing_links = false;
+    bool x_is_describing_backup = false;
     std::uint64_t x_started = 0;  // the number of the latest sample
     std::uint64_t x_finished = 0;
     std::uint64_t x_wanted = 1;  // calls wait until this sample has finished

@@ -159,6 +159,35 @@ void add_links(const ClusterState& state, Problems& found) {
     }
 }
 
+// The page of the backup has the causes, which may quote the store.
+void add_backup(const ClusterBackup& backup, Problems& found) {
+    const ClusterBackup::Described& described = backup.described();
+    const auto add = [&found](std::string message, bool is_critical = false) {
+        found.push_back({is_critical, "backup", std::move(message)});
+    };
+    if (described.is_closed) {
+        add("Clients wait for a restore of the whole cluster.", true);
+        return;
+    }
+    if (backup.awaits_confirmation()) {
+        add("The restore is not confirmed, so retention, compaction and links wait, and the logs only grow.");
+    }
+    if (backup.is_too_old()) {
+        add(backup.age_ms() == kUnknown
+                ? "The controller knows of no whole cut of the backup."
+                : fmt::format("The last whole cut of the backup is {} old.",
+                              time_text(std::chrono::milliseconds(backup.age_ms()))));
+    }
+    if (described.has_conflict) {
+        add("The backup has stopped, because another cluster has written to it.");
+    } else if (!described.problem.empty()) {
+        add("The backup has a problem.");
+    } else if (described.missed_count > 0) {
+        add(fmt::format("The last cut of the backup has missed {}.",
+                        counted(described.missed_count, "partition")));
+    }
+}
+
 }  // namespace
 
 DiskUse disk_use(const LogDirectory& directory) {
@@ -193,9 +222,13 @@ std::vector<Problem> problems_of(const ClusterState& state) {
                    {false, "topics", "a replica out of sync"}, found);
     add_partitions(state, &Partition::has_bucket_problem,
                    {false, "topics", "a problem with the bucket"}, found);
-    add_retention_hold(state, found);
+    // The confirmation of a restore also ends its hold, so add_backup names both.
+    if (!state.backup.awaits_confirmation()) {
+        add_retention_hold(state, found);
+    }
     add_groups(state, found);
     add_links(state, found);
+    add_backup(state.backup, found);
     return found;
 }
 

@@ -7,6 +7,7 @@
 #include <deque>
 #include <nlohmann/json.hpp>
 
+#include "console/backup_views.h"
 #include "console/group_views.h"
 #include "console/kafka_link.h"
 #include "console/lag.h"
@@ -246,6 +247,7 @@ void show_overview(Call& call, const ClusterState& state, const std::vector<Prob
     warn_of_hold(call, state);
     warn_of_free_space(call, state);
     warn_of_links(call, state);
+    warn_of_backup(call, state);
     warn_of_groups(call, state);
     const char* const health = std::ranges::any_of(problems, &Problem::is_critical) ? "critical"
                                : problems.empty()                                   ? "ok"
@@ -258,6 +260,7 @@ void show_overview(Call& call, const ClusterState& state, const std::vector<Prob
                  {"problems", problems_json(problems)},
                  {"counts", counts_json(state)},
                  {"groups", groups_summary(state)},
+                 {"backup", backup_json(state.backup)},
                  {"brokers", all_brokers(state)},
                  {"history", object({{"time", history.time},
                                      {"records_per_second", history.record_rate},

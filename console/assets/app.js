@@ -1,6 +1,7 @@
 // The frame of the page: access, navigation, and the choice of the view for an address.
 import { current } from "./address.js";
 import { keepToken, openSession, recall, remember } from "./api.js";
+import { backupPage, backupTab } from "./pages/backup.js";
 import { brokersPage } from "./pages/brokers.js";
 import { groupsPage } from "./pages/groups.js";
 import { linksPage, linksTab } from "./pages/links.js";
@@ -26,6 +27,7 @@ const PAGES = new Map(
     ["new-topic", newTopicPage],
     ["groups", groupsPage],
     ["links", linksPage],
+    ["backup", backupPage],
     ["znodes", znodesPage],
     ["operator", operatorPage],
   ]),
@@ -129,7 +131,7 @@ class App extends Component {
       failed: () => link("#/", badge("critical", "No contact")),
     });
     return [
-      tabs(entries, "Pages", linksTab(first === "links")),
+      tabs(entries, "Pages", [linksTab(first === "links"), backupTab(first === "backup")]),
       h(
         "div",
         { class: "controls session" },

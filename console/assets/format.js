@@ -47,6 +47,11 @@ export function duration(seconds) {
   return seconds < 172800 ? `${Number((seconds / 3600).toFixed(1))} h` : `${Number((seconds / 86400).toFixed(1))} days`;
 }
 
+/** @param {Count} millis */
+export function timeSpan(millis) {
+  return millis === null ? UNKNOWN : duration(millis / 1000);
+}
+
 /** The value of a setting in a readable unit, or the empty text. @param {string} name @param {string | null} value */
 export function inUnits(name, value) {
   if (value === null || !/^-?\d+$/.test(value)) return "";

@@ -171,6 +171,40 @@ interface ClusterLink extends Copy {
   problems: Problem[];
 }
 
+interface Cut {
+  number: number;
+  time: Count;
+  whole: boolean;
+}
+
+interface Backup {
+  bucket: string;
+  cluster_id: string;
+  interval_ms: number;
+  retention_ms: number;
+  age_ms: Count;
+  too_old: boolean;
+  last_cut: Cut | null;
+  last_whole_cut: Cut | null;
+  missed_count: Count;
+  missed: string[];
+}
+
+/** The restore of a whole cluster has an empty topic. */
+interface Restore {
+  id: string;
+  source: string;
+  cut: Cut | null;
+  topic: string;
+  new_name: string;
+  state: string;
+  problem: string;
+  done_bytes: Count;
+  total_bytes: Count;
+  time_left_ms: Count;
+  report: string[];
+}
+
 interface Condition {
   type: string;
   status: string;
@@ -239,6 +273,7 @@ interface Routes {
     counts: Record<"brokers" | "topics" | "internal_topics" | "partitions" | "internal_partitions", number> &
       Record<"under_replicated" | "offline" | "refusing" | "moving" | "bytes", Count> & { bytes_partial: boolean };
     groups: { total: number; total_partial: boolean; behind: Group[] };
+    backup: Backup | null;
     brokers: Broker[];
     history: { time: number[] } & Record<
       "records_per_second" | "bytes_per_second" | "records_partial" | "bytes_partial" | "under_replicated" | "offline",
@@ -288,6 +323,7 @@ interface Routes {
     partitions: Page<{ topic: string; partition: number; stopped: boolean; problem: string; end: Count }>;
     with_problem: number;
   };
+  backup: { exists: boolean; backup: Backup | null; closed: boolean; conflict: boolean; problem: string; restores: Page<Restore> };
   znodes: { path: string; children: Page<{ name: string; children: Count; bytes: Count; ephemeral: boolean }> };
   znode: {
     path: string;

@@ -339,6 +339,7 @@ millrace_interop_test(console_pages.java 600 FOREIGN LONG ${BIN} --java)
 millrace_interop_test(console_operator 300 LONG ${BIN})
 millrace_interop_test(link_views 180 LONG ${BIN})
 millrace_interop_test(tier_views 180 LONG ${BIN})
+millrace_interop_test(backup_views 180 LONG ${BIN})
 millrace_interop_test(verify_tiered 120 LONG ${BIN})
 millrace_interop_test(console_heavy_records 180 LONG ${BIN})
 

@@ -1,6 +1,6 @@
 // The links by which this cluster copies others, and one link with its problems and its topics.
 import { address } from "../address.js";
-import { count, duration, plural, size, UNKNOWN } from "../format.js";
+import { count, plural, size, timeSpan, UNKNOWN } from "../format.js";
 import { List } from "../list.js";
 import { poll } from "../poll.js";
 import { h } from "../preact/preact.js";
@@ -42,11 +42,6 @@ function withCommands(text) {
   return text.split(/`(millrace link [^`]*)`/).map((part, index) => (index % 2 ? code(part) : part));
 }
 
-/** @param {Count} millis */
-function time(millis) {
-  return millis === null ? UNKNOWN : duration(millis / 1000);
-}
-
 /** @param {ClusterLink} one */
 function rate(one) {
   return whileCopying(one, one.bytes_per_second === null ? UNKNOWN : `${size(one.bytes_per_second)}/s`);
@@ -82,9 +77,9 @@ function allLinks() {
         { title: "Topics", class: "number optional", cell: (one) => count(one.topics) },
         { title: "Stopped partitions", class: "number optional", cell: (one) => count(one.stopped) },
         { title: "Lag in records", class: "number", cell: (one) => whileCopying(one, count(one.lag_records)) },
-        { title: "Lag in time", class: "number optional", cell: (one) => whileCopying(one, time(one.lag_ms)) },
+        { title: "Lag in time", class: "number optional", cell: (one) => whileCopying(one, timeSpan(one.lag_ms)) },
         { title: "Rate", class: "number optional", cell: rate },
-        { title: "Time left", class: "number optional", cell: (one) => whileCopying(one, time(one.time_left_ms)) },
+        { title: "Time left", class: "number optional", cell: (one) => whileCopying(one, timeSpan(one.time_left_ms)) },
       ],
       { none: "This cluster has no links." },
     );
@@ -98,9 +93,9 @@ function summary({ link: one }) {
     one.problems.map(({ kind, message }) => notice("warning", h("strong", null, `${PROBLEM_TITLES.get(kind) ?? kind}: `), message)),
     figures([
       ["Lag in records", whileCopying(one, count(one.lag_records))],
-      ["Lag in time", whileCopying(one, time(one.lag_ms))],
+      ["Lag in time", whileCopying(one, timeSpan(one.lag_ms))],
       ["Rate", rate(one)],
-      ["Time left", whileCopying(one, time(one.time_left_ms))],
+      ["Time left", whileCopying(one, timeSpan(one.time_left_ms))],
       ["Topics", count(one.topics)],
       ["Stopped partitions", count(one.stopped), one.stopped > 0 && "critical"],
     ]),
@@ -158,7 +153,7 @@ function oneLink(session, name) {
         { title: "Remarks", class: "wrap optional", cell: remarks },
         { title: "Partitions", class: "number optional", cell: (one) => count(one.partitions) },
         { title: "Lag in records", class: "number", sort: "-lag_records", cell: (one) => whileCopying(one, count(one.lag_records)) },
-        { title: "Lag in time", class: "number optional", sort: "-lag_ms", cell: (one) => whileCopying(one, time(one.lag_ms)) },
+        { title: "Lag in time", class: "number optional", sort: "-lag_ms", cell: (one) => whileCopying(one, timeSpan(one.lag_ms)) },
       ]),
     ),
   ];

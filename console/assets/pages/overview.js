@@ -7,6 +7,7 @@ import { poll } from "../poll.js";
 import { h } from "../preact/preact.js";
 import { replicaMap } from "../replica_map.js";
 import { badge, code, figures, heading, link, muted, section, sum } from "../widgets.js";
+import { ageFigure } from "./backup.js";
 import { GROUP_COLUMNS } from "./groups.js";
 
 export const HEALTH = { ok: "Healthy", warning: "Degraded", critical: "Critical" };
@@ -18,6 +19,7 @@ const PROBLEM_VIEWS = {
   topics: [address(["topics"], { problems: 1 }), "Show topics"],
   groups: [address(["groups"], { problems: 1 }), "Show groups"],
   links: [address(["links"]), "Show links"],
+  backup: [address(["backup"]), "Show the backup"],
 };
 
 /** @param {Routes["overview"]} overview */
@@ -58,7 +60,7 @@ function consumers({ total, total_partial, behind }) {
 }
 
 /** @param {Routes["overview"]} overview */
-function totals({ counts, brokers }) {
+function totals({ counts, brokers, backup }) {
   const up = brokers.filter((broker) => broker.live).length;
   return figures([
     ["Brokers up", `${up} of ${brokers.length}`, up < brokers.length && "warning"],
@@ -68,6 +70,7 @@ function totals({ counts, brokers }) {
     ["Offline", count(counts.offline), Boolean(counts.offline) && "critical"],
     ["Moving", count(counts.moving), Boolean(counts.moving) && "busy"],
     ["Stored in all replicas", sum(size(counts.bytes), counts.bytes_partial)],
+    ...(backup ? [ageFigure("Age of the backup", backup)] : []),
   ]);
 }
 

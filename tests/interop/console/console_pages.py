@@ -134,6 +134,8 @@ class Walk:
         self.becomes("the ensemble has a leader", lambda: sorted(self.page.texts("[data-route=ensemble] .badge")),
                      ["Follower", "Follower", "Leader"])
         self.becomes("the charts are drawn", lambda: len(self.page.texts(".chart:has(canvas)")), 3)
+        self.checks.check("a cluster without a backup has no tab for it", "Backup" not in self.page.texts(".top .tabs a"))
+        self.visit("no backup", "#/backup", "This cluster has no continuous backup.")
         self.visit("unknown page", "#/%zz/constructor", "There is no such page")
 
     def brokers_and_topics(self):
