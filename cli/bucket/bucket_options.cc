@@ -7,6 +7,8 @@
 #include "cli/frame/input_file.h"
 #include "lib/base/unicode.h"
 #include "lib/java/config_providers.h"
+#include "lib/object_store/directory_store.h"
+#include "lib/object_store/s3_store.h"
 #include "lib/runtime/program.h"
 
 namespace millrace::cli {
@@ -90,6 +92,15 @@ Result<object_store::Configuration> configuration_of(const std::vector<ConfigSou
 
 Result<object_store::Configuration> read_bucket_options(const Options& options) {
     return configuration_of(TRY(read_layers(options)));
+}
+
+Result<std::unique_ptr<object_store::Store>> open_bucket(
+    const runtime::Runtime& runtime, const object_store::Configuration& configuration) {
+    if (const auto* const s3 = std::get_if<object_store::S3Configuration>(&configuration)) {
+        return TRY(object_store::open_s3_store(runtime, *s3));
+    }
+    return object_store::open_directory_store(
+        runtime, std::get<object_store::DirectoryConfiguration>(configuration));
 }
 
 }  // namespace millrace::cli

@@ -1,10 +1,14 @@
 // The options with which a command is told where a bucket is.
 #pragma once
 
+#include <algorithm>
 #include <array>
+#include <memory>
 
 #include "cli/frame/options.h"
 #include "lib/object_store/configuration.h"
+#include "lib/object_store/store.h"
+#include "lib/runtime/runtime.h"
 
 namespace millrace::cli {
 
@@ -30,8 +34,19 @@ inline constexpr std::array kBucketOptions{
     Option{"sts-endpoint", "url", "The server that exchanges the token for credentials."},
 };
 
+template <std::size_t Count>
+constexpr auto with_bucket_options(const std::array<Option, Count>& own) {
+    std::array<Option, Count + kBucketOptions.size()> all;
+    std::ranges::copy(kBucketOptions, std::ranges::copy(own, all.begin()).out);
+    return all;
+}
+
 // Reads the file of --config, and then the other options. Errors: those of the file, and
 // invalid_argument, which names the setting.
 Result<object_store::Configuration> read_bucket_options(const Options& options);
+
+// Errors: invalid_argument.
+Result<std::unique_ptr<object_store::Store>> open_bucket(
+    const runtime::Runtime& runtime, const object_store::Configuration& configuration);
 
 }  // namespace millrace::cli

@@ -28,11 +28,7 @@ constexpr std::array kOwnOptions{
     Option{"read-records", "", "Also download all records in the bucket, and check them."},
     Option{"cluster-id", "id", "For the bucket. The default is the id in meta.properties."},
 };
-constexpr auto kOptions = [] {
-    std::array<Option, kOwnOptions.size() + kBucketOptions.size()> all;
-    std::ranges::copy(kBucketOptions, std::ranges::copy(kOwnOptions, all.begin()).out);
-    return all;
-}();
+constexpr auto kOptions = with_bucket_options(kOwnOptions);
 constexpr Usage kUsage{
     .program = "millrace verify",
     .summary =

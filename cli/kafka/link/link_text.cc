@@ -6,7 +6,6 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
-#include "cli/kafka/admin/group_tables.h"
 #include "lib/base/collections.h"
 #include "lib/base/unicode.h"
 #include "lib/kafka/link_terms.h"
@@ -18,22 +17,9 @@ namespace {
 using Json = nlohmann::json;
 using unicode::visible;
 
-std::string figure(std::int64_t number) {
-    return number < 0 ? "unknown" : std::to_string(number);
-}
-
 // -1 if either offset is unknown.
 std::int64_t records_between(std::int64_t here, std::int64_t source) {
     return here < 0 || source < 0 ? -1 : std::max<std::int64_t>(source - here, 0);
-}
-
-std::string fitted_table(std::initializer_list<std::string_view> headings, const TableRows& rows) {
-    std::vector<TableColumn> columns;
-    for (const std::string_view heading : headings) {
-        columns.push_back(growing(heading, heading.size()));
-    }
-    columns.back() = {.heading = columns.back().heading};
-    return rows.empty() ? "" : table_text(std::move(columns), rows);
 }
 
 std::string shown_settings(const LinkView& link) {
@@ -63,8 +49,9 @@ std::string topic_table(const LinkView& link) {
     TableRows rows;
     for (const LinkView::Topic& topic : link.topics) {
         const bool is_over = is_cut_over(topic.state);
-        rows.push_back({visible(topic.name), visible(topic.state), figure(topic.partition_count),
-                        is_over ? "-" : figure(topic.lag_records),
+        rows.push_back({visible(topic.name), visible(topic.state),
+                        figure_text(topic.partition_count),
+                        is_over ? "-" : figure_text(topic.lag_records),
                         is_over ? "-" : time_span_text(topic.lag_ms), topic_note(topic)});
     }
     return fitted_table({"TOPIC", "STATE", "PARTITIONS", "LAG", "LAG-TIME", "NOTE"}, rows);
@@ -78,10 +65,11 @@ std::string partition_table(const LinkView& link) {
             // The controller knows whether the source's end is recent enough to tell the lag.
             const std::int64_t lag =
                 topic.lag_records < 0 ? -1 : records_between(at.end_offset, at.source_end_offset);
-            rows.push_back({visible(topic.name), std::to_string(at.index), figure(at.end_offset),
-                            figure(at.source_end_offset), time_span_text(at.source_age_ms),
-                            is_over ? "-" : figure(lag), is_over ? "-" : time_span_text(at.lag_ms),
-                            is_over ? figure(at.cut_over_offset) : "-"});
+            rows.push_back({visible(topic.name), std::to_string(at.index),
+                            figure_text(at.end_offset), figure_text(at.source_end_offset),
+                            time_span_text(at.source_age_ms), is_over ? "-" : figure_text(lag),
+                            is_over ? "-" : time_span_text(at.lag_ms),
+                            is_over ? figure_text(at.cut_over_offset) : "-"});
         }
     }
     return fitted_table({"TOPIC", "PARTITION", "END", "SOURCE-END", "SOURCE-END-AGE", "LAG",
@@ -147,32 +135,6 @@ Json link_json(const LinkView& link) {
 
 bool is_cut_over(std::string_view state) {
     return state == kafka::link_state::kPromoted || state == kafka::link_state::kFailedOver;
-}
-
-std::string counted(std::int64_t count, std::string_view noun) {
-    return fmt::format("{} {}{}", count, noun, count == 1 ? "" : "s");
-}
-
-std::string time_span_text(std::int64_t millis) {
-    const std::int64_t seconds = millis / 1000;
-    if (millis < 0) {
-        return "unknown";
-    }
-    if (seconds == 0) {
-        return fmt::format("{} ms", millis);
-    }
-    if (seconds < 60) {
-        return fmt::format("{}.{} s", seconds, millis % 1000 / 100);
-    }
-    return seconds < 3600 ? fmt::format("{} min {} s", seconds / 60, seconds % 60)
-                          : fmt::format("{} h {} min", seconds / 3600, seconds / 60 % 60);
-}
-
-std::string some_names(std::span<const std::string> names) {
-    constexpr std::size_t kShownMax = 10;
-    const std::size_t shown = std::min(names.size(), kShownMax);
-    return visible(fmt::to_string(fmt::join(names.first(shown), ", "))) +
-           (shown < names.size() ? fmt::format(" and {} more", names.size() - shown) : "");
 }
 
 std::string lag_text(const LinkView& link) {
@@ -246,13 +208,15 @@ std::string failover_text(const LinkView& link, std::span<const std::string> top
         }
         aborted_count += topic.aborted_count;
         for (const auto& at : topic.partitions) {
-            behind.push_back({visible(topic.name), std::to_string(at.index),
-                              figure(at.cut_over_offset), figure(at.source_end_offset),
-                              figure(records_between(at.cut_over_offset, at.source_end_offset)),
-                              time_span_text(at.source_age_ms)});
+            behind.push_back(
+                {visible(topic.name), std::to_string(at.index), figure_text(at.cut_over_offset),
+                 figure_text(at.source_end_offset),
+                 figure_text(records_between(at.cut_over_offset, at.source_end_offset)),
+                 time_span_text(at.source_age_ms)});
             for (const kafka::AbortedByLink& each : at.aborted) {
                 aborted.push_back({visible(topic.name), std::to_string(at.index),
-                                   std::to_string(each.producer_id), figure(each.first_offset)});
+                                   std::to_string(each.producer_id),
+                                   figure_text(each.first_offset)});
             }
         }
     }

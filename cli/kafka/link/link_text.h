@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "cli/kafka/admin/report_text.h"
 #include "lib/kafka/links.h"
 
 namespace millrace::cli {
@@ -15,13 +16,6 @@ using LinkView = kafka::DescribeLinksResponse::Link;
 
 // Whether the state of a topic or link is promoted or failed-over.
 bool is_cut_over(std::string_view state);
-
-// "1 topic", "2 topics".
-std::string counted(std::int64_t count, std::string_view noun);
-// "40 ms", "2.5 s", "3 min 20 s", "2 h 5 min"; "unknown" for a negative time.
-std::string time_span_text(std::int64_t millis);
-// The first names, separated by commas, and how many more there are.
-std::string some_names(std::span<const std::string> names);
 
 // Lag, rate and time left, in one line without a line end.
 std::string lag_text(const LinkView& link);
