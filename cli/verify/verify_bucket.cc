@@ -8,9 +8,8 @@
 #include "broker/log/format/checkpoints.h"
 #include "broker/log/format/file_names.h"
 #include "broker/log/format/tier_mark.h"
+#include "cli/bucket/bucket_options.h"
 #include "cli/verify/verify_object.h"
-#include "lib/object_store/directory_store.h"
-#include "lib/object_store/s3_store.h"
 
 namespace millrace::cli {
 namespace {
@@ -26,14 +25,18 @@ constexpr std::string_view kMayBeStale =
     "If the broker has been away while the cluster went on, it starts anew from its leader, and "
     "nothing has to be done.";
 
+constexpr std::string_view kReadsOrigin =
+    "This cluster was restored from a backup, and still reads objects of the former cluster. ";
+
 // The remote part of one partition. Its leader may be at work on another broker meanwhile.
 class RemoteCheck {
  public:
-    RemoteCheck(EventRunner& runner, object_store::Store& store, std::string prefix,
+    RemoteCheck(EventRunner& runner, object_store::Store& store, RemotePlace place,
                 const LocalPart& local, bool reads_records, VerifyReport& report)
         : x_runner(runner),
           x_store(store),
-          x_prefix(std::move(prefix)),
+          x_place(std::move(place)),
+          x_prefix(x_place.prefix_in(x_place.cluster_id)),
           x_local(local),
           x_reads_records(reads_records),
           x_report(report) {}
@@ -42,12 +45,22 @@ class RemoteCheck {
     Status run();
 
  private:
+    // Null for an object of this cluster, as every manifest is.
+    const bucket::Origin* origin_of(const bucket::ObjectName& name) const {
+        return name.kind == bucket::ObjectKind::manifest ? nullptr
+                                                         : bucket::origin_of(x_origins, name.stamp);
+    }
+    std::string key_of(const bucket::ObjectName& name) const {
+        const bucket::Origin* const origin = origin_of(name);
+        return bucket::key_of(origin == nullptr ? x_prefix : x_place.prefix_in(origin->cluster_id),
+                              name);
+    }
     std::string url_of(const bucket::ObjectName& name) const {
-        return fmt::format("{}/{}", x_store.name(), bucket::key_of(x_prefix, name));
+        return fmt::format("{}/{}", x_store.name(), key_of(name));
     }
     Result<SharedBytes> read(const bucket::ObjectName& name) {
         return x_runner.await<Result<SharedBytes>>([&](auto done) {
-            x_store.get(bucket::key_of(x_prefix, name), bucket::kManifestBytesMax, std::move(done));
+            x_store.get(key_of(name), bucket::kManifestBytesMax, std::move(done));
         });
     }
     Result<std::optional<bucket::ObjectName>> find_latest();
@@ -62,12 +75,14 @@ class RemoteCheck {
 
     EventRunner& x_runner;
     object_store::Store& x_store;
+    const RemotePlace x_place;
     const std::string x_prefix;
     const LocalPart& x_local;
     const bool x_reads_records;
     VerifyReport& x_report;
     std::optional<bucket::ObjectName> x_latest_name;
     Result<bucket::Manifest> x_latest;  // an error if it is damaged
+    bucket::Origins x_origins;          // of the manifest that is checked
     std::uint64_t x_findings = 0;
 };
 
@@ -136,6 +151,7 @@ Status RemoteCheck::run() {
         return {};
     }
     const bucket::Manifest manifest = *x_latest;
+    x_origins = manifest.origins;
     const bucket::Lineage& own = bucket::best_lineage(manifest, x_local.epochs, x_local.end);
     check_mark(manifest.current, url);
     check_reach(own, url);
@@ -240,8 +256,7 @@ Status RemoteCheck::check_segments(bucket::SegmentSpan segments) {
     runtime::Jobs jobs;
     bool has_failed = false;
     for (std::size_t i = 0; i < segments.size() && !has_failed; ++i) {
-        jobs.start(verify_object(x_store, bucket::key_of(x_prefix, segments[i].name()), segments[i],
-                                 x_reads_records),
+        jobs.start(verify_object(x_store, key_of(segments[i].name()), segments[i], x_reads_records),
                    [&, i](Result<std::string> finding) {
                        has_failed |= !finding && finding.error().code != Errc::not_found;
                        findings[i] = std::move(finding);
@@ -284,10 +299,10 @@ Status RemoteCheck::report_object(const bucket::ObjectName& name, const bucket::
         fmt::format("{}: {}; it holds the offsets {} to {} of {}", url_of(name),
                     finding.value_or("the object is missing"), extent.base_offset,
                     extent.end_offset - 1, x_local.path),
-        fmt::format("Restore the object from a version or a copy of the bucket. Without one, "
+        fmt::format("{}Restore the object from a version or a copy of the bucket. Without one, "
                     "delete the records below offset {} with kafka-delete-records.sh, so that "
                     "consumers can go on.",
-                    extent.end_offset));
+                    origin_of(name) == nullptr ? "" : kReadsOrigin, extent.end_offset));
     return {};
 }
 
@@ -299,18 +314,13 @@ bool is_store_unusable(const Error& error) {
 }  // namespace
 
 Status BucketVerifier::open(const object_store::Configuration& configuration) {
-    const runtime::Runtime runtime{x_runner.loop(), x_runner.network(), x_files, x_threads};
-    if (const auto* const s3 = std::get_if<object_store::S3Configuration>(&configuration)) {
-        x_store = TRY(object_store::open_s3_store(runtime, *s3));
-    } else {
-        x_store = object_store::open_directory_store(
-            runtime, std::get<object_store::DirectoryConfiguration>(configuration));
-    }
+    x_store =
+        TRY(open_bucket({x_runner.loop(), x_runner.network(), x_files, x_threads}, configuration));
     return {};
 }
 
 // The message of an error says what to do.
-Result<std::string> BucketVerifier::prefix_of(const LocalPart& part) const {
+Result<RemotePlace> BucketVerifier::place_of(const LocalPart& part) const {
     const auto partition = log::parse_partition_folder(part.path.substr(part.path.rfind('/') + 1));
     if (!partition) {
         return fail(Errc::malformed, "Only a directory with the name TOPIC-PARTITION has one.");
@@ -335,23 +345,23 @@ Result<std::string> BucketVerifier::prefix_of(const LocalPart& part) const {
                                 "--cluster-id.",
                                 log::kMetaPropertiesFile));
     }
-    return bucket::partition_prefix(*cluster_id, *part.topic_id, partition->partition.value());
+    return RemotePlace{*cluster_id, *part.topic_id, partition->partition.value()};
 }
 
 void BucketVerifier::verify(std::span<const LocalPart> parts, VerifyReport& report) {
     for (const LocalPart& part : parts) {
-        Result<std::string> prefix = prefix_of(part);
-        if (!prefix) {
+        Result<RemotePlace> place = place_of(part);
+        if (!place) {
             // The future log of a move has the remote part of the present one.
             if (part.needs_bucket() &&
                 !log::parse_future_folder(part.path.substr(part.path.rfind('/') + 1))) {
                 report.add(Severity::unreadable,
                            part.path + ": the place of its remote part is unknown",
-                           prefix.error().message);
+                           place.error().message);
             }
             continue;
         }
-        const Status checked = RemoteCheck(x_runner, *x_store, *std::move(prefix), part,
+        const Status checked = RemoteCheck(x_runner, *x_store, *std::move(place), part,
                                            x_choices.reads_records, report)
                                    .run();
         if (checked) {

@@ -6,12 +6,24 @@
 #include <span>
 #include <string>
 
+#include "broker/bucket/layout.h"
 #include "cli/frame/event_runner.h"
 #include "cli/verify/verify_partition.h"
 #include "lib/object_store/configuration.h"
 #include "lib/runtime/posix/thread_disk_pool.h"
 
 namespace millrace::cli {
+
+// Where the objects of a partition are. After a restore, some have the prefix of another cluster.
+struct RemotePlace {
+    std::string cluster_id;
+    kafka::Uuid topic_id;
+    std::int32_t partition = 0;
+
+    std::string prefix_in(std::string_view cluster) const {
+        return broker::bucket::partition_prefix(cluster, topic_id, partition);
+    }
+};
 
 class BucketVerifier {
  public:
@@ -29,7 +41,7 @@ class BucketVerifier {
     void verify(std::span<const LocalPart> parts, VerifyReport& report);
 
  private:
-    Result<std::string> prefix_of(const LocalPart& part) const;
+    Result<RemotePlace> place_of(const LocalPart& part) const;
 
     runtime::FileSystem& x_files;
     Choices x_choices;
