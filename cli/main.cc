@@ -10,6 +10,7 @@
 
 #include "cli/bucket/bucket_command.h"
 #include "cli/frame/command.h"
+#include "cli/kafka/backup/backup_command.h"
 #include "cli/kafka/records/load_tools.h"
 #include "cli/missing_tools.h"
 #include "cli/verify/recover.h"
@@ -38,6 +39,7 @@ constexpr std::array kCommands{
     Row{"console", "", "Serve a web console for a cluster.", web_console},
     Row{"rebalance", "", "Balance partitions across brokers, or drain brokers.", rebalance_cluster},
     Row{"link", "", "Copy topics from another cluster, with their offsets.", cluster_link},
+    Row{"backup", "", "Show and check a backup, and restore a cluster or a topic.", backup_command},
     Row{"verify", "", "Check the files of a stopped broker or coordinator.", verify_files},
     Row{"recover", "", "Replay the journal of a broker that has crashed.", recover_directories},
     Row{"bucket", "", "Check a bucket and its rights for tiered storage.", bucket_command},
