@@ -333,6 +333,8 @@ class Planner {
             "millrace",       "dev",   "--listen", coordinator.host, "--zookeeper-port",
             coordinator_port, "--dir", data};
         keep_stored_id(data + "/kafka-data");
+        // The images that this one replaces keep no second copy of the records on their volume.
+        x_variables.try_emplace("KAFKA_MILLRACE_BACKUP_ENABLE", "false");
         if (!take("KAFKA_NODE_ID").empty()) {
             x_plan.notices.emplace_back("KAFKA_NODE_ID: no effect without KAFKA_PROCESS_ROLES");
         }

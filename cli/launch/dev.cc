@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 #include <signal.h>
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <filesystem>
@@ -18,6 +19,7 @@
 #include "cli/frame/server_process.h"
 #include "cli/kube/local_mode.h"
 #include "lib/base/ip_address.h"
+#include "lib/base/text.h"
 #include "lib/runtime/address.h"
 #include "lib/runtime/local_users.h"
 #include "lib/runtime/posix/owned_descriptor.h"
@@ -57,7 +59,7 @@ constexpr Usage kDevUsage{
     .program = "millrace dev",
     .summary =
         "Runs one coordinator and one broker until you press Ctrl-C. The data is "
-        "kept.",
+        "kept, and `millrace backup restore` gets a topic back as it was in the last hour.",
     .options = kDevOptions,
     .operands = "",
     .examples =
@@ -77,6 +79,7 @@ struct Plan {
     std::string broker_data() const { return directory + "/kafka-data"; }
     std::string coordinator_data() const { return directory + "/zookeeper-data"; }
     std::string bucket_data() const { return directory + "/bucket-data"; }
+    std::string backup_key() const { return directory + "/backup-key"; }
     std::string broker_file() const { return directory + "/server.properties"; }
     std::string coordinator_file() const { return directory + "/zookeeper.properties"; }
 };
@@ -134,11 +137,9 @@ Status make_private_file(const std::string& path) {
     return file.get() >= 0 ? Status{} : runtime::fail_errno(errno, "create", path);
 }
 
-// The broker encrypts stored passwords with it, such as those of a link. It lies in the private
-// directory that holds them, so it lasts exactly as long as they do.
-Result<std::string> password_secret(const Plan& plan) {
+// Generates the secret at the first start. Its directory is private.
+Result<std::string> lasting_secret(const std::string& path) {
     constexpr std::size_t kSecretBytes = 32;
-    const std::string path = plan.coordinator_data() + "/password.encoder.secret";
     const auto files = runtime::make_posix_file_system();
     if (!TRY(files->is_present(path))) {
         const std::string secret = to_hex(as_bytes(sasl::random_bytes(kSecretBytes)));
@@ -177,6 +178,30 @@ std::string broker_settings(const Plan& plan, std::string_view secret) {
         plan.broker.to_string(), seen_from_here(plan.broker).to_string(),
         seen_from_here(plan.coordinator).to_string(), plan.broker_data(), plan.bucket_data(),
         secret);
+}
+
+// The file would win over a variable, so it leaves out what the user has set in that way.
+std::string unless_in_environment(std::string_view key, std::string_view value) {
+    std::string name = upper_case(key);
+    std::ranges::replace(name, '.', '_');
+    const auto variables = runtime::read_environment();
+    return variables.contains("KAFKA_" + name) || variables.contains("KAFKA_CFG_" + name)
+               ? ""
+               : fmt::format("{}={}\n", key, value);
+}
+
+// A bucket of the user's may charge for requests, so nothing is written to it unasked.
+std::string backup_settings(const Plan& plan, std::string_view secret) {
+    std::string lines = unless_in_environment("millrace.backup.secret", secret);
+    const auto names_bucket = [](const std::string& pair) {
+        return split_pair(pair).first == "millrace.bucket.url";
+    };
+    if (std::ranges::none_of(plan.overrides, names_bucket)) {
+        lines += unless_in_environment("millrace.backup.enable", "true");
+        lines += unless_in_environment("millrace.backup.interval.ms", "1000");
+        lines += unless_in_environment("millrace.backup.retention.ms", "3600000");
+    }
+    return lines;
 }
 
 // One of the two servers.
@@ -357,9 +382,15 @@ Status prepare_directory(const Plan& plan, bool fresh) {
     TRY(runtime::make_private_directory(plan.coordinator_data()));
     TRY(runtime::make_private_directory(plan.bucket_data()));
     TRY(write_settings(plan.coordinator_file(), coordinator_settings(plan)));
-    const std::string secret = TRY(password_secret(plan));
+    // Each secret lasts as long as what it encrypts: the passwords that the coordinator stores, and
+    // a backup that has to outlive the data of both servers.
+    const std::string secret =
+        TRY(lasting_secret(plan.coordinator_data() + "/password.encoder.secret"));
+    TRY(runtime::make_private_directory(plan.backup_key()));
+    const std::string backup_secret = TRY(lasting_secret(plan.backup_key() + "/secret"));
     TRY(make_private_file(plan.broker_file()));
-    return write_settings(plan.broker_file(), broker_settings(plan, secret));
+    return write_settings(plan.broker_file(),
+                          broker_settings(plan, secret) + backup_settings(plan, backup_secret));
 }
 
 }  // namespace

@@ -333,7 +333,7 @@ class Administration(unittest.TestCase):
 
     def test_a_cluster_has_no_features_until_they_are_raised(self):
         described = CLUSTER.tool("kafka-features.sh", "describe")
-        self.assertEqual(described.stdout.count("FinalizedVersionLevel: 0\t"), 5, described)
+        self.assertEqual(described.stdout.count("FinalizedVersionLevel: 0\t"), 6, described)
         checked = CLUSTER.tool("kafka-features.sh", "upgrade", "--release-version", "4.0", "--dry-run")
         self.assertEqual(checked.stdout, "group.version can be upgraded to 1.\ntransaction.version can be upgraded to 2.\n")
         upgraded = CLUSTER.tool("kafka-features.sh", "upgrade", "--metadata", "3.7")

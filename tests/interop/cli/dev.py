@@ -18,6 +18,7 @@ from harness import bare_machine
 from harness.cli_runs import BIN, PATIENCE, run
 from harness.kafka_cluster import Cluster
 from harness.kafka_tls import Authority, add_listeners
+from harness.waiting import eventually
 
 
 class Dev(unittest.TestCase):
@@ -51,6 +52,10 @@ class Dev(unittest.TestCase):
                    "--max-messages", "1", "--timeout-ms", "5000")
         return read.stdout
 
+    def levels(self):
+        described = run("kafka-features.sh", "--bootstrap-server", "localhost:9092", "describe")
+        return re.findall(r"FinalizedVersionLevel: (\d)", described.stdout)
+
     def test_a_first_hour(self):
         process, shown = self.start()
         self.assertIn(f"{self.folder}/millrace-dev", shown)
@@ -64,12 +69,12 @@ class Dev(unittest.TestCase):
         self.assertEqual(grouped.stdout, "hello\n")
         self.assertIn("[0]", run("zkCli.sh", "-server", "localhost:2181", "ls", "/brokers/ids").stdout)
         features = ("kafka-features.sh", "--bootstrap-server", "localhost:9092")
-        self.assertEqual(re.findall(r"FinalizedVersionLevel: (\d)", run(*features, "describe").stdout), ["1", "0", "0", "1", "2"])
+        eventually(lambda: self.levels() == ["1", "1", "0", "0", "1", "2"], PATIENCE, 0.05, what="the backup has raised its level")
         self.assertEqual(run(*features, "disable", "--feature", "share.version").stdout, "share.version was disabled.\n")
         self.assertIn("Ended. The data stays", self.end(process))
 
         process, _ = self.start()
-        self.assertEqual(re.findall(r"FinalizedVersionLevel: (\d)", run(*features, "describe").stdout), ["1", "0", "0", "0", "2"])
+        self.assertEqual(self.levels(), ["1", "1", "0", "0", "0", "2"])
         self.assertEqual(self.messages(), "hello\n", "the data is kept")
         self.end(process, signal.SIGTERM)
         process, _ = self.start("--fresh")
@@ -106,7 +111,8 @@ class Dev(unittest.TestCase):
             return run("kafka-features.sh", "--bootstrap-server", "localhost:9092", *words).stdout
 
         source, properties = self.secured_source()
-        process, _ = self.start()
+        without_backup = ("--override", "millrace.backup.enable=false")  # its level could not be lowered
+        process, _ = self.start(*without_backup)
         self.assertEqual(pathlib.Path(self.folder, "millrace-dev/server.properties").stat().st_mode & 0o077, 0)
         for words in ("upgrade", "--release-version", "4.4"), ("downgrade", "--release-version", "3.9", "--dry-run"):
             self.assertEqual(re.findall(r"(?m)^(\w+)\S* (?:was|can be)", features(*words)), ["group", "share", "transaction"])
@@ -116,7 +122,7 @@ class Dev(unittest.TestCase):
         self.assertIn("no longer set: rate.bytes", link("update", *settings))
         self.end(process)
 
-        process, _ = self.start()
+        process, _ = self.start(*without_backup)
         source.tool("kafka-console-producer.sh", "--topic", "test", lines="hello\n").check_returncode()
         self.assertEqual(self.messages(), "hello\n", "the password is readable after a restart")
         self.assertIn("sasl.jaas.config=(hidden)", link("status", "--wait"))

@@ -18,6 +18,7 @@ from harness.cli_runs import BIN, PATIENCE, run
 from harness.waiting import eventually
 
 QUICK = {"remote.log.manager.task.interval.ms": "100"}
+NO_BACKUP = {"millrace.backup.enable": "false"}
 LINES = "".join(f"record {number}\n" for number in range(100))
 
 
@@ -62,7 +63,7 @@ class LocalBucket(unittest.TestCase):
 
     def check_default(self, start, bucket, replicas):
         first, second = self.folder / "first", self.folder / "second"
-        with start(first, QUICK):
+        with start(first, {**QUICK, **(NO_BACKUP if start == self.dev else {})}):
             self.tool("kafka-console-producer.sh", "--topic", "plain", stdin=LINES)
             self.assertEqual(re.findall(r"tier.version.*FinalizedVersionLevel: (\d)", self.tool("kafka-features.sh", "describe")), ["0"])
         # This fails unless it is empty. An earlier release has left no such directory.
@@ -88,7 +89,7 @@ class LocalBucket(unittest.TestCase):
 
     def test_dev(self):
         directory = self.check_default(self.dev, "bucket-data", 1)
-        with self.running("dev", "--fresh", "--dir", directory):
+        with self.running("dev", "--fresh", "--dir", directory, "--override", "millrace.backup.enable=false"):
             self.assertFalse(any((directory / "bucket-data").iterdir()))
 
     def test_up(self):

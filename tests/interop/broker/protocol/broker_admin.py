@@ -88,14 +88,14 @@ def check_levels(checks, cluster):
         return {tuple(re.findall(r"FinalizedVersionLevel: (\d)\tEpoch: (\d+)", text)) for text in printed}
 
     cluster.tool("kafka-features.sh", "upgrade", "--release-version", "4.4")
-    checks.equal("every broker has the raised levels at once", levels(), {(("1", "2"), ("0", "2"), ("0", "2"), ("1", "2"), ("2", "2"))})
+    checks.equal("every broker has the raised levels at once", levels(), {tuple((level, "2") for level in "100012")})
     checks.check("/feature names none of them", "group.version" not in cluster.shell("get", "/feature"))
     with Caller(cluster.brokers[0].port) as producer, Caller(cluster.brokers[0].port) as consumer:
         producer.call("InitProducerId", transactional_id=None)
         consumer.call("Fetch", 11, replica_id=-1)
         lowered = cluster.tool("kafka-features.sh", "downgrade", "--release-version", "3.9")
         checks.check("the levels are lowered", lowered.returncode == 0, lowered)
-        checks.equal("the epoch rises again", levels(), {(("0", "3"),) * 5})
+        checks.equal("the epoch rises again", levels(), {(("0", "3"),) * 6})
         checks.check("a producer has to connect again", not producer.is_served())
         checks.equal("a consumer stays connected", consumer.call("Fetch", 11, replica_id=-1)["error_code"], NONE)
 

@@ -35,7 +35,8 @@ TEST_CASE("key stores are found where the other images look for them") {
                                     : fail(Errc::not_found, path);
     };
     Variables settings = plan_container(container)->environment;
-    REQUIRE(settings == Variables{{"KAFKA_SSL_KEYSTORE_LOCATION", "/etc/kafka/secrets/k.jks"},
+    REQUIRE(settings == Variables{{"KAFKA_MILLRACE_BACKUP_ENABLE", "false"},
+                                  {"KAFKA_SSL_KEYSTORE_LOCATION", "/etc/kafka/secrets/k.jks"},
                                   {"KAFKA_SSL_KEY_PASSWORD", "secret"}});
     container.environment["KAFKA_SSL_KEY_CREDENTIALS"] = "absent";
     REQUIRE(plan_container(container).error().message.starts_with("KAFKA_SSL_KEY_CREDENTIALS: "));
@@ -58,6 +59,12 @@ TEST_CASE("without variables both servers run") {
             "--override listeners=PLAINTEXT://:9092 "
             "--override advertised.listeners=PLAINTEXT://localhost:9092");
     REQUIRE(plan.data == std::vector<std::string>{"/var/lib/millrace"});
+}
+
+TEST_CASE("a container with both servers takes a backup only on request") {
+    const std::string name = "KAFKA_MILLRACE_BACKUP_ENABLE";
+    REQUIRE(plan_of({{"PATH", "/usr/bin"}}).environment.at(name) == "false");
+    REQUIRE(plan_of({{name, "true"}}).environment.at(name) == "true");
 }
 
 TEST_CASE("a pod's IPv6 address may be advertised without brackets, as in Kafka") {
@@ -321,7 +328,7 @@ TEST_CASE("what Kubernetes tells of services named kafka and zookeeper is no set
                                         {"ZOOKEEPER_PORT_2181_TCP_ADDR", "10.0.0.2"},
                                         {"ZOOKEEPER_SERVICE_PORT", "2181"}});
     REQUIRE(plan.command.front() == "millrace");
-    REQUIRE(plan.environment.empty());
+    REQUIRE(plan.environment == Variables{{"KAFKA_MILLRACE_BACKUP_ENABLE", "false"}});
 }
 
 }  // namespace
