@@ -9,6 +9,7 @@ import json
 import os
 import pathlib
 import re
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -69,16 +70,20 @@ class Newcomer(unittest.TestCase):
         self.backup("purge", *bucket, "--topic", "orders", stdin="y\r\n")
         self.assertRegex(self.backup("list", "--config", self.folder / "server.properties"), r"\norders .* purged")
 
-    def test_the_secret_lasts_and_the_settings_of_the_user_win(self):
+    def test_an_earlier_directory_gets_a_lasting_secret_and_the_settings_of_the_user_win(self):
         secret = self.folder / "backup-key/secret"
+        with self.dev(KAFKA_MILLRACE_BACKUP_ENABLE="false"):
+            self.tool("kafka-console-producer.sh", *SERVER, "--topic", "old", stdin=LINES)
+            self.assertIn("switched off", self.backup("status", *SERVER, status=1))
+        shutil.rmtree(secret.parent)  # an earlier release has left none
         with self.dev("--override", "millrace.backup.interval.ms=100", KAFKA_MILLRACE_BACKUP_RETENTION_MS="60000"):
             shown = json.loads(self.backup("status", *SERVER, "--wait", "--json"))
             self.assertEqual((shown["interval_ms"], shown["retention_ms"], shown["is_working"]), (100, 60000, True))
+            self.assertIn("no damage found", self.backup("verify", *SERVER, "--topic", "old"))
         first = secret.read_text()
         self.assertEqual(secret.parent.stat().st_mode & 0o077, 0)
-        with self.dev(KAFKA_MILLRACE_BACKUP_ENABLE="false"):
-            self.assertIn("switched off", self.backup("status", *SERVER, status=1))
-        self.assertIn(f"millrace.backup.secret={first}\n", (self.folder / "server.properties").read_text())
+        with self.dev():
+            self.assertIn(f"millrace.backup.secret={first}\n", (self.folder / "server.properties").read_text())
 
     def test_a_wrong_command_line_is_refused_before_anything_is_asked(self):
         server = " ".join(SERVER)
