@@ -108,7 +108,8 @@ def check_origins(target, bucket, original_id):
     for broker in target.brokers:
         broker.stop()
     verify = ("verify", *(broker.data for broker in target.brokers), "--config", target.brokers[0].config)
-    expect("millrace verify finds the segments of the original", 0, [f"Checked {RECORDS + 1} data files", "no damage found."], *verify, "--read-records")
+    expect("millrace verify finds the segments of the original", 0, [f"Checked {RECORDS + 1} data files", "no damage found."],
+           *verify, "--read-records")
     for kind in "segments", "pages":
         file = max(bucket.glob(f"{original_id}/0/topics/*/0/{kind}/*"))
         with missing(file):
