@@ -74,7 +74,8 @@ void prepare_compaction(LogParts& log, LookUpDone then) {
 }
 
 void compact(LogParts& log, const CompactionPlan& plan, CompactionJob job) {
-    log.claims().compactions().note_begin(plan.end);
+    // It also relies on the markers behind its end, which tell it what is committed.
+    log.claims().compactions().note_begin(log.segments().high_watermark());
     std::make_shared<Compaction>(log, plan, std::move(job))->start();
 }
 
