@@ -11,10 +11,19 @@ using archive::UploadOrder;
 using archive::UploadResult;
 
 constexpr std::int64_t kCleanerLimitMillis = 300'000;
+constexpr std::int64_t kCompactionCountMin = std::int64_t{1} << 40;
 
 std::int64_t horizon_of(const log::PartitionLog& log) {
     return std::min(std::max(log.cleaned_to().value_or(0), log.compactions().highest_end),
                     log.high_watermark());
+}
+
+// The count begins anew when a log is opened, which need not change its leader epoch. It is therefore
+// moved to a random place, so that no count of an earlier opening comes again.
+std::int64_t compaction_count(log::PartitionLog& log, Random& random) {
+    std::int64_t& count = log.compactions().begun;
+    count += count < kCompactionCountMin ? random.between(kCompactionCountMin, INT64_MAX / 2) : 0;
+    return count;
 }
 
 // Whether the log has the epoch of the last uploaded record at its offset.
@@ -165,7 +174,7 @@ Job<UploadResult> RangeUpload::run() {
         log::PartitionLog& log = (*after)->log();
         limit_cleaner(log, before);
         x_result.horizon = horizon_of(log);
-        x_result.read_by = {x_order.leader_epoch, log.compactions().begun};
+        x_result.read_by = {x_order.leader_epoch, compaction_count(log, x_context.loop().random())};
     } else if (after) {
         (*after)->log().compactions().limit = before;
     } else {
