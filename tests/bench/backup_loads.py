@@ -18,7 +18,7 @@ from tier_loads import DELAY_SECONDS, GIB, MESSAGES, MIB, STEADY_BYTES_PER_SECON
 
 ENABLED = (*WITH_SECRET, "millrace.backup.enable=true")
 FULL_RATE_BYTES_MAX = 4 * GIB  # The bucket of that row is in memory.
-KEPT_UP_SECONDS = 4  # the highest age of the last cut with an interval of 1 s
+KEPT_UP_SECONDS = 2.5  # for the age of the last cut: an interval of 1 s, and little more than as long for its uploads
 HOLD = "millrace_backup_hold_seconds"
 
 # The names of the figures that goals.py reads.

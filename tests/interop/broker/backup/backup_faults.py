@@ -14,15 +14,15 @@ import time
 
 from harness.aged_clients import ITERATIONS, SCRAM_SHA_512, salted
 from harness.aged_processes import flip
-from harness.aged_router import CONTROLLER
-from harness.backup_site import BACKUP, SECRET, Backups, backed_up, restore_target
+from harness.aged_router import CONTROLLER, PATIENCE_SECONDS
+from harness.backup_site import BACKUP, SECRET, SERVING, Backups, backed_up, restore_target
 from harness.kafka_asker import crc32c
 from harness.kafka_tls import add_listeners
 from harness.link_sites import EARLIEST, TOPIC, Link
 from harness.object_stores import Minio
 from harness.sasl_cluster import client_file, jaas
 from harness.tiered_site import SMALL_SEGMENTS, TIERED, Directory, local_segments, remote_segments, run_parts, wait
-from harness.waiting import holds_within
+from harness.waiting import eventually, holds_within
 
 WINDOW_SECONDS = 2
 SHORT_WINDOW = [f"millrace.backup.retention.ms={WINDOW_SECONDS * 1000}"]
@@ -35,6 +35,11 @@ def write(site, place, word, batches=1):
     producer = site.producer()
     for _ in range(batches):
         producer.send(place, [(word * 300)[:300]] * 5)
+
+
+def write_megabytes(site, topic, count):
+    for _ in range(count // 10):
+        site.cluster.kcat("-P", "-t", topic, "-Xacks=all", lines=("r" * 999 + "\n") * 10_000).check_returncode()
 
 
 def holding(store, word, part=""):
@@ -183,19 +188,14 @@ def outage(rig):
     store = rig.stack.enter_context(Minio(rig.folder / "store"))
     site, backups = backed_up(rig, store)
     place, bulk, broker = site.create("events"), site.create("bulk"), site.brokers[0]
-
-    def write_megabytes(count):
-        for _ in range(count // 10):
-            site.cluster.kcat("-P", "-t", "bulk", "-Xacks=all", lines=("r" * 999 + "\n") * 10_000).check_returncode()
-
-    write_megabytes(20)
+    write_megabytes(site, "bulk", 20)
     write(site, place, "before")
     last, memory = backups.await_cut(), broker.resident_mebibytes()
     for fail in store.pause, store.stop:
         fail()
         failed = time.time() * 1000
         write(site, place, "meanwhile", 20)
-        write_megabytes(OUTAGE_MEGABYTES // 2)
+        write_megabytes(site, "bulk", OUTAGE_MEGABYTES // 2)
         problem = backups.wait(lambda found: found["problem"], "the status has a problem")
         found = backups.describe()
         rig.checks.check(f"after the store's {fail.__name__}, producers go on, and the status says: {problem}",
@@ -211,6 +211,36 @@ def outage(rig):
     backups.restore()
     assert_restored(target, site.ledger, place)
     rig.checks.equal("the next cut has the records of the outage", target.offset(bulk), end)
+
+
+def crashes(rig):
+    """All servers of the target are killed in each state of the restore that lasts long enough to be seen."""
+    store = Directory(rig.folder / "bucket")
+    site, backups = backed_up(rig, store, 2)
+    bulk, tiered, payer = site.create("bulk"), site.create("tiered", settings=TIERED), site.producer("payer")
+    write_megabytes(site, "bulk", 60)
+    write(site, tiered, "record", 10)
+    site.await_remote(tiered)
+    payer.send(tiered, ["open"])
+    backups.await_cut()
+    batches = site.batches(bulk)
+    site.kill()
+    target, backups = restore_target(rig, store, 3, ["zookeeper.session.timeout.ms=2000"])
+    restore_id, states, seen = backups.run("restore")["restore_id"], ["checking", "copying", "opening", *SERVING], []
+    for at in range(3):
+        if at == 1:
+            eventually(lambda: any(file.stat().st_size for file in target.folder.glob(f"*/data/{bulk}/*.log")), PATIENCE_SECONDS, 0.002,
+                       what="the copy begins", ignore=FileNotFoundError)
+        seen.append(backups.await_restore(restore_id, *states[at:])["state"])
+        target.kill()
+        target.start()
+    backups.await_service(restore_id)
+    wait(target.is_in_sync, "all replicas are in sync")
+    site.ledger.abort_open()
+    assert_restored(target, site.ledger, tiered)
+    replicas = target.topics()["bulk"]["partitions"][0]["replica_nodes"]
+    rig.checks.check(f"after kills in the states {seen}, each replica has the same bytes as the original",
+                     all(holds_within(lambda each=each: target.batches(bulk, ("broker", each)) == batches) for each in replicas))
 
 
 def offline_partition(rig):
@@ -500,8 +530,8 @@ def tiered_bytes(rig):
                      holding(store, "tieredtiered"), segments)
 
 
-PARTS = [bad_objects, bad_cuts_and_segments, refusals, outage, offline_partition, cloned_disks, cloned_tiered, purge, secrets, collector,
-         pins, confirmation, tiered_bytes]
+PARTS = [bad_objects, bad_cuts_and_segments, refusals, outage, crashes, offline_partition, cloned_disks, cloned_tiered, purge, secrets,
+         collector, pins, confirmation, tiered_bytes]
 
 if __name__ == "__main__":
     sys.exit(run_parts("backup_faults", PARTS, sys.argv[1], sys.argv[2:]))
