@@ -25,7 +25,7 @@ std::string conflict_text(const kafka::BackupRecord& record) {
 // A cluster that waits for its restore has nothing worth a cut.
 void BackupControl::review() {
     const kafka::BackupRecord& record = x_context.watch.record();
-    const bool takes_cuts = x_context.broker.settings().is_enabled && record.conflict.empty() &&
+    const bool takes_cuts = x_context.wants_cuts() && record.conflict.empty() &&
                             !x_context.services.backups->is_closed();
     x_problem = record.conflict.empty() ? "" : conflict_text(record);
     if (!takes_cuts) {
@@ -54,6 +54,7 @@ void BackupControl::review() {
 
 void BackupControl::describe(kafka::DescribeBackupResponse& out) const {
     out.problem = x_problem;
+    out.is_enabled = x_context.wants_cuts();
     if (x_taker != nullptr) {
         x_taker->describe(out);
     }
@@ -131,6 +132,7 @@ Job<> BackupControl::survey_bucket() {
 void BackupControl::report(kafka::Dependents& out) {
     const bool is_lowered = x_context.services.features.is_being_lowered(kafka::Feature::backup);
     x_has_ended_chain &= is_lowered;
+    review();  // no cut may follow the end of the chain
     if (x_context.broker.loop().now() - x_surveyed_at > kSurveyAgeMax) {
         x_pins.reset();
     }

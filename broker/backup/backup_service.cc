@@ -25,7 +25,11 @@ class BrokerBackups final : public BackupService {
         : x_context(peers, services, tier, std::move(hooks)),
           x_watch([this] { record_changed(); }) {
         services.features.add({.feature = kafka::Feature::backup,
-                               .on_level = [this] { wake(); },
+                               .on_level =
+                                   [this] {
+                                       wake();
+                                       controller_changed();
+                                   },
                                .report = [this](kafka::Dependents& out) { report(out); }});
     }
 
@@ -187,7 +191,7 @@ class BrokerBackups final : public BackupService {
     }
 
     void report(kafka::Dependents& out) {
-        if (x_context.settings().is_enabled) {
+        if (x_context.settings().is_enabled && !x_context.settings().ends_with_level) {
             out.clients.add(
                 fmt::format("broker {} has millrace.backup.enable=true", services().broker_id));
         } else if (x_control != nullptr) {

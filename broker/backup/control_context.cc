@@ -28,6 +28,13 @@ ControlContext::ControlContext(BackupContext& own_broker, RecordWatch& own_watch
       x_uploads(api::with_timeouts(broker.peers, kUploadCallTime), "backup-uploads"),
       x_copies(api::with_timeouts(broker.peers, kCopyCallTime), "backup-copies") {}
 
+bool ControlContext::wants_cuts() const {
+    const bool has_ended =
+        services.features.is_being_lowered(kafka::Feature::backup) ||
+        (watch.record().was_ended && !services.features.has(kafka::Feature::backup));
+    return broker.settings().is_enabled && !(broker.settings().ends_with_level && has_ended);
+}
+
 std::vector<std::int32_t> ControlContext::live_brokers() const {
     std::vector<std::int32_t> ids;
     for (const auto& [id, known] : services.metadata.all_brokers()) {

@@ -14,6 +14,8 @@ class ControlContext {
     RecordWatch& watch;
     Znodes znodes;
 
+    // Whether the settings ask for cuts, and no lowering of the level has ended them.
+    bool wants_cuts() const;
     std::vector<std::int32_t> live_brokers() const;
     // Sends work to a broker, which may be this one, and returns the body of its response.
     Answer<Bytes> call(std::int32_t broker_id, Work kind, Bytes body);

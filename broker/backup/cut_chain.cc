@@ -30,6 +30,7 @@ kafka::BackupHead head_in(const Znodes::Node& node) {
 Job<> set_has_cuts(ControlContext& context, bool has_cuts) {
     return context.watch.change(context.znodes, [has_cuts](kafka::BackupRecord& record) {
         record.has_cuts = has_cuts;
+        record.was_ended |= !has_cuts;
         return Status();
     });
 }

@@ -184,6 +184,9 @@ Job<> CutTaker::upload_and_append(archive::CutDraft& draft, std::int64_t time_ms
 
 Job<> CutTaker::take_cut() {
     const Instant began = x_context.broker.loop().now();
+    if (!x_context.wants_cuts()) {
+        co_return fail(Errc::shutting_down, "the backup has ended");
+    }
     CO_TRY(co_await x_context.broker.raise_level(kafka::Feature::backup, 1));
     if (x_state == nullptr) {
         x_state = std::make_shared<const archive::Cut>(CO_TRY(co_await x_chain.open()));

@@ -53,6 +53,7 @@ struct TierSettings {
 
 struct BackupSettings {
     bool is_enabled = false;
+    bool ends_with_level = false;
     bool expects_restore = false;
     Duration interval{};
     std::int64_t retention_ms = 0;

@@ -123,6 +123,12 @@ std::vector<Setting> backup_settings() {
          .into = into<&BackupSettings::is_enabled>,
          .doc = "Backs the whole cluster up to the bucket. All brokers need it, and "
                 "millrace.bucket.url and millrace.backup.secret too"},
+        {.name = "millrace.backup.ends.with.level",
+         .type = T::boolean,
+         .fallback = "false",
+         .into = into<&BackupSettings::ends_with_level>,
+         .doc = "Lets you lower millrace.backup.version while the backup is enabled. The backup "
+                "then ends until you raise the level again"},
         {.name = "millrace.backup.interval.ms",
          .type = T::int64,
          .fallback = "10000",

@@ -198,6 +198,7 @@ std::string backup_settings(const Plan& plan, std::string_view secret) {
     };
     if (std::ranges::none_of(plan.overrides, names_bucket)) {
         lines += unless_in_environment("millrace.backup.enable", "true");
+        lines += unless_in_environment("millrace.backup.ends.with.level", "true");
         lines += unless_in_environment("millrace.backup.interval.ms", "1000");
         lines += unless_in_environment("millrace.backup.retention.ms", "3600000");
     }

@@ -56,6 +56,30 @@ class Dev(unittest.TestCase):
         described = run("kafka-features.sh", "--bootstrap-server", "localhost:9092", "describe")
         return re.findall(r"FinalizedVersionLevel: (\d)", described.stdout)
 
+    def test_the_way_back_to_kafka_ends_the_backup(self):
+        def tool(name, *words):
+            done = run(name, "--bootstrap-server", "localhost:9092", *words)
+            self.assertEqual(done.returncode, 0, done)
+
+        def delete_and_restore():
+            run("kafka-console-producer.sh", "--bootstrap-server", "localhost:9092", "--topic", "gone", stdin="hello\n")
+            tool("kafka-topics.sh", "--delete", "--topic", "gone")
+            return run("millrace", "backup", "restore", "--bootstrap-server", "localhost:9092", "--topic", "gone", "--as", "test")
+
+        process, _ = self.start()
+        eventually(lambda: self.levels()[1] == "1", PATIENCE, 0.05, what="the backup has raised its level")
+        tool("kafka-features.sh", "downgrade", "--release-version", "3.9")
+        self.assertEqual(self.levels(), ["0"] * 6)
+        self.end(process)
+
+        process, _ = self.start()
+        self.assertNotEqual(delete_and_restore().returncode, 0, "no cut has the topic")
+        self.assertEqual(self.levels(), ["0"] * 6)
+        tool("kafka-features.sh", "upgrade", "--feature", "millrace.backup.version=1")
+        eventually(lambda: delete_and_restore().returncode == 0, PATIENCE, 0.05, what="the backup goes on")
+        self.assertEqual(self.messages(), "hello\n")
+        self.end(process)
+
     def test_a_first_hour(self):
         process, shown = self.start()
         self.assertIn(f"{self.folder}/millrace-dev", shown)
@@ -111,8 +135,7 @@ class Dev(unittest.TestCase):
             return run("kafka-features.sh", "--bootstrap-server", "localhost:9092", *words).stdout
 
         source, properties = self.secured_source()
-        without_backup = ("--override", "millrace.backup.enable=false")  # its level could not be lowered
-        process, _ = self.start(*without_backup)
+        process, _ = self.start("--override", "millrace.backup.enable=false")  # its level would be listed too
         self.assertEqual(pathlib.Path(self.folder, "millrace-dev/server.properties").stat().st_mode & 0o077, 0)
         for words in ("upgrade", "--release-version", "4.4"), ("downgrade", "--release-version", "3.9", "--dry-run"):
             self.assertEqual(re.findall(r"(?m)^(\w+)\S* (?:was|can be)", features(*words)), ["group", "share", "transaction"])
@@ -122,7 +145,7 @@ class Dev(unittest.TestCase):
         self.assertIn("no longer set: rate.bytes", link("update", *settings))
         self.end(process)
 
-        process, _ = self.start(*without_backup)
+        process, _ = self.start()
         source.tool("kafka-console-producer.sh", "--topic", "test", lines="hello\n").check_returncode()
         self.assertEqual(self.messages(), "hello\n", "the password is readable after a restart")
         self.assertIn("sasl.jaas.config=(hidden)", link("status", "--wait"))
