@@ -20,7 +20,7 @@ OF_LINKS = "millrace_broker_link_"
 # Nor has it a bucket. tier_views.py checks the expressions that match this.
 OF_TIER = re.compile("millrace_broker_tier_|brokertopicmetrics_(build)?remote")
 # backup_views.py checks the expressions that have this prefix.
-OF_BACKUP = "millrace_backup_"
+OF_BACKUP = "_backup_"
 
 
 def job_of(monitor, pods):

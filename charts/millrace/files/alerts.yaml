@@ -226,6 +226,12 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: "The restore of {{ $labels.namespace }}/{{ $labels.millrace_cluster }} waits for a confirmation, and its disks fill meanwhile."
+  - alert: MillraceEnsembleBackupFails
+    expr: max by (namespace, millrace_cluster) (millrace_coordinator_backup_failing{millrace_role="coordinator"}) > 0
+    for: 10m
+    labels: {severity: warning}
+    annotations:
+      summary: "The ensemble {{ $labels.namespace }}/{{ $labels.millrace_cluster }} cannot upload its snapshots."
   - alert: MillraceOperatorWithoutLeader
     expr: absent(millrace_operator_leading{millrace_role="operator"} == 1)
     for: 5m

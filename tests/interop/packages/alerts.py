@@ -31,6 +31,7 @@ CASES = {
     "FileDescriptorsLow": ("broker", {"process_open_fds": 79, "process_max_fds": 100}, {"process_open_fds": 81}),
     "EnsembleWithoutLeader": ("coordinator", {"leader_uptime": "1+60000"}, {"leader_uptime": 0}),
     "EnsembleDegraded": ("coordinator", {"leader_uptime": 1, "quorum_size": 3, "synced_followers": 2}, {"synced_followers": 1}),
+    "EnsembleBackupFails": ("coordinator", {"millrace_coordinator_backup_failing": 0}, {"millrace_coordinator_backup_failing": 1}),
     "CoordinatorSlowDisk": ("coordinator", {"fsynctime_count": "0+10", "fsynctime_sum": "0+900"}, {"fsynctime_sum": "0+1100"}),
     "DiskFilling": ("broker", {"millrace_broker_log_directory_size_bytes": 85, "millrace_broker_log_directory_usable_bytes": 16},
                     {"millrace_broker_log_directory_usable_bytes": 14}),
