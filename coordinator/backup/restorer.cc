@@ -38,7 +38,7 @@ std::string_view Restorer::state() const {
     if (!x_node.database().is_blank()) {
         return "done";
     }
-    if (!x_problem.empty()) {
+    if (!problem().empty()) {
         return "failed";
     }
     return x_attempt.size() > 0 ? "reading" : "waiting";
@@ -74,6 +74,7 @@ void Restorer::forget() {
     x_then = nullptr;
     x_tree.reset();
     x_problem.clear();
+    x_obstacle.clear();
 }
 
 void Restorer::end_attempt(Result<Tree> restored) {

@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "coordinator/backup/snapshot_bucket.h"
 #include "coordinator/quorum/origin.h"
@@ -20,12 +21,13 @@ class Restorer final : public server::Origin {
 
     void read(std::function<void(std::int64_t zxid)> then) override;
     std::unique_ptr<tree::NodeTree> take() override;
+    void show_obstacle(std::string why) override { x_obstacle = std::move(why); }
     void forget() override;
 
     // One of waiting, reading, failed and done.
     std::string_view state() const;
-    // Why the last attempt has failed; empty if it has not.
-    const std::string& problem() const { return x_problem; }
+    // Why the last attempt has failed, or else what another server has done; empty for neither.
+    const std::string& problem() const { return x_problem.empty() ? x_obstacle : x_problem; }
     // The time of the snapshot that this process has read.
     std::optional<WallTime> snapshot_time() const { return x_snapshot_time; }
 
@@ -48,6 +50,7 @@ class Restorer final : public server::Origin {
     Tree x_tree;
     std::optional<WallTime> x_snapshot_time;
     std::string x_problem;
+    std::string x_obstacle;
     Duration x_retry{};
     runtime::TimerId x_timer = runtime::TimerId::none;
     runtime::Jobs x_attempt;

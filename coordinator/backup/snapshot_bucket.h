@@ -30,7 +30,7 @@ class SnapshotBucket {
     // Errors: not_found, malformed, unsupported (a newer format), conflict (another key).
     runtime::Job<> read(const Catalog& catalog, SnapshotId id, std::string path);
     runtime::Job<> remove(Catalog& catalog, std::vector<SnapshotId> ids);
-    // Removes what read() has written, if there is anything.
+    // Removes a file that read() has written or upload() has read, if it is there.
     void remove_file(std::string path);
 
  private:

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "coordinator/tree/backup_id.h"
 #include "lib/base/log.h"
@@ -14,6 +15,8 @@ using runtime::Job;
 
 namespace {
 
+// Recovery removes a file of this name that a crash has left.
+constexpr std::string_view kCopyName = "upload.snapshot.tmp";
 constexpr Duration kDutyCheckMax = 1s;
 constexpr Duration kUploadRetryMin = 1s;
 constexpr Duration kUploadRetryMax = 60s;
@@ -31,18 +34,31 @@ Status Uploader::check_duty() const {
     return is_on_duty() ? Status() : fail(Errc::conflict, "this server no longer leads");
 }
 
+std::string Uploader::copy_path() const {
+    return runtime::join_path(x_node.database().directory().snapshots, kCopyName);
+}
+
+void Uploader::drop_copy() {
+    if (std::exchange(x_taken, std::nullopt)) {
+        x_bucket.remove_file(copy_path());
+    }
+}
+
 // A round that has outlived its leadership runs until it next checks its duty, and the next one waits for that.
 void Uploader::tick() {
     runtime::Loop& loop = x_node.loop();
     loop.run_after(std::min(x_options.interval, kDutyCheckMax), x_life.guard([this] { tick(); }));
-    if (x_round.size() > 0 || x_node.leader_server() == nullptr) {
+    if (x_round.size() > 0) {
         return;
     }
     if (!is_on_duty()) {
+        drop_copy();
+        if (x_node.leader_server() == nullptr) {
+            return;
+        }
         x_epoch = x_node.database().epochs().current;
         x_due = loop.now();
         x_retry = {};
-        x_taken.reset();
         x_status = {};
     }
     if (loop.now() >= x_due) {
@@ -109,7 +125,7 @@ Job<Duration> Uploader::run_round(std::uint64_t ensemble) {
         x_status.whole_at = newest.time;
         wait -= std::chrono::milliseconds(age_ms);
     }
-    x_taken.reset();
+    drop_copy();
     CO_TRY(co_await remove_expired(catalog));
     co_return wait;
 }
@@ -131,20 +147,24 @@ Job<> Uploader::upload(Catalog& catalog, std::uint64_t ensemble) {
     const SnapshotId newest = catalog.newest().value_or(SnapshotId{});
     if (!x_taken || x_taken->id <= newest || began < x_taken->began ||
         began.millis - x_taken->began.millis >= to_millis(x_options.interval)) {
-        const storage::SnapshotFile file = CO_TRY(co_await runtime::Answer<storage::SnapshotFile>(
-            [this](const auto& done) { x_node.database().snapshot(done); }));
+        const Result<std::int64_t> zxid = co_await runtime::Answer<std::int64_t>(
+            [this](const auto& done) { x_node.database().copy_state(copy_path(), done); });
         // What a server has applied is known to be committed only while it leads.
-        CO_TRY(check_duty());
-        SnapshotId id{.zxid = file.zxid, .time = x_node.loop().wall_now(), .ensemble = ensemble};
+        if (const Status usable = zxid ? check_duty() : fail(zxid.error()); !usable) {
+            x_taken.reset();
+            x_bucket.remove_file(copy_path());
+            co_return usable;
+        }
+        SnapshotId id{.zxid = *zxid, .time = x_node.loop().wall_now(), .ensemble = ensemble};
         if (id <= newest) {
             id.time = {newest.time.millis + 1};  // it replaces one of the same zxid
         }
-        x_taken = Taken{.id = id, .began = began, .path = file.path};
+        x_taken = Taken{.id = id, .began = began};
     }
     const Taken taken = x_taken.value_or(Taken{});
-    const Status uploaded = co_await x_bucket.upload(catalog, taken.id, taken.path);
+    const Status uploaded = co_await x_bucket.upload(catalog, taken.id, copy_path());
     if (!uploaded && uploaded.error().code == Errc::not_found) {
-        x_taken.reset();  // the file was purged
+        x_taken.reset();  // the file is gone
     }
     CO_TRY(uploaded);
     log_info("backup", "uploaded the snapshot of {} as {}", exact_time(taken.id.time),

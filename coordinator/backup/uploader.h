@@ -36,7 +36,6 @@ class Uploader {
     struct Taken {
         SnapshotId id;
         WallTime began;
-        std::string path;
     };
 
     void tick();
@@ -48,6 +47,9 @@ class Uploader {
     runtime::Job<bool> is_whole(const Catalog& catalog, SnapshotId id);
     runtime::Job<> upload(Catalog& catalog, std::uint64_t ensemble);
     runtime::Job<> remove_expired(Catalog& catalog);
+    // The file that a snapshot is uploaded from.
+    std::string copy_path() const;
+    void drop_copy();
     // Errors: conflict.
     Status check_duty() const;
     void show(const Catalog& catalog);
@@ -58,7 +60,7 @@ class Uploader {
     std::optional<std::int64_t> x_epoch;  // in which this server leads
     Instant x_due;
     Duration x_retry{};
-    // It is kept after a failed upload, so that further attempts do not fill the disk with snapshots.
+    // What the file at copy_path() holds. It is kept after a failed upload, so that further attempts need not write it again.
     std::optional<Taken> x_taken;
     UploadStatus x_status;
     std::uint64_t x_failures = 0;

@@ -479,9 +479,7 @@ void Database::reload(std::function<void(Loaded&)> work, std::function<void()> t
                 x_schedule.restart(*x_nodes, x_runtime.loop.random());
                 x_reloads = false;
                 x_snapshot_at.reset();
-                if (!x_snapshot_askers.empty()) {
-                    snapshot_now();  // the one that they waited behind was given up
-                }
+                serve_askers();  // the snapshot that they waited behind was given up
                 then();
                 for (auto& waiting : std::exchange(x_after_reload, {})) {
                     drain(std::move(waiting));
@@ -543,10 +541,23 @@ void Database::take_snapshot() {
             written ? Result<storage::SnapshotFile>(snapshot_file(*written))
                     : fail(written.error());
         std::ranges::for_each(askers, [&file](const SnapshotWritten& then) { then(file); });
-        if (!x_snapshot_askers.empty() && !x_reloads) {
-            snapshot_now();
-        }
+        serve_askers();
     });
+}
+
+void Database::serve_askers() {
+    if (x_reloads || x_snapshots->busy()) {
+        return;
+    }
+    if (!x_snapshot_askers.empty()) {
+        snapshot_now();
+    } else if (x_copy_asker && !x_snapshot_at) {  // one that is due needs the writer at its zxid
+        auto written = [this, then = std::exchange(x_copy_asker, nullptr)](const auto& zxid) {
+            then(zxid);
+            serve_askers();
+        };
+        x_snapshots->start(*x_nodes, std::move(written), x_copy_path);
+    }
 }
 
 storage::SnapshotFile Database::snapshot_file(std::int64_t zxid) const {
@@ -563,9 +574,14 @@ void Database::snapshot(SnapshotWritten then) {
         return;
     }
     x_snapshot_askers.push_back(std::move(then));
-    if (!x_snapshots->busy()) {
-        snapshot_now();
-    }
+    serve_askers();
+}
+
+void Database::copy_state(std::string path, CopyWritten then) {
+    CHECK(!x_copy_asker, "one copy at a time");
+    x_copy_path = std::move(path);
+    x_copy_asker = std::move(then);
+    serve_askers();
 }
 
 void Database::invariants() const {

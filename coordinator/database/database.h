@@ -46,6 +46,7 @@ class Database {
     };
 
     using SnapshotWritten = std::function<void(const Result<storage::SnapshotFile>&)>;
+    using CopyWritten = std::function<void(const Result<std::int64_t>& zxid)>;
     using SectionRead = std::function<void(std::optional<Bytes> packets)>;
     using BackupLoaded = std::function<void(Result<std::unique_ptr<tree::NodeTree>>)>;
 
@@ -78,6 +79,9 @@ class Database {
     // Writes a snapshot of what is applied by now, beside those that are due.
     // Errors: shutting_down, io_error, disk_full.
     void snapshot(SnapshotWritten then);
+    // The same into a file that the caller removes, and that no recovery, learner or purge looks at. It is in the directory of the
+    // snapshots, and has a name that the next start removes. One copy at a time.
+    void copy_state(std::string path, CopyWritten then);
     // Reads a snapshot that an operator brings as a file. Errors: malformed, io_error, not_found.
     void load_backup(std::string path, BackupLoaded then);
     // Puts it in place of everything that this server has, as the state of this zxid or of its own, if that is later; the transactions behind
@@ -153,6 +157,8 @@ class Database {
     // Of what is applied by now, whatever else is logged.
     void snapshot_now();
     void take_snapshot();
+    // Begins a snapshot or a copy that was asked for, if the writer is free.
+    void serve_askers();
     storage::SnapshotFile snapshot_file(std::int64_t zxid) const;
 
     runtime::Runtime x_runtime;
@@ -180,6 +186,8 @@ class Database {
     SnapshotSchedule x_schedule;
     std::vector<SnapshotWritten> x_snapshot_askers;  // of the next snapshot
     std::optional<std::int64_t> x_snapshot_at;       // it waits until this transaction is applied
+    std::string x_copy_path;
+    CopyWritten x_copy_asker;  // null unless a copy waits for the writer
     bool x_flush_planned = false;
     bool x_has_failed = false;
     bool x_reloads = false;

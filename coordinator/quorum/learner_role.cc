@@ -59,17 +59,19 @@ std::vector<runtime::Endpoint> places_to_learn(const RoleContext& context, zab::
 }  // namespace
 
 LearnerRole::LearnerRole(const RoleContext& context, zab::ServerId leader, zab::LearnerType type,
-                         Duration delay)
+                         Duration delay, Origin* origin)
     : x_context(context),
       x_leader_id(leader),
       x_leader(places_to_learn(context, leader, type)),
       x_type(type),
+      x_origin(origin),
       x_learner({.me = context.ensemble.me,
                  .leader = leader,
                  .type = type,
                  .config_version = context.database.views().committed->version(),
                  .reconfig = context.options.reconfig_enabled,
-                 .keeper = context.options.keeper_extensions},
+                 .keeper = context.options.keeper_extensions,
+                 .is_new = origin != nullptr},
                 context.database.epochs(),
                 // The vote of this server was for what is durable.
                 {.logged = context.database.history().last(),
@@ -206,9 +208,13 @@ void LearnerRole::on_writable() {
 }
 
 void LearnerRole::end(std::string why, std::optional<zab::ServerId> next_leader) {
-    if (!std::exchange(x_is_over, true)) {
-        x_context.over(std::move(why), next_leader);
+    if (std::exchange(x_is_over, true)) {
+        return;
     }
+    if (x_learner.has_refused_empty_leader()) {
+        x_origin->show_obstacle(why);
+    }
+    x_context.over(std::move(why), next_leader);
 }
 
 void LearnerRole::perform(zab::LearnerStep step) {

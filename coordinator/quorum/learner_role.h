@@ -9,6 +9,7 @@
 
 #include "coordinator/quorum/learner_server.h"
 #include "coordinator/quorum/observer_port.h"
+#include "coordinator/quorum/origin.h"
 #include "coordinator/quorum/role.h"
 #include "coordinator/storage/snapshot_receiver.h"
 #include "coordinator/zab/learner.h"
@@ -17,9 +18,9 @@ namespace millrace::coordinator::server {
 
 class LearnerRole final : public Role, private runtime::StreamHandler {
  public:
-    // Connects to the leader after the delay.
+    // Connects to the leader after the delay. origin: null unless this server is empty and has one; it outlives the role.
     LearnerRole(const RoleContext& context, zab::ServerId leader, zab::LearnerType type,
-                Duration delay);
+                Duration delay, Origin* origin);
     ~LearnerRole() override;
 
     std::string_view mode() const override;
@@ -56,6 +57,7 @@ class LearnerRole final : public Role, private runtime::StreamHandler {
     std::vector<runtime::Endpoint>
         x_leader;  // addresses, tried in turn; of an observer perhaps those of followers
     zab::LearnerType x_type;
+    Origin* x_origin;
     zab::Learner x_learner;
     std::unique_ptr<LearnerServer> x_server;    // while it serves
     std::unique_ptr<ObserverPort> x_observers;  // of a follower that serves some

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <string>
 
 #include "coordinator/tree/node_tree.h"
 
@@ -18,6 +19,8 @@ class Origin {
     virtual void read(std::function<void(std::int64_t zxid)> then) = 0;
     // Hands over the state that read() has announced.
     virtual std::unique_ptr<tree::NodeTree> take() = 0;
+    // Another server keeps the ensemble from starting with this state. The reason is shown until forget().
+    virtual void show_obstacle(std::string why) = 0;
     // This server has data now. What was read is dropped, and no further attempt is made.
     virtual void forget() = 0;
 };

@@ -158,15 +158,15 @@ void QuorumPeer::elected() {
                         x_life.guard([this, why, next_leader] { role_over(why, next_leader); }));
                 }));
             }};
+    Origin* origin = needs_origin() ? x_origin : nullptr;
     if (x_election.state() == ServerState::leading) {
-        x_role = std::make_unique<LeaderRole>(context, std::move(x_backup),
-                                              needs_origin() ? x_origin : nullptr);
+        x_role = std::make_unique<LeaderRole>(context, std::move(x_backup), origin);
     } else {
         x_role = std::make_unique<LearnerRole>(context, x_election.vote().leader,
                                                x_election.state() == ServerState::observing
                                                    ? zab::LearnerType::observer
                                                    : zab::LearnerType::participant,
-                                               x_backoff.attempt(x_election.vote().leader));
+                                               x_backoff.attempt(x_election.vote().leader), origin);
     }
 }
 

@@ -52,7 +52,7 @@ Result<std::string> read_ensemble_name(const Config& config, std::string_view ke
     return name;
 }
 
-Status read_uploads(Config& config, server::ServerOptions& options) {
+Status read_uploads(const Config& config, server::ServerOptions& options) {
     server::BucketOptions& bucket = options.bucket;
     bucket.name = TRY(read_ensemble_name(config, kBackupName));
     bucket.interval = std::chrono::milliseconds(config.int64(kBackupInterval));
@@ -66,11 +66,6 @@ Status read_uploads(Config& config, server::ServerOptions& options) {
         return refuse(config, kBackupName,
                       "it is the same as millrace.restore.from, and each ensemble needs a name of "
                       "its own; allowed: an unused name");
-    }
-    if (options.purge_interval <= Duration::zero()) {
-        config.add_warning(
-            "millrace.backup.enable: each upload leaves a snapshot in dataDir; set "
-            "autopurge.purgeInterval so that they do not fill the disk");
     }
     return {};
 }

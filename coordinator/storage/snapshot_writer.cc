@@ -29,6 +29,7 @@ struct SnapshotOutput {
 
     runtime::FileSystem& file_system;
     std::string directory;
+    std::string copy_path;      // empty for a snapshot under its own name
     bool spares_space = false;  // kSpareBytesForLog stay free
     UnfinishedSnapshot file;
     std::unique_ptr<Deflater> deflater;
@@ -62,7 +63,7 @@ Status SnapshotOutput::finish() {
         TRY(file.append(rest));
     }
     TRY(file.sync());
-    return file.publish();
+    return copy_path.empty() ? file.publish() : file.publish_as(copy_path);
 }
 
 }  // namespace
@@ -155,13 +156,14 @@ bool SnapshotWriter::busy() const {
     return x_state->encoder != nullptr;
 }
 
-void SnapshotWriter::start(tree::NodeTree& tree, Written then) {
+void SnapshotWriter::start(tree::NodeTree& tree, Written then, std::string copy_path) {
     CHECK(!busy(), "one snapshot at a time");
     State& state = *x_state;
     state.encoder = std::make_unique<SnapshotEncoder>(tree, state.options.sections);
     state.output =
         std::make_shared<SnapshotOutput>(state.runtime.files, state.options, state.encoder->zxid());
     state.output->spares_space = true;
+    state.output->copy_path = std::move(copy_path);
     state.then = std::move(then);
     state.step();
 }

@@ -38,7 +38,8 @@ class SnapshotWriter {
 
     bool busy() const;
     // The tree as it stands now; it must outlive the writer, or the snapshot. Not while busy.
-    void start(tree::NodeTree& tree, Written then);
+    // copy_path: a file in the same directory that is written in place of "snapshot.<zxid>".
+    void start(tree::NodeTree& tree, Written then, std::string copy_path = {});
     // Gives up a snapshot under way, which is answered with shutting_down unless it is nearly done. Calls then once nothing of the writer is
     // at work any more.
     void stop(std::function<void()> then);

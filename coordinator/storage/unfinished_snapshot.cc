@@ -52,7 +52,11 @@ Status UnfinishedSnapshot::sync() {
 }
 
 Status UnfinishedSnapshot::publish() {
-    TRY(x_files.rename(unfinished().path, x_file.path));
+    return publish_as(x_file.path);
+}
+
+Status UnfinishedSnapshot::publish_as(const std::string& path) {
+    TRY(x_files.rename(unfinished().path, path));
     x_made = false;
     return x_files.sync_directory(x_directory);
 }

@@ -24,6 +24,8 @@ class UnfinishedSnapshot {
     Status sync();
     // Gives the file its name, durably. After sync().
     Status publish();
+    // The same with another path, for a file that is no part of the history.
+    Status publish_as(const std::string& path);
     // The log needs the space.
     void remove();
 

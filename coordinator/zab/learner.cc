@@ -343,6 +343,15 @@ Status Learner::take_history(const Packet& packet, LearnerStep& step) {
         return fail(Errc::conflict, fmt::format("the leader of epoch {} sent NEWLEADER {}", x_epoch,
                                                 hex(packet.zxid)));
     }
+    // With currentEpoch this server would no longer count as empty, and its ACK would give the leader a quorum.
+    if (x_options.is_new && x_log.logged == 0) {
+        x_has_refused_empty_leader = true;
+        return fail(Errc::conflict,
+                    fmt::format("server {} was elected and has begun an empty ensemble instead of "
+                                "the restore; stop it, empty its version-2 directory, and start "
+                                "it as a Millrace server with millrace.restore.from",
+                                x_options.leader));
+    }
     // None from leaders of 3.4.
     if (!packet.data.empty()) {
         x_view = TRY(QuorumView::parse_foreign(as_text(packet.data)));

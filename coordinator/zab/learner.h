@@ -27,6 +27,8 @@ struct LearnerOptions {
     // reconfigEnabled: this server takes the place that the leader's configuration gives it.
     bool reconfig = false;
     bool keeper = false;  // keeperExtensions
+    // This server is empty, and its ensemble is to begin with a backup. It follows no leader that is empty too.
+    bool is_new = false;
 };
 
 // Where the log of this server ends.
@@ -97,6 +99,8 @@ class Learner {
     // The leader's epoch; 0 before it has named it.
     std::int64_t epoch() const { return x_epoch; }
     bool serving() const { return x_state == State::serving; }
+    // The role has ended because of LearnerOptions::is_new.
+    bool has_refused_empty_leader() const { return x_has_refused_empty_leader; }
     // Up to here the log is durable.
     std::int64_t durable() const { return x_log.durable; }
 
@@ -154,6 +158,7 @@ class Learner {
     std::optional<QuorumView>
         x_reconfig;  // of the last reconfiguration logged; leaders allow one at a time
     std::optional<QuorumView> x_view;  // what NEWLEADER has named; in force from UPTODATE on
+    bool x_has_refused_empty_leader = false;
     wire::Writer x_out;
 };
 

@@ -14,10 +14,12 @@ import urllib.request
 from harness.ensemble import Ensemble
 from harness.free_port import free_port
 from harness.kafka_servers import Checks
-from harness.waiting import eventually
+from harness.waiting import eventually, holds_within
 from harness.zk_client import CREATE, EPHEMERAL, EXISTS, GET, SYNC, Client, create, read, text
 
 PATHS = ("/first", "/lock", "/second", "/later")
+OWN_FILES = ["log.100000001", "snapshot.0"]
+RESTORE = "millrace.restore.from=zoo"
 NO_PROXY = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
 
@@ -58,6 +60,10 @@ def write(client, directory, path, flags=0):
     eventually(lambda: any(int(file.name[:16], 16) >= client.zxid for file in directory.glob("*.receipt")), what=f"{path} is uploaded")
 
 
+def files_of(member):
+    return sorted(file.name for file in (member.data / "version-2").iterdir() if "Epoch" not in file.name)
+
+
 def wipe(*members):
     for member in members:
         member.kill()
@@ -70,6 +76,8 @@ def upload(ensemble, directory, checks):
     with session(leader) as client:
         write(client, directory, "/first")
         write(client, directory, "/lock", EPHEMERAL)
+    holds_within(lambda: files_of(leader) == OWN_FILES)
+    checks.equal("uploads leave no snapshot or log file behind", files_of(leader), OWN_FILES)
     checks.equal("only the leader uploads", [member for member in ensemble if status(member)["uploads"]], [leader])
     eventually(lambda: "\nmillrace_coordinator_backup_age_seconds " in page(leader, "/metrics"), what="the age is a metric")
     leader.kill()
@@ -84,6 +92,20 @@ def upload(ensemble, directory, checks):
     ensemble.kill()
     away.rename(directory.parent.parent)
     return client.zxid
+
+
+def elect_one_without_the_setting(ensemble, checks):
+    first, _, third = ensemble
+    third.config.write_text(third.config.read_text().replace(f"{RESTORE}\n", ""))
+    third.spawn()
+    first.spawn()
+    eventually(lambda: status(first)["restore"]["state"] != "waiting", what="the leader syncs its follower", ignore=OSError)
+    shown = status(first)["restore"]
+    checks.equal("an empty leader without the setting gets no quorum", (shown["state"], first.mode(), third.mode()), ("failed", "", ""))
+    checks.check("the problem names it", "server 3" in (shown["problem"] or ""), shown)
+    first.kill()
+    wipe(third)
+    third.config.write_text(f"{third.config.read_text()}{RESTORE}\n")
 
 
 def restore(ensemble, seen, checks):
@@ -135,8 +157,8 @@ def main(coordinator):
         with members_with(coordinator, bucket, "millrace.backup.name=zoo") as original:
             seen = upload(original, bucket / "ensembles/zoo", checks)
         before = sorted((bucket / "ensembles/zoo").iterdir())
-        with members_with(coordinator, bucket, "millrace.backup.name=copy", "millrace.restore.from=zoo",
-                          "millrace.backup.retention.ms=1000") as copy:
+        with members_with(coordinator, bucket, "millrace.backup.name=copy", RESTORE, "millrace.backup.retention.ms=1000") as copy:
+            elect_one_without_the_setting(copy, checks)
             live_on(copy, restore(copy, seen, checks), bucket / "ensembles/copy", checks)
         checks.equal("the original's objects are untouched", sorted((bucket / "ensembles/zoo").iterdir()), before)
     return checks.exit_code()

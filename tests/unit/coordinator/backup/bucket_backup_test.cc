@@ -41,6 +41,15 @@ struct Site {
         }
         return paths;
     }
+    std::vector<std::string> data_files() {
+        std::vector<std::string> names;
+        const auto entries = files.list("/data/version-2");
+        for (const auto& entry : entries.value()) {
+            names.push_back(entry.name);
+        }
+        std::ranges::sort(names);
+        return names;
+    }
     void alter(const std::string& path, const std::function<void(Bytes&)>& change) {
         Bytes bytes = files.contents(path);
         change(bytes);
@@ -142,6 +151,54 @@ TEST_CASE("a snapshot is uploaded once in an interval, and only after a change")
     site.pass(1s);
     REQUIRE(server.status().snapshots == 2);
     REQUIRE_FALSE(as_text(site.files.contents(site.snapshots().back())).contains("plain words"));
+}
+
+TEST_CASE("uploads leave the data directory as it was, and failed ones keep a single copy") {
+    using Names = std::vector<std::string>;
+    Site site;
+    std::optional<Server> server(std::in_place, site, "/data", settings("zoo"));
+    const auto change = [&](const std::string& prefix) {
+        for (const char* name : {"a", "b", "c"}) {
+            server->create(prefix + name);
+            site.pass(2 * kInterval);
+        }
+    };
+    change("/uploaded-");
+    REQUIRE(site.snapshots().size() == 4);
+    REQUIRE(site.data_files() == Names{"log.1", "snapshot.0"});
+
+    site.files.set_fault([](std::string_view operation, const std::string& path) {
+        return operation == "write" && path.starts_with("/bucket")
+                   ? std::optional(Error{Errc::disk_full, "the bucket is full"})
+                   : std::nullopt;
+    });
+    change("/refused-");
+    REQUIRE(site.data_files() == Names{"log.1", "snapshot.0", "upload.snapshot.tmp"});
+    server.emplace(site, "/data", settings(""));
+    REQUIRE(server->has("/refused-c"));
+    REQUIRE_FALSE(site.files.exists("/data/version-2/upload.snapshot.tmp"));
+}
+
+TEST_CASE("a copy of the state and a snapshot wait for each other") {
+    Site site;
+    Server server(site, "/data", settings(""));
+    server.create("/first");
+    server::Database& database = server.node.database();
+    std::vector<std::string> written;
+    const auto copy = [&] {
+        database.copy_state("/data/version-2/copy", [&](const Result<std::int64_t>& zxid) {
+            written.emplace_back(zxid ? "copy" : "error");
+        });
+    };
+    copy();
+    database.snapshot([&](const Result<storage::SnapshotFile>& file) {
+        written.emplace_back(file ? "snapshot" : "error");
+    });
+    copy();
+    site.pass(1s);
+    REQUIRE(written == std::vector<std::string>{"copy", "snapshot", "copy"});
+    REQUIRE(site.files.contents("/data/version-2/copy") ==
+            site.files.contents("/data/version-2/snapshot.2"));
 }
 
 TEST_CASE("a restarted server keeps to the schedule") {
@@ -300,6 +357,7 @@ TEST_CASE("a stored object of version 1 is restored") {
 
 TEST_CASE("the command restore leaves an ensemble its own id") {
     BackedUp site;
+    const Server original(site, "/original", settings(""));  // a start writes a snapshot
     Server server(site, "/new", settings("other"));
     const std::string id = to_text(server.node.nodes().find(tree::kBackupIdPath)->data());
     server.node.restore(fmt::format("/original/version-2/snapshot.{:x}", site.last_zxid),
