@@ -20,7 +20,7 @@ OF_LINKS = "millrace_broker_link_"
 # Nor has it a bucket. tier_views.py checks the expressions that match this.
 OF_TIER = re.compile("millrace_broker_tier_|brokertopicmetrics_(build)?remote")
 # backup_views.py checks the expressions that have this prefix.
-OF_BACKUP = "_backup_"
+OF_BACKUP, OF_ENSEMBLE_BACKUP = "millrace_backup_", "millrace_coordinator_backup_"
 
 
 def job_of(monitor, pods):
@@ -81,7 +81,8 @@ class Monitored:
     def check(self, prometheus):
         empty = {query for board in BOARDS.values() for query in queries_of(board)}
         empty |= {"sum(up) == 7", *(series for rule in self.rules if rule["alert"] not in WITHOUT_SERIES for series in series_of(rule))}
-        empty = {query for query in empty if OF_LINKS not in query and OF_BACKUP not in query and not OF_TIER.search(query)}
+        empty = {query for query in empty if not OF_TIER.search(query)
+                 and not any(prefix in query for prefix in (OF_LINKS, OF_BACKUP, OF_ENSEMBLE_BACKUP))}
         print(f"{len(empty)} expressions")
 
         def all_have_data():

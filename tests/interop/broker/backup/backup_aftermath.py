@@ -99,7 +99,7 @@ def two_purges(rig):
     topics = ["first", "second"]
     places = [site.create(topic) for topic in topics]
     for _ in range(10):
-        for topic, place in zip(topics, places):
+        for topic, place in zip(topics, places, strict=True):
             site.write(place, f"secret of the {topic}")
         backups.await_cut()
     for topic in topics:
