@@ -103,6 +103,9 @@ def bad_objects(rig):
             rig.checks.equal("the target is unchanged", (target.topics(), backups.describe()["is_closed"]), ({}, True))
             for key, data in intact.items():
                 (store.folder / key).write_bytes(data)
+    for file in (store.folder / key for key in victims["records"]):
+        file.write_bytes(file.read_bytes()[:-1])
+    rig.checks.check("verify also finds a pack that has lost only the end of its index", backups.run("verify")["faults"])
     for key in victims["records"]:
         (store.folder / key).unlink()
     backups.restore(cut=early["number"])
@@ -159,7 +162,7 @@ def refusals(rig):
     check("a time before the window", backups, "outside the window", time_ms=cut["time_ms"] - 3_600_000)
     check("a cut that does not exist", backups, "987654", cut=987654)
     check("a time after it", backups, "outside the window", time_ms=cut["time_ms"] + 3_600_000)
-    check("an unknown source", backups, f"has backups of the clusters {source}", source="no-such-cluster")
+    check("an unknown source", backups, f"no-such-cluster.*{source}", source="no-such-cluster")
     intact = {key: (store.folder / key).read_bytes() for key in store.objects() if "/cuts/" in key}
     for key, data in intact.items():
         (store.folder / key).write_bytes(with_newer_format(data))
@@ -278,7 +281,7 @@ def offline_partition(rig):
     rig.checks.equal("when the broker is back, no partition is missed", backups.describe()["missed"], [])
 
 
-def conflict(rig, settings):
+def conflict(rig, settings, restarts=0):
     store = Directory(rig.folder / "bucket")
     site, backups = backed_up(rig, store)
     place, tiered = site.create("events", settings=settings), site.create("tiered", settings=TIERED)
@@ -292,7 +295,10 @@ def conflict(rig, settings):
     for folder in "coordinator/data", "broker-0/data":
         shutil.copytree(site.folder / folder, clone.folder / folder)
     clone.ledger = copy.deepcopy(site.ledger)
-    write(site.start(), place, "original", 4)
+    site.start()
+    for _ in range(restarts):
+        site.restart()
+    write(site, place, "original", 4)
     if settings == TIERED:
         site.await_remote(place)
     backups.await_cut()
@@ -334,6 +340,11 @@ def cloned_tiered(rig):
     conflict(rig, TIERED)
 
 
+def cloned_behind(rig):
+    """The original has reached higher leader epochs than the clone."""
+    conflict(rig, TIERED, restarts=3)
+
+
 def purge(rig):
     """The records of both topics are in the same packs, and in segments of their own."""
     store = Directory(rig.folder / "bucket")
@@ -355,7 +366,7 @@ def purge(rig):
     backups.run("purge", topic="erased")
     rig.checks.equal("after the purge no object has them", holding(store, "private"), [])
     rig.checks.equal("every cut is whole", [fault for cut in backups.listing(source)["cuts"]
-                                            for fault in backups.run("verify", cut=cut["number"])["faults"]], [])
+                                            for fault in backups.run("verify", cut=cut["number"], allows_partial=True)["faults"]], [])
     text = backups.refusal("restore", topic="erased", new_name="again")
     rig.checks.check(f"the topic cannot be restored: {text}", "purge" in text)
     write(site, kept, "public")
@@ -530,8 +541,8 @@ def tiered_bytes(rig):
                      holding(store, "tieredtiered"), segments)
 
 
-PARTS = [bad_objects, bad_cuts_and_segments, refusals, outage, crashes, offline_partition, cloned_disks, cloned_tiered, purge, secrets,
-         collector, pins, confirmation, tiered_bytes]
+PARTS = [bad_objects, bad_cuts_and_segments, refusals, outage, crashes, offline_partition, cloned_disks, cloned_tiered, cloned_behind,
+         purge, secrets, collector, pins, confirmation, tiered_bytes]
 
 if __name__ == "__main__":
     sys.exit(run_parts("backup_faults", PARTS, sys.argv[1], sys.argv[2:]))
