@@ -32,12 +32,7 @@ Node::Node(runtime::Runtime runtime, Config config, std::function<void(int)> on_
       x_directories(runtime, x_config, directory_hooks()),
       x_session(runtime, x_config, session_hooks()),
       x_history(runtime.loop, x_session, x_metadata,
-                {.on_deposed =
-                     [this](std::int32_t epoch) {
-                         // The next controller's first request may have come before this.
-                         x_services->controller_epoch =
-                             std::max(x_services->controller_epoch, epoch);
-                     },
+                {.on_deposed = [this](auto epoch) { api::note_later_epoch(*x_services, epoch); },
                  .on_fatal = [this] { end(kExitStart); }}),
       x_deleted_topics(
           runtime.loop, x_session, x_metadata,

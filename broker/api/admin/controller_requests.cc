@@ -438,6 +438,10 @@ void set_strays_aside(Services& services, const kafka::UpdateMetadataRequest& re
 
 }  // namespace
 
+void note_later_epoch(Services& services, std::int32_t controller_epoch) {
+    services.controller_epoch = std::max(services.controller_epoch, controller_epoch);
+}
+
 void forget_deleted_topics(Services& services, const std::map<std::string, kafka::Uuid>& topics) {
     std::set<std::string> names;
     for (const auto& [name, id] : topics) {

@@ -121,6 +121,8 @@ Handler<kafka::CreateAclsRequest> handle_create_acls;
 Handler<kafka::DeleteAclsRequest> handle_delete_acls;
 
 // controller_requests.cc
+// Refuses controllers below the epoch from now on. A still later one may have been heard already.
+void note_later_epoch(Services& services, std::int32_t controller_epoch);
 // For topics whose deletion this broker has missed: stops their replicas and drops their offsets.
 void forget_deleted_topics(Services& services, const std::map<std::string, kafka::Uuid>& topics);
 // For a log directory that has gone offline, as Kafka's ReplicaManager.handleLogDirFailure.
