@@ -13,7 +13,7 @@ void describe_bucket_trust(FieldVisitor& v, Bucket& bucket, bool is_spec) {
     v.begin_object(
         "trustedCertificate",
         {.doc =
-             "The CA certificates with which brokers verify endpoint and stsEndpoint. If unset, they trust the public root certificates of the image."});
+             "The CA certificates with which the servers verify endpoint and stsEndpoint. If unset, they trust the public root certificates of the image."});
     v.text("secretName", bucket.trusted_secret,
            {.doc = "The name of a Secret in the same namespace.",
             .pattern = kSecretName,
@@ -25,8 +25,8 @@ void describe_bucket_trust(FieldVisitor& v, Bucket& bucket, bool is_spec) {
 }
 
 void describe_bucket_keys(FieldVisitor& v, Bucket& bucket, bool is_spec) {
-    v.begin_object("keys", {.doc = "Static keys from a Secret. Brokers take new keys without a "
-                                   "restart. Set either keys or webIdentity."});
+    v.begin_object("keys", {.doc = "Static keys from a Secret. The servers take new keys "
+                                   "without a restart. Set either keys or webIdentity."});
     v.text("secretName", bucket.keys_secret,
            {.doc = "The name of a Secret in the same namespace.",
             .pattern = kSecretName,
@@ -42,10 +42,10 @@ void describe_bucket_keys(FieldVisitor& v, Bucket& bucket, bool is_spec) {
 
 void describe_web_identity(FieldVisitor& v, Bucket& bucket, bool is_spec) {
     v.begin_object("webIdentity",
-                   {.doc = "A role that brokers assume with a token of a service account, for the "
-                           "audience sts.amazonaws.com. Set either keys or webIdentity."});
+                   {.doc = "A role that the servers assume with a token of a service account, for "
+                           "the audience sts.amazonaws.com. Set either keys or webIdentity."});
     v.text("serviceAccountName", bucket.service_account,
-           {.doc = "The service account of the brokers' pods.",
+           {.doc = "The service account of the servers' pods.",
             .pattern = kSecretName,
             .required = is_spec});
     v.text("roleArn", bucket.role_arn,
@@ -60,7 +60,7 @@ void describe_web_identity(FieldVisitor& v, Bucket& bucket, bool is_spec) {
 void describe_bucket_fields(FieldVisitor& v, Bucket& bucket, bool is_spec) {
     v.text("url", bucket.url,
            {.doc = "The bucket, as s3://BUCKET/PREFIX. With file:///DIRECTORY it is a directory "
-                   "that the podTemplate of every pool mounts, and no other field is set.",
+                   "that every podTemplate mounts, and no other field is set.",
             .pattern = "^(s3://[^/@: ]+(/.*)?|file:///.+)$",
             .length_max = kBucketUrlMax,
             .required = is_spec});
@@ -84,11 +84,8 @@ void describe_bucket_fields(FieldVisitor& v, Bucket& bucket, bool is_spec) {
 
 }  // namespace
 
-void describe_bucket_spec(FieldVisitor& v, Bucket& bucket) {
-    v.begin_object(
-        "bucket",
-        {.doc = "The object store of the brokers. With it, topics can set "
-                "remote.storage.enable. It cannot be moved or removed while it is in use."});
+void describe_bucket_spec(FieldVisitor& v, Bucket& bucket, std::string_view doc) {
+    v.begin_object("bucket", {.doc = doc});
     describe_bucket_fields(v, bucket, true);
     v.end_object();
 }

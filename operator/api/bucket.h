@@ -1,5 +1,5 @@
-// The field bucket of a KafkaCluster: the object store of its brokers. It names Secrets and holds
-// no keys.
+// The field bucket of a KafkaCluster or a CoordinatorEnsemble: the object store of its nodes. It
+// names Secrets and holds no keys.
 #pragma once
 
 #include "operator/api/field_visitor.h"
@@ -31,7 +31,7 @@ struct Bucket {
     bool operator==(const Bucket&) const = default;
 };
 
-void describe_bucket_spec(FieldVisitor& visitor, Bucket& bucket);
+void describe_bucket_spec(FieldVisitor& visitor, Bucket& bucket, std::string_view doc);
 void describe_bucket_status(FieldVisitor& visitor, Bucket& bucket);
 
 }  // namespace millrace::kube_operator::api

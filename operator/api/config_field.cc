@@ -55,6 +55,10 @@ bool is_bucket_key(std::string_view key) {
     return key.starts_with("millrace.bucket.") || key == kTierSwitchKey;
 }
 
+bool is_backup_key(std::string_view key) {
+    return key.starts_with("millrace.backup.") || key.starts_with("millrace.restore.");
+}
+
 bool is_reserved_broker_key(std::string_view key) {
     return is_among(key, kBrokerKeys, kBrokerPrefixes);
 }

@@ -20,6 +20,9 @@ inline constexpr const char* kTierSwitchKey = "remote.log.storage.system.enable"
 // Whether spec.bucket stands for this setting of the brokers.
 bool is_bucket_key(std::string_view key);
 
+// Whether spec.backup and spec.restoreFrom stand for it.
+bool is_backup_key(std::string_view key);
+
 bool is_reserved_broker_key(std::string_view key);
 bool is_reserved_coordinator_key(std::string_view key);
 

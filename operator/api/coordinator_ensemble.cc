@@ -24,6 +24,8 @@ void describe(FieldVisitor& v, CoordinatorEnsembleSpec& spec) {
         "operator manages, such as dataDir and clientPort, are rejected.");
     describe(v, spec.storage);
     describe_member_take_over(v, spec.take_over);
+    describe_bucket_spec(v, spec.bucket, "The object store for spec.backup and spec.restoreFrom.");
+    describe_ensemble_backup(v, spec.backup, spec.restore_from);
     describe(v, spec.rollout);
     describe(v, spec.lost_nodes);
     describe_resources(v, spec.resources);
@@ -87,6 +89,7 @@ void describe(FieldVisitor& v, CoordinatorEnsembleStatus& status) {
     v.text("tls", status.tls,
            {.doc = "The current TLS state. Clients should use TLS when it is Offered or "
                    "Required, and plaintext when it is Off, Preparing or Ending."});
+    describe_ensemble_backup(v, status.backup, status.restore);
     describe(v, status.rollout);
     describe(v, status.conditions);
 }

@@ -1,6 +1,8 @@
 // CoordinatorEnsemble (cens): the coordinators that a Kafka cluster, or any client of ZooKeeper, uses.
 #pragma once
 
+#include "operator/api/backup.h"
+#include "operator/api/bucket.h"
 #include "operator/api/certificates.h"
 #include "operator/api/metadata.h"
 #include "operator/api/services.h"
@@ -31,6 +33,9 @@ struct CoordinatorEnsembleSpec {
     AuthoritySpec ca;
     bool paused = false;
     std::vector<ExistingClaim> take_over{};
+    Bucket bucket{};
+    Backup backup{};
+    RestoreFrom restore_from{};
 };
 
 struct CoordinatorEnsembleStatus {
@@ -48,6 +53,8 @@ struct CoordinatorEnsembleStatus {
     std::string tls;                         // Off, Preparing, Offered, Required or Ending
     RolloutStatus rollout;
     std::vector<Condition> conditions;
+    BackupStatus backup{};
+    RestoreStatus restore{};
 };
 
 struct CoordinatorEnsemble {

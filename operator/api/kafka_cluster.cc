@@ -75,6 +75,8 @@ void describe_features(FieldVisitor& v, FeaturesStatus& status) {
           "The level of millrace.link.version. The first cluster link raises it to 1.");
     level("tierVersion", kafka::Feature::tier,
           "The level of millrace.tier.version. The first tiered topic raises it to 1.");
+    level("backupVersion", kafka::Feature::backup,
+          "The level of millrace.backup.version. A backup or a restore raises it to 1.");
     v.boolean("lowering", status.is_lowering,
               "Whether a level was lowered and the brokers have not finished cleaning up.", false);
     v.end_object();
@@ -108,6 +110,14 @@ void describe_hold(FieldVisitor& v, RetentionHoldStatus& hold) {
     v.end_object();
 }
 
+void describe_object_store(FieldVisitor& v, KafkaClusterSpec& spec) {
+    describe_bucket_spec(v, spec.bucket,
+                         "The object store for tiered topics and for the backup. With it, topics "
+                         "can set remote.storage.enable. It cannot be moved or removed while it "
+                         "is in use.");
+    describe_cluster_backup(v, spec.backup, spec.restore_from);
+}
+
 }  // namespace
 
 void describe(FieldVisitor& v, KafkaClusterSpec& spec) {
@@ -123,7 +133,7 @@ void describe(FieldVisitor& v, KafkaClusterSpec& spec) {
                    "Kafka 3.9. If unset, a new cluster starts with all of them and an existing "
                    "cluster keeps its levels.",
             .allowed = {"All", "None"}});
-    describe_bucket_spec(v, spec.bucket);
+    describe_object_store(v, spec);
     describe(v, spec.listeners);
     describe_service_templates(v, spec.services, "bootstrap");
     describe(v, spec.security);
@@ -184,7 +194,8 @@ void describe(FieldVisitor& v, KafkaClusterSpec& spec) {
 void describe(FieldVisitor& v, KafkaClusterStatus& status) {
     v.integer("observedGeneration", status.observed_generation,
               {.doc = "The metadata.generation that the operator last reconciled."});
-    v.text("clusterId", status.cluster_id, {.doc = "The Kafka cluster ID."});
+    v.text("clusterId", status.cluster_id,
+           {.doc = "The Kafka cluster ID. A restore from the backup needs it."});
     v.integer("controllerId", status.controller_id,
               {.doc = "The ID of the broker that is the active controller."});
     v.text("image", status.image,
@@ -205,6 +216,7 @@ void describe(FieldVisitor& v, KafkaClusterStatus& status) {
     describe_features(v, status.features);
     describe_hold(v, status.retention_hold);
     describe_bucket_status(v, status.bucket);
+    describe_cluster_backup(v, status.backup, status.restore);
     describe(v, status.listeners);
     v.text_list("routeKinds", status.route_kinds,
                 {.doc = "The kinds of routes that the operator has created for the listeners: "

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "lib/kafka/features.h"
+#include "operator/api/backup.h"
 #include "operator/api/bucket.h"
 #include "operator/api/console.h"
 #include "operator/api/listener.h"
@@ -78,6 +79,8 @@ struct KafkaClusterSpec {
     bool paused = false;
     std::string rack_key;  // the label of Nodes that gives brokers their rack; empty: none
     Bucket bucket{};
+    Backup backup{};
+    RestoreFrom restore_from{};
 };
 
 struct KafkaClusterStatus {
@@ -103,6 +106,8 @@ struct KafkaClusterStatus {
     RolloutStatus rollout;
     std::vector<Condition> conditions;
     Bucket bucket{};  // the last spec.bucket that was accepted and that brokers may still use
+    BackupStatus backup{};
+    RestoreStatus restore{};
 };
 
 struct KafkaCluster {

@@ -35,6 +35,15 @@ constexpr Rule kPoolName{
     "are named after it"};
 constexpr Rule kTakeOverHasClaims{"!has(self.takeOver) || self.storage.type != 'Ephemeral'",
                                   "takeOver needs storage.type PersistentClaim"};
+constexpr Rule kBackupHasBucket{"!has(self.backup) || has(self.bucket)", "backup needs bucket"};
+// The controller would raise the level again, and no broker is restarted until it is lowered.
+constexpr Rule kBackupHasFeatures{
+    "!has(self.features) || self.features != 'None' || !has(self.backup)",
+    "a backup raises a feature level, so features cannot be None; remove backup first"};
+constexpr Rule kBackupEndsFirst{
+    "!has(self.features) || self.features != 'None' || !has(oldSelf.backup)",
+    "remove backup, and wait for the rollout before you set features to None"};
+constexpr PrinterColumn kBackupAge{"Backup", "date", ".status.backup.completeUntil", 1};
 constexpr std::string_view kSameEnsemble =
     "has(self.ensembleRef) == has(oldSelf.ensembleRef) && (!has(self.ensembleRef) || "
     "self.ensembleRef.name == oldSelf.ensembleRef.name)";
@@ -58,9 +67,11 @@ Kind ensemble_kind() {
                     {"Leader", "string", ".status.leader"},
                     {"Version", "string", ".status.version"},
                     {"Rollout", "string", ".status.rollout.summary"},
+                    kBackupAge,
                     kAge},
         .rules = {kServiceName},
         .spec_rules = {kTakeOverHasClaims,
+                       kBackupHasBucket,
                        {"!has(self.members) || self.members % 2 == 1",
                         "members must be 1, 3, 5 or 7: an even number tolerates no more failures "
                         "than the odd number below it"},
@@ -87,6 +98,8 @@ Kind cluster_kind() {
                     {"Controller", "integer", ".status.controllerId", 1},
                     {"URP", "integer", ".status.underReplicated"},
                     {"Rollout", "string", ".status.rollout.summary"},
+                    {"Cluster ID", "string", ".status.clusterId", 1},
+                    kBackupAge,
                     kAge},
         .rules = {kServiceName},
         .spec_rules = {{"has(self.ensembleRef) != has(self.coordinator)",
@@ -98,7 +111,10 @@ Kind cluster_kind() {
                         "chroot must not be /zookeeper: it belongs to the coordinators"},
                        {"has(self.chroot) == has(oldSelf.chroot) && (!has(self.chroot) || "
                         "self.chroot == oldSelf.chroot)",
-                        "chroot cannot change: the cluster would lose its metadata"}},
+                        "chroot cannot change: the cluster would lose its metadata"},
+                       kBackupHasBucket,
+                       kBackupHasFeatures,
+                       kBackupEndsFirst},
         .describe_spec = describe_fresh<KafkaClusterSpec>,
         .describe_status = describe_fresh<KafkaClusterStatus>};
 }

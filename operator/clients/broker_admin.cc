@@ -4,8 +4,10 @@
 
 #include "lib/base/collections.h"
 #include "lib/base/log.h"
+#include "lib/kafka/backup_terms.h"
 #include "lib/kafka/configs.h"
 #include "lib/rebalance/admin.h"
+#include "operator/clients/backup_admin.h"
 
 namespace millrace::kube_operator::server {
 namespace {
@@ -60,7 +62,8 @@ class Round : public std::enable_shared_from_this<Round> {
     void run(const reconcile::BrokerRequests& requests, std::size_t moves_max) {
         x_open = 1 + requests.settings.size() + requests.drains.size() + (requests.cordon ? 1 : 0) +
                  (requests.elects_leaders ? 1 : 0) + (requests.features ? 1 : 0) +
-                 (requests.defaults.empty() ? 0 : 1) + requests.hold_resets.size();
+                 (requests.defaults.empty() ? 0 : 1) + requests.hold_resets.size() +
+                 (requests.restore ? 1 : 0) + (requests.confirms_restore ? 1 : 0);
         for (const auto& [id, change] : requests.settings) {
             alter(id, change);
         }
@@ -82,6 +85,12 @@ class Round : public std::enable_shared_from_this<Round> {
         }
         if (requests.features) {
             update_features(*requests.features, requests.lowered_own_features);
+        }
+        if (requests.restore) {
+            restore(*requests.restore, requests.restore_ticket);
+        }
+        if (requests.confirms_restore) {
+            confirm_restore();
         }
         end_one({});
     }
@@ -151,6 +160,24 @@ class Round : public std::enable_shared_from_this<Round> {
                              });
         };
         rebalance::observe(x_link->client(), std::move(take));
+    }
+
+    void restore(const api::RestoreFrom& from, std::int64_t ticket) {
+        kafka::RunBackupCommandRequest request = restore_request(from);
+        request.ticket = ticket;
+        run_backup_command(x_link, request, [self = shared_from_this()](const auto& answer) {
+            self->x_answers.restore = answer;
+            self->end_one({});
+        });
+    }
+
+    void confirm_restore() {
+        kafka::RunBackupCommandRequest request;
+        request.action = static_cast<std::int8_t>(kafka::BackupAction::confirm);
+        run_backup_command(x_link, request, [self = shared_from_this()](const auto& answer) {
+            self->x_answers.confirmation = answer.refusal;
+            self->end_one({});
+        });
     }
 
     // A downgrade is always a safe one. The time is short, because the pass waits for the answer.

@@ -1,5 +1,5 @@
 // Sends what a cluster's plan asks of its brokers over the Kafka protocol: settings, the cordon, moves between log directories,
-// elections and feature levels.
+// elections, feature levels and restores.
 #pragma once
 
 #include <functional>

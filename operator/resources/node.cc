@@ -119,7 +119,8 @@ std::string Node::settings_hash() const {
     add_texts("labels", pod.labels);
     add_texts("annotations", pod.annotations);
     add_texts("machine", machine_needs);
-    for (const std::string& choice : {pod.log_level, pod.user_ids, encoder_version}) {
+    for (const std::string& choice :
+         {pod.log_level, pod.user_ids, encoder_version, backup_key_version, restore_attempt}) {
         if (!choice.empty()) {
             hash.add(choice);
         }
@@ -186,8 +187,8 @@ std::string encoder_secret_name(std::string_view cluster) {
     return fmt::format("{}-password-encoder", cluster);
 }
 
-std::string bucket_secret_name(std::string_view cluster) {
-    return fmt::format("{}-bucket-access", cluster);
+std::string bucket_secret_name(std::string_view cluster, Role role) {
+    return fmt::format("{}-{}bucket-access", cluster, role == Role::broker ? "" : "coordinator-");
 }
 
 std::string nodes_service(std::string_view cluster, Role role) {

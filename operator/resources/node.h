@@ -129,6 +129,8 @@ struct Node {
     // One more argument of a broker. It matters only when a cluster is created, so it is not in the
     // settings hash.
     bool starts_with_features = false;
+    // The same for the argument that closes a cluster without topics until it is restored.
+    bool expects_restore = false;
     // The broker's file ends with kRetentionHoldLine, which is not in `files` nor in the hash.
     bool holds_retention = false;
     std::vector<Port> ports;
@@ -139,6 +141,10 @@ struct Node {
     bool mounts_bucket_token = false;   // of its service account, at kBucketTokenPath
     // Identifies the password.encoder.secret in encoder_secret_name(); empty: it gets none.
     std::string encoder_version{};
+    // Identifies the kBackupKeyEntry in bucket_secret_name(); empty: it gets none.
+    std::string backup_key_version{};
+    // It is only in the settings hash, so that a change of a restore restarts the node.
+    std::string restore_attempt{};
     // The claims that were taken over from an Apache server, by volume ID.
     std::map<std::int64_t, api::ExistingClaim> existing_claims{};
     bool keeps_claims = false;  // spec.takeOver lists them, so they are never replaced
@@ -173,10 +179,11 @@ std::string certificates_name(const Node& node);
 std::string encoder_secret_name(std::string_view cluster);
 inline constexpr const char* kEncoderEntry = "secret";
 
-// The Secret with the keys and the CA for a cluster's bucket, and its entries.
-std::string bucket_secret_name(std::string_view cluster);
+// The Secret with the keys and the CA for the bucket of a cluster or an ensemble, and its entries.
+std::string bucket_secret_name(std::string_view cluster, Role role);
 inline constexpr std::string_view kBucketKeysEntry = "credentials";
 inline constexpr std::string_view kBucketCaEntry = "ca.crt";
+inline constexpr std::string_view kBackupKeyEntry = "backup-key";
 
 // The node once for each of its claims, with the storage, the volume_id and the mark of that claim. None for ephemeral storage.
 std::vector<Node> per_claim(const Node& node);

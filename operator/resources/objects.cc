@@ -64,6 +64,10 @@ json container_arguments(const Node& node) {
         arguments.push_back("--override");
         arguments.push_back("millrace.new.cluster.features=true");
     }
+    if (node.expects_restore) {
+        arguments.push_back("--override");
+        arguments.push_back("millrace.restore.expected=true");
+    }
     return arguments;
 }
 
@@ -81,6 +85,12 @@ json environment(const Node& node) {
         const json key = {{"name", encoder_secret_name(node.cluster)}, {"key", kEncoderEntry}};
         variables.push_back(
             {{"name", "KAFKA_PASSWORD_ENCODER_SECRET"}, {"valueFrom", {{"secretKeyRef", key}}}});
+    }
+    if (node.role == Role::broker && !node.backup_key_version.empty()) {
+        const json key = {{"name", bucket_secret_name(node.cluster, node.role)},
+                          {"key", kBackupKeyEntry}};
+        variables.push_back(
+            {{"name", "KAFKA_MILLRACE_BACKUP_SECRET"}, {"valueFrom", {{"secretKeyRef", key}}}});
     }
     return variables;
 }
@@ -338,7 +348,8 @@ std::string pod(const Node& node) {
         mount_secret(kCoordinatorVolume, node.coordinator_secret, kCoordinatorSecretPath, spec);
     }
     if (node.mounts_bucket_secret) {
-        mount_secret("millrace-bucket", bucket_secret_name(node.cluster), kBucketSecretPath, spec);
+        mount_secret("millrace-bucket", bucket_secret_name(node.cluster, node.role),
+                     kBucketSecretPath, spec);
     }
     if (node.mounts_bucket_token) {
         mount_bucket_token(spec);

@@ -1,6 +1,7 @@
 #include <nlohmann/json.hpp>
 
 #include "lib/base/log.h"
+#include "operator/clients/backup_admin.h"
 #include "operator/clients/broker_admin.h"
 #include "operator/clients/broker_settings.h"
 #include "operator/clients/bucket_access.h"
@@ -11,6 +12,7 @@
 #include "operator/pki/encoder_secret.h"
 #include "operator/pki/node_keys.h"
 #include "operator/reconcile/cluster/bucket_choice.h"
+#include "operator/reconcile/cluster/cluster_restore.h"
 #include "operator/reconcile/cluster/listener_services.h"
 #include "operator/reconcile/cluster/listeners.h"
 #include "operator/reconcile/cluster/retention_hold.h"
@@ -129,6 +131,7 @@ class ClusterPass : public std::enable_shared_from_this<ClusterPass> {
         x_input.environment = x_world.environment();
         reconcile::screen_specs(x_input);
         reconcile::recall_state(x_input);
+        reconcile::screen_restore(x_input);
         x_input.state_owner = state_owner(caches, *x_object, cluster);
         x_input.ensemble = find_resource<api::CoordinatorEnsemble>(
             caches, "CoordinatorEnsemble", {x_name.name_space, cluster.spec.ensemble});
@@ -182,7 +185,7 @@ class ClusterPass : public std::enable_shared_from_this<ClusterPass> {
     }
 
     // Reads the Secrets that spec.coordinator refers to. A cluster that is paused or terminating
-    // skips this step and the next five.
+    // skips this step and the next six.
     void load_secrets() {
         if (x_input.cluster.spec.paused || x_input.cluster.metadata.deleting()) {
             probe_brokers();
@@ -203,22 +206,20 @@ class ClusterPass : public std::enable_shared_from_this<ClusterPass> {
                     });
     }
 
-    // Reads the Secrets of the bucket that the brokers are to get.
+    // Reads the Secrets of the bucket that the brokers are to get, and the key of the backup.
     void load_bucket() {
         x_loaded_bucket = reconcile::choose_bucket(x_input).in_effect;
-        load_bucket_access(
-            x_world, x_input, x_loaded_bucket,
-            [self = shared_from_this()](Result<std::vector<reconcile::Action>> actions) {
-                if (actions) {
-                    self->x_bucket_actions = std::move(*actions);
-                } else if (kube::is_overload(actions.error())) {
-                    self->requeue();
-                    return;
-                } else {
-                    self->x_input.bucket_problem = actions.error().message;
-                }
-                self->read_routes();
-            });
+        load_bucket_access(x_world, x_world.key, bucket_needs(x_input, x_loaded_bucket),
+                           [self = shared_from_this()](Result<BucketAccess> access) {
+                               if (!access) {
+                                   self->requeue();
+                                   return;
+                               }
+                               self->x_bucket_actions = std::move(access->actions);
+                               self->x_input.bucket_problem = std::move(access->problem);
+                               self->x_input.backup_key = std::move(access->key);
+                               self->read_routes();
+                           });
     }
 
     // Lists the Ingresses and other routes, if the cluster has any.
@@ -282,10 +283,22 @@ class ClusterPass : public std::enable_shared_from_this<ClusterPass> {
             return;
         }
         describe_brokers(x_world.loop, link, brokers,
-                         [self = shared_from_this()](SettingsByBroker settings) {
+                         [self = shared_from_this(), link](SettingsByBroker settings) {
                              self->x_input.settings = std::move(settings);
-                             self->probe_brokers();
+                             self->read_backup(link);
                          });
+    }
+
+    // Asks the controller about the backup and the restore, if the cluster has either.
+    void read_backup(const std::shared_ptr<TopicLink>& link) {
+        if (!reconcile::needs_backup_view(x_input.cluster)) {
+            probe_brokers();
+            return;
+        }
+        describe_backup(x_world.loop, link, [self = shared_from_this()](auto view) {
+            self->x_input.backup = std::move(view);
+            self->probe_brokers();
+        });
     }
 
     // Asks each running pod for its status, and applies the plan if it needs no other answers.
@@ -416,8 +429,9 @@ class ClusterPass : public std::enable_shared_from_this<ClusterPass> {
         }
         x_world.rolls.update({Subject::cluster, x_name},
                              x_input.cluster.spec.paused ? "" : plan.status.rollout.phase);
+        const bool is_quiet = x_start_obstacle.empty() && x_input.answers.confirmation != "";
         const Duration again =
-            x_start_obstacle.empty() ? reconcile::requeue_after(plan) : reconcile::kWhileUnsettled;
+            is_quiet ? reconcile::requeue_after(plan) : reconcile::kWhileUnsettled;
         std::vector<reconcile::Action> actions = reconcile::repair_objects(x_input, plan.status);
         std::ranges::move(plan.actions, std::back_inserter(actions));
         if (x_certificates && !plan.certificates.empty()) {

@@ -3,10 +3,14 @@
 
 #include "lib/base/log.h"
 #include "lib/zk/acl.h"
+#include "operator/clients/backup_admin.h"
+#include "operator/clients/bucket_access.h"
 #include "operator/kube/json_text.h"
 #include "operator/pki/cluster_certificates.h"
 #include "operator/pki/node_keys.h"
+#include "operator/reconcile/cluster/ensemble_restore.h"
 #include "operator/reconcile/cluster/inner_tls.h"
+#include "operator/reconcile/model/restore_wait.h"
 #include "operator/reconcile/model/spec_check.h"
 #include "operator/reconcile/nodes/budget.h"
 #include "operator/reconcile/nodes/nodes.h"
@@ -24,6 +28,7 @@ using reconcile::EnsemblePlan;
 struct EnsembleInput : reconcile::EnsembleInput {
     std::optional<ClusterCertificates> certificates;
     NodeKeys keys;  // they count only if the members have certificates
+    std::vector<reconcile::Action> bucket_actions;
 };
 
 reconcile::EnsembleUsers users_of(const Caches& caches, const kube::ObjectName& ensemble) {
@@ -70,6 +75,8 @@ void perform(World& world, Decided decided, PassDone done) {
                                                reconcile::member_certificates(input));
         actions.insert(actions.begin(), first.begin(), first.end());
     }
+    const std::vector<reconcile::Action>& secrets = decided.input->bucket_actions;
+    actions.insert(actions.begin(), secrets.begin(), secrets.end());
     auto report = [&world,
                    decided = std::move(decided)](std::vector<reconcile::Refusal> refusals) mutable {
         EnsemblePlan& plan = decided.plan;
@@ -211,12 +218,67 @@ void ask_members(World& world, const kube::JsonPtr& object,
         });
 }
 
+// Only one member uploads or reads the bucket, and it need not serve.
+void ask_about_backup(World& world, const kube::JsonPtr& object,
+                      const std::shared_ptr<EnsembleInput>& input, PassDone done) {
+    const api::CoordinatorEnsemble& ensemble = input->ensemble;
+    const bool is_wanted =
+        ensemble.spec.backup.is_set() || reconcile::is_restore_pending(ensemble.status.restore);
+    std::vector<NodeProbe::Question> questions;
+    for (const reconcile::PodView& pod : input->pods) {
+        if (is_wanted && pod.node_id < api::kFirstObserver && pod.phase == "Running" &&
+            !pod.ip.empty() && !pod.deleting) {
+            questions.push_back(
+                admin_question(world.caches, ensemble.metadata.namespace_name, pod, "/v1/backup"));
+        }
+    }
+    const auto end_one = [&world, object, input,
+                          open = std::make_shared<std::size_t>(questions.size() + 1),
+                          then = std::make_shared<PassDone>(std::move(done))] {
+        if (--*open == 0) {
+            ask_members(world, object, input, std::move(*then));
+        }
+    };
+    for (const NodeProbe::Question& question : questions) {
+        world.probe.ask_now(question, [input, end_one](const Result<kube::JsonPtr>& answer) {
+            if (answer) {
+                add_member_backup(**answer, input->backup);
+            } else if (answer.error().code == Errc::unsupported && !input->backup) {
+                input->backup = {.is_supported = false};
+            }
+            end_one();
+        });
+    }
+    end_one();
+}
+
+void load_member_bucket(World& world, const kube::JsonPtr& object,
+                        const std::shared_ptr<EnsembleInput>& input, PassDone done) {
+    auto take = [&world, object, input,
+                 done = std::move(done)](Result<BucketAccess> access) mutable {
+        if (!access) {
+            done({{}, reconcile::kWhileUnsettled});
+            return;
+        }
+        if (!input->ensemble.spec.paused && !input->ensemble.metadata.deleting()) {
+            input->bucket_actions = std::move(access->actions);
+        }
+        input->bucket_problem = std::move(access->problem);
+        input->backup_key = std::move(access->key);
+        if (std::string fault = reconcile::member_backup_fault(*input); !fault.empty()) {
+            input->known.refused_settings.emplace("", std::move(fault));
+        }
+        ask_about_backup(world, object, input, std::move(done));
+    };
+    load_bucket_access(world, world.key, bucket_needs(*input), std::move(take));
+}
+
 void choose_member_keys(World& world, const kube::JsonPtr& object,
                         const std::shared_ptr<EnsembleInput>& input, PassDone done) {
     check_keys(world, *input,
                [&world, object, input, done = std::move(done)](NodeKeys keys) mutable {
                    input->keys = std::move(keys);
-                   ask_members(world, object, input, std::move(done));
+                   load_member_bucket(world, object, input, std::move(done));
                });
 }
 
@@ -256,6 +318,7 @@ void run_ensemble_pass(World& world, const kube::ObjectName& name, PassDone done
     input->users = users_of(world.caches, name);
     reconcile::screen_specs(*input);
     reconcile::recall_state(*input);
+    reconcile::screen_restore(*input);
     if (awaits_cluster(*object, *input)) {
         done({{}, 250ms});
         return;

@@ -2,6 +2,7 @@
 
 #include "lib/rebalance/admin.h"
 #include "operator/kube/json_text.h"
+#include "operator/reconcile/model/restore_wait.h"
 #include "operator/reconcile/topics/plan_rebalance.h"
 #include "operator/server/pass.h"
 #include "operator/state/resource_types.h"
@@ -74,6 +75,9 @@ class RebalancePass : public std::enable_shared_from_this<RebalancePass> {
         const api::KafkaCluster cluster = TRY(read_resource<api::KafkaCluster>(object));
         if (cluster.spec.paused) {
             return fail(Errc::busy, "the KafkaCluster is paused");
+        }
+        if (reconcile::awaits_restore(cluster)) {
+            return fail(Errc::busy, "the KafkaCluster is not restored yet");
         }
         x_link = link_to(x_world, cluster);
         return x_link ? Status() : fail(Errc::busy, "no broker serves");

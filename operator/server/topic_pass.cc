@@ -3,6 +3,7 @@
 #include "operator/kube/json_text.h"
 #include "operator/reconcile/model/conditions.h"
 #include "operator/reconcile/model/progress.h"
+#include "operator/reconcile/model/restore_wait.h"
 #include "operator/resources/objects.h"
 #include "operator/server/name_access.h"
 #include "operator/server/pass.h"
@@ -114,7 +115,7 @@ class TopicPass : public std::enable_shared_from_this<TopicPass> {
             x_input.cluster = view->cluster;
             x_cluster_object = x_world.caches.find("KafkaCluster", cluster_name());
             x_input.access = claim_name(x_world.caches, x_world.key, *x_object, *x_input.cluster);
-            x_link = is_denied() ? nullptr : view->link;
+            x_link = is_denied() || reconcile::awaits_restore(view->cluster) ? nullptr : view->link;
         }
         if (!x_link) {
             decide();

@@ -26,6 +26,8 @@ std::string readiness(const json& object) {
 // What topics see of their cluster. Its figures change all the time and concern no topic.
 bool concerns_topics(const JsonPtr& before, const JsonPtr& after) {
     return !before || !after || readiness(*before) != readiness(*after) ||
+           text_at(*before, {"status", "restore", "phase"}) !=
+               text_at(*after, {"status", "restore", "phase"}) ||
            value_at(*before, {"metadata", "generation"}) !=
                value_at(*after, {"metadata", "generation"}) ||
            text_at(*before, {"metadata", "deletionTimestamp"}) !=

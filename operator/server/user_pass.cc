@@ -5,6 +5,7 @@
 #include "operator/pki/secrets.h"
 #include "operator/reconcile/model/conditions.h"
 #include "operator/reconcile/model/progress.h"
+#include "operator/reconcile/model/restore_wait.h"
 #include "operator/server/name_access.h"
 #include "operator/server/pass.h"
 
@@ -42,6 +43,8 @@ class UserPass : public std::enable_shared_from_this<UserPass> {
                              is_of_team() ? " in a namespace that this operator watches" : ""));
         } else if (x_cluster->spec.paused) {
             finish("Paused", x_title + " is paused");
+        } else if (x_user.metadata.deleting() && reconcile::awaits_restore(*x_cluster)) {
+            hold(false);
         } else {
             claim(claim_name(x_world.caches, x_world.key, *x_object, *x_cluster));
         }
@@ -327,8 +330,12 @@ class UserPass : public std::enable_shared_from_this<UserPass> {
         observe();
     }
 
-    // Ends the pass and returns false if no broker serves.
+    // Ends the pass and returns false if no broker serves, or the cluster is not restored yet.
     bool connect() {
+        if (const std::optional<api::Condition> wait = reconcile::restore_wait(*x_cluster)) {
+            finish(wait->reason, wait->message);
+            return false;
+        }
         x_link = link_to(x_world, *x_cluster);
         if (!x_link) {
             finish("ClusterUnreachable", fmt::format("no broker of {} serves", x_title));

@@ -29,6 +29,7 @@ from templates import Templates
 from teams import Teams
 from testbed import CLUSTER, KEPT, PROGRAMS, ROOT, Testbed
 from tiered import Tiered
+from volume_backup import VolumeBackup
 
 
 def check_import(testbed):
@@ -56,6 +57,7 @@ def all_steps(testbed):
              "tiered": Tiered(testbed).steps(),
              "network": Network(testbed).steps(),
              "templates": Templates(testbed).steps(),
+             "volume-backup": VolumeBackup(testbed).steps(),
              "restore": Restore(testbed).steps(),
              "gitops": GitOps(testbed).steps(),
              # This part leaves the operator with one namespace.

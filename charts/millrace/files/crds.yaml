@@ -40,6 +40,10 @@ spec:
     - jsonPath: ".status.rollout.summary"
       name: Rollout
       type: string
+    - jsonPath: ".status.backup.completeUntil"
+      name: Backup
+      priority: 1
+      type: date
     - jsonPath: ".metadata.creationTimestamp"
       name: Age
       type: date
@@ -57,6 +61,126 @@ spec:
           spec:
             description: "The desired state of the resource."
             properties:
+              backup:
+                description: "Scheduled snapshots in spec.bucket, for an ensemble that is used without brokers."
+                properties:
+                  intervalSeconds:
+                    description: "The number of seconds between two snapshots. Defaults to 3600."
+                    format: int64
+                    maximum: 86400
+                    minimum: 1
+                    type: integer
+                  key:
+                    description: "The key that encrypts the secrets in the backup. A restore needs it, so keep a copy outside Kubernetes and the bucket. The operator never generates it."
+                    properties:
+                      entry:
+                        description: "The key in the Secret that contains at least 16 printable ASCII characters. Defaults to key."
+                        maxLength: 253
+                        type: string
+                      secretName:
+                        description: "The name of a Secret in the same namespace."
+                        maxLength: 253
+                        pattern: "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"
+                        type: string
+                    required:
+                    - secretName
+                    type: object
+                  retentionDays:
+                    description: "The number of days that a restore can go back. Defaults to 7."
+                    format: int64
+                    maximum: 3650
+                    minimum: 1
+                    type: integer
+                required:
+                - key
+                type: object
+              bucket:
+                description: "The object store for spec.backup and spec.restoreFrom."
+                properties:
+                  checksum:
+                    description: "The checksum that the store verifies for each upload: crc32c (the default) or md5."
+                    enum:
+                    - crc32c
+                    - md5
+                    maxLength: 253
+                    type: string
+                  endpoint:
+                    description: "The http or https URL of the S3 service. It has no default."
+                    maxLength: 253
+                    pattern: "^https?://[^/@ ]+/?$"
+                    type: string
+                  keys:
+                    description: "Static keys from a Secret. The servers take new keys without a restart. Set either keys or webIdentity."
+                    properties:
+                      accessKeyId:
+                        description: "The key in the Secret that contains the access key ID. Defaults to AWS_ACCESS_KEY_ID."
+                        maxLength: 253
+                        type: string
+                      secretAccessKey:
+                        description: "The key in the Secret that contains the secret access key. Defaults to AWS_SECRET_ACCESS_KEY."
+                        maxLength: 253
+                        type: string
+                      secretName:
+                        description: "The name of a Secret in the same namespace."
+                        maxLength: 253
+                        pattern: "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"
+                        type: string
+                    required:
+                    - secretName
+                    type: object
+                  pathStyle:
+                    default: true
+                    description: "Whether the name of the bucket is a part of the path, and not of the host name. Defaults to true."
+                    type: boolean
+                  region:
+                    description: "The region that requests are signed for. Defaults to us-east-1."
+                    maxLength: 253
+                    type: string
+                  trustedCertificate:
+                    description: "The CA certificates with which the servers verify endpoint and stsEndpoint. If unset, they trust the public root certificates of the image."
+                    properties:
+                      certificate:
+                        description: "The key in the Secret that contains the CA certificates in PEM format. Defaults to ca.crt."
+                        maxLength: 253
+                        type: string
+                      secretName:
+                        description: "The name of a Secret in the same namespace."
+                        maxLength: 253
+                        pattern: "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"
+                        type: string
+                    required:
+                    - secretName
+                    type: object
+                  url:
+                    description: "The bucket, as s3://BUCKET/PREFIX. With file:///DIRECTORY it is a directory that every podTemplate mounts, and no other field is set."
+                    maxLength: 1024
+                    pattern: "^(s3://[^/@: ]+(/.*)?|file:///.+)$"
+                    type: string
+                  webIdentity:
+                    description: "A role that the servers assume with a token of a service account, for the audience sts.amazonaws.com. Set either keys or webIdentity."
+                    properties:
+                      roleArn:
+                        description: "The ARN of the role."
+                        maxLength: 1024
+                        type: string
+                      serviceAccountName:
+                        description: "The service account of the servers' pods."
+                        maxLength: 253
+                        pattern: "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"
+                        type: string
+                      stsEndpoint:
+                        description: "The http or https URL of the service that exchanges the token."
+                        maxLength: 253
+                        pattern: "^https?://[^/@ ]+/?$"
+                        type: string
+                    required:
+                    - serviceAccountName
+                    - roleArn
+                    - stsEndpoint
+                    type: object
+                required:
+                - url
+                type: object
               certificates:
                 description: "Settings for the CAs and for the certificates that the operator issues."
                 properties:
@@ -460,6 +584,38 @@ spec:
                 description: "The CPU and memory requests and limits of the container."
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
+              restoreFrom:
+                description: "The backup in spec.bucket from which a new ensemble starts. It has no effect on an ensemble that has data, and can be removed afterwards."
+                properties:
+                  key:
+                    description: "The key of the backup that is restored. Defaults to spec.backup.key."
+                    properties:
+                      entry:
+                        description: "The key in the Secret that contains at least 16 printable ASCII characters. Defaults to key."
+                        maxLength: 253
+                        type: string
+                      secretName:
+                        description: "The name of a Secret in the same namespace."
+                        maxLength: 253
+                        pattern: "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"
+                        type: string
+                    required:
+                    - secretName
+                    type: object
+                  name:
+                    description: "The status.backup.name of the ensemble that was backed up."
+                    maxLength: 200
+                    pattern: "^[A-Za-z0-9_-][A-Za-z0-9._-]*$"
+                    type: string
+                  time:
+                    description: "The time to go back to, in UTC and whole seconds, such as 2026-01-31T12:00:00Z. If unset, the latest state is restored."
+                    format: date-time
+                    maxLength: 253
+                    pattern: "^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}Z$"
+                    type: string
+                required:
+                - name
+                type: object
               rollout:
                 description: "Settings for the rolling restarts that apply a change."
                 properties:
@@ -666,6 +822,8 @@ spec:
             x-kubernetes-validations:
             - message: "takeOver needs storage.type PersistentClaim"
               rule: "!has(self.takeOver) || self.storage.type != 'Ephemeral'"
+            - message: "backup needs bucket"
+              rule: "!has(self.backup) || has(self.bucket)"
             - message: "members must be 1, 3, 5 or 7: an even number tolerates no more failures than the odd number below it"
               rule: "!has(self.members) || self.members % 2 == 1"
             - message: "observers need members that keep their data: more than one, or storage.type PersistentClaim"
@@ -675,6 +833,29 @@ spec:
               observedGeneration: -1
             description: "The most recently observed state of the resource. The operator writes it."
             properties:
+              backup:
+                description: "The state of the backup."
+                properties:
+                  checkedAt:
+                    description: "The time of these figures. They are refreshed once a minute."
+                    format: date-time
+                    maxLength: 253
+                    type: string
+                  completeUntil:
+                    description: "The time until which the bucket has everything. It also advances while nothing changes."
+                    format: date-time
+                    maxLength: 253
+                    type: string
+                  lastSnapshotTime:
+                    description: "The time of the newest snapshot."
+                    format: date-time
+                    maxLength: 253
+                    type: string
+                  name:
+                    description: "The name of the backup in the bucket, which a restore needs. It consists of the namespace, the name and the beginning of the UID of this resource."
+                    maxLength: 253
+                    type: string
+                type: object
               bootstrappedAt:
                 description: "The time at which the first member became ready. After this time, a member with an empty volume syncs from the other members and never starts a new data tree."
                 format: date-time
@@ -759,6 +940,31 @@ spec:
                 description: "The number of ready observers and the total number of observers, such as 1/2."
                 maxLength: 253
                 type: string
+              restore:
+                description: "The state of spec.restoreFrom."
+                properties:
+                  attempt:
+                    description: "A hash of the spec that was last tried."
+                    maxLength: 253
+                    type: string
+                  phase:
+                    description: "Pending, Completed, Failed, Ignored or Abandoned."
+                    maxLength: 253
+                    type: string
+                  problem:
+                    description: "Why the restore has failed or was ignored, or what it waits for."
+                    maxLength: 1000
+                    type: string
+                  source:
+                    description: "The backup that is restored."
+                    maxLength: 253
+                    type: string
+                  time:
+                    description: "The instant whose state is restored."
+                    format: date-time
+                    maxLength: 253
+                    type: string
+                type: object
               rollout:
                 description: "The progress of the current or the most recent rollout."
                 properties:
@@ -861,6 +1067,14 @@ spec:
     - jsonPath: ".status.rollout.summary"
       name: Rollout
       type: string
+    - jsonPath: ".status.clusterId"
+      name: "Cluster ID"
+      priority: 1
+      type: string
+    - jsonPath: ".status.backup.completeUntil"
+      name: Backup
+      priority: 1
+      type: date
     - jsonPath: ".metadata.creationTimestamp"
       name: Age
       type: date
@@ -935,6 +1149,39 @@ spec:
                 required:
                 - type
                 type: object
+              backup:
+                description: "A continuous backup of the whole cluster to spec.bucket."
+                properties:
+                  intervalSeconds:
+                    description: "The number of seconds between two cuts. A restore loses the records since the last one. Defaults to 10."
+                    format: int64
+                    maximum: 86400
+                    minimum: 1
+                    type: integer
+                  key:
+                    description: "The key that encrypts the secrets in the backup. A restore needs it, so keep a copy outside Kubernetes and the bucket. The operator never generates it."
+                    properties:
+                      entry:
+                        description: "The key in the Secret that contains at least 16 printable ASCII characters. Defaults to key."
+                        maxLength: 253
+                        type: string
+                      secretName:
+                        description: "The name of a Secret in the same namespace."
+                        maxLength: 253
+                        pattern: "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"
+                        type: string
+                    required:
+                    - secretName
+                    type: object
+                  retentionDays:
+                    description: "The number of days that a restore can go back. Defaults to 7."
+                    format: int64
+                    maximum: 3650
+                    minimum: 1
+                    type: integer
+                required:
+                - key
+                type: object
               balancing:
                 description: "Settings for the partition reassignments that the operator starts automatically."
                 properties:
@@ -980,7 +1227,7 @@ spec:
                     type: integer
                 type: object
               bucket:
-                description: "The object store of the brokers. With it, topics can set remote.storage.enable. It cannot be moved or removed while it is in use."
+                description: "The object store for tiered topics and for the backup. With it, topics can set remote.storage.enable. It cannot be moved or removed while it is in use."
                 properties:
                   checksum:
                     description: "The checksum that the store verifies for each upload: crc32c (the default) or md5."
@@ -995,7 +1242,7 @@ spec:
                     pattern: "^https?://[^/@ ]+/?$"
                     type: string
                   keys:
-                    description: "Static keys from a Secret. Brokers take new keys without a restart. Set either keys or webIdentity."
+                    description: "Static keys from a Secret. The servers take new keys without a restart. Set either keys or webIdentity."
                     properties:
                       accessKeyId:
                         description: "The key in the Secret that contains the access key ID. Defaults to AWS_ACCESS_KEY_ID."
@@ -1022,7 +1269,7 @@ spec:
                     maxLength: 253
                     type: string
                   trustedCertificate:
-                    description: "The CA certificates with which brokers verify endpoint and stsEndpoint. If unset, they trust the public root certificates of the image."
+                    description: "The CA certificates with which the servers verify endpoint and stsEndpoint. If unset, they trust the public root certificates of the image."
                     properties:
                       certificate:
                         description: "The key in the Secret that contains the CA certificates in PEM format. Defaults to ca.crt."
@@ -1037,19 +1284,19 @@ spec:
                     - secretName
                     type: object
                   url:
-                    description: "The bucket, as s3://BUCKET/PREFIX. With file:///DIRECTORY it is a directory that the podTemplate of every pool mounts, and no other field is set."
+                    description: "The bucket, as s3://BUCKET/PREFIX. With file:///DIRECTORY it is a directory that every podTemplate mounts, and no other field is set."
                     maxLength: 1024
                     pattern: "^(s3://[^/@: ]+(/.*)?|file:///.+)$"
                     type: string
                   webIdentity:
-                    description: "A role that brokers assume with a token of a service account, for the audience sts.amazonaws.com. Set either keys or webIdentity."
+                    description: "A role that the servers assume with a token of a service account, for the audience sts.amazonaws.com. Set either keys or webIdentity."
                     properties:
                       roleArn:
                         description: "The ARN of the role."
                         maxLength: 1024
                         type: string
                       serviceAccountName:
-                        description: "The service account of the brokers' pods."
+                        description: "The service account of the servers' pods."
                         maxLength: 253
                         pattern: "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"
                         type: string
@@ -1819,6 +2066,55 @@ spec:
                 required:
                 - topologyKey
                 type: object
+              restoreFrom:
+                description: "The backup in spec.bucket from which a new cluster starts. It has no effect on a cluster that has data, and can be removed afterwards."
+                properties:
+                  allowPartial:
+                    description: "Whether a cut that has missed partitions may be restored. Defaults to false."
+                    type: boolean
+                  clusterId:
+                    description: "The status.clusterId of the cluster that was backed up."
+                    maxLength: 253
+                    pattern: "^[A-Za-z0-9_-]+$"
+                    type: string
+                  confirmed:
+                    description: "Whether retention, compaction and links go on once the cluster is restored. Retention then deletes the records that have aged since the backup. Defaults to false."
+                    type: boolean
+                  cut:
+                    description: "The number of the cut to restore, in place of time."
+                    format: int64
+                    minimum: 0
+                    type: integer
+                  key:
+                    description: "The key of the backup that is restored. Defaults to spec.backup.key."
+                    properties:
+                      entry:
+                        description: "The key in the Secret that contains at least 16 printable ASCII characters. Defaults to key."
+                        maxLength: 253
+                        type: string
+                      secretName:
+                        description: "The name of a Secret in the same namespace."
+                        maxLength: 253
+                        pattern: "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"
+                        type: string
+                    required:
+                    - secretName
+                    type: object
+                  quickCheck:
+                    description: "Whether only the names and sizes of the objects are checked before the restore begins, and not their contents. Defaults to false."
+                    type: boolean
+                  time:
+                    description: "The time to go back to, in UTC and whole seconds, such as 2026-01-31T12:00:00Z. If unset, the latest state is restored."
+                    format: date-time
+                    maxLength: 253
+                    pattern: "^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}Z$"
+                    type: string
+                required:
+                - clusterId
+                type: object
+                x-kubernetes-validations:
+                - message: "set either time or cut"
+                  rule: "!has(self.time) || !has(self.cut)"
               rollout:
                 description: "Settings for the rolling restarts that apply a change."
                 properties:
@@ -1967,6 +2263,12 @@ spec:
               rule: "!has(self.chroot) || !(self.chroot == '/zookeeper' || self.chroot.startsWith('/zookeeper/'))"
             - message: "chroot cannot change: the cluster would lose its metadata"
               rule: "has(self.chroot) == has(oldSelf.chroot) && (!has(self.chroot) || self.chroot == oldSelf.chroot)"
+            - message: "backup needs bucket"
+              rule: "!has(self.backup) || has(self.bucket)"
+            - message: "a backup raises a feature level, so features cannot be None; remove backup first"
+              rule: "!has(self.features) || self.features != 'None' || !has(self.backup)"
+            - message: "remove backup, and wait for the rollout before you set features to None"
+              rule: "!has(self.features) || self.features != 'None' || !has(oldSelf.backup)"
           status:
             default:
               observedGeneration: -1
@@ -1975,6 +2277,30 @@ spec:
               adminTls:
                 description: "Whether brokers are started with an admin port that requests a client certificate."
                 type: boolean
+              backup:
+                description: "The state of the backup."
+                properties:
+                  checkedAt:
+                    description: "The time of these figures. They are refreshed once a minute."
+                    format: date-time
+                    maxLength: 253
+                    type: string
+                  completeUntil:
+                    description: "The time until which the bucket has everything. It also advances while nothing changes."
+                    format: date-time
+                    maxLength: 253
+                    type: string
+                  lastCut:
+                    description: "The number of the last cut that has missed no partition."
+                    format: int64
+                    minimum: 0
+                    type: integer
+                  lastCutTime:
+                    description: "The time of that cut."
+                    format: date-time
+                    maxLength: 253
+                    type: string
+                type: object
               balanceCheckedAt:
                 description: "The time at which the last periodic check for imbalance finished."
                 format: date-time
@@ -2007,7 +2333,7 @@ spec:
                     pattern: "^https?://[^/@ ]+/?$"
                     type: string
                   keys:
-                    description: "Static keys from a Secret. Brokers take new keys without a restart. Set either keys or webIdentity."
+                    description: "Static keys from a Secret. The servers take new keys without a restart. Set either keys or webIdentity."
                     properties:
                       accessKeyId:
                         description: "The key in the Secret that contains the access key ID. Defaults to AWS_ACCESS_KEY_ID."
@@ -2032,7 +2358,7 @@ spec:
                     maxLength: 253
                     type: string
                   trustedCertificate:
-                    description: "The CA certificates with which brokers verify endpoint and stsEndpoint. If unset, they trust the public root certificates of the image."
+                    description: "The CA certificates with which the servers verify endpoint and stsEndpoint. If unset, they trust the public root certificates of the image."
                     properties:
                       certificate:
                         description: "The key in the Secret that contains the CA certificates in PEM format. Defaults to ca.crt."
@@ -2045,19 +2371,19 @@ spec:
                         type: string
                     type: object
                   url:
-                    description: "The bucket, as s3://BUCKET/PREFIX. With file:///DIRECTORY it is a directory that the podTemplate of every pool mounts, and no other field is set."
+                    description: "The bucket, as s3://BUCKET/PREFIX. With file:///DIRECTORY it is a directory that every podTemplate mounts, and no other field is set."
                     maxLength: 1024
                     pattern: "^(s3://[^/@: ]+(/.*)?|file:///.+)$"
                     type: string
                   webIdentity:
-                    description: "A role that brokers assume with a token of a service account, for the audience sts.amazonaws.com. Set either keys or webIdentity."
+                    description: "A role that the servers assume with a token of a service account, for the audience sts.amazonaws.com. Set either keys or webIdentity."
                     properties:
                       roleArn:
                         description: "The ARN of the role."
                         maxLength: 1024
                         type: string
                       serviceAccountName:
-                        description: "The service account of the brokers' pods."
+                        description: "The service account of the servers' pods."
                         maxLength: 253
                         pattern: "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"
                         type: string
@@ -2073,7 +2399,7 @@ spec:
                 maxLength: 256
                 type: string
               clusterId:
-                description: "The Kafka cluster ID."
+                description: "The Kafka cluster ID. A restore from the backup needs it."
                 maxLength: 253
                 type: string
               conditions:
@@ -2124,6 +2450,10 @@ spec:
               features:
                 description: "The finalized feature levels of the cluster."
                 properties:
+                  backupVersion:
+                    description: "The level of millrace.backup.version. A backup or a restore raises it to 1."
+                    format: int64
+                    type: integer
                   groupVersion:
                     description: "The level of group.version. Level 1 offers the consumer group protocol."
                     format: int64
@@ -2188,6 +2518,72 @@ spec:
                 description: "The node label from which brokers take their rack. It follows spec.rack.topologyKey once the operator has checked that key."
                 maxLength: 253
                 type: string
+              restore:
+                description: "The state of spec.restoreFrom."
+                properties:
+                  attempt:
+                    description: "A hash of the spec that was last tried."
+                    maxLength: 253
+                    type: string
+                  checkedAt:
+                    description: "The time of these figures. They are refreshed every five seconds."
+                    format: date-time
+                    maxLength: 253
+                    type: string
+                  cut:
+                    description: "The number of the cut that is restored."
+                    format: int64
+                    minimum: 0
+                    type: integer
+                  doneBytes:
+                    description: "The bytes that the present phase has processed."
+                    format: int64
+                    minimum: 0
+                    type: integer
+                  id:
+                    description: "The ID under which millrace backup status shows the restore."
+                    format: int64
+                    minimum: 0
+                    type: integer
+                  phase:
+                    description: "Pending, Checking, Copying, Opening, Unconfirmed, Completed, Failed, Ignored or Abandoned. Clients are served from Unconfirmed on."
+                    maxLength: 253
+                    type: string
+                  problem:
+                    description: "Why the restore has failed or was ignored, or what it waits for."
+                    maxLength: 1000
+                    type: string
+                  report:
+                    description: "What was restored and aborted, and what clients should do."
+                    items:
+                      maxLength: 1000
+                      type: string
+                    maxItems: 32
+                    type: array
+                  secondsLeft:
+                    description: "The estimated time left. It is absent if unknown."
+                    format: int64
+                    minimum: 0
+                    type: integer
+                  source:
+                    description: "The backup that is restored."
+                    maxLength: 253
+                    type: string
+                  ticket:
+                    description: "The ticket of the order, while the controller looks for the cut."
+                    maxLength: 253
+                    type: string
+                  time:
+                    description: "The instant whose state is restored."
+                    format: date-time
+                    maxLength: 253
+                    type: string
+                  totalBytes:
+                    description: "The bytes that the present phase has to process."
+                    format: int64
+                    minimum: 0
+                    type: integer
+                type: object
               retentionHold:
                 description: "Present while retention and compaction wait for a confirmation, after a take-over or a restore."
                 properties:

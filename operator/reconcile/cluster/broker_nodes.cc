@@ -7,8 +7,10 @@
 
 #include "lib/base/collections.h"
 #include "lib/base/java_values.h"
+#include "operator/reconcile/cluster/backup_settings.h"
 #include "operator/reconcile/cluster/bucket_choice.h"
 #include "operator/reconcile/cluster/bucket_settings.h"
+#include "operator/reconcile/cluster/cluster_restore.h"
 #include "operator/reconcile/cluster/derived_names.h"
 #include "operator/reconcile/cluster/feature_levels.h"
 #include "operator/reconcile/cluster/inner_tls.h"
@@ -73,6 +75,7 @@ Node wanted_node(const ClusterInput& input, const api::BrokerPool& pool, std::in
     const ListenerLayout layout = listener_layout(input);
     std::map<std::string, std::string> entries = broker_settings(input, pool, id, connect);
     give_bucket_settings(bucket, entries);
+    give_backup_settings(bucket, cluster.spec.backup, input.backup_key, entries);
     node.arguments = {fmt::format("{}/server.properties", resources::kConfigPath)};
     node.encoder_version = entries.contains(kEncoderKey) ? "" : input.encoder_version;
     missing = give_listeners(input, layout, node);
@@ -181,6 +184,7 @@ std::string settings_text(const ClusterInput& input, const api::BrokerPool& pool
     // bucket_fault() checks these, and screen_specs() reports those that conflict.
     if (input.cluster.spec.bucket.is_set()) {
         std::erase_if(entries, [](const auto& entry) { return api::is_bucket_key(entry.first); });
+        entries.erase("millrace.backup.enable");  // the check would miss the bucket
     }
     // The check runs without the certificate and the login of the pods, and would refuse this for want of them.
     if (const auto acl = entries.find("zookeeper.set.acl");
@@ -309,6 +313,10 @@ void freeze_if_refused(const ClusterInput& input, const BucketChoice& bucket, Po
         wanted.frozen = true;
         report(wanted, bucket.refusal->reason, bucket.refusal->message);
     }
+    if (const std::optional<api::Condition> obstacle = backup_start_obstacle(input)) {
+        wanted.frozen = true;
+        report(wanted, obstacle->reason, obstacle->message);
+    }
 }
 
 }  // namespace
@@ -340,6 +348,7 @@ std::vector<PoolNodes> wanted_brokers(const ClusterInput& input, const std::stri
                 continue;
             }
             give_bucket_mounts(account, node);
+            give_broker_backup(input, bucket.in_effect, wanted.frozen, node);
             if (!node_problem.empty()) {
                 missing = node_problem;
                 report(wanted, "NodeCheckFailed", missing);

@@ -10,6 +10,7 @@
 #include "lib/base/properties.h"
 #include "operator/reconcile/cluster/bucket_settings.h"
 #include "operator/reconcile/model/conditions.h"
+#include "operator/reconcile/model/restore_wait.h"
 #include "operator/reconcile/nodes/claim_marks.h"
 #include "operator/reconcile/nodes/nodes.h"
 
@@ -97,16 +98,26 @@ std::string former_location(const ClusterInput& input, const Locations& wanted) 
     return former;
 }
 
+bool is_level_raised(const ClusterInput& input, kafka::Feature feature) {
+    return input.cluster.status.features.levels.has(feature) ||
+           std::ranges::any_of(input.reports, [feature](const BrokerReport& report) {
+               return report.lowering.contains(feature) ||
+                      (report.features && report.features->levels.has(feature));
+           });
+}
+
+// During a rollout, the brokers would spread one cut over two buckets. A cluster that waits for
+// its restore has nothing to lose, and may have been given the wrong bucket.
+bool has_backup(const ClusterInput& input) {
+    return is_level_raised(input, kafka::Feature::backup) &&
+           !is_restore_pending(input.cluster.status.restore);
+}
+
 // Nothing is uploaded before the level is raised, and its lowering ends when the bucket is empty.
 bool is_bucket_in_use(const ClusterInput& input) {
-    static constexpr kafka::Feature kTier = kafka::Feature::tier;
-    const api::KafkaClusterStatus& status = input.cluster.status;
-    return status.features.levels.has(kTier) || status.features.is_lowering ||
-           !recalled_location(input).empty() ||
-           std::ranges::any_of(input.reports, [](const BrokerReport& report) {
-               return report.lowering.contains(kTier) ||
-                      (report.features && report.features->levels.has(kTier));
-           });
+    return is_level_raised(input, kafka::Feature::tier) ||
+           input.cluster.status.features.is_lowering || !recalled_location(input).empty() ||
+           has_backup(input);
 }
 
 std::string move_id(const std::string& from, const Locations& to) {
@@ -121,8 +132,19 @@ api::Condition bucket_refusal(const char* reason, const std::string& message) {
     return condition(std::string(kBucketRefused), true, reason, message);
 }
 
-api::Condition in_use_refusal(const api::Metadata& cluster, const std::string& former,
+api::Condition in_use_refusal(const ClusterInput& input, const std::string& former,
                               const Locations& wanted) {
+    const api::Metadata& cluster = input.cluster.metadata;
+    if (has_backup(input) && !is_level_raised(input, kafka::Feature::tier)) {
+        return bucket_refusal(
+            "BucketInUse",
+            fmt::format("the backup is in {}, so the brokers do not leave it; undo the change, or "
+                        "remove spec.backup and then run kafka-features.sh downgrade --feature "
+                        "millrace.backup.version=0; if the new place has all objects, run: kubectl "
+                        "annotate -n {} kafkacluster {} --overwrite {}={}",
+                        former, cluster.namespace_name, cluster.name, api::kAnnotationConfirmBucket,
+                        move_id(former, wanted)));
+    }
     return bucket_refusal(
         "BucketInUse",
         fmt::format(
@@ -160,7 +182,7 @@ BucketChoice choose_bucket(const ClusterInput& input) {
     if (const std::string fault = bucket_fault(cluster.spec.bucket); !fault.empty()) {
         choice.refusal = bucket_refusal("BucketInvalid", fault);
     } else if (moves && is_in_use && !is_confirmed) {
-        choice.refusal = in_use_refusal(cluster.metadata, former, wanted);
+        choice.refusal = in_use_refusal(input, former, wanted);
     } else if (lacks_tiered_storage(input)) {
         choice.refusal = bucket_refusal(
             "BucketUnsupported",

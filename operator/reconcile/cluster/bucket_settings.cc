@@ -100,9 +100,11 @@ bool reads_bucket_entry(std::string_view file, std::string_view entry) {
 }
 
 void give_bucket_mounts(const std::string& service_account, resources::Node& node) {
-    const std::string& file = node.files.at("server.properties");
+    const std::string& file =
+        node.files.at(node.role == resources::Role::broker ? "server.properties" : "zoo.cfg");
     node.mounts_bucket_secret = reads_bucket_entry(file, resources::kBucketKeysEntry) ||
-                                reads_bucket_entry(file, resources::kBucketCaEntry);
+                                reads_bucket_entry(file, resources::kBucketCaEntry) ||
+                                reads_bucket_entry(file, resources::kBackupKeyEntry);
     node.mounts_bucket_token = file.contains(fmt::format("={}\n", bucket_token_path()));
     if (node.mounts_bucket_token && !service_account.empty()) {
         node.pod.spec["serviceAccountName"] = fmt::format("\"{}\"", service_account);

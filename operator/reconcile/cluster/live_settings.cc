@@ -7,6 +7,7 @@
 
 #include "lib/base/java_values.h"
 #include "lib/base/properties.h"
+#include "operator/reconcile/cluster/backup_settings.h"
 #include "operator/reconcile/nodes/claim_marks.h"
 #include "operator/reconcile/nodes/nodes.h"
 
@@ -50,7 +51,8 @@ std::optional<Node> as_started(const ClusterInput& input, Node node, const PodVi
 // ${…} only in its file.
 bool may_be_live(const ClusterInput& input, const api::BrokerPool& pool, const std::string& key,
                  const std::string& value) {
-    return (input.cluster.spec.config.contains(key) || pool.spec.config.contains(key)) &&
+    return (input.cluster.spec.config.contains(key) || pool.spec.config.contains(key) ||
+            key == kBackupRetentionKey) &&
            key != "num.network.threads" && !key.contains(',') && !value.contains("${");
 }
 

@@ -8,6 +8,7 @@
 
 #include "lib/base/ip_address.h"
 #include "lib/base/properties.h"
+#include "operator/reconcile/cluster/ensemble_restore.h"
 #include "operator/reconcile/cluster/inner_tls.h"
 #include "operator/reconcile/nodes/lost_nodes.h"
 #include "operator/reconcile/nodes/nodes.h"
@@ -325,9 +326,11 @@ std::vector<Node> wanted_members(const EnsembleInput& input) {
                                 : fmt::format("{}", fmt::join(voters_known(members), ","));
         std::map<std::string, std::string> entries = member_settings(input, id, has_lists);
         fit_member_to_claims(input.known, node, entries);
+        give_member_backup(input, entries, node);
         entries.merge(servers(input, members, node));
         node.files = {{"zoo.cfg", resources::properties_text(entries)}};
         nodes.push_back(node);
+        give_member_mounts(input, nodes.back());
     }
     return nodes;
 }
@@ -374,7 +377,10 @@ std::optional<MembersStep> next_step(const EnsembleInput& input, const std::vect
 }
 
 std::string settings_text(const EnsembleInput& input) {
-    return wanted_members(input).front().files.at("zoo.cfg");
+    // member_backup_fault() checks these in the words of the spec.
+    EnsembleInput plain = input;
+    plain.ensemble.spec.bucket = {};
+    return wanted_members(plain).front().files.at("zoo.cfg");
 }
 
 std::string connect_string(const api::CoordinatorEnsemble& ensemble) {

@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <set>
 
+#include "operator/reconcile/cluster/backup_status.h"
 #include "operator/reconcile/cluster/broker_nodes.h"
 #include "operator/reconcile/cluster/bucket_choice.h"
+#include "operator/reconcile/cluster/cluster_restore.h"
 #include "operator/reconcile/cluster/feature_levels.h"
 #include "operator/reconcile/cluster/inner_tls.h"
 #include "operator/reconcile/cluster/listeners.h"
@@ -18,6 +20,7 @@
 #include "operator/reconcile/cluster/volumes.h"
 #include "operator/reconcile/model/conditions.h"
 #include "operator/reconcile/model/progress.h"
+#include "operator/reconcile/model/restore_wait.h"
 #include "operator/reconcile/nodes/budget.h"
 #include "operator/reconcile/nodes/machine_values.h"
 #include "operator/reconcile/nodes/nodes.h"
@@ -99,6 +102,10 @@ std::string broker_roll_blocker(const ClusterInput& input, const ClusterPlan& pl
     }
     if (input.known.take_over.problem) {
         return std::string(kTakeOverBlocker);
+    }
+    // A restore that waits for something may need the very settings that the rollout brings.
+    if (is_restoring(plan.status.restore) && plan.status.restore.problem.empty()) {
+        return "the restore to end";
     }
     if (awaits_lowering(input, plan)) {
         return "the feature levels to be lowered";
@@ -224,6 +231,9 @@ api::Condition cluster_readiness(const ClusterInput& input, const ClusterPlan& p
         if (ready->status != "True") {
             return not_ready(ready->reason, fmt::format("pool {}: {}", name, ready->message));
         }
+    }
+    if (std::optional<api::Condition> restore = restore_readiness(input, plan.status.restore)) {
+        return *restore;
     }
     if (input.reports.empty() || !plan.status.controller_id) {
         return not_ready("NoController", "the brokers have not agreed on a controller");
@@ -528,6 +538,7 @@ ClusterPlan plan_cluster(const ClusterInput& input) {
             record_bucket(input, pools, plan);
             plan.status.rack_key = rack_key_in_effect(input);
             build_brokers(input, pools, plan);
+            plan_restore(input, pools, plan);
             report_overrides(input, pools, plan);
             plan_scaling(input, pools, plan);
             plan_broker_evictions(input, pools, plan);
@@ -535,6 +546,7 @@ ClusterPlan plan_cluster(const ClusterInput& input) {
             stamp(plan.status.conditions, cluster_readiness(input, plan),
                   cluster.metadata.generation, input.environment.now);
         }
+        report_backup(input, plan);
     }
     tell_news(input, plan);
     return plan;

@@ -4,6 +4,8 @@
 
 #include "lib/base/collections.h"
 #include "lib/base/ip_address.h"
+#include "operator/reconcile/cluster/backup_status.h"
+#include "operator/reconcile/cluster/ensemble_restore.h"
 #include "operator/reconcile/cluster/inner_tls.h"
 #include "operator/reconcile/cluster/members.h"
 #include "operator/reconcile/cluster/plan_console.h"
@@ -259,6 +261,7 @@ void keep_settings(const EnsembleInput& input, std::vector<Node>& nodes) {
             return true;
         }
         node.files["zoo.cfg"] = stored->second;
+        give_member_mounts(input, node);
         return false;
     });
 }
@@ -525,7 +528,8 @@ EnsemblePlan plan_ensemble(const EnsembleInput& input) {
     const std::span<const Node> members = voting(nodes);
     const std::span<const Node> observers = std::span(nodes).subspan(members.size());
     const std::int64_t serving = count_serving(input, members);
-    const api::Condition ready = ensemble_readiness(input, nodes);
+    const api::Condition ready =
+        plan_restore(input, nodes, plan).value_or(ensemble_readiness(input, nodes));
     stamp(status.conditions, availability(input, members, serving), ensemble.metadata.generation,
           now);
     stamp(status.conditions, ready, ensemble.metadata.generation, now);
@@ -540,8 +544,12 @@ EnsemblePlan plan_ensemble(const EnsembleInput& input) {
         status.leader = node == nodes.end() ? "" : node->name();
     }
     status.bootstrapped_at = bootstrapped_at(input);
+    if (!ensemble.spec.paused) {
+        report_backup(input, plan);
+    }
     const bool awaits_claims = input.known.take_over.problem && input.nodes.empty();
-    if (!ensemble.spec.paused && !awaits_claims && ready.reason != "NameTaken") {
+    if (!ensemble.spec.paused && !awaits_claims && !input.is_restore_new &&
+        ready.reason != "NameTaken") {
         build_ensemble(input, std::move(nodes), plan);
     }
     std::ranges::move(news(ensemble.status.conditions, status.conditions, ""),

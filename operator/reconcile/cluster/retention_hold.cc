@@ -8,6 +8,7 @@
 #include "lib/base/java_values.h"
 #include "lib/base/json.h"
 #include "operator/reconcile/model/conditions.h"
+#include "operator/reconcile/model/restore_wait.h"
 #include "operator/reconcile/nodes/claim_marks.h"
 #include "operator/reconcile/nodes/nodes.h"
 #include "operator/resources/console.h"
@@ -63,6 +64,10 @@ std::string foreign_data_cause(const ClusterInput& input, const Node& node) {
 bool is_confirmed(const api::Metadata& cluster, const api::RetentionHoldStatus& hold) {
     const auto confirmed = cluster.annotations.find(std::string(api::kAnnotationConfirmRetention));
     return confirmed != cluster.annotations.end() && confirmed->second == hold.id;
+}
+
+bool is_backup_unconfirmed(const api::KafkaCluster& cluster) {
+    return cluster.status.restore.phase == api::restore_phase::kUnconfirmed;
 }
 
 struct ForeignData {
@@ -208,9 +213,12 @@ std::string confirm_command(const api::Metadata& cluster, const api::RetentionHo
 
 api::Condition hold_condition(const ClusterInput& input, const HoldView& view,
                               const api::RetentionHoldStatus& hold) {
-    const std::string command = confirm_command(input.cluster.metadata, hold);
+    const bool is_from_backup = hold.cause == kByBrokers && is_backup_unconfirmed(input.cluster);
+    const std::string command =
+        confirm_command(input.cluster.metadata, hold) +
+        (is_from_backup ? ", or set spec.restoreFrom.confirmed to true" : "");
     const std::string_view occasion = hold.cause == kByTakeOver ? "after a take-over"
-                                      : hold.cause == kByRestore
+                                      : hold.cause == kByRestore || is_from_backup
                                           ? "after a restore"
                                           : "by the brokers' setting millrace.retention.hold";
     if (!view.unaware.empty()) {
@@ -272,7 +280,7 @@ void decide_hold(const ClusterInput& input, const WantedBrokers& brokers, Cluste
     if (!cause.empty() && (hold.id.empty() || hold.cause == kByBrokers ||
                            (has_claim && is_confirmed(cluster, hold)))) {
         hold = {.id = new_hold_id(cluster), .cause = cause};
-    } else if (hold.id.empty() && view.is_held()) {
+    } else if (hold.id.empty() && view.is_held() && !awaits_restore(input.cluster)) {
         hold = {.id = new_hold_id(cluster), .cause = kByBrokers};
     }
     if (hold.id.empty()) {
@@ -282,7 +290,8 @@ void decide_hold(const ClusterInput& input, const WantedBrokers& brokers, Cluste
         }
         return;
     }
-    if (!is_confirmed(cluster, hold)) {
+    // The confirmation of a restore from a backup ends the hold, and plan_restore() sends it.
+    if (!is_confirmed(cluster, hold) || is_backup_unconfirmed(input.cluster)) {
         if (hold.cause == kByBrokers && view.has_answer && !view.is_held()) {
             end_hold(plan, "RetentionResumed", "The hold was ended on the brokers.");
         } else {

@@ -6,6 +6,7 @@
 
 #include "operator/reconcile/cluster/restart_gate.h"
 #include "operator/reconcile/model/conditions.h"
+#include "operator/reconcile/model/restore_wait.h"
 #include "operator/reconcile/model/windows.h"
 #include "operator/reconcile/nodes/take_over.h"
 
@@ -40,6 +41,9 @@ std::string removal_blocker(const ClusterInput& input) {
     }
     if (remaining == 0) {
         return "no broker would remain; to stop all of them, delete the pool";
+    }
+    if (is_restoring(input.cluster.status.restore)) {
+        return "the restore has to end first";
     }
     // Internal topics are created on first use, which fails with fewer brokers than their replicas.
     for (const char* key :

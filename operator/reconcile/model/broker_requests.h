@@ -23,10 +23,13 @@ struct BrokerRequests {
     std::set<kafka::Feature> lowered_own_features;
     SettingsChange defaults;  // of the whole cluster
     NodeIds hold_resets;      // the brokers whose own value of kRetentionHoldKey is removed
+    std::optional<api::RestoreFrom> restore;
+    std::int64_t restore_ticket = 0;  // of an earlier pass's order; 0: a new order
+    bool confirms_restore = false;
 
     bool empty() const {
         return settings.empty() && !cordon && drains.empty() && !elects_leaders && !features &&
-               defaults.empty() && hold_resets.empty();
+               defaults.empty() && hold_resets.empty() && !restore && !confirms_restore;
     }
 };
 
@@ -37,6 +40,13 @@ struct DirectoryDrain {
     std::string problem{};  // why it cannot go on; empty: it can
 };
 
+struct RestoreAnswer {
+    std::int64_t id = 0;
+    std::string refusal{};    // empty: the controller has accepted the command
+    bool is_passing = false;  // the refusal may end by itself
+    std::int64_t ticket = 0;  // not 0: the command is still running
+};
+
 // Whoever did not answer is absent.
 struct BrokerAnswers {
     std::map<std::int64_t, std::string>
@@ -45,6 +55,8 @@ struct BrokerAnswers {
     // Partitions whose preferred leader runs and cannot lead yet.
     std::optional<std::int64_t> leaders_left;
     std::optional<std::string> features;  // why the levels are not as asked; empty: they are
+    std::optional<RestoreAnswer> restore;
+    std::optional<std::string> confirmation;  // why it was refused; empty: it was not
 };
 
 }  // namespace millrace::kube_operator::reconcile

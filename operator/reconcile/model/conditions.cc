@@ -18,7 +18,9 @@ bool is_passing(const std::string& reason) {
            reason == kWaitingForClients || reason == "ConsoleStarting" ||
            reason == "ConsoleServing" || reason == "Releasing" || reason == "WaitingForRollout" ||
            reason == "WaitingForLink" || reason == "NoTopics" || reason == "Promoting" ||
-           reason == "FailingOver";
+           reason == "FailingOver" || reason == "BackupCurrent" || reason == "BackupStarting" ||
+           reason == "WaitingForRestore" ||
+           (reason.starts_with("Restore") && reason != "RestoreFailed");
 }
 
 std::optional<Announce> change_of(const api::Condition* before, const api::Condition& after) {

@@ -25,6 +25,8 @@ void stamp_or_withdraw(std::vector<api::Condition>& conditions, std::string_view
 void mark_paused(std::vector<api::Condition>& conditions, bool paused, std::int64_t generation,
                  WallTime now);
 
+inline constexpr std::string_view kBackedUp = "BackedUp";
+
 // The condition of a resource while one of its CAs gets another key, and its reasons.
 inline constexpr std::string_view kReplacingCaKey = "ReplacingCaKey";
 inline constexpr std::string_view kWaitingForNodes = "WaitingForNodes";

@@ -16,6 +16,7 @@
 #include "operator/api/kafka_topic.h"
 #include "operator/api/rebalance.h"
 #include "operator/reconcile/model/actions.h"
+#include "operator/reconcile/model/backup_view.h"
 #include "operator/reconcile/model/broker_requests.h"
 #include "operator/reconcile/model/console_view.h"
 #include "operator/reconcile/model/listener_values.h"
@@ -150,6 +151,11 @@ struct EnsembleInput {
     std::string operator_digest;  // by which members know the operator: "user:hash"
     std::string roll_blocked_by;  // why nothing that serves may be restarted now; empty: it may
     Environment environment;
+    // These are as for clusters.
+    std::string bucket_problem{};
+    BackupKeyView backup_key{};
+    std::optional<BackupView> backup{};
+    bool is_restore_new = false;
 };
 struct EnsemblePlan {
     std::optional<MembersChange> change;  // before the actions
@@ -190,6 +196,9 @@ struct ClusterInput {
     std::string nodes_problem;     // why a wanted_node_check could not read Nodes; empty: it could
     std::string encoder_version;   // of the generated password.encoder.secret; empty: there is none
     std::string bucket_problem{};  // why the Secrets of the bucket are of no use; empty: they are
+    BackupKeyView backup_key{};
+    std::optional<BackupView> backup{};  // none: nobody was asked, or has answered
+    bool is_restore_new = false;  // status.restore was set in this pass, and is not stored yet
     ConsoleView console;
     Environment environment;
 };

@@ -45,6 +45,7 @@ constexpr auto kPermanent = std::to_array<std::string_view>({
     "PolicyViolation",
     "Refused",
     "ResizeFailed",
+    "RestoreFailed",
     "TakeOverInvalid",
     "TopicDeletionDisabled",
     "TopicMissing",
@@ -84,6 +85,11 @@ void add_unapplied(OpenWork& work, const std::vector<api::Condition>& conditions
         add_work(work, open_work(conditions, type));
     }
     add_work(work, open_work(conditions, "Warning"));
+    // A backup that falls behind is for an alert. Only one without a key is an unapplied spec.
+    if (const OpenWork backup = open_work(conditions, kBackedUp);
+        backup && backup->reason == "BackupKey") {
+        add_work(work, backup);
+    }
 }
 
 // other: work that the conditions do not show.

@@ -49,14 +49,30 @@ std::string bucket_conflict(const api::Bucket& bucket, const api::ConfigEntries&
     return "";
 }
 
-std::string account_conflict(const api::Bucket& bucket, const api::PodTemplate& pod) {
+template <class Spec>
+std::string backup_conflict(const Spec& spec, const api::ConfigEntries& config,
+                            std::string_view owner) {
+    for (const auto& [key, value] : config) {
+        if (api::is_backup_key(key) && (spec.backup.is_set() || spec.restore_from.key.is_set())) {
+            return fmt::format(
+                "{:.200} in spec.config of the {} conflicts with spec.{}; remove the key", key,
+                owner, spec.backup.is_set() ? "backup" : "restoreFrom");
+        }
+    }
+    return "";
+}
+
+std::string account_conflict(const api::Bucket& bucket, const api::PodTemplate& pod,
+                             std::string_view owner) {
     const std::string given = value_or(pod.spec, std::string("serviceAccountName"), "");
     if (bucket.service_account.empty() || given.empty() ||
         given == fmt::format("\"{}\"", bucket.service_account)) {
         return "";
     }
-    return "spec.podTemplate.serviceAccountName differs from "
-           "spec.bucket.webIdentity.serviceAccountName of the KafkaCluster; remove the former";
+    return fmt::format(
+        "spec.podTemplate.serviceAccountName differs from "
+        "spec.bucket.webIdentity.serviceAccountName of the {}; remove the former",
+        owner);
 }
 
 // Keeps the first problem of a pool.
@@ -80,7 +96,9 @@ void screen_specs(ClusterInput& input) {
                              api::is_reserved_broker_key),
               bucket_conflict(spec.bucket, spec.config, "KafkaCluster"),
               bucket_conflict(spec.bucket, pool.spec.config, "BrokerPool"),
-              account_conflict(spec.bucket, pool.spec.pod),
+              backup_conflict(spec, spec.config, "KafkaCluster"),
+              backup_conflict(spec, pool.spec.config, "BrokerPool"),
+              account_conflict(spec.bucket, pool.spec.pod, "KafkaCluster"),
               template_problem(pool.spec.pod, pool.metadata, input.environment, own_variable)}) {
             refuse_spec(pool.metadata.name, problem, input.known);
         }
@@ -91,6 +109,9 @@ void screen_specs(EnsembleInput& input) {
     api::CoordinatorEnsembleSpec& spec = input.ensemble.spec;
     for (const std::string& problem :
          {config_problem(spec.config, spec.structured_key, api::is_reserved_coordinator_key),
+          bucket_conflict(spec.bucket, spec.config, "CoordinatorEnsemble"),
+          backup_conflict(spec, spec.config, "CoordinatorEnsemble"),
+          account_conflict(spec.bucket, spec.pod, "CoordinatorEnsemble"),
           template_problem(spec.pod, input.ensemble.metadata, input.environment, "")}) {
         refuse_spec("", problem, input.known);
     }

@@ -14,11 +14,15 @@ bool is_steady_state(const std::vector<api::Condition>& conditions, std::string_
            rollout != "Waiting" && !are_evictions_held(conditions) && !awaits_stores(conditions);
 }
 
-// Each pass that waits for a claim lists the pods and the claims of the namespace.
+// Each pass that waits for a claim lists the pods and the claims of the namespace, and each pass
+// after a refused restore has the bucket listed.
 Duration while_unsettled(const std::vector<api::Condition>& conditions) {
     const api::Condition* ready = api::find_condition(conditions, "Ready");
     const bool awaits_claim = ready != nullptr && (ready->reason.starts_with("Claim") ||
                                                    ready->reason == "TakeOverInvalid");
+    if (ready != nullptr && ready->reason == "RestoreFailed") {
+        return kWhileSettled / 2;
+    }
     return awaits_claim ? 3 * kWhileUnsettled : kWhileUnsettled;
 }
 

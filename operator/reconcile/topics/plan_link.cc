@@ -8,6 +8,7 @@
 #include "lib/base/collections.h"
 #include "lib/base/text.h"
 #include "operator/reconcile/model/conditions.h"
+#include "operator/reconcile/model/restore_wait.h"
 
 namespace millrace::kube_operator::reconcile {
 namespace {
@@ -260,7 +261,13 @@ std::optional<api::Condition> link_blocker(const LinkInput& input) {
     if (input.cluster->spec.paused) {
         return not_ready("Paused", fmt::format("KafkaCluster {} is paused", cluster));
     }
-    return input.unobserved;
+    // The restored links stay paused until then, whatever their resources say.
+    if (input.cluster->status.restore.phase == api::restore_phase::kUnconfirmed) {
+        return not_ready(
+            kWaitingForRestore,
+            fmt::format("the restore of KafkaCluster {} is not confirmed yet", cluster));
+    }
+    return restore_wait(*input.cluster).or_else([&input] { return input.unobserved; });
 }
 
 api::Condition plan_observed_link(const LinkInput& input, LinkPlan& plan) {
@@ -366,7 +373,9 @@ LinkPlan plan_link(const LinkInput& input) {
     plan.status.figures = {};
     const std::optional<api::Condition> blocker = link_blocker(input);
     const bool is_held = std::ranges::count(metadata.finalizers, kLinkFinalizer) > 0;
-    const bool is_gone = blocker ? blocker->reason == "ClusterMissing" : !input.observed;
+    const bool is_gone =
+        blocker ? blocker->reason == "ClusterMissing" || blocker->reason == kWaitingForRestore
+                : !input.observed;
     if (metadata.deleting() &&
         (!is_held || is_gone || input.link.spec.deletion_policy == "Retain")) {
         plan.finalizer = false;

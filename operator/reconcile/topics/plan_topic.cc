@@ -7,6 +7,7 @@
 #include "lib/base/collections.h"
 #include "lib/base/java_values.h"
 #include "operator/reconcile/model/conditions.h"
+#include "operator/reconcile/model/restore_wait.h"
 
 namespace millrace::kube_operator::reconcile {
 namespace {
@@ -223,7 +224,7 @@ TopicPlan plan_removal(const TopicInput& input, TopicPlan plan) {
     }
     const bool cluster_goes = !input.cluster || input.cluster->metadata.deleting();
     if (cluster_goes || !deletes_topic(input) || is_denied(input) ||
-        (input.cluster_reachable && !input.observed)) {
+        awaits_restore(*input.cluster) || (input.cluster_reachable && !input.observed)) {
         plan.actions.emplace_back(SetFinalizer{false});
         return plan;
     }
@@ -273,6 +274,9 @@ api::Condition blocked(const TopicInput& input) {
     if (is_denied(input)) {
         return not_ready("NamespaceUnread",
                          unread_message("topic " + topic_name(input.topic), access.unread));
+    }
+    if (std::optional<api::Condition> wait = restore_wait(*input.cluster)) {
+        return *wait;
     }
     if (!input.cluster_reachable) {
         return not_ready("ClusterUnreachable", fmt::format("no broker of {} answers", cluster));

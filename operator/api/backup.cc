@@ -1,0 +1,171 @@
+#include "operator/api/backup.h"
+
+#include "operator/api/certificates.h"
+
+namespace millrace::kube_operator::api {
+namespace {
+
+constexpr std::int64_t kBackupNumberMax = std::int64_t{1} << 62;
+
+void describe_backup_key(FieldVisitor& v, BackupKey& key, const ObjectField& field) {
+    v.begin_object("key", field);
+    v.text("secretName", key.secret,
+           {.doc = "The name of a Secret in the same namespace.",
+            .pattern = kSecretName,
+            .required = true});
+    v.text("entry", key.entry,
+           {.doc = "The key in the Secret that contains at least 16 printable ASCII characters. "
+                   "Defaults to key."});
+    v.end_object();
+}
+
+void describe_backup_fields(FieldVisitor& v, Backup& backup, std::string_view interval_doc) {
+    constexpr std::int64_t kSecondsInDay = 86'400;
+    constexpr std::int64_t kDaysMax = 3'650;
+    describe_backup_key(v, backup.key,
+                        {.doc = "The key that encrypts the secrets in the backup. A restore needs "
+                                "it, so keep a copy outside Kubernetes and the bucket. The "
+                                "operator never generates it.",
+                         .required = true});
+    v.integer("intervalSeconds", backup.interval_s,
+              {.doc = interval_doc, .min = 1, .max = kSecondsInDay});
+    v.integer("retentionDays", backup.retention_days,
+              {.doc = "The number of days that a restore can go back. Defaults to 7.",
+               .min = 1,
+               .max = kDaysMax});
+}
+
+void describe_restore_fields(FieldVisitor& v, RestoreFrom& from) {
+    v.text("time", from.time,
+           {.doc = "The time to go back to, in UTC and whole seconds, such as "
+                   "2026-01-31T12:00:00Z. If unset, the latest state is restored.",
+            .pattern = "^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}Z$",
+            .date_time = true});
+    describe_backup_key(v, from.key,
+                        {.doc = "The key of the backup that is restored. Defaults to "
+                                "spec.backup.key."});
+}
+
+void describe_backup_times(FieldVisitor& v, BackupStatus& backup) {
+    v.text("completeUntil", backup.complete_until,
+           {.doc = "The time until which the bucket has everything. It also advances while nothing "
+                   "changes.",
+            .date_time = true});
+    v.text(
+        "checkedAt", backup.checked_at,
+        {.doc = "The time of these figures. They are refreshed once a minute.", .date_time = true});
+}
+
+void describe_restore_outcome(FieldVisitor& v, RestoreStatus& restore) {
+    v.text("source", restore.source, {.doc = "The backup that is restored."});
+    v.text("time", restore.time,
+           {.doc = "The instant whose state is restored.", .date_time = true});
+    v.text("problem", restore.problem,
+           {.doc = "Why the restore has failed or was ignored, or what it waits for.",
+            .length_max = kRestoreTextMax});
+    v.text("attempt", restore.attempt, {.doc = "A hash of the spec that was last tried."});
+}
+
+}  // namespace
+
+void describe_cluster_backup(FieldVisitor& v, Backup& backup, RestoreFrom& from) {
+    v.begin_object("backup", {.doc = "A continuous backup of the whole cluster to spec.bucket."});
+    describe_backup_fields(v, backup,
+                           "The number of seconds between two cuts. A restore loses the records "
+                           "since the last one. Defaults to 10.");
+    v.end_object();
+    v.begin_object("restoreFrom",
+                   {.doc = "The backup in spec.bucket from which a new cluster starts. It has no "
+                           "effect on a cluster that has data, and can be removed afterwards.",
+                    .rules = {{"!has(self.time) || !has(self.cut)", "set either time or cut"}}});
+    v.text("clusterId", from.source,
+           {.doc = "The status.clusterId of the cluster that was backed up.",
+            .pattern = "^[A-Za-z0-9_-]+$",
+            .required = true});
+    describe_restore_fields(v, from);
+    v.integer("cut", from.cut,
+              {.doc = "The number of the cut to restore, in place of time.",
+               .min = 0,
+               .max = kBackupNumberMax});
+    v.boolean("allowPartial", from.allows_partial,
+              "Whether a cut that has missed partitions may be restored. Defaults to false.",
+              false);
+    v.boolean("quickCheck", from.is_quick,
+              "Whether only the names and sizes of the objects are checked before the restore "
+              "begins, and not their contents. Defaults to false.",
+              false);
+    v.boolean("confirmed", from.is_confirmed,
+              "Whether retention, compaction and links go on once the cluster is restored. "
+              "Retention then deletes the records that have aged since the backup. Defaults to "
+              "false.",
+              false);
+    v.end_object();
+}
+
+void describe_cluster_backup(FieldVisitor& v, BackupStatus& backup, RestoreStatus& restore) {
+    const auto figure = [&v](const char* name, std::optional<std::int64_t>& value,
+                             const char* doc) {
+        v.integer(name, value, {.doc = doc, .min = 0, .max = kBackupNumberMax});
+    };
+    v.begin_object("backup", {.doc = "The state of the backup."});
+    figure("lastCut", backup.last_cut, "The number of the last cut that has missed no partition.");
+    v.text("lastCutTime", backup.last_time, {.doc = "The time of that cut.", .date_time = true});
+    describe_backup_times(v, backup);
+    v.end_object();
+    v.begin_object("restore", {.doc = "The state of spec.restoreFrom."});
+    v.text("phase", restore.phase,
+           {.doc = "Pending, Checking, Copying, Opening, Unconfirmed, Completed, Failed, Ignored "
+                   "or Abandoned. Clients are served from Unconfirmed on."});
+    describe_restore_outcome(v, restore);
+    v.text("ticket", restore.ticket,
+           {.doc = "The ticket of the order, while the controller looks for the cut."});
+    figure("id", restore.id, "The ID under which millrace backup status shows the restore.");
+    figure("cut", restore.cut, "The number of the cut that is restored.");
+    figure("doneBytes", restore.done_bytes, "The bytes that the present phase has processed.");
+    figure("totalBytes", restore.total_bytes, "The bytes that the present phase has to process.");
+    figure("secondsLeft", restore.seconds_left,
+           "The estimated time left. It is absent if unknown.");
+    v.text("checkedAt", restore.checked_at,
+           {.doc = "The time of these figures. They are refreshed every five seconds.",
+            .date_time = true});
+    v.text_list("report", restore.report,
+                {.doc = "What was restored and aborted, and what clients should do.",
+                 .items_max = kRestoreReportMax},
+                {.doc = "", .length_max = kRestoreTextMax});
+    v.end_object();
+}
+
+void describe_ensemble_backup(FieldVisitor& v, Backup& backup, RestoreFrom& from) {
+    v.begin_object("backup", {.doc = "Scheduled snapshots in spec.bucket, for an ensemble that is "
+                                     "used without brokers."});
+    describe_backup_fields(v, backup,
+                           "The number of seconds between two snapshots. Defaults to 3600.");
+    v.end_object();
+    v.begin_object("restoreFrom",
+                   {.doc = "The backup in spec.bucket from which a new ensemble starts. It has no "
+                           "effect on an ensemble that has data, and can be removed afterwards."});
+    v.text("name", from.source,
+           {.doc = "The status.backup.name of the ensemble that was backed up.",
+            .pattern = "^[A-Za-z0-9_-][A-Za-z0-9._-]*$",
+            .length_max = 200,
+            .required = true});
+    describe_restore_fields(v, from);
+    v.end_object();
+}
+
+void describe_ensemble_backup(FieldVisitor& v, BackupStatus& backup, RestoreStatus& restore) {
+    v.begin_object("backup", {.doc = "The state of the backup."});
+    v.text("name", backup.name,
+           {.doc = "The name of the backup in the bucket, which a restore needs. It consists of "
+                   "the namespace, the name and the beginning of the UID of this resource."});
+    v.text("lastSnapshotTime", backup.last_time,
+           {.doc = "The time of the newest snapshot.", .date_time = true});
+    describe_backup_times(v, backup);
+    v.end_object();
+    v.begin_object("restore", {.doc = "The state of spec.restoreFrom."});
+    v.text("phase", restore.phase, {.doc = "Pending, Completed, Failed, Ignored or Abandoned."});
+    describe_restore_outcome(v, restore);
+    v.end_object();
+}
+
+}  // namespace millrace::kube_operator::api

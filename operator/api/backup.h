@@ -1,0 +1,83 @@
+// The fields backup and restoreFrom of a KafkaCluster and of a CoordinatorEnsemble. They name a
+// Secret and hold no key.
+#pragma once
+
+#include "operator/api/field_visitor.h"
+
+namespace millrace::kube_operator::api {
+
+struct BackupKey {
+    std::string secret{};
+    std::string entry{};  // empty: key
+
+    bool is_set() const { return !secret.empty(); }
+};
+
+struct Backup {
+    BackupKey key{};
+    std::optional<std::int64_t> interval_s{};
+    std::optional<std::int64_t> retention_days{};
+
+    bool is_set() const { return key.is_set(); }
+};
+
+struct RestoreFrom {
+    std::string source{};  // the ID of a cluster, or the name of an ensemble's backup
+    std::string time{};    // RFC 3339; empty: the latest
+    BackupKey key{};       // unset: that of the backup
+    // An ensemble has none of the rest.
+    std::optional<std::int64_t> cut{};
+    bool allows_partial = false;
+    bool is_quick = false;
+    bool is_confirmed = false;
+
+    bool is_set() const { return !source.empty(); }
+};
+
+// All times are RFC 3339, and empty if they are unknown.
+struct BackupStatus {
+    std::string name{};  // only of an ensemble
+    std::string complete_until{};
+    std::optional<std::int64_t> last_cut{};
+    std::string last_time{};  // of the last whole cut, or of the last snapshot
+    std::string checked_at{};
+};
+
+namespace restore_phase {
+inline constexpr const char* kPending = "Pending";
+inline constexpr const char* kChecking = "Checking";
+inline constexpr const char* kCopying = "Copying";
+inline constexpr const char* kOpening = "Opening";
+inline constexpr const char* kUnconfirmed = "Unconfirmed";
+inline constexpr const char* kCompleted = "Completed";
+inline constexpr const char* kFailed = "Failed";
+inline constexpr const char* kIgnored = "Ignored";      // there was data already
+inline constexpr const char* kAbandoned = "Abandoned";  // the field was removed before the restore
+}  // namespace restore_phase
+
+struct RestoreStatus {
+    std::string phase{};  // empty: there has been no restoreFrom
+    std::string source{};
+    std::string time{};
+    std::string problem{};
+    std::string attempt{};  // identifies the spec that was tried
+    // An ensemble has none of the rest.
+    std::string ticket{};  // of an order that the controller has not decided on yet
+    std::optional<std::int64_t> id{};
+    std::optional<std::int64_t> cut{};
+    std::optional<std::int64_t> done_bytes{};
+    std::optional<std::int64_t> total_bytes{};
+    std::optional<std::int64_t> seconds_left{};
+    std::string checked_at{};
+    std::vector<std::string> report{};
+};
+
+inline constexpr std::size_t kRestoreTextMax = 1000;  // of the problem, and of a report's sentence
+inline constexpr std::size_t kRestoreReportMax = 32;
+
+void describe_cluster_backup(FieldVisitor& visitor, Backup& backup, RestoreFrom& from);
+void describe_cluster_backup(FieldVisitor& visitor, BackupStatus& backup, RestoreStatus& restore);
+void describe_ensemble_backup(FieldVisitor& visitor, Backup& backup, RestoreFrom& from);
+void describe_ensemble_backup(FieldVisitor& visitor, BackupStatus& backup, RestoreStatus& restore);
+
+}  // namespace millrace::kube_operator::api

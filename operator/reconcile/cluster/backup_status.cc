@@ -1,0 +1,171 @@
+#include "operator/reconcile/cluster/backup_status.h"
+
+#include <fmt/format.h>
+
+#include "operator/reconcile/cluster/ensemble_restore.h"
+#include "operator/reconcile/model/conditions.h"
+#include "operator/reconcile/model/restore_wait.h"
+
+namespace millrace::kube_operator::reconcile {
+namespace {
+
+constexpr std::int64_t kBackupRefreshMillis = 60'000;
+
+struct BackupCase {
+    const std::optional<BackupView>& view;  // none: nobody has answered
+    const BackupKeyView& key;
+    std::int64_t interval_ms = 0;
+    bool awaits_restore = false;
+    std::int64_t generation = 0;
+    WallTime now;
+};
+
+api::Condition not_backed_up(const char* reason, const std::string& message) {
+    return condition(std::string(kBackedUp), false, reason, fmt::format("{:.2000}", message));
+}
+
+// Why the backup falls behind, if the nodes know that.
+std::optional<api::Condition> backup_trouble(const BackupView& view, const std::string& state) {
+    if (view.missed_count > 0 && view.problem.empty()) {
+        return not_backed_up("PartitionsMissed",
+                             fmt::format("{}; the last cut has missed {} partitions, such as {}",
+                                         state, view.missed_count, view.first_missed));
+    }
+    if (!view.problem.empty()) {
+        return not_backed_up("BackupFailing", fmt::format("{}; {}", state, view.problem));
+    }
+    return std::nullopt;
+}
+
+// A cut that fails once, as during an election, is no news. One that is overdue is.
+api::Condition backup_age_condition(const BackupCase& at, const api::BackupStatus& status) {
+    constexpr std::int64_t kGraceMillis = 30'000;
+    constexpr std::int64_t kSilentIntervals = 3;
+    const BackupView view = at.view.value_or(BackupView());
+    const std::optional<WallTime> until = api::parse_time(status.complete_until);
+    if (!until) {
+        const std::string state = "there is no complete backup yet";
+        return backup_trouble(view, state).value_or(not_backed_up("BackupStarting", state));
+    }
+    const std::string state = "the backup is complete only until " + status.complete_until;
+    const std::optional<api::Condition> trouble = backup_trouble(view, state);
+    // The stored time may lag by one refresh.
+    const std::int64_t limit = kGraceMillis + (at.interval_ms * (trouble ? 1 : kSilentIntervals)) +
+                               (view.complete_until ? 0 : kBackupRefreshMillis);
+    if (at.now.millis - until->millis <= limit) {
+        return condition(std::string(kBackedUp), true, "BackupCurrent",
+                         "the backup is up to date; see status.backup");
+    }
+    return trouble.value_or(not_backed_up(
+        "BackupTooOld", state + (at.view ? "; read the log of the controller or the leader"
+                                         : "; no controller or leader answers")));
+}
+
+api::Condition backup_condition(const BackupCase& at, const api::BackupStatus& status) {
+    if (at.view && at.view->has_conflict) {
+        return not_backed_up("BackupConflict", at.view->problem);
+    }
+    if (!at.key.problem.empty()) {
+        return not_backed_up(
+            "BackupKey",
+            at.key.problem + (at.key.version.empty() ? "; nothing is backed up"
+                                                     : "; the nodes keep the key that they have"));
+    }
+    if (at.view && !at.view->is_supported) {
+        return not_backed_up("BackupUnsupported",
+                             "the image has no backups to a bucket; set a newer spec.image");
+    }
+    if (at.awaits_restore) {
+        return not_backed_up(kWaitingForRestore, "the backup begins after the restore");
+    }
+    if (at.view && !at.view->is_enabled) {
+        return not_backed_up("BackupStarting",
+                             "the controller or the leader does not run with spec.backup yet");
+    }
+    return backup_age_condition(at, status);
+}
+
+void update_backup(const BackupCase& at, api::BackupStatus& status,
+                   std::vector<api::Condition>& conditions) {
+    api::BackupStatus next = status;
+    next.checked_at = to_iso8601(at.now);
+    // A new controller or leader knows nothing until it has read the bucket.
+    if (at.view && at.view->complete_until) {
+        next.complete_until = to_iso8601(*at.view->complete_until);
+        next.last_cut = at.view->last_cut;
+        next.last_time = at.view->last_time ? to_iso8601(*at.view->last_time) : "";
+    }
+    api::Condition found = backup_condition(at, next);
+    const api::Condition* before = api::find_condition(conditions, kBackedUp);
+    const std::optional<WallTime> checked = api::parse_time(status.checked_at);
+    if (before == nullptr || before->reason != found.reason ||
+        before->observed_generation != at.generation || !checked ||
+        std::abs(at.now.millis - checked->millis) >= kBackupRefreshMillis) {
+        status = std::move(next);
+        stamp(conditions, std::move(found), at.generation, at.now);
+    }
+}
+
+// Without a backup, nothing deletes tiered objects while the level is raised.
+std::optional<api::Condition> leftover_level(const api::KafkaClusterStatus& status) {
+    const kafka::FeatureLevels& levels = status.features.levels;
+    if (!levels.has(kafka::Feature::backup) || !levels.has(kafka::Feature::tier) ||
+        is_restoring(status.restore)) {
+        return std::nullopt;
+    }
+    return not_backed_up("BackupOff",
+                         "there is no backup, and tiered objects are not deleted while its feature "
+                         "level is raised; set spec.backup, or run kafka-features.sh downgrade "
+                         "--feature millrace.backup.version=0");
+}
+
+}  // namespace
+
+void report_backup(const ClusterInput& input, ClusterPlan& plan) {
+    constexpr std::int64_t kDefaultSeconds = 10;
+    const api::KafkaCluster& cluster = input.cluster;
+    api::KafkaClusterStatus& status = plan.status;
+    // spec.config can switch the backup on too, and a rollout may not have switched it off yet.
+    const bool is_enabled = input.backup ? input.backup->is_enabled
+                                         : status.features.levels.has(kafka::Feature::backup) &&
+                                               !status.backup.checked_at.empty();
+    if (!cluster.spec.backup.is_set() && !is_enabled) {
+        status.backup = {};
+        stamp_or_withdraw(status.conditions, kBackedUp, leftover_level(status),
+                          cluster.metadata.generation, input.environment.now);
+        return;
+    }
+    update_backup(
+        {.view = input.backup,
+         .key = input.backup_key,
+         .interval_ms =
+             input.backup && is_enabled
+                 ? input.backup->interval_ms
+                 : cluster.spec.backup.interval_s.value_or(kDefaultSeconds) * kMillisPerSecond,
+         .awaits_restore = is_restore_pending(status.restore) || is_restoring(status.restore),
+         .generation = cluster.metadata.generation,
+         .now = input.environment.now},
+        status.backup, status.conditions);
+}
+
+void report_backup(const EnsembleInput& input, EnsemblePlan& plan) {
+    constexpr std::int64_t kDefaultSeconds = 3'600;
+    const api::CoordinatorEnsemble& ensemble = input.ensemble;
+    api::CoordinatorEnsembleStatus& status = plan.status;
+    if (!ensemble.spec.backup.is_set()) {
+        status.backup = {};
+        withdraw(status.conditions, kBackedUp);
+        return;
+    }
+    status.backup.name = backup_name(ensemble.metadata);
+    update_backup({.view = input.backup,
+                   .key = input.backup_key,
+                   .interval_ms =
+                       ensemble.spec.backup.interval_s.value_or(kDefaultSeconds) * kMillisPerSecond,
+                   .awaits_restore = is_restore_pending(status.restore),
+                   .generation = ensemble.metadata.generation,
+                   .now = input.environment.now},
+                  status.backup, status.conditions);
+}
+
+}  // namespace millrace::kube_operator::reconcile

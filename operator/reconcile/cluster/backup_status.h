@@ -1,0 +1,13 @@
+// status.backup and the condition BackedUp, of a KafkaCluster or a CoordinatorEnsemble.
+#pragma once
+
+#include "operator/reconcile/model/plan.h"
+
+namespace millrace::kube_operator::reconcile {
+
+// Both change the status once a minute at most, unless the reason or the spec changes. They come
+// after the plan of the restore.
+void report_backup(const ClusterInput& input, ClusterPlan& plan);
+void report_backup(const EnsembleInput& input, EnsemblePlan& plan);
+
+}  // namespace millrace::kube_operator::reconcile

@@ -1,0 +1,332 @@
+#include "operator/reconcile/cluster/cluster_restore.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "lib/base/collections.h"
+#include "lib/base/text.h"
+#include "lib/kafka/backup_terms.h"
+#include "lib/rebalance/planner.h"
+#include "operator/reconcile/cluster/backup_settings.h"
+#include "operator/reconcile/model/conditions.h"
+#include "operator/reconcile/model/restore_wait.h"
+#include "operator/reconcile/nodes/claim_marks.h"
+
+namespace millrace::kube_operator::reconcile {
+namespace {
+
+namespace restore_phase = api::restore_phase;
+
+constexpr const char* kHasData = "the cluster had data already, so spec.restoreFrom does nothing";
+
+std::string status_text(std::string_view text) {
+    return std::string(text.substr(0, api::kRestoreTextMax));
+}
+
+std::string cluster_restore_fault(const ClusterInput& input) {
+    const api::KafkaClusterSpec& spec = input.cluster.spec;
+    if (spec.features == api::kFeaturesNone) {
+        return "a restore raises feature levels, but spec.features is None; unset that field";
+    }
+    return restore_fault(spec.bucket, spec.backup, spec.restore_from, input.backup_key);
+}
+
+bool expects_restore(const api::KafkaCluster& cluster) {
+    return cluster.spec.restore_from.is_set() && awaits_restore(cluster);
+}
+
+// A restore that has failed is not repeated until this changes, since it may read the whole backup.
+std::string cluster_attempt(const ClusterInput& input) {
+    return attempt_of(
+        {std::to_string(input.cluster.metadata.generation), input.backup_key.version});
+}
+
+// Empty for a state that only a later release has.
+std::string phase_of_state(std::string_view state) {
+    namespace terms = kafka::restore_state;
+    static const std::map<std::string_view, std::string> kPhases{
+        {terms::kChecking, restore_phase::kChecking},
+        {terms::kCopying, restore_phase::kCopying},
+        {terms::kOpening, restore_phase::kOpening},
+        {terms::kUnconfirmed, restore_phase::kUnconfirmed},
+        {terms::kDone, restore_phase::kCompleted},
+        {terms::kFailed, restore_phase::kFailed}};
+    return value_or(kPhases, state, "");
+}
+
+// Each write of the status leads to another pass, so figures alone are written only now and then.
+void follow_restore(const RestoreView& view, WallTime now, api::RestoreStatus& status) {
+    constexpr std::int64_t kRefreshMillis = 5'000;
+    const std::string phase = phase_of_state(view.state);
+    const std::optional<WallTime> checked = api::parse_time(status.checked_at);
+    if (phase.empty() || (phase == status.phase && status.id == view.id && checked &&
+                          std::abs(now.millis - checked->millis) < kRefreshMillis)) {
+        return;
+    }
+    status = {.phase = phase,
+              .source = view.source,
+              .time = view.time ? to_iso8601(*view.time) : "",
+              .problem = status_text(view.problem),
+              .attempt = status.attempt,
+              .id = view.id,
+              .cut = view.cut};
+    for (std::size_t i = 0; i < std::min(view.report.size(), api::kRestoreReportMax); ++i) {
+        status.report.push_back(status_text(view.report[i]));
+    }
+    if (is_restoring(status)) {
+        status.checked_at = to_iso8601(now);
+        status.done_bytes = view.done_bytes;
+        status.total_bytes = view.total_bytes;
+        if (view.millis_left) {
+            status.seconds_left = (*view.millis_left + kMillisPerSecond - 1) / kMillisPerSecond;
+        }
+    }
+}
+
+// Replicas are placed on the brokers that are alive at the order. Empty: nothing is missing.
+std::string awaited_before_order(const ClusterInput& input, const ClusterPlan& plan) {
+    for (const auto& [name, pool] : plan.pools) {
+        if (const api::Condition* ready = api::find_condition(pool.conditions, "Ready");
+            ready == nullptr || ready->status != "True") {
+            return "waiting for all brokers of pool " + name;
+        }
+    }
+    if (plan.status.rollout.phase != "Idle") {
+        return "waiting for the rollout of the brokers to end";
+    }
+    return input.backup ? "" : "waiting for the controller to answer";
+}
+
+void order_restore(const ClusterInput& input, ClusterPlan& plan) {
+    const api::RestoreFrom& from = input.cluster.spec.restore_from;
+    api::RestoreStatus& status = plan.status.restore;
+    const auto become = [&](const char* phase, std::string_view problem) {
+        status = {.phase = phase, .source = from.source, .problem = status_text(problem)};
+    };
+    const std::optional<RestoreAnswer>& answer = input.answers.restore;
+    if (const std::string fault = cluster_restore_fault(input); !fault.empty()) {
+        become(restore_phase::kPending, fault);
+    } else if (input.backup && !input.backup->is_supported) {
+        become(restore_phase::kFailed,
+               "the image of the brokers cannot restore a backup; set a newer spec.image");
+    } else if (const std::string awaited = awaited_before_order(input, plan); !awaited.empty()) {
+        become(restore_phase::kPending, awaited);
+    } else if (answer && answer->ticket == 0) {
+        const char* refused = answer->is_passing ? restore_phase::kPending : restore_phase::kFailed;
+        become(answer->refusal.empty() ? restore_phase::kChecking : refused, answer->refusal);
+        status.id = answer->refusal.empty() ? std::optional(answer->id) : std::nullopt;
+        status.attempt = cluster_attempt(input);
+    } else {
+        // The last refusal of this spec stays in the status while the order is repeated.
+        if (status.attempt != cluster_attempt(input) || status.id) {
+            become(restore_phase::kPending, "the controller looks for the cut in the bucket");
+            status.attempt = cluster_attempt(input);
+        }
+        if (answer) {
+            status.ticket = std::to_string(answer->ticket);
+        } else {
+            plan.requests.restore = from;
+            plan.requests.restore_ticket = parse_integer<std::int64_t>(status.ticket).value_or(0);
+        }
+    }
+}
+
+// Whether the latest restore of the brokers says what the status is to say.
+bool is_restore_followed(const ClusterInput& input, const RestoreView& latest) {
+    const api::RestoreStatus& before = input.cluster.status.restore;
+    if (latest.state != kafka::restore_state::kFailed) {
+        return before.phase != restore_phase::kIgnored ||
+               latest.source == input.cluster.spec.restore_from.source;
+    }
+    return input.cluster.spec.restore_from.is_set() && before.id == latest.id &&
+           before.attempt == cluster_attempt(input);
+}
+
+void advance_restore(const ClusterInput& input, ClusterPlan& plan) {
+    const bool is_wanted = input.cluster.spec.restore_from.is_set();
+    api::RestoreStatus& status = plan.status.restore;
+    const bool has_view = input.backup && input.backup->is_supported;
+    if (has_view && input.backup->restore && is_restore_followed(input, *input.backup->restore)) {
+        follow_restore(*input.backup->restore, input.environment.now, status);
+        return;
+    }
+    // Only the brokers can say how an order that they have accepted has ended.
+    const bool is_open = is_restore_pending(status) || (has_view && is_restoring(status));
+    if (!is_wanted) {
+        if (is_open) {
+            status = {.phase = restore_phase::kAbandoned};
+        } else if (status.phase == restore_phase::kIgnored) {
+            status = {};
+        }
+    } else if (!has_view) {
+        if (is_open && !status.id) {
+            order_restore(input, plan);
+        }
+    } else if (input.backup->is_closed && status.phase != restore_phase::kUnconfirmed &&
+               status.phase != restore_phase::kCompleted) {
+        order_restore(input, plan);
+    } else if (input.backup->restore && status.id == input.backup->restore->id) {
+        follow_restore(*input.backup->restore, input.environment.now, status);
+    } else if (is_restore_pending(status)) {
+        status = {.phase = restore_phase::kIgnored, .problem = kHasData};
+    }
+}
+
+void confirm_restore(const ClusterInput& input, ClusterPlan& plan) {
+    const api::KafkaCluster& cluster = input.cluster;
+    api::RestoreStatus& status = plan.status.restore;
+    const std::string& hold = cluster.status.retention_hold.id;
+    const bool is_confirmed =
+        cluster.spec.restore_from.is_confirmed ||
+        (!hold.empty() && value_or(cluster.metadata.annotations,
+                                   std::string(api::kAnnotationConfirmRetention), "") == hold);
+    if (status.phase != restore_phase::kUnconfirmed || !is_confirmed || !input.backup) {
+        return;
+    }
+    // The phase follows the controller's next description.
+    if (input.answers.confirmation) {
+        status.problem = status_text(*input.answers.confirmation);
+    } else {
+        plan.requests.confirms_restore = true;
+    }
+}
+
+std::string restore_progress(const api::RestoreStatus& restore) {
+    std::string text = "restoring cluster " + restore.source;
+    if (!restore.time.empty()) {
+        text += " as of " + restore.time;
+    }
+    if (restore.done_bytes && restore.total_bytes) {
+        text += fmt::format(": {} of {}", rebalance::bytes_text(*restore.done_bytes),
+                            rebalance::bytes_text(*restore.total_bytes));
+    }
+    if (restore.seconds_left) {
+        text += fmt::format(", about {} s left", *restore.seconds_left);
+    }
+    return restore.problem.empty() ? text : text + "; " + restore.problem;
+}
+
+// The condition Ready tells of the phases before these.
+void tell_restore(const ClusterInput& input, ClusterPlan& plan) {
+    const api::RestoreStatus before =
+        input.is_restore_new ? api::RestoreStatus() : input.cluster.status.restore;
+    const api::RestoreStatus& after = plan.status.restore;
+    const auto tell = [&plan](const char* reason, std::string message) {
+        plan.actions.emplace_back(Announce{false, reason, std::move(message)});
+    };
+    const auto quarter = [](const api::RestoreStatus& one) {
+        return one.done_bytes.value_or(0) /
+               std::max<std::int64_t>(one.total_bytes.value_or(0) / 4, 1);
+    };
+    if (before.report.empty()) {
+        for (const std::string& sentence : after.report) {
+            tell("Restored", sentence);
+        }
+    }
+    if (before.phase == after.phase) {
+        if (after.total_bytes && quarter(after) > quarter(before)) {
+            tell("RestoreProgress", restore_progress(after));
+        }
+    } else if (after.phase == restore_phase::kCompleted) {
+        tell("RestoreConfirmed",
+             "The restore is confirmed. Retention, compaction and links go on.");
+    } else if (after.phase == restore_phase::kIgnored) {
+        tell("RestoreIgnored", after.problem);
+    }
+}
+
+}  // namespace
+
+void screen_restore(ClusterInput& input) {
+    api::KafkaClusterStatus& status = input.cluster.status;
+    const api::RestoreFrom& from = input.cluster.spec.restore_from;
+    if (!from.is_set() || !status.restore.phase.empty()) {
+        return;
+    }
+    input.is_restore_new = true;
+    const bool has_data = !status.cluster_id.empty() ||
+                          std::ranges::any_of(input.known.claims, [](const auto& claim) {
+                              return claim.second.marks.contains(std::string(kAnnotationRestored));
+                          });
+    status.restore =
+        has_data ? api::RestoreStatus{.phase = restore_phase::kIgnored, .problem = kHasData}
+                 : api::RestoreStatus{.phase = restore_phase::kPending, .source = from.source};
+}
+
+bool needs_backup_view(const api::KafkaCluster& cluster) {
+    return cluster.spec.backup.is_set() || awaits_restore(cluster) ||
+           cluster.status.features.levels.has(kafka::Feature::backup) ||
+           cluster.status.restore.phase == restore_phase::kUnconfirmed ||
+           (cluster.status.restore.phase == restore_phase::kAbandoned &&
+            cluster.status.rollout.phase != "Idle");
+}
+
+std::optional<api::Condition> backup_start_obstacle(const ClusterInput& input) {
+    const api::KafkaCluster& cluster = input.cluster;
+    if (expects_restore(cluster) && is_restore_pending(cluster.status.restore)) {
+        const std::string fault = cluster_restore_fault(input);
+        return fault.empty() ? std::nullopt : std::optional(not_ready("RestorePending", fault));
+    }
+    if (input.nodes.empty() && cluster.spec.backup.is_set() && input.backup_key.version.empty()) {
+        return not_ready("BackupKey", input.backup_key.problem);
+    }
+    return std::nullopt;
+}
+
+void give_broker_backup(const ClusterInput& input, const api::Bucket& bucket, bool is_frozen,
+                        resources::Node& node) {
+    const api::KafkaCluster& cluster = input.cluster;
+    const api::RestoreStatus& restore = cluster.status.restore;
+    if (wanted_backup_key(cluster.spec.backup, cluster.spec.restore_from, restore).is_set() ||
+        is_restoring(restore) ||
+        (is_frozen && needs_backup_key(node.files.at("server.properties")))) {
+        node.backup_key_version = input.backup_key.version;
+    }
+    node.expects_restore =
+        expects_restore(cluster) && bucket.is_set() && !node.backup_key_version.empty();
+    // Brokers that were started closed have to be restarted to open without a restore.
+    if (restore.phase == restore_phase::kAbandoned) {
+        node.restore_attempt = restore.phase;
+    }
+}
+
+void plan_restore(const ClusterInput& input, const std::vector<PoolNodes>& pools,
+                  ClusterPlan& plan) {
+    const api::RestoreStatus& status = plan.status.restore;
+    if (status.phase.empty()) {
+        return;
+    }
+    advance_restore(input, plan);
+    confirm_restore(input, plan);
+    tell_restore(input, plan);
+    if (is_restore_pending(status) || is_restoring(status)) {
+        return;
+    }
+    for (const PoolNodes& pool : pools) {
+        for (const resources::Node& node : pool.nodes) {
+            set_mark(input.known, node, kAnnotationRestored, "true", plan.actions);
+        }
+    }
+}
+
+std::optional<api::Condition> restore_readiness(const ClusterInput& input,
+                                                const api::RestoreStatus& restore) {
+    if (is_restoring(restore)) {
+        return not_ready("Restore" + restore.phase, restore_progress(restore));
+    }
+    if (restore.phase == restore_phase::kFailed) {
+        return not_ready("RestoreFailed", restore.problem);
+    }
+    if (restore.phase == restore_phase::kPending) {
+        return not_ready("RestorePending", restore.problem);
+    }
+    if (input.backup && input.backup->is_closed) {
+        return not_ready("RestorePending",
+                         "the brokers are closed to clients until a restore has "
+                         "ended, or until they are restarted without one");
+    }
+    return std::nullopt;
+}
+
+}  // namespace millrace::kube_operator::reconcile

@@ -1,0 +1,48 @@
+// What the controller of a cluster, or the members of an ensemble, say of backups and restores.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "lib/base/time.h"
+
+namespace millrace::kube_operator::reconcile {
+
+// A restore of everything.
+struct RestoreView {
+    std::int64_t id = 0;
+    std::string source{};
+    std::string state{};  // of kafka::restore_state
+    std::string problem{};
+    std::optional<std::int64_t> cut{};
+    std::optional<WallTime> time{};
+    std::optional<std::int64_t> done_bytes{};
+    std::optional<std::int64_t> total_bytes{};
+    std::optional<std::int64_t> millis_left{};
+    std::vector<std::string> report{};
+};
+
+struct BackupView {
+    bool is_supported = true;  // false: the image has no backups, and all else is unknown
+    bool is_enabled = false;
+    std::int64_t interval_ms = 0;
+    std::optional<WallTime> complete_until{};
+    std::optional<std::int64_t> last_cut{};
+    std::optional<WallTime> last_time{};
+    std::int64_t missed_count = 0;
+    std::string first_missed{};  // a partition with its cause
+    std::string problem{};
+    bool has_conflict = false;
+    bool is_closed = false;                // clients wait for a restore
+    std::optional<RestoreView> restore{};  // the latest one
+};
+
+// The key of the backup, as far as decisions may know it.
+struct BackupKeyView {
+    std::string version{};  // identifies the key in the nodes' Secret; empty: there is none
+    std::string problem{};  // why the user's Secret is of no use; empty: it is
+};
+
+}  // namespace millrace::kube_operator::reconcile

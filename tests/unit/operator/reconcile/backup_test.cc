@@ -1,0 +1,411 @@
+// spec.backup and spec.restoreFrom of a KafkaCluster.
+#include <catch2/catch.hpp>
+
+#include "operator/reconcile/cluster/bucket_choice.h"
+#include "operator/reconcile/cluster/cluster_restore.h"
+#include "operator/reconcile/model/conditions.h"
+#include "operator/reconcile/model/restore_wait.h"
+#include "operator/reconcile/model/spec_check.h"
+#include "operator/reconcile/topics/plan_link.h"
+#include "operator/reconcile/topics/plan_topic.h"
+#include "tests/unit/operator/reconcile/cluster.h"
+
+namespace millrace::kube_operator::reconcile::backup_test {
+namespace {
+
+using cluster_fixture::count_applies;
+using cluster_fixture::reasons;
+
+constexpr std::int64_t kStart = 1'800'000'000'000;
+
+std::vector<resources::Node> brokers_of(const ClusterInput& input) {
+    return wanted_brokers(input, "zoo:2181/default-demo").at(0).nodes;
+}
+
+// One pass whose status is stored.
+ClusterPlan pass(ClusterInput& input, std::int64_t later_ms = 0) {
+    input.environment.now.millis += later_ms;
+    screen_restore(input);
+    const ClusterPlan plan = plan_cluster(input);
+    input.cluster.status = plan.status;
+    input.answers = {};
+    input.is_restore_new = false;
+    return plan;
+}
+
+api::Condition told(const ClusterInput& input, std::string_view type) {
+    const api::Condition* found = api::find_condition(input.cluster.status.conditions, type);
+    return found == nullptr ? api::Condition() : *found;
+}
+
+bool tells(const ClusterPlan& plan, const std::string& reason) {
+    return std::ranges::count(reasons(plan), reason) > 0;
+}
+
+ClusterInput with_backup() {
+    ClusterInput input = cluster_fixture::fresh(3);
+    input.environment.now = {kStart};
+    input.cluster.spec.bucket = {.url = "file:///bucket"};
+    input.cluster.spec.backup.key.secret = "key";
+    input.backup_key.version = "v1";
+    return input;
+}
+
+ClusterInput running(ClusterInput input) {
+    screen_restore(input);
+    input = cluster_fixture::settled(std::move(input), 0);
+    for (BrokerReport& report : input.reports) {
+        report.cluster_id = "own";
+        report.knows_tier = true;
+        report.features.emplace().levels.set(kafka::Feature::backup, 1);
+    }
+    for (const resources::Node& node : brokers_of(input)) {
+        input.known.stored_settings[node.name()] = node.files.at("server.properties");
+    }
+    input.backup = BackupView{.is_enabled = true, .interval_ms = 10'000};
+    return input;
+}
+
+ClusterInput backed_up() {
+    ClusterInput input = running(with_backup());
+    input.backup->complete_until = input.backup->last_time = WallTime{kStart};
+    input.backup->last_cut = 7;
+    pass(input);
+    return input;
+}
+
+// All brokers are up and closed, and nothing is ordered yet.
+ClusterInput closed() {
+    ClusterInput input = with_backup();
+    input.cluster.spec.restore_from.source = "old";
+    input = running(std::move(input));
+    input.backup->is_closed = true;
+    return input;
+}
+
+ClusterInput in_state(const std::string& state) {
+    ClusterInput input = closed();
+    input.answers.restore = RestoreAnswer{.id = 4};
+    pass(input);
+    input.backup->is_closed = state != "unconfirmed" && state != "done";
+    input.backup->restore = RestoreView{.id = 4, .source = "old", .state = state};
+    pass(input);
+    return input;
+}
+
+}  // namespace
+
+TEST_CASE("brokers get the settings of a backup, and its key only from a Secret") {
+    ClusterInput input = with_backup();
+    input.cluster.spec.backup.interval_s = 5;
+    input.cluster.spec.backup.retention_days = 2;
+    const resources::Node broker = brokers_of(input).at(0);
+    REQUIRE(broker.files.at("server.properties")
+                .contains("millrace.backup.enable=true\nmillrace.backup.interval.ms=5000\n"
+                          "millrace.backup.retention.ms=172800000\n"));
+    REQUIRE(resources::pod(broker).contains(
+        R"("KAFKA_MILLRACE_BACKUP_SECRET","valueFrom":{"secretKeyRef":{"key":"backup-key")"));
+    REQUIRE(!resources::pod(broker).contains("restore"));
+    input.backup_key.version = "v2";
+    REQUIRE(brokers_of(input).at(0).settings_hash() != broker.settings_hash());
+
+    input.cluster.spec.config["millrace.backup.secret"] = "x";
+    screen_specs(input);
+    REQUIRE(input.known.refused_settings.at("brokers").contains("conflicts with spec.backup"));
+}
+
+TEST_CASE("without the Secret of the key, a new cluster waits and one that runs stays as it is") {
+    ClusterInput input = with_backup();
+    input.backup_key = {.problem = "there is no Secret key"};
+    REQUIRE(count_applies(pass(input), "Pod") == 0);
+    REQUIRE(told(input, "Ready").reason == "BackupKey");
+
+    input = backed_up();
+    input.backup_key.problem = "there is no Secret key";
+    pass(input);
+    REQUIRE(told(input, "Ready").status == "True");
+    REQUIRE(input.cluster.status.rollout.phase == "Idle");
+    REQUIRE(told(input, kBackedUp).message.contains("there is no Secret key; the nodes keep"));
+}
+
+TEST_CASE("the figures of a backup are written once a minute") {
+    ClusterInput input = backed_up();
+    REQUIRE(told(input, kBackedUp).status == "True");
+    for (int cut = 8; cut <= 13; ++cut) {
+        REQUIRE(input.cluster.status.backup.last_cut == 7);
+        input.backup->last_cut = cut;
+        input.backup->complete_until->millis += 10'000;
+        pass(input, 10'000);
+    }
+    REQUIRE(input.cluster.status.backup.last_cut == 13);
+    REQUIRE(input.cluster.status.backup.complete_until == to_iso8601({kStart + 60'000}));
+}
+
+TEST_CASE("a backup that is overdue names its cause, and a passing trouble is no news") {
+    ClusterInput input = backed_up();
+    std::string reason = "BackupTooOld";
+    std::int64_t patience = 60'000;
+    SECTION("a problem") {
+        input.backup->problem = "the store is down";
+        reason = "BackupFailing";
+        patience = 40'000;
+    }
+    SECTION("missed partitions") {
+        input.backup->missed_count = 2;
+        reason = "PartitionsMissed";
+        patience = 40'000;
+    }
+    SECTION("no known cause") {}
+    SECTION("no controller") {
+        input.backup.reset();
+        patience = 120'000;
+    }
+    pass(input, patience);
+    REQUIRE(told(input, kBackedUp).status == "True");
+    REQUIRE(tells(pass(input, 1'000), reason));
+    REQUIRE(told(input, kBackedUp).status == "False");
+    REQUIRE(told(input, kBackedUp).message.contains(to_iso8601({kStart})));
+    REQUIRE(told(input, "Ready").status == "True");
+}
+
+TEST_CASE("a conflict of two backups is shown at once") {
+    ClusterInput input = backed_up();
+    input.backup->has_conflict = true;
+    REQUIRE(tells(pass(input), "BackupConflict"));
+}
+
+TEST_CASE("a backup that has ended leaves no status, unless tiered objects wait for its level") {
+    ClusterInput input = backed_up();
+    input.cluster.spec.backup = {};
+    input.backup = BackupView();
+    pass(input);
+    REQUIRE(told(input, kBackedUp).type.empty());
+    REQUIRE(!input.cluster.status.backup.last_cut);
+    input.reports[0].features->levels.set(kafka::Feature::tier, 1);
+    pass(input);
+    REQUIRE(told(input, kBackedUp).reason == "BackupOff");
+}
+
+TEST_CASE("the bucket of a backup stays, but a restore may be given another one") {
+    ClusterInput input = backed_up();
+    input.cluster.spec.bucket.url = "file:///other";
+    REQUIRE(choose_bucket(input).refusal->message.contains("millrace.backup.version=0"));
+    input = closed();
+    pass(input);
+    input.cluster.spec.bucket.url = "file:///other";
+    REQUIRE(!choose_bucket(input).refusal);
+}
+
+TEST_CASE("no broker of a cluster that is to be restored starts open") {
+    ClusterInput input = with_backup();
+    input.cluster.spec.restore_from.source = "old";
+    REQUIRE(awaits_restore(input.cluster));
+    ClusterInput good = input;
+    REQUIRE(count_applies(pass(good), "Pod") == 3);
+    REQUIRE(resources::pod(brokers_of(good).at(0)).contains("millrace.restore.expected=true"));
+
+    std::string words;
+    SECTION("no bucket") {
+        input.cluster.spec.bucket = {};
+        words = "needs spec.bucket";
+    }
+    SECTION("no key") {
+        input.cluster.spec.backup = {};
+        words = "set spec.restoreFrom.key";
+    }
+    SECTION("two keys") {
+        input.cluster.spec.restore_from.key.secret = "other";
+        words = "differs";
+    }
+    SECTION("no features") {
+        input.cluster.spec.features = "None";
+        words = "spec.features is None";
+    }
+    REQUIRE(count_applies(pass(input), "Pod") == 0);
+    REQUIRE(told(input, "Ready").message.contains(words));
+}
+
+TEST_CASE("a restore is ordered once, when all brokers are up") {
+    ClusterInput input = closed();
+    input.pods[2].ready = false;
+    REQUIRE(!pass(input).requests.restore);
+    input.pods[2].ready = true;
+    REQUIRE(pass(input).requests.restore->source == "old");
+    REQUIRE(told(input, "Ready").reason == "RestorePending");
+    input.answers.restore = RestoreAnswer{.id = 4};
+    pass(input);
+    REQUIRE(told(input, "Ready").reason == "RestoreChecking");
+    input.backup.reset();
+    REQUIRE(!pass(input).requests.restore);
+    REQUIRE(input.cluster.status.restore.phase == "Checking");
+}
+
+TEST_CASE("a restore shows its progress every five seconds, and ends with its report") {
+    ClusterInput input = in_state("copying");
+    RestoreView& restore = *input.backup->restore;
+    restore.done_bytes = 600;
+    restore.total_bytes = 1000;
+    restore.millis_left = 11'500;
+    REQUIRE(!pass(input, 4'000).status.restore.done_bytes);
+    REQUIRE(tells(pass(input, 1'000), "RestoreProgress"));
+    REQUIRE(told(input, "Ready").status == "False");
+    REQUIRE(told(input, "Ready").message.contains("about 12 s left"));
+    const std::string hash = brokers_of(input).at(0).settings_hash();
+
+    restore.state = "unconfirmed";
+    restore.report = {"One transaction was aborted."};
+    input.backup->is_closed = false;
+    REQUIRE(tells(pass(input), "Restored"));
+    REQUIRE(told(input, "Ready").status == "True");
+    REQUIRE(input.cluster.status.restore.report == restore.report);
+    REQUIRE(!tells(pass(input, 10'000), "Restored"));
+
+    input.cluster.spec.restore_from = {};
+    pass(input);
+    REQUIRE(brokers_of(input).at(0).settings_hash() == hash);
+    REQUIRE(!brokers_of(input).at(0).expects_restore);
+}
+
+TEST_CASE("a rollout waits for a restore, unless that waits for something itself") {
+    ClusterInput input = in_state("copying");
+    input.cluster.spec.image = "other";
+    REQUIRE(cluster_fixture::deleted_pods(pass(input)).empty());
+    REQUIRE(input.cluster.status.rollout.waiting_for == "the restore to end");
+    input.backup->restore->problem = "the store refuses the region";
+    pass(input, 5'000);
+    REQUIRE(!cluster_fixture::deleted_pods(pass(input)).empty());
+}
+
+TEST_CASE("a refused order is repeated, but a failed restore only after a change") {
+    ClusterInput input = closed();
+    input.answers.restore = RestoreAnswer{.refusal = "no cut is that old"};
+    REQUIRE(tells(pass(input), "RestoreFailed"));
+    REQUIRE(pass(input).requests.restore);
+    REQUIRE(told(input, "Ready").message == "no cut is that old");
+
+    input = in_state("failed");
+    REQUIRE(!pass(input, 60'000).requests.restore);
+    REQUIRE(awaits_restore(input.cluster));
+    ++input.cluster.metadata.generation;
+    REQUIRE(pass(input).requests.restore);
+}
+
+TEST_CASE("an order that takes long is followed by its ticket, unless the spec changes") {
+    ClusterInput input = closed();
+    input.answers.restore = RestoreAnswer{.ticket = 77};
+    pass(input);
+    REQUIRE(pass(input).requests.restore_ticket == 77);
+    SECTION("the spec changes") {
+        ++input.cluster.metadata.generation;
+    }
+    SECTION("the store does not answer") {
+        input.answers.restore = RestoreAnswer{.refusal = "timed out", .is_passing = true};
+        REQUIRE(pass(input).status.restore.problem == "timed out");
+    }
+    const ClusterPlan plan = pass(input);
+    REQUIRE((plan.requests.restore && plan.requests.restore_ticket == 0));
+    REQUIRE(plan.status.restore.phase == "Pending");
+}
+
+TEST_CASE("brokers are restarted to open when a restore is given up") {
+    ClusterInput input = in_state("failed");
+    input.cluster.spec.restore_from = {};
+    pass(input);
+    REQUIRE(told(input, "Ready").status == "False");
+    REQUIRE(pass(input).status.rollout.phase != "Idle");
+    REQUIRE(!brokers_of(input).at(0).expects_restore);
+}
+
+TEST_CASE("restoreFrom does nothing to a cluster that has data") {
+    ClusterInput input = backed_up();
+    input.cluster.spec.restore_from = {.source = "old", .is_confirmed = true};
+    SECTION("it runs") {}
+    SECTION("it is created again on claims with a mark") {
+        input.cluster.status = {};
+        input.known.claims["demo-brokers-9-data"].marks[std::string(kAnnotationRestored)] = "true";
+        screen_restore(input);
+        REQUIRE(!awaits_restore(input.cluster));
+    }
+    SECTION("only its brokers know that") {
+        input.cluster.status = {};
+    }
+    const ClusterPlan plan = pass(input);
+    REQUIRE(tells(plan, "RestoreIgnored"));
+    REQUIRE((!plan.requests.restore && !plan.requests.confirms_restore));
+    REQUIRE(plan.status.rollout.phase == "Idle");
+    REQUIRE(told(input, "Ready").status == "True");
+}
+
+TEST_CASE("a cluster that was restored is not restored again when it has lost its metadata") {
+    ClusterInput input = in_state("done");
+    input.backup = BackupView{.is_closed = true};
+    REQUIRE(!pass(input).requests.restore);
+    REQUIRE(told(input, "Ready").status == "False");
+}
+
+TEST_CASE("only the confirmation of a restore ends its hold") {
+    ClusterInput input = in_state("copying");
+    input.cluster.spec.restore_from.is_confirmed = true;
+    for (BrokerReport& report : input.reports) {
+        input.settings[report.broker_id][kRetentionHoldKey] = {.type = SettingType::boolean,
+                                                               .for_all = "true"};
+        report.held.emplace();
+    }
+    REQUIRE(!pass(input).requests.confirms_restore);
+    REQUIRE(input.cluster.status.retention_hold.id.empty());
+
+    input.cluster.spec.restore_from.is_confirmed = false;
+    input.backup->restore->state = "unconfirmed";
+    input.backup->is_closed = false;
+    pass(input);
+    REQUIRE(!pass(input).requests.confirms_restore);
+    REQUIRE(told(input, "RetentionHeld").message.contains("spec.restoreFrom.confirmed"));
+    SECTION("by the field") {
+        input.cluster.spec.restore_from.is_confirmed = true;
+    }
+    SECTION("by the annotation") {
+        input.cluster.metadata.annotations["millrace.dev/confirm-retention"] =
+            input.cluster.status.retention_hold.id;
+    }
+    const ClusterPlan plan = pass(input);
+    REQUIRE((plan.requests.confirms_restore && plan.requests.defaults.empty()));
+    input.backup->restore->state = "done";
+    REQUIRE(tells(pass(input), "RestoreConfirmed"));
+}
+
+TEST_CASE("a topic waits for a restore, deletes nothing meanwhile, and then adopts") {
+    TopicInput input;
+    input.cluster = in_state("copying").cluster;
+    input.cluster_reachable = true;
+    input.cluster->spec.topic_deletion_policy = "Delete";
+    input.topic.metadata.name = "orders";
+    input.topic.metadata.generation = 1;
+    input.topic.spec.management_policy = "Managed";
+    const TopicPlan waiting = plan_topic(input);
+    REQUIRE(waiting.actions.empty());
+    REQUIRE(api::find_condition(waiting.status.conditions, "Ready")->reason == kWaitingForRestore);
+
+    input.observed.emplace().config = {{"retention.ms", "-1"}};
+    TopicInput deleted = input;
+    deleted.topic.metadata.deletion_timestamp = "now";
+    deleted.topic.metadata.finalizers = {std::string(kTopicFinalizer)};
+    REQUIRE(std::holds_alternative<SetFinalizer>(plan_topic(deleted).actions.at(0)));
+    REQUIRE(plan_topic(deleted).actions.size() == 1);
+
+    input.topic.status = waiting.status;
+    input.cluster->status.restore.phase = "Unconfirmed";
+    REQUIRE(plan_topic(input).status.adopted_config == input.observed->config);
+}
+
+TEST_CASE("a link does not resume before the restore is confirmed") {
+    LinkInput input;
+    input.link.metadata.finalizers = {std::string(kLinkFinalizer)};
+    input.link.spec.state = "Mirroring";
+    input.observed.emplace().state = "paused";
+    for (const char* state : {"copying", "unconfirmed", "done"}) {
+        input.cluster = in_state(state).cluster;
+        REQUIRE(plan_link(input).request.has_value() == (state == std::string_view("done")));
+    }
+}
+
+}  // namespace millrace::kube_operator::reconcile::backup_test
