@@ -313,7 +313,10 @@ void plan_restore(const ClusterInput& input, const std::vector<PoolNodes>& pools
 std::optional<api::Condition> restore_readiness(const ClusterInput& input,
                                                 const api::RestoreStatus& restore) {
     if (is_restoring(restore)) {
-        return not_ready("Restore" + restore.phase, restore_progress(restore));
+        const char* later =
+            restore.phase == restore_phase::kCopying ? "RestoreCopying" : "RestoreOpening";
+        return not_ready(restore.phase == restore_phase::kChecking ? "RestoreChecking" : later,
+                         restore_progress(restore));
     }
     if (restore.phase == restore_phase::kFailed) {
         return not_ready("RestoreFailed", restore.problem);

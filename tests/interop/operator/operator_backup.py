@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""spec.backup and spec.restoreFrom on the embedded API server, with real servers and MinIO.
+"""spec.backup and spec.restoreFrom on the embedded API server, with real servers and MinIO over TLS.
 
 Usage: operator_backup.py BIN PAGE. The shell blocks of PAGE, which is docs/kubernetes/backup.md, are among the steps.
 """
@@ -13,6 +13,7 @@ import time
 from kazoo.client import KazooClient
 
 from harness.cluster_life import READY_SECONDS
+from harness.kafka_tls import Authority
 from harness.object_stores import Minio
 from harness.operator_cluster import run_steps
 from harness.page_shell import PageShell
@@ -37,10 +38,12 @@ def wait(holds, what):
 class Backup:
     def __init__(self, stack, folder, store, operator, cluster):
         self.folder, self.store, self.operator, self.cluster = folder, store, operator, cluster
-        self.bucket = {"url": f"s3://{store.bucket}/demo", "endpoint": store.endpoint, "keys": {"secretName": "s3"}}
+        self.bucket = {"url": f"s3://{store.bucket}/demo", "endpoint": store.endpoint, "keys": {"secretName": "s3"},
+                       "trustedCertificate": {"secretName": "s3"}}
         self.shell = stack.enter_context(PageShell(
             PAGE, folder, 400, KUBECONFIG=str(cluster.kubeconfig), PATH=f"{BIN}:{os.environ['PATH']}", BUCKET=store.bucket,
-            ENDPOINT=store.endpoint, KEY_ID=store.access_key_id, SECRET_KEY=store.secret_access_key))
+            S3_HOST=store.endpoint.removeprefix("https://"), CA_FILE=str(store.authority),
+            KEY_ID=store.access_key_id, SECRET_KEY=store.secret_access_key))
         self.blocks = iter(self.shell)
 
     def steps(self):
@@ -69,7 +72,8 @@ class Backup:
 
     def create(self):
         store = self.store
-        self.cluster.apply(secret("s3", AWS_ACCESS_KEY_ID=store.access_key_id, AWS_SECRET_ACCESS_KEY=store.secret_access_key),
+        self.cluster.apply(secret("s3", AWS_ACCESS_KEY_ID=store.access_key_id, AWS_SECRET_ACCESS_KEY=store.secret_access_key,
+                                  **{"ca.crt": pathlib.Path(store.authority).read_text(encoding="utf-8")}),
                            resource("CoordinatorEnsemble", "zoo", members=1),
                            resource("KafkaCluster", "demo", ensembleRef={"name": "zoo"}, bucket=self.bucket),
                            resource("BrokerPool", "main", clusterRef={"name": "demo"}, replicas=2),
@@ -205,5 +209,5 @@ class Backup:
 
 if __name__ == "__main__":
     with tempfile.TemporaryDirectory(prefix="operator-backup-") as name, contextlib.ExitStack() as servers:
-        minio = servers.enter_context(Minio(pathlib.Path(name, "minio")))
+        minio = servers.enter_context(Minio(pathlib.Path(name, "minio"), Authority(pathlib.Path(name, "authority"))))
         run_steps(BIN / "millrace-operator", [], lambda *both: Backup(servers, pathlib.Path(name), minio, *both).steps())
