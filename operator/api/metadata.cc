@@ -1,37 +1,20 @@
 #include "operator/api/metadata.h"
 
 #include <algorithm>
-#include <array>
 #include <chrono>
 
-#include "lib/base/text.h"
+#include "lib/base/iso8601.h"
 
 namespace millrace::kube_operator::api {
 
 std::optional<WallTime> parse_time(std::string_view text) {
-    constexpr std::size_t kShortest = 20;
-    if (text.size() < kShortest || text[4] != '-' || text[10] != 'T' || !text.ends_with('Z')) {
+    const std::optional<WallTime> time = parse_iso8601(text);
+    if (!time || !text.ends_with('Z')) {
         return std::nullopt;
     }
-    std::array<int, 6> parts{};
-    constexpr std::array<std::size_t, 6> kStarts = {0, 5, 8, 11, 14, 17};
-    for (std::size_t i = 0; i < parts.size(); ++i) {
-        const std::optional<int> value =
-            parse_integer<int>(text.substr(kStarts[i], i == 0 ? 4 : 2));
-        if (!value) {
-            return std::nullopt;
-        }
-        parts[i] = *value;
-    }
-    const std::chrono::year_month_day day{std::chrono::year(parts[0]),
-                                          std::chrono::month(static_cast<unsigned>(parts[1])),
-                                          std::chrono::day(static_cast<unsigned>(parts[2]))};
-    if (!day.ok()) {
-        return std::nullopt;
-    }
-    const auto days = std::chrono::sys_days(day).time_since_epoch().count();
-    return WallTime{((std::int64_t{days} * 24 + parts[3]) * 3600 + parts[4] * 60 + parts[5]) *
-                    1000};
+    const auto seconds =
+        std::chrono::floor<std::chrono::seconds>(std::chrono::milliseconds(time->millis));
+    return WallTime{std::chrono::milliseconds(seconds).count()};
 }
 
 void describe(FieldVisitor& visitor, std::vector<Condition>& conditions) {
