@@ -94,11 +94,12 @@ void describe_cluster_backup(FieldVisitor& v, Backup& backup, RestoreFrom& from)
               "Whether only the names and sizes of the objects are checked before the restore "
               "begins, and not their contents. Defaults to false.",
               false);
-    v.boolean("confirmed", from.is_confirmed,
-              "Whether retention, compaction and links go on once the cluster is restored. "
-              "Retention then deletes the records that have aged since the backup. Defaults to "
-              "false.",
-              false);
+    v.text(
+        "confirmedFor", from.confirmed_for,
+        {.doc = "The status.clusterId of this cluster. It lets retention, compaction and links go "
+                "on once the cluster is restored. Retention then deletes the records that have "
+                "aged since the backup.",
+         .pattern = "^[A-Za-z0-9_-]+$"});
     v.end_object();
 }
 

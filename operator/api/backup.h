@@ -29,7 +29,7 @@ struct RestoreFrom {
     std::optional<std::int64_t> cut{};
     bool allows_partial = false;
     bool is_quick = false;
-    bool is_confirmed = false;
+    std::string confirmed_for{};  // the id of the restored cluster
 
     bool is_set() const { return !source.empty(); }
 };

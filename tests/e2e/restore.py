@@ -163,7 +163,7 @@ class Restore:
     def confirm(self):
         space, before = self.found, self.found.processes()
         space.kubectl("wait", "kcl", CLUSTER, "--for=condition=RetentionHeld", f"--timeout={PATIENCE}s")
-        space.patch("kcl", CLUSTER, {"spec": {"restoreFrom": {"confirmed": True}}})
+        space.patch("kcl", CLUSTER, {"spec": {"restoreFrom": {"confirmedFor": status_of(space)["clusterId"]}}})
         space.wait_for_retention(CLUSTER)
         wait(lambda: status_of(space)["restore"]["phase"] == "Completed", "the restore is completed")
         space.patch("kcl", CLUSTER, {"spec": {"restoreFrom": None}})

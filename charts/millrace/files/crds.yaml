@@ -2077,9 +2077,11 @@ spec:
                     maxLength: 253
                     pattern: "^[A-Za-z0-9_-]+$"
                     type: string
-                  confirmed:
-                    description: "Whether retention, compaction and links go on once the cluster is restored. Retention then deletes the records that have aged since the backup. Defaults to false."
-                    type: boolean
+                  confirmedFor:
+                    description: "The status.clusterId of this cluster. It lets retention, compaction and links go on once the cluster is restored. Retention then deletes the records that have aged since the backup."
+                    maxLength: 253
+                    pattern: "^[A-Za-z0-9_-]+$"
+                    type: string
                   cut:
                     description: "The number of the cut to restore, in place of time."
                     format: int64

@@ -98,6 +98,14 @@ std::string awaited_before_order(const ClusterInput& input, const ClusterPlan& p
     return input.backup ? "" : "waiting for the controller to answer";
 }
 
+// Each order lists the bucket, and its ticket and its refusal each lead to another pass.
+bool was_just_refused(const ClusterInput& input, const api::RestoreStatus& status) {
+    constexpr std::int64_t kPauseMillis = 20'000;
+    const std::optional<WallTime> refused = api::parse_time(status.checked_at);
+    return status.phase == restore_phase::kFailed && status.attempt == cluster_attempt(input) &&
+           refused && std::abs(input.environment.now.millis - refused->millis) < kPauseMillis;
+}
+
 void order_restore(const ClusterInput& input, ClusterPlan& plan) {
     const api::RestoreFrom& from = input.cluster.spec.restore_from;
     api::RestoreStatus& status = plan.status.restore;
@@ -117,7 +125,9 @@ void order_restore(const ClusterInput& input, ClusterPlan& plan) {
         become(answer->refusal.empty() ? restore_phase::kChecking : refused, answer->refusal);
         status.id = answer->refusal.empty() ? std::optional(answer->id) : std::nullopt;
         status.attempt = cluster_attempt(input);
-    } else {
+        status.checked_at =
+            status.phase == restore_phase::kFailed ? to_iso8601(input.environment.now) : "";
+    } else if (answer || !was_just_refused(input, status)) {
         // The last refusal of this spec stays in the status while the order is repeated.
         if (status.attempt != cluster_attempt(input) || status.id) {
             become(restore_phase::kPending, "the controller looks for the cut in the bucket");
@@ -177,8 +187,10 @@ void confirm_restore(const ClusterInput& input, ClusterPlan& plan) {
     const api::KafkaCluster& cluster = input.cluster;
     api::RestoreStatus& status = plan.status.restore;
     const std::string& hold = cluster.status.retention_hold.id;
+    // Both name this restore, so that what stays in a manifest does not confirm the next one.
+    const std::string& named = cluster.spec.restore_from.confirmed_for;
     const bool is_confirmed =
-        cluster.spec.restore_from.is_confirmed ||
+        (!named.empty() && named == cluster.status.cluster_id) ||
         (!hold.empty() && value_or(cluster.metadata.annotations,
                                    std::string(api::kAnnotationConfirmRetention), "") == hold);
     if (status.phase != restore_phase::kUnconfirmed || !is_confirmed || !input.backup) {

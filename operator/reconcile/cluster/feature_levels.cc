@@ -1,6 +1,9 @@
 #include "operator/reconcile/cluster/feature_levels.h"
 
+#include <algorithm>
+
 #include "operator/reconcile/model/conditions.h"
+#include "operator/reconcile/nodes/nodes.h"
 
 namespace millrace::kube_operator::reconcile {
 namespace {
@@ -106,7 +109,14 @@ bool awaits_lowering(const ClusterInput& input, const ClusterPlan& plan) {
     // An unanswered raise may have taken effect, although the status does not show it.
     const auto* changing = api::find_condition(plan.status.conditions, kChangingFeatures);
     const bool awaits_answer = changing != nullptr && changing->reason == kFeaturesWaiting;
-    return input.cluster.spec.features == api::kFeaturesNone &&
+    // Brokers with a backup refuse the lowering, so a rollout that keeps the image comes first.
+    const api::KafkaCluster& cluster = input.cluster;
+    const std::string image =
+        choose_image(cluster.spec.image, cluster.status.image, input.environment);
+    const bool ends_backup =
+        plan.status.features.levels.has(kafka::Feature::backup) &&
+        std::ranges::all_of(input.pods, [&](const auto& pod) { return pod.origin.image == image; });
+    return cluster.spec.features == api::kFeaturesNone && !ends_backup &&
            (plan.status.features != api::FeaturesStatus() || awaits_answer);
 }
 

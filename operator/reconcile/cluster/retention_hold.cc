@@ -214,9 +214,10 @@ std::string confirm_command(const api::Metadata& cluster, const api::RetentionHo
 api::Condition hold_condition(const ClusterInput& input, const HoldView& view,
                               const api::RetentionHoldStatus& hold) {
     const bool is_from_backup = hold.cause == kByBrokers && is_backup_unconfirmed(input.cluster);
-    const std::string command =
-        confirm_command(input.cluster.metadata, hold) +
-        (is_from_backup ? ", or set spec.restoreFrom.confirmed to true" : "");
+    const std::string command = confirm_command(input.cluster.metadata, hold) +
+                                (is_from_backup ? ", or set spec.restoreFrom.confirmedFor to " +
+                                                      input.cluster.status.cluster_id
+                                                : "");
     const std::string_view occasion = hold.cause == kByTakeOver ? "after a take-over"
                                       : hold.cause == kByRestore || is_from_backup
                                           ? "after a restore"
@@ -291,7 +292,8 @@ void decide_hold(const ClusterInput& input, const WantedBrokers& brokers, Cluste
         return;
     }
     // The confirmation of a restore from a backup ends the hold, and plan_restore() sends it.
-    if (!is_confirmed(cluster, hold) || is_backup_unconfirmed(input.cluster)) {
+    if (!is_confirmed(cluster, hold) || is_backup_unconfirmed(input.cluster) ||
+        is_restoring(input.cluster.status.restore)) {
         if (hold.cause == kByBrokers && view.has_answer && !view.is_held()) {
             end_hold(plan, "RetentionResumed", "The hold was ended on the brokers.");
         } else {

@@ -8,7 +8,6 @@ import os
 import pathlib
 import sys
 import tempfile
-import time
 
 from kazoo.client import KazooClient
 
@@ -90,7 +89,6 @@ class Backup:
         assert self.status()["clusterId"] in self.shell.shown()
         shown = self.cluster.kubectl("get", "configmaps,pods,events,kcl", "-o", "yaml").stdout
         assert (self.folder / "backup.key").read_text().strip() not in shown
-        time.sleep(1)  # The page takes the time in whole seconds.
 
     def restore(self):
         self.type_next_block()
@@ -145,7 +143,7 @@ class Backup:
 
     def wrong_key(self):
         """The Secret is missing at first, then wrong, and then right."""
-        self.start_restore("keyed", "late", confirmed=True)
+        self.start_restore("keyed", "late", confirmedFor=self.status(space="drill")["clusterId"])
         wait(lambda: "no Secret late" in self.status("keyed").get("restore", {}).get("problem", ""), "the Secret is named")
         assert not any(pod.startswith("keyed") for pod in self.pods("default"))
         self.cluster.apply(secret("late", key="this is not the key of the backup"))
@@ -153,10 +151,11 @@ class Backup:
         for kind in ("ktp", "kus"):
             self.cluster.wait_reason(kind, "keyed", "WaitingForRestore")
         self.cluster.apply(secret("late", key=(self.folder / "backup.key").read_text()))
-        wait(lambda: self.status("keyed")["restore"]["phase"] == "Completed", "the restore is tried again")
+        wait(lambda: self.status("keyed")["restore"]["phase"] == "Unconfirmed", "the restore is tried again")
         assert self.read("keyed", "default").startswith(RECORDS)
         self.cluster.wait_reason("ktp", "keyed", "InSync")
         self.cluster.wait_reason("kus", "keyed", "Ready")
+        assert self.status("keyed")["restore"]["phase"] == "Unconfirmed", "the confirmation was that of another restore"
         self.remove("keyed")
 
     def abandon(self):

@@ -280,7 +280,8 @@ TEST_CASE("a refused order is repeated, but a failed restore only after a change
     ClusterInput input = closed();
     input.answers.restore = RestoreAnswer{.refusal = "no cut is that old"};
     REQUIRE(tells(pass(input), "RestoreFailed"));
-    REQUIRE(pass(input).requests.restore);
+    REQUIRE(!pass(input, 1'000).requests.restore);
+    REQUIRE(pass(input, 20'000).requests.restore);
     REQUIRE(told(input, "Ready").message == "no cut is that old");
 
     input = in_state("failed");
@@ -318,7 +319,7 @@ TEST_CASE("brokers are restarted to open when a restore is given up") {
 
 TEST_CASE("restoreFrom does nothing to a cluster that has data") {
     ClusterInput input = backed_up();
-    input.cluster.spec.restore_from = {.source = "old", .is_confirmed = true};
+    input.cluster.spec.restore_from = {.source = "old", .confirmed_for = "own"};
     SECTION("it runs") {}
     SECTION("it is created again on claims with a mark") {
         input.cluster.status = {};
@@ -345,7 +346,7 @@ TEST_CASE("a cluster that was restored is not restored again when it has lost it
 
 TEST_CASE("only the confirmation of a restore ends its hold") {
     ClusterInput input = in_state("copying");
-    input.cluster.spec.restore_from.is_confirmed = true;
+    input.cluster.spec.restore_from.confirmed_for = "own";
     for (BrokerReport& report : input.reports) {
         input.settings[report.broker_id][kRetentionHoldKey] = {.type = SettingType::boolean,
                                                                .for_all = "true"};
@@ -354,14 +355,14 @@ TEST_CASE("only the confirmation of a restore ends its hold") {
     REQUIRE(!pass(input).requests.confirms_restore);
     REQUIRE(input.cluster.status.retention_hold.id.empty());
 
-    input.cluster.spec.restore_from.is_confirmed = false;
+    input.cluster.spec.restore_from.confirmed_for = "of an earlier restore";
     input.backup->restore->state = "unconfirmed";
     input.backup->is_closed = false;
     pass(input);
     REQUIRE(!pass(input).requests.confirms_restore);
-    REQUIRE(told(input, "RetentionHeld").message.contains("spec.restoreFrom.confirmed"));
+    REQUIRE(told(input, "RetentionHeld").message.contains("spec.restoreFrom.confirmedFor to own"));
     SECTION("by the field") {
-        input.cluster.spec.restore_from.is_confirmed = true;
+        input.cluster.spec.restore_from.confirmed_for = "own";
     }
     SECTION("by the annotation") {
         input.cluster.metadata.annotations["millrace.dev/confirm-retention"] =
@@ -371,6 +372,30 @@ TEST_CASE("only the confirmation of a restore ends its hold") {
     REQUIRE((plan.requests.confirms_restore && plan.requests.defaults.empty()));
     input.backup->restore->state = "done";
     REQUIRE(tells(pass(input), "RestoreConfirmed"));
+}
+
+TEST_CASE("the confirmation of an earlier hold does not end that of a running restore") {
+    ClusterInput input = in_state("copying");
+    for (BrokerReport& report : input.reports) {
+        input.settings[report.broker_id][kRetentionHoldKey] = {.type = SettingType::boolean,
+                                                               .for_all = "true"};
+    }
+    input.cluster.status.retention_hold = {.id = "hold-1", .cause = "Restore"};
+    input.cluster.metadata.annotations["millrace.dev/confirm-retention"] = "hold-1";
+    REQUIRE(pass(input).requests.defaults.empty());
+}
+
+TEST_CASE("the rollout that ends a backup does not wait for the lowering that needs it") {
+    ClusterInput input = backed_up();
+    input.cluster.spec.backup = {};
+    input.cluster.spec.features = "None";
+    for (PodView& pod : input.pods) {
+        pod.origin.image = input.cluster.status.image;
+    }
+    ClusterInput downgraded = input;
+    REQUIRE(!cluster_fixture::deleted_pods(pass(input)).empty());
+    downgraded.cluster.spec.image = "older";
+    REQUIRE(cluster_fixture::deleted_pods(pass(downgraded)).empty());
 }
 
 TEST_CASE("a topic waits for a restore, deletes nothing meanwhile, and then adopts") {
