@@ -27,7 +27,8 @@ HERE = pathlib.Path(__file__).resolve().parent
 LIST = HERE / "offered.txt"
 OPTION = re.compile(r"(?<![\w-])--?[A-Za-z][\w.-]*\w")
 # A server has no list of its routes, so each of these is tried.
-ROUTES = ["/livez", "/readyz", "/metrics", "/version", "/v1/status", "/v1/restart-risk", "/v1/quorum", "/v1/handoff", "/v1/backup", "/commands",
+ROUTES = ["/livez", "/readyz", "/metrics", "/version", "/v1/status", "/v1/restart-risk", "/v1/quorum", "/v1/handoff", "/v1/backup",
+          "/commands",
           "/commands/config"]
 
 
