@@ -288,13 +288,18 @@ void Faults::jump_clock(const std::string& server) {
 }
 
 void Faults::crash_client(const std::string&) {
+    if (x_machines.clients.empty()) {
+        return;
+    }
     const std::string client = any(x_machines.clients);
     x_world.crash(client, crash_kind());
     start_later(client);
 }
 
 void Faults::pause_client(const std::string&) {
-    x_world.pause(any(x_machines.clients), length());
+    if (!x_machines.clients.empty()) {
+        x_world.pause(any(x_machines.clients), length());
+    }
 }
 
 void Faults::start_later(const std::string& machine) {

@@ -9,6 +9,7 @@
 #include <ctime>
 
 #include "lib/base/log.h"
+#include "tests/sim/backup/backup_scenario.h"
 #include "tests/sim/link/link_scenario.h"
 #include "tests/sim/regressions.h"
 #include "tests/sim/scenario.h"
@@ -58,6 +59,7 @@ std::string replay_command(const ScenarioOptions& options) {
         (options.storage.empty() ? "" : " --storage " + options.storage) +
         (options.link.empty() ? "" : " --link " + options.link) +
         (options.tier.empty() ? "" : " --tier " + options.tier) +
+        (options.backup.empty() ? "" : " --backup " + options.backup) +
         (options.situation.empty() ? "" : " --situation " + options.situation);
     return fmt::format("build/release/tests/sim_test --seed {}{}{}{}{} --verbose", options.seed,
                        options.ensemble ? " --ensemble" : "",
@@ -70,6 +72,9 @@ Outcome run_seed(const ScenarioOptions& options) {
         fmt::format("seed {} aborted; replay: {}\n", options.seed, replay_command(options));
     std::memset(replay_line, 0, sizeof replay_line);
     std::memcpy(replay_line, line.data(), std::min(line.size(), sizeof replay_line - 1));
+    if (!options.backup.empty()) {
+        return backup::run_backups(options);
+    }
     if (!options.tier.empty()) {
         return tier::run_tiered_cluster(options);
     }
@@ -233,6 +238,11 @@ int main(int argc, char** argv) {
         ->excludes("--ensemble", "--transactions", "--transactions-v2", "--queues",
                    "--consumer-groups", "--features", "--brokers", "--replicas", "--storage",
                    "--link");
+    app.add_option("--backup", scenario.backup, "a scenario with a backup, whose cuts are restored")
+        ->check(CLI::IsMember(millrace::sim::backup::scenario_names()))
+        ->excludes("--ensemble", "--transactions", "--transactions-v2", "--queues",
+                   "--consumer-groups", "--features", "--brokers", "--replicas", "--storage",
+                   "--link", "--tier");
     app.add_option("--expect-loss", arguments.expected,
                    "passes when a check reports a loss with this text");
     app.add_flag("--expect-torn", arguments.expects_tear,
@@ -246,7 +256,7 @@ int main(int argc, char** argv) {
     app.add_flag("--regressions", arguments.regressions, "the seeds that failed once");
     app.add_flag("--lying-disks", scenario.lying_disks,
                  "disks make nothing durable; passes when a check notices")
-        ->excludes("--link", "--tier");
+        ->excludes("--link", "--tier", "--backup");
     app.add_flag("--verbose", scenario.verbose, "print every event and the servers' log");
     CLI11_PARSE(app, argc, argv);
     scenario.transactions = scenario.transactions || scenario.transactions_v2;

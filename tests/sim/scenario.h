@@ -25,6 +25,7 @@ struct ScenarioOptions {
     std::string storage = {};      // the name of a storage scenario; empty: none
     std::string link = {};         // the name of a scenario with two clusters; empty: none
     std::string tier = {};         // the name of a scenario with a bucket; empty: none
+    std::string backup = {};       // the name of a scenario with restores; empty: none
     std::string situation = {};    // the name of a situation to provoke; empty: none
     bool verbose = false;
 };

@@ -300,6 +300,13 @@ ConfigSource draw_broker_settings(Random& random, const std::string& coordinator
     return source;
 }
 
+void replace_settings(ConfigSource& settings, const std::map<std::string, std::string>& own) {
+    std::erase_if(settings.entries, [&](const Property& entry) { return own.contains(entry.key); });
+    for (const auto& [key, value] : own) {
+        settings.entries.push_back({key, value, 0});
+    }
+}
+
 void add_feature_settings(ConfigSource& settings, Random& random, int replicas) {
     const auto set = [&](const std::string& key, std::initializer_list<int> values) {
         settings.entries.push_back(

@@ -24,6 +24,7 @@ MakeProgram member_program(coordinator::server::ServerOptions options, std::stri
 // What the brokers of a world have in common; each still needs its own id and address. coordinators: a connect string.
 // replicas: of each internal topic.
 ConfigSource draw_broker_settings(Random& random, const std::string& coordinators, int replicas);
+void replace_settings(ConfigSource& settings, const std::map<std::string, std::string>& own);
 // Switches all features on, with short times for the groups of the new protocols.
 void add_feature_settings(ConfigSource& settings, Random& random, int replicas);
 // name: that of the broker's machine. Each start draws other settings for the journal.

@@ -6,6 +6,7 @@
 
 #include "tests/sim/link/accidents.h"
 #include "tests/sim/link/cut_over.h"
+#include "tests/sim/variants.h"
 
 namespace millrace::sim::link {
 
@@ -218,12 +219,7 @@ class LinkScenario {
 }  // namespace
 
 std::vector<std::string> scenario_names() {
-    std::vector<std::string> names;
-    names.reserve(kVariants.size());
-    for (const Variant& variant : kVariants) {
-        names.emplace_back(variant.name);
-    }
-    return names;
+    return names_of(kVariants);
 }
 
 Outcome run_linked_sites(const ScenarioOptions& options) {

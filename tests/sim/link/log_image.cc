@@ -90,6 +90,11 @@ kafka::BatchView view_of(const Bytes& batch) {
     return kafka::BatchView::parse(batch).value();
 }
 
+Entry entry_of(const kafka::Record& record) {
+    return {to_text(record.key.value()),
+            record.value ? std::optional(to_text(*record.value)) : std::nullopt};
+}
+
 Result<std::int64_t> LogImage::add(const kafka::FetchResponseTopicPartition& fetched,
                                    std::int64_t from) {
     AbortFilter filter(fetched);
@@ -109,9 +114,7 @@ Result<std::int64_t> LogImage::add(const kafka::FetchResponseTopicPartition& fet
         while (records.next()) {
             const kafka::Record& record = records.record();
             if (record.offset >= from) {
-                committed[record.offset] = {
-                    to_text(record.key.value()),
-                    record.value ? std::optional(to_text(*record.value)) : std::nullopt};
+                committed[record.offset] = entry_of(record);
             }
         }
     }

@@ -7,7 +7,7 @@
 
 #include "lib/kafka/links.h"
 #include "lib/kafka/produce_fetch.h"
-#include "lib/kafka/record_batch.h"
+#include "lib/kafka/record.h"
 #include "tests/sim/link/site.h"
 
 namespace millrace::sim::link {
@@ -30,6 +30,7 @@ struct LogImage {
 using CutOver = kafka::DescribeLinksResponse::Link::Topic::Partition;
 
 kafka::BatchView view_of(const Bytes& batch);
+Entry entry_of(const kafka::Record& record);
 
 // Below `end` both have the same batches, or the same last value of each key if they are compacted.
 // The copy has aborted the transactions in `aborted`, whatever has become of them in the source.

@@ -22,7 +22,8 @@ ConfigSource draw_site_settings(Random& random, const std::string& coordinator, 
 
 }  // namespace
 
-Site::Site(World& world, JournalChecks& journals, std::string name, std::int16_t broker_count)
+Site::Site(World& world, JournalChecks& journals, std::string name, std::int16_t broker_count,
+           const std::map<std::string, std::string>& own_settings)
     : x_world(world),
       x_name(std::move(name)),
       x_broker_count(broker_count),
@@ -40,7 +41,8 @@ Site::Site(World& world, JournalChecks& journals, std::string name, std::int16_t
     world.add_machine(x_servers[0], options, coordinator_program(coordinator));
     options.may_end = broker_may_end;
     options.tears_sectors = true;
-    const ConfigSource settings = draw_site_settings(world.random(), x_servers[0], broker_count);
+    ConfigSource settings = draw_site_settings(world.random(), x_servers[0], broker_count);
+    replace_settings(settings, own_settings);
     for (std::int32_t id = 1; id <= broker_count; ++id) {
         x_servers.push_back(broker(id));
         world.add_machine(broker(id), options,
@@ -56,14 +58,18 @@ Site::Site(World& world, JournalChecks& journals, std::string name, std::int16_t
 void Site::start_clients() {
     const auto add = [this](const std::string& role, auto program) {
         const std::string client = x_name + '-' + role;
-        x_world.add_machine(client, {}, program(x_world, *this, client));
-        x_world.start(client);
-        x_clients.push_back(client);
+        start_client(client, program(x_world, *this, client));
     };
     add("heir", idempotent_writer);
     add("writer", idempotent_writer);
     add("txn", transactional_writer);
     add("group", offset_committer);
+}
+
+void Site::start_client(const std::string& client, MakeProgram program) {
+    x_world.add_machine(client, {}, std::move(program));
+    x_world.start(client);
+    x_clients.push_back(client);
 }
 
 void Site::restart_clients() {

@@ -1,4 +1,4 @@
-// One of the two clusters of a linked world: its machines, and what its clients may do and have done.
+// One cluster of a world that may have several: its machines, and what its clients may do and have done.
 #pragma once
 
 #include <map>
@@ -44,6 +44,12 @@ struct AcknowledgedEntry {
     std::int64_t offset = 0;
     Entry entry;
     std::shared_ptr<const Fate> fate;  // of its transaction; null without one
+    Instant time = {};
+};
+
+struct CommitTimes {
+    Instant asked;
+    std::optional<Instant> acknowledged = {};
 };
 
 // The offsets that the site's group may have for a partition.
@@ -60,6 +66,7 @@ struct SiteWorkload {
     bool abandons_transaction = false;  // the last one stays open until it times out
     std::set<std::string> busy;         // clients that may still commit or be acknowledged
     std::vector<AcknowledgedEntry> acknowledged;
+    std::map<std::shared_ptr<const Fate>, CommitTimes> commit_times;  // only for look-ups
     std::map<Place, std::int64_t> latest_ends;  // of the latest acknowledged batch
     std::map<Place, CommittedOffsets> offsets;
     std::set<std::int64_t> producer_ids;
@@ -75,9 +82,12 @@ struct SiteWorkload {
 class Site {
  public:
     // Adds and starts a coordinator and the brokers. The world and the checks outlive the site.
-    Site(World& world, JournalChecks& journals, std::string name, std::int16_t broker_count);
+    // `own_settings` take the place of those that are drawn for the brokers.
+    Site(World& world, JournalChecks& journals, std::string name, std::int16_t broker_count,
+         const std::map<std::string, std::string>& own_settings = {});
 
     void start_clients();
+    void start_client(const std::string& client, MakeProgram program);
     // They forget their producer ids and their unfinished batches.
     void restart_clients();
 

@@ -36,7 +36,8 @@ const Batch* ancestor_at(const Batch* tip, std::int64_t offset) {
     return tip;
 }
 
-// The batch that holds an offset of the local part, or nothing while it cannot be read.
+}  // namespace
+
 Bytes read_local_batch(SimDisk& disk, broker::log::PartitionLog& log, std::int64_t offset) {
     Bytes bytes;
     disk.observe([&] {
@@ -50,8 +51,6 @@ Bytes read_local_batch(SimDisk& disk, broker::log::PartitionLog& log, std::int64
     });
     return bytes;
 }
-
-}  // namespace
 
 Line line_of(const Batch* tip) {
     Line line;

@@ -28,6 +28,9 @@ struct Batch {
 // The batches from offset 0 on.
 using Line = std::vector<const Batch*>;
 
+// The batch that holds an offset of the local part, or nothing while it cannot be read.
+Bytes read_local_batch(SimDisk& disk, broker::log::PartitionLog& log, std::int64_t offset);
+
 Line line_of(const Batch* tip);
 // The batches from the one that holds the offset.
 std::span<const Batch* const> batches_from(const Line& line, std::int64_t offset);

@@ -8,6 +8,7 @@
 #include "lib/kafka/record.h"
 #include "tests/sim/tier/audit.h"
 #include "tests/sim/tier/stages.h"
+#include "tests/sim/variants.h"
 
 namespace millrace::sim::tier {
 
@@ -74,14 +75,11 @@ class TierScenario {
 
  private:
     std::string describe_bucket() const {
-        std::uint64_t faults = 0;
-        for (const auto& [fault, count] : x_cluster.store_faults.injected) {
-            faults += fault == BucketFault::none ? 0 : count;
-        }
         const auto is_page = [](const auto& object) { return object.first.contains("/pages/"); };
         return fmt::format(", {} objects, {} pages, {} faults of the store, {} remote reads",
                            x_cluster.bucket.objects.size(),
-                           std::ranges::count_if(x_cluster.bucket.objects, is_page), faults,
+                           std::ranges::count_if(x_cluster.bucket.objects, is_page),
+                           x_cluster.faults_of_store(),
                            x_cluster.roamer.remote_reads() + x_cluster.auditor.remote_reads());
     }
 
@@ -220,12 +218,7 @@ class TierScenario {
 }  // namespace
 
 std::vector<std::string> scenario_names() {
-    std::vector<std::string> names;
-    names.reserve(kVariants.size());
-    for (const Variant& variant : kVariants) {
-        names.emplace_back(variant.name);
-    }
-    return names;
+    return names_of(kVariants);
 }
 
 Outcome run_tiered_cluster(const ScenarioOptions& options) {

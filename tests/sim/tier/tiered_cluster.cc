@@ -9,28 +9,14 @@
 
 namespace millrace::sim::tier {
 
-namespace {
-
-template <class T>
-T draw_from(Random& random, std::initializer_list<T> values) {
-    return values.begin()[random.below(values.size())];
-}
-
-}  // namespace
-
 TieredCluster::TieredCluster(std::uint64_t seed, Shape shape, bool is_verbose)
-    : world(seed),
+    : BucketWorld(seed),
       x_shape(shape),
       x_delete_delay(shape.has_long_delay ? 30s : draw_from(world.random(), {100ms, 1'000ms})),
       x_local_bytes(draw_from(world.random(), {1, 400, 1'500})),
       x_works_before_pages(1 + world.random().below(2)) {
     world.trace().set_verbose(is_verbose);
-    bucket.options.page_size = shape.has_pages ? 100 : draw_from(world.random(), {7UL, 1'000UL});
-    bucket.options.has_bulk_delete = world.random().chance(0.8);
-    store_faults.delay = draw_from(world.random(), {0ms, 5ms, 40ms});
-    store_faults.lateness_max = 10s;
-    add_bucket_machine(world, bucket, store_faults);
-    world.start(bucket.options.host);
+    start_store(shape.has_pages ? 100 : draw_from(world.random(), {7UL, 1'000UL}));
     site.replica_checks().observe_turns(
         [this](const std::string& machine, auto& node) { history.look(machine, node); });
     install_brokers();
@@ -49,10 +35,7 @@ void TieredCluster::install_brokers() {
         "{}", fmt::join(std::span(kLogDirectories).first(x_shape.has_two_disks ? 2 : 1), ","));
     ConfigSource settings = draw_broker_settings(
         random, fmt::format("{}:{}", site.servers().front(), kZkPort), kBrokers);
-    std::erase_if(settings.entries, [&](const Property& entry) { return own.contains(entry.key); });
-    for (const auto& [key, value] : own) {
-        settings.entries.push_back({key, value, 0});
-    }
+    replace_settings(settings, own);
     for (std::int32_t id = 1; id <= kBrokers; ++id) {
         const std::string name = site.broker(id);
         erase_disk(id);
@@ -70,22 +53,6 @@ void TieredCluster::erase_disk(std::int32_t broker) {
         data->entries.clear();
         data->durable_entries.clear();
     }
-}
-
-Status TieredCluster::eventually(std::string_view goal, const std::function<Status()>& attempt,
-                                 Duration limit) {
-    world.note("scenario", "awaits", goal);
-    const Instant began = world.now();
-    Status last = attempt();
-    while (!last && world.now() < began + limit && world.violations().empty()) {
-        world.note("scenario", "not-yet", last.error().message);
-        world.run_for(200ms + (world.now() - began) / 10);
-        last = attempt();
-    }
-    if (!world.violations().empty()) {
-        return fail(Errc::conflict, fmt::format("that was before {}", goal));
-    }
-    return with_context(fmt::format("waited in vain until {}", goal), last);
 }
 
 Status TieredCluster::work(std::int64_t least_millis, std::int64_t most_millis) {
@@ -164,62 +131,15 @@ std::int32_t TieredCluster::any_broker() {
     return static_cast<std::int32_t>(world.random().between(1, kBrokers));
 }
 
-std::vector<std::string> TieredCluster::servers() const {
-    std::vector<std::string> names = site.servers();
-    names.push_back(bucket.options.host);
-    return names;
-}
-
-void TieredCluster::plan_faults(Duration within) {
-    Faults& faults = x_schedules.emplace_back(world, Faults::Machines{servers(), site.clients()});
-    faults.plan(0s, within, false);
-    x_fault_count += faults.planned();
-    draw_store_faults();
-    if (Random& random = world.random(); random.chance(0.3)) {
-        const Duration begins(random.between(0, within.count()));
-        world.events().after(begins, [this, healed = x_healed] {
-            if (healed == x_healed) {
-                take_store_down();
-            }
-        });
-        world.events().after(begins + std::chrono::milliseconds(random.between(500, 8'000)),
-                             [this] { store_faults.choose = nullptr; });
-    }
-}
-
-void TieredCluster::draw_store_faults() {
-    store_faults.draw(world.random(), draw_from(world.random(), {0.02, 0.1, 0.25}));
-}
-
-void TieredCluster::take_store_down() {
-    const BucketFault fault =
-        draw_from(world.random(), {BucketFault::refusal, BucketFault::hang_up, BucketFault::silence,
-                                   BucketFault::lost_answer, BucketFault::cut_body});
-    world.note(bucket.options.host, "down", std::to_string(std::to_underlying(fault)));
-    store_faults.choose = [fault](BucketRequest) { return fault; };
-    ++x_fault_count;
-}
-
 Status TieredCluster::heal() {
-    store_faults.chances.clear();
-    store_faults.choose = nullptr;
-    for (const std::string& server : servers()) {
-        // The store refuses a broker whose clock is off, and a failed disk stays offline.
-        const std::int64_t off = world.wall_millis(server) - world.wall_millis("operator");
-        if (std::abs(off) > 5'000) {
-            world.jump_clock(server, -off);
-        }
-        if (x_shape.has_two_disks && x_healed < x_schedules.size() &&
+    // A failed disk stays offline.
+    for (const std::string& server : servers_with(site)) {
+        if (x_shape.has_two_disks && has_planned_faults() &&
             world.disk(server).failed_at() > Instant{}) {
             world.crash(server, CrashKind::process);
         }
     }
-    for (; x_healed < x_schedules.size(); ++x_healed) {
-        x_schedules[x_healed].heal();
-    }
-    for (const std::string& server : servers()) {
-        world.start(server);
-    }
+    end_faults(site, "operator");
     return eventually("all replicas are in sync", [this]() -> Status {
         TRY(admin.partitions(true));
         return {};

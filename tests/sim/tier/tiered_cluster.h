@@ -1,12 +1,10 @@
-// A site of three brokers with a bucket, and the faults and the waits that all stages of a run share.
+// A site of three brokers with a bucket, and the steps that all stages of a run share.
 #pragma once
 
-#include <deque>
 #include <string>
 
-#include "tests/sim/bucket/bucket_server.h"
-#include "tests/sim/faults.h"
 #include "tests/sim/link/site_admin.h"
+#include "tests/sim/tier/bucket_world.h"
 #include "tests/sim/tier/reader.h"
 #include "tests/sim/tier/tier_admin.h"
 
@@ -23,14 +21,10 @@ struct Shape {
     bool has_pages = false;  // one topic gets more segments than a manifest lists itself
 };
 
-class TieredCluster {
+class TieredCluster : public BucketWorld {
  public:
     TieredCluster(std::uint64_t seed, Shape shape, bool is_verbose);
 
-    // Repeats the attempt while the world runs, and returns its last error when the time is over.
-    // The usual limit outlasts all faults and recoveries.
-    Status eventually(std::string_view goal, const std::function<Status()>& attempt,
-                      Duration limit = 120s);
     // Lets the clients work for a while.
     Status work(std::int64_t least_millis, std::int64_t most_millis);
 
@@ -44,23 +38,14 @@ class TieredCluster {
     Result<Source> leader_of(const std::shared_ptr<PartitionHistory>& partition);
     std::int32_t any_broker();
 
-    // The faults of all machines begin within this time from now, and each ends by itself.
-    void plan_faults(Duration within);
-    // These last until heal.
-    void draw_store_faults();
-    void take_store_down();
+    void plan_faults(Duration within) { plan_faults_at(site, within); }
     // Ends all faults, and waits until all replicas are in sync.
     Status heal();
     void erase_disk(std::int32_t broker);
 
-    std::size_t faults() const { return x_fault_count; }
     Duration delete_delay() const { return x_delete_delay; }
     std::int64_t local_bytes() const { return x_local_bytes; }
 
-    Bucket bucket;
-    BucketFaults store_faults;
-    World world;
-    JournalChecks journals{world};
     link::Site site{world, journals, "site", kBrokers};
     link::SiteAdmin admin{world, site};
     TierAdmin tier_admin{world, site};
@@ -71,16 +56,11 @@ class TieredCluster {
 
  private:
     void install_brokers();
-    std::vector<std::string> servers() const;
 
     Shape x_shape;
     Duration x_delete_delay;
     std::int64_t x_local_bytes;
     std::uint64_t x_works_before_pages;
-    // Events of the world refer to the schedules, so the healed ones are kept too.
-    std::deque<Faults> x_schedules;
-    std::size_t x_healed = 0;
-    std::size_t x_fault_count = 0;
 };
 
 }  // namespace millrace::sim::tier

@@ -1,0 +1,85 @@
+#include "tests/sim/backup/backup_scenario.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "tests/sim/backup/stages.h"
+#include "tests/sim/variants.h"
+
+namespace millrace::sim::backup {
+
+namespace {
+
+struct Variant {
+    std::string_view name;
+    Status (*run)(Restores&, Cluster&) = nullptr;
+    Duration retention = Role().retention;
+    std::int16_t brokers = 0;  // 0: drawn
+};
+
+constexpr std::array<Variant, 8> kVariants{{
+    {"cuts", lose_cluster},
+    {"compaction", overtake_uploads},
+    {"window", collect_old_cuts, 6s},
+    {"one-topic", restore_topics},
+    {"purge", purge_topic},
+    {"generations", restore_twice},
+    {"unclean-election", elect_uncleanly, Role().retention, 3},
+    {"clone", clone_disks},
+}};
+
+void add_counts(Cluster& cluster, Outcome& outcome) {
+    link::Site& site = cluster.site;
+    ++outcome.coordinators;
+    outcome.brokers += static_cast<std::size_t>(site.broker_count());
+    outcome.elections += site.replica_checks().elections();
+    outcome.records_acknowledged += site.workload().records;
+    outcome.commits_acknowledged += site.workload().commits;
+    outcome.transactions_committed += site.workload().transactions;
+    for (const std::string& server : site.servers()) {
+        outcome.power_losses += cluster.world.power_losses(server);
+    }
+}
+
+}  // namespace
+
+std::vector<std::string> scenario_names() {
+    return names_of(kVariants);
+}
+
+Outcome run_backups(const ScenarioOptions& options) {
+    const Variant& variant = *std::ranges::find(kVariants, options.backup, &Variant::name);
+    BucketWorld shared(options.seed);
+    World& world = shared.world;
+    world.trace().set_verbose(options.verbose);
+    shared.start_store(tier::draw_from(world.random(), {7UL, 1'000UL}));
+    Restores restores(shared);
+    const auto brokers = tier::draw_from<std::int16_t>(world.random(), {1, 2, 3, 3, 3});
+    Cluster& origin =
+        restores.add_cluster("origin", {.brokers = variant.brokers > 0 ? variant.brokers : brokers,
+                                        .interval = draw_interval(world.random()),
+                                        .retention = variant.retention});
+    const Status prepared = prepare(origin);
+    const Status ended = prepared ? variant.run(restores, origin) : prepared;
+    if (!ended) {
+        world.violation(ended.error().message);
+    }
+    Outcome outcome{
+        .violations = world.violations(),
+        .trace_hash = world.trace_hash(),
+        .events = world.trace().events(),
+        .details = fmt::format(", {} restores, {} partial cuts, {} objects, {} faults of the store",
+                               restores.checked(), restores.partial_cuts(),
+                               shared.bucket.objects.size(), shared.faults_of_store()),
+        .faults = shared.faults(),
+        .replays = shared.journals.replays(),
+        .situations = world.situations().counts(),
+        .virtual_seconds = static_cast<double>(world.now().since_start.count()) * 1e-9};
+    for (Cluster& cluster : restores.clusters()) {
+        add_counts(cluster, outcome);
+    }
+    return outcome;
+}
+
+}  // namespace millrace::sim::backup
