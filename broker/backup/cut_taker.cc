@@ -100,7 +100,6 @@ Job<> CutTaker::keep_cutting() {
         const Instant began = loop.now();
         x_answered_waiters = x_waiters.size();
         const Status taken = co_await take_cut();
-        tell_waiters(x_answered_waiters);
         note_problem(x_problem, with_context("no cut was taken", taken), loop.now());
         failures = taken && x_misses.count == 0 ? 0 : std::min(failures, kSoonRetriesMax) + 1;
         if (taken && failures > kSoonRetriesMax) {
@@ -110,9 +109,13 @@ Job<> CutTaker::keep_cutting() {
         }
         const Duration interval = x_context.broker.settings().interval;
         const bool retries = failures > 0 && failures <= kSoonRetriesMax;
-        const Instant due = !x_waiters.empty() ? loop.now()
-                            : retries          ? loop.now() + std::min(interval, kSoonRetry)
-                                               : began + interval;
+        // A partial cut may have missed the very topic that is about to be deleted.
+        if (!taken || !retries) {
+            tell_waiters(x_answered_waiters);
+        }
+        const Instant due = retries              ? loop.now() + std::min(interval, kSoonRetry)
+                            : !x_waiters.empty() ? loop.now()
+                                                 : began + interval;
         (void)co_await Answer<>([&](const auto& done) {
             x_wake = done;
             loop.run_at(due, [done] { done({}); });
@@ -203,7 +206,9 @@ Job<> CutTaker::take_cut() {
     archive::CutDraft draft(*x_state, instant.topics, instant.reports);
     CO_TRY(co_await x_export.bring_up_to_date(draft, x_backup, x_chain.next_number()));
     CO_TRY(co_await upload_and_append(draft, instant.time_ms));
-    tell_waiters(x_answered_waiters);
+    if (x_misses.count == 0) {
+        tell_waiters(x_answered_waiters);
+    }
 
     // The next cut should begin on time.
     const settings::BackupSettings& settings = x_context.broker.settings();
