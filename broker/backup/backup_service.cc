@@ -130,6 +130,11 @@ class BrokerBackups final : public BackupService {
         }
         return x_context.settings().expects_restore && services().metadata.topics().empty();
     }
+    bool is_from_before_restore(std::int64_t producer_id) const override {
+        const kafka::RestoreOrder* last = x_watch.last_whole();
+        return last != nullptr && last->state != kafka::restore_state::kFailed &&
+               producer_id >= 0 && producer_id < last->first_producer_id;
+    }
     bool has_conflict() const override { return has_level() && !x_watch.record().conflict.empty(); }
     bool has_cuts() const override {
         return has_level() && (!x_watch.is_known() || x_watch.record().has_cuts);

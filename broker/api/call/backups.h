@@ -35,6 +35,8 @@ class Backups {
 
     // Whether clients have to wait for a restore of the whole cluster.
     virtual bool is_closed() const = 0;
+    // Whether a cluster from whose backup this one was restored may have given the id out.
+    virtual bool is_from_before_restore(std::int64_t producer_id) const = 0;
     // Whether another cluster with the same id writes to the bucket.
     virtual bool has_conflict() const = 0;
     // Whether cuts may need objects that tiered storage has no more use for.

@@ -1,6 +1,7 @@
 #include <algorithm>
 
 #include "broker/api/call/access.h"
+#include "broker/api/call/backups.h"
 #include "broker/api/call/handlers.h"
 #include "broker/drivers/share_service.h"
 #include "broker/drivers/transaction_service.h"
@@ -96,7 +97,8 @@ void report_refusal(Services& services, const InternalTopic& topic,
     const auto refused = std::ranges::find_if(outcomes, [](const TopicOutcome& outcome) {
         return outcome.error != ErrorCode::none && outcome.error != ErrorCode::topic_already_exists;
     });
-    if (refused == outcomes.end()) {
+    if (refused == outcomes.end() ||
+        (services.backups != nullptr && services.backups->is_closed())) {
         return;
     }
     const Instant now = services.loop.now();

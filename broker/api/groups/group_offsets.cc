@@ -2,6 +2,7 @@
 #include <set>
 
 #include "broker/api/call/access.h"
+#include "broker/api/call/backups.h"
 #include "broker/api/call/distinct.h"
 #include "broker/api/call/handlers.h"
 #include "broker/drivers/group_service.h"
@@ -113,10 +114,15 @@ void commit_verified(Services& services, const kafka::TxnOffsetCommitRequest& re
         }
         call.respond(commit_answer<kafka::TxnOffsetCommitResponse>(topics, split.with(outcomes)));
     };
-    const ErrorCode error =
+    ErrorCode error =
         request.producer_id < 0 || request.producer_epoch < 0
             ? ErrorCode::invalid_producer_id_mapping
             : services.transactions.verifier().admit(write, call.version() >= kAbortableFrom);
+    // Java does not expect an unknown id here, and Streams would end. It replaces a fenced producer.
+    if (error == ErrorCode::invalid_producer_id_mapping && services.backups != nullptr &&
+        services.backups->is_from_before_restore(request.producer_id)) {
+        error = ErrorCode::invalid_producer_epoch;
+    }
     if (error != ErrorCode::none || split.asked.empty()) {
         respond(std::vector(split.asked.size(), error));
         return;

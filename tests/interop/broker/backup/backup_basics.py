@@ -6,8 +6,11 @@ Usage: backup_basics.py BIN [PART...]
 import copy
 import sys
 
+from harness.aged_clients import offsets_request
 from harness.backup_site import EPOCH_DISTANCE, backed_up, restore_target
 from harness.tiered_site import SMALL_SEGMENTS, Directory, run_parts
+
+INVALID_PRODUCER_EPOCH = 47
 
 
 def whole_cluster(rig):
@@ -41,6 +44,10 @@ def whole_cluster(rig):
                       target.settings("events", 1)), ({"events": topic_id}, SMALL_SEGMENTS))
     rig.checks.equal("and so is the group's offset", target.committed("readers"), {place: 7})
     rig.checks.check("the leader epoch is raised", target.leader_epoch(place) >= EPOCH_DISTANCE, target.leader_epoch(place))
+    answer = target.router.call(("group", "readers"), "TxnOffsetCommit", 5, expect=[INVALID_PRODUCER_EPOCH], **payer.identity,
+                                group_id="readers", topics=offsets_request({place: 8}))
+    rig.checks.equal("a former producer that commits offsets is fenced", answer["topics"][0]["partitions"][0]["error_code"],
+                     INVALID_PRODUCER_EPOCH)
     backups.confirm()
 
 
