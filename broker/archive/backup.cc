@@ -166,7 +166,7 @@ Job<> Backup::pin(Pin pin) const {
     co_return fail(Errc::not_found, pin.cut.describe() + " has just left the window");
 }
 
-Job<> Backup::unpin(Pin pin) const {
+Job<> Backup::unpin(const Pin& pin) const {
     return x_store->remove_keys({x_keys.pins() + pin.to_string()});
 }
 

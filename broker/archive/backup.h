@@ -44,7 +44,7 @@ class Backup {
     // Errors: also not_found, if the cut is condemned. The pin is then removed again.
     Job<> pin(Pin pin) const;
     Job<> write_pin(Pin pin) const;
-    Job<> unpin(Pin pin) const;
+    Job<> unpin(const Pin& pin) const;
     // Removes the pins that are wanted, and returns them.
     Job<std::vector<Pin>> unpin_all(std::function<bool(const Pin&)> is_wanted) const;
     // Condemns the cuts below a number.

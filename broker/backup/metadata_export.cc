@@ -1,5 +1,7 @@
 #include "broker/backup/metadata_export.h"
 
+#include <fmt/format.h>
+
 #include "broker/acl/nodes.h"
 #include "broker/cluster/token_nodes.h"
 #include "broker/metadata/zk_paths.h"
@@ -92,7 +94,7 @@ Job<> MetadataExport::read_node(std::string path, Nodes& nodes,
     if (node && node->stat.num_children > 0) {
         const auto names = CO_TRY(co_await x_context.znodes.children(path));
         for (const std::string& name : names) {
-            children.push_back(path + "/" + name);
+            children.push_back(fmt::format("{}/{}", path, name));
         }
     }
     if (node) {

@@ -81,7 +81,7 @@ Job<> Znodes::change(std::string path, Edit edit) {
     }
 }
 
-Job<> Znodes::create(std::string path, Bytes data) {
+Job<> Znodes::create(const std::string& path, Bytes data) {
     return change(path, [path, data = std::move(data)](const Node& node) {
         return node ? std::vector<zk::MultiOp>()
                     : std::vector{controller::put_op(path, data, std::nullopt)};

@@ -27,7 +27,7 @@ class Znodes {
     // Reads the node and writes the change, again if another write comes between.
     Job<> change(std::string path, Edit edit);
     // Does nothing if the node exists.
-    Job<> create(std::string path, Bytes data = {});
+    Job<> create(const std::string& path, Bytes data = {});
 
  private:
     zk::Client& x_client;
