@@ -40,6 +40,18 @@ bool has_skipped(SimDisk& disk, broker::log::PartitionLog& log, const Line& line
            });
 }
 
+// A former leader may have records of its own that were never committed.
+std::int64_t common_end(const broker::log::PartitionLog& log, const Line& line) {
+    const auto parts = [&](const auto& batch) {
+        return batch.first >= log.log_end_offset() ||
+               log.epochs().epoch_at(batch.first) !=
+                   link::view_of(batch.second).partition_leader_epoch().value();
+    };
+    const auto first =
+        std::find_if(line.batches.lower_bound(log.local_start_offset()), line.batches.end(), parts);
+    return std::min(log.log_end_offset(), first == line.batches.end() ? INT64_MAX : first->first);
+}
+
 void watch_replica(World& world, const std::string& machine, std::int32_t id,
                    broker::replica::Partition& replica, PartitionPast& past) {
     std::int64_t& followed = past.followed[id];
@@ -122,8 +134,10 @@ void CommitHistory::look(const std::string& machine, broker::server::Node& node)
 void CommitHistory::follow(const std::string& machine, broker::replica::Partition& leader,
                            PartitionPast& past) {
     broker::log::PartitionLog& log = leader.log();
-    const std::int64_t kept = log.log_end_offset();
-    if (leader.leadership().leader_epoch > past.epoch && kept < past.lines.back().end()) {
+    const std::int64_t kept = leader.leadership().leader_epoch > past.epoch
+                                  ? common_end(log, past.lines.back())
+                                  : INT64_MAX;
+    if (kept < past.lines.back().end()) {
         Line& next = past.lines.emplace_back(Line(past.lines.back()));
         next.since = x_world.now();
         next.batches.erase(next.batches.lower_bound(kept), next.batches.end());

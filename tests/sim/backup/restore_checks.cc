@@ -63,7 +63,15 @@ Status check_records(const LogImage& log, const WholeLog& whole, bool has_lost_r
         const auto found = log.batches.find(base);
         if (link::view_of(bytes).next_offset().value() > log.start && log.start < log.end &&
             (found == log.batches.end() || found->second != bytes)) {
-            return wrong(log.place, base, "a batch of the origin is missing or altered");
+            const auto epoch_of = [](const Bytes& batch) {
+                return link::view_of(batch).partition_leader_epoch().value();
+            };
+            return wrong(
+                log.place, base,
+                fmt::format("the origin's batch of epoch {} is {}", epoch_of(bytes),
+                            found == log.batches.end()
+                                ? std::string("missing")
+                                : fmt::format("another one of epoch {}", epoch_of(found->second))));
         }
     }
     for (auto at = whole.committed.lower_bound(log.start); at != whole.committed.end(); ++at) {

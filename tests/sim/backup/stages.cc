@@ -104,6 +104,11 @@ Status work_with_late_topic(Cluster& cluster) {
     TRY(create_late_topic(cluster));
     TRY(work_under_faults(cluster));
     TRY(cluster.write({link::kLate, 0}, {"last", std::string(kLateValue)}));
+    // The first cut that the deletion waits for then misses the partitions of one broker.
+    const std::int32_t broker = cluster.any_broker();
+    if (broker != cluster.admin.controller().value_or(broker)) {
+        cluster.world.pause(cluster.site.broker(broker), 2'200ms);
+    }
     return delete_late_topic(cluster);
 }
 
