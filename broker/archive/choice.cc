@@ -72,12 +72,14 @@ std::optional<CutName> choose_oldest_kept(CutNames cuts, const kafka::CutHeader&
             return range.first <= cut.number && cut.number < range.end;
         });
     };
-    // A clock that was set back must not make a later cut look old.
-    const auto inside = std::ranges::find_if(
-        cuts, [&](const CutName& cut) { return cut.time_ms > window_start_ms; });
+    // A clock that was set back must not make a later cut look old. A cut from a clock that was ahead
+    // says nothing about its age, and must not keep all later ones until its time has come.
+    const auto inside = std::ranges::find_if(cuts, [&](const CutName& cut) {
+        return cut.time_ms > window_start_ms && cut.time_ms <= cuts.back().time_ms;
+    });
     bool has_whole = false;
     for (const CutName& cut : std::ranges::subrange(cuts.begin(), inside) | std::views::reverse) {
-        has_whole |= cut.is_whole && !is_void(cut);
+        has_whole |= cut.is_whole && !is_void(cut) && cut.time_ms <= window_start_ms;
         if (has_whole && cut.is_full && !is_void(cut)) {
             return cut;
         }

@@ -1,6 +1,7 @@
 #include "broker/archive/image_rules.h"
 
 #include <algorithm>
+#include <cstdlib>
 #include <ranges>
 
 namespace millrace::broker::archive {
@@ -85,7 +86,7 @@ bool is_whole_log_due(const Image& image, const Position& position, const Rewrit
     std::uint64_t weight = 0;
     for (const Piece& piece : image.pieces) {
         const bool is_frozen = piece.is_shared && piece.end_offset <= image.frozen_end;
-        if (is_frozen && clock.now_ms - piece.written_ms > clock.retention_ms) {
+        if (is_frozen && std::abs(clock.now_ms - piece.written_ms) > clock.retention_ms) {
             return true;
         }
         weight += piece.size + (is_frozen ? kFrozenPieceWeight : 0);
@@ -123,9 +124,9 @@ std::optional<kafka::CutRewrite> due_merge(const Image& image, const RewriteCloc
         return std::nullopt;
     }
     const auto behind = std::find_if_not(shared, end, is_shared);
-    const bool leaves_packs =
-        behind != end || bytes_between(shared, behind) >= kLargePieceBytes ||
-        clock.now_ms - shared->written_ms > std::min(kSharedMillisMax, clock.retention_ms);
+    const bool leaves_packs = behind != end || bytes_between(shared, behind) >= kLargePieceBytes ||
+                              std::abs(clock.now_ms - shared->written_ms) >
+                                  std::min(kSharedMillisMax, clock.retention_ms);
     if (!leaves_packs && behind - shared < kSharedPiecesMax) {
         return std::nullopt;
     }

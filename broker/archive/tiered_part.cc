@@ -103,10 +103,15 @@ std::optional<bucket::Manifest> TieredPart::adopt(const Image& image,
                               .topic = x_manifest.topic,
                               .current = x_manifest.current,
                               .origins = x_manifest.origins};
-    const bucket::PageEntry* page = bucket::page_at(manifest.current, end - 1);
-    bucket::cut_back(
-        manifest.current, end,
-        page == nullptr ? bucket::SegmentSpan() : segments(page->base_offset, page->end_offset));
+    const auto segments_of = [this](const bucket::PageEntry* page) {
+        return page == nullptr ? bucket::SegmentSpan()
+                               : segments(page->base_offset, page->end_offset);
+    };
+    // The start of a log reaches its own disk only later, so deleted records could come back.
+    bucket::trim_front(manifest.current, image.start_offset,
+                       segments_of(bucket::page_inside(manifest.current, image.start_offset)));
+    bucket::cut_back(manifest.current, end,
+                     segments_of(bucket::page_at(manifest.current, end - 1)));
     manifest.origins.push_back({epoch_floor, x_backup.cluster_id()});
     return manifest;
 }

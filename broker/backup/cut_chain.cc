@@ -154,7 +154,8 @@ bool CutChain::needs_full_cut(std::int64_t time_ms) const {
         return true;
     }
     const CutName& full = x_last->parents.empty() ? x_last->name : x_last->parents.front();
-    return time_ms - full.time_ms >= x_context.broker.settings().retention_ms / kFullCutsPerWindow;
+    return std::abs(time_ms - full.time_ms) >=
+           x_context.broker.settings().retention_ms / kFullCutsPerWindow;
 }
 
 Job<> CutChain::append(Cut cut, bool is_whole, std::int64_t time_ms, std::int64_t kept_from) {

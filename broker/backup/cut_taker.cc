@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cstdlib>
 
 #include "broker/backup/instant.h"
 #include "lib/base/limited_log.h"
@@ -157,7 +158,7 @@ bool CutTaker::needs_writing(const archive::Cut& cut, bool is_whole, std::int64_
     const Shared<archive::Cut>& last = x_chain.last();
     return x_chain.is_in_doubt() || last->name.is_whole != is_whole || last->topics != cut.topics ||
            last->metadata() != cut.metadata() || last->header.levels != cut.header.levels ||
-           time_ms - last->name.time_ms >= idle_millis_max(x_context.broker.settings());
+           std::abs(time_ms - last->name.time_ms) >= idle_millis_max(x_context.broker.settings());
 }
 
 // The state is kept whatever fails, so that no upload is repeated.

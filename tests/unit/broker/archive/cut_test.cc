@@ -103,6 +103,21 @@ TEST_CASE("A whole cut at the start of the window is kept, with the full one tha
     CHECK(oldest("WwWwWw", 500, {.void_ranges = {{0, 6}}}) == -1);
 }
 
+TEST_CASE("A wrong clock neither shortens the window nor makes it endless") {
+    auto cuts = cuts_of("WWWWWW");
+    const auto oldest = [&](std::int64_t start) {
+        return choose_oldest_kept(cuts, {}, start).value_or(CutName()).number;
+    };
+    cuts[1].time_ms = 9000;
+    CHECK(oldest(250) == 1);
+    CHECK(oldest(450) == 4);
+    cuts = cuts_of("WWWWWW");
+    cuts[4].time_ms = 5;
+    CHECK(oldest(250) == 2);
+    cuts[5].time_ms = 6;  // it is still behind
+    CHECK(oldest(-244) == -1);
+}
+
 TEST_CASE("A cut that the coordinators have not seen claimed is foreign") {
     auto cuts = cuts_of(std::string(200, 'W'));
     kafka::BackupHead head;
