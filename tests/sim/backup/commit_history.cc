@@ -134,9 +134,10 @@ void CommitHistory::look(const std::string& machine, broker::server::Node& node)
 void CommitHistory::follow(const std::string& machine, broker::replica::Partition& leader,
                            PartitionPast& past) {
     broker::log::PartitionLog& log = leader.log();
-    const std::int64_t kept = leader.leadership().leader_epoch > past.epoch
-                                  ? common_end(log, past.lines.back())
-                                  : INT64_MAX;
+    const std::int64_t kept =
+        leader.leadership().leader_epoch > past.epoch && std::exchange(past.expects_loss, false)
+            ? common_end(log, past.lines.back())
+            : INT64_MAX;
     if (kept < past.lines.back().end()) {
         Line& next = past.lines.emplace_back(Line(past.lines.back()));
         next.since = x_world.now();
@@ -158,6 +159,12 @@ void CommitHistory::follow(const std::string& machine, broker::replica::Partitio
         const kafka::BatchView batch = link::view_of(bytes);
         past.learned = batch.next_offset().value();
         line.batches[batch.base_offset().value()] = std::move(bytes);
+    }
+}
+
+void CommitHistory::expect_losses() {
+    for (auto& [place, past] : x_partitions) {
+        past.expects_loss = true;
     }
 }
 

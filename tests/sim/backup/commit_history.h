@@ -38,6 +38,7 @@ struct PartitionPast {
     std::vector<Line> lines{1};  // an election that loses committed records begins another one
     std::int32_t epoch = -1;     // the highest that a leader has had
     std::int64_t learned = 0;    // the last line has the batches below this offset
+    bool expects_loss = false;
     // By broker: each change of its log start offset, which is -1 while it does not lead.
     std::map<std::int32_t, std::map<Instant, std::int64_t>> starts;
 
@@ -57,6 +58,8 @@ class CommitHistory {
 
     // After every turn of a broker.
     void look(const std::string& machine, broker::server::Node& node);
+    // The next leader of each partition may lack committed records.
+    void expect_losses();
     // The cluster has got these batches from a backup, perhaps without storing them.
     void inherit(const Place& place, const std::map<std::int64_t, Bytes>& batches);
 

@@ -274,6 +274,7 @@ Status elect_uncleanly(Restores& restores, Cluster& origin) {
     for (std::int32_t id = 1; id <= origin.site.broker_count(); ++id) {
         origin.world.crash(origin.site.broker(id), CrashKind::power);
     }
+    origin.history.expect_losses();
     origin.world.start(origin.site.broker(behind));
     for (const auto& [place, epoch] : places) {
         origin.site.replica_checks().expect_rewind(place.topic);
