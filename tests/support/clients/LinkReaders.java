@@ -15,6 +15,19 @@ import org.apache.kafka.common.serialization.StringDeserializer;
 public class LinkReaders {
     private static volatile boolean isOver = false;
 
+    /** When a broker has another cluster id, Java 4.4 closes all connections, and then fails on a response that it has read from one. */
+    private static ConsumerRecords<String, String> poll(KafkaConsumer<String, String> consumer) {
+        try {
+            return consumer.poll(Duration.ofMillis(300));
+        } catch (IllegalStateException error) {
+            if (!error.getMessage().startsWith("There are no in-flight requests")) {
+                throw error;
+            }
+            error.printStackTrace();
+            return ConsumerRecords.empty();
+        }
+    }
+
     private static void read(String brokers, List<String> topics, String name, String protocol) {
         boolean hasGroup = !protocol.equals("none");
         Properties settings = new Properties();
@@ -33,7 +46,7 @@ public class LinkReaders {
                 consumer.assign(topics.stream().map(topic -> new TopicPartition(topic, 0)).toList());
             }
             while (!isOver) {
-                ConsumerRecords<String, String> records = consumer.poll(Duration.ofMillis(300));
+                ConsumerRecords<String, String> records = poll(consumer);
                 for (ConsumerRecord<String, String> each : records) {
                     System.out.println(name + " " + each.topic() + " " + each.partition() + " " + each.offset() + " " + each.value());
                 }
