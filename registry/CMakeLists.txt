@@ -1,0 +1,8 @@
+set(MILLRACE_OPTIMISATION millrace_lightly_optimised)
+
+# Lowest layer first.
+add_subdirectory(schema)
+
+# The formats.
+
+# The server.
