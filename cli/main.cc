@@ -37,6 +37,7 @@ constexpr std::array kCommands{
     Row{"status", "", "Show the status of the cluster that `up` started.", local_status},
     Row{"down", "", "Stop the cluster that `up` started.", local_down},
     Row{"console", "", "Serve a web console for a cluster.", web_console},
+    Row{"registry", "", "Serve a schema registry for a cluster.", schema_registry},
     Row{"rebalance", "", "Balance partitions across brokers, or drain brokers.", rebalance_cluster},
     Row{"link", "", "Copy topics from another cluster, with their offsets.", cluster_link},
     Row{"backup", "", "Show and check a backup, and restore a cluster or a topic.", backup_command},

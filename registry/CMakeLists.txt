@@ -6,3 +6,6 @@ add_subdirectory(schema)
 # The formats.
 
 # The server.
+add_subdirectory(state)
+add_subdirectory(api)
+add_subdirectory(server)

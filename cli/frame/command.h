@@ -68,6 +68,7 @@ Result<int> zookeeper_security_migration(const Invocation& invocation);
 Result<int> run_class(const Invocation& invocation);
 Result<int> dev(const Invocation& invocation);
 Result<int> web_console(const Invocation& invocation);
+Result<int> schema_registry(const Invocation& invocation);
 int local_up(const Invocation& invocation);
 Result<int> local_status(const Invocation& invocation);
 Result<int> local_down(const Invocation& invocation);

@@ -17,6 +17,7 @@
 #include "cli/kube/demo.h"
 #include "cli/kube/local_api.h"
 #include "cli/kube/local_mode.h"
+#include "cli/registry/local_registry.h"
 #include "lib/base/text.h"
 #include "lib/runtime/process.h"
 #include "lib/runtime/program.h"
@@ -45,6 +46,7 @@ constexpr std::array kUpOptions{
     Option{"timeout", "seconds", "How long to wait for all resources to be ready; default 180."},
     kConsolePortOption,
     kAllowChangesOption,
+    kRegistryPortOption,
 };
 constexpr Usage kUpUsage{
     .program = "millrace up",
@@ -65,6 +67,7 @@ struct Plan {
     std::string demo_file;              // empty: no demo
     std::vector<std::string> expected;  // titles of resources
     LocalConsole::Plan console;
+    std::uint16_t registry_port = 0;
 };
 
 // The operator reads the files, so that both programs find the same resources in them.
@@ -92,6 +95,7 @@ Result<Plan> plan_for(const Invocation& invocation, const Options& options) {
     plan.ready_time = std::chrono::seconds(
         TRY(options.number("timeout", 1, kReadySecondsMax)).value_or(kReadySeconds));
     plan.console = TRY(LocalConsole::Plan::of(options));
+    plan.registry_port = TRY(LocalRegistry::port_of(options));
     plan.files = options.operands();
     if (plan.files.empty()) {
         plan.files.push_back(example_file(invocation.bin_directory, kQuickstart));
@@ -294,13 +298,23 @@ class LocalCluster {
              api_server_url(x_plan.directory), x_kafka.namespace_name, x_kafka.name});
     }
 
-    void print_addresses(const std::string& console) const {
+    std::string start_registry() {
+        if (x_kafka.address.empty() || !x_kafka.demands.empty()) {
+            return x_kafka.address.empty()
+                       ? "not started, because there is no KafkaCluster"
+                       : "not started; give `millrace registry` the listener's settings with --command-config";
+        }
+        return x_registry.start(x_runner, x_plan.registry_port, x_kafka.address);
+    }
+
+    void print_addresses(const std::string& console, const std::string& registry) const {
         const std::string bin = shown_path(x_invocation.bin_directory);
         const std::string first = x_kafka.address.substr(0, x_kafka.address.find(','));
         const std::string url = api_server_url(x_plan.directory);
-        fmt::print("\n  Kafka       {}\n  ZooKeeper   {}\n  Kubernetes  {}\n  Console     {}\n\n",
+        fmt::print("\n  Kafka       {}\n  ZooKeeper   {}\n  Kubernetes  {}\n  Registry    {}\n"
+                   "  Console     {}\n\n",
                    x_kafka.address + x_kafka.remark(),
-                   x_coordinator.address + x_coordinator.remark(), url, console);
+                   x_coordinator.address + x_coordinator.remark(), url, registry, console);
         for (const std::uint16_t port : kTutorialPorts) {
             if (std::ranges::find(x_forwarded, port) != x_forwarded.end()) {
                 fmt::print("  localhost:{} leads there too{}\n", port, remark_on(port));
@@ -403,6 +417,7 @@ class LocalCluster {
     ResourceState x_coordinator;
     ResourceState x_kafka;
     LocalConsole x_console;
+    LocalRegistry x_registry;
     std::string x_last_reason = "nothing is declared";
 };
 

@@ -1,1 +1,1 @@
-millrace_module(LINK lib_base lib_runtime lib_sasl cli_frame cli_zk_connection cli_console cli_kube)
+millrace_module(LINK lib_base lib_runtime lib_sasl cli_frame cli_zk_connection cli_console cli_registry cli_kube)

@@ -18,6 +18,7 @@
 #include "cli/frame/port_user.h"
 #include "cli/frame/server_process.h"
 #include "cli/kube/local_mode.h"
+#include "cli/registry/local_registry.h"
 #include "lib/base/ip_address.h"
 #include "lib/base/text.h"
 #include "lib/runtime/address.h"
@@ -54,6 +55,7 @@ constexpr std::array kDevOptions{
     Option{"fresh", "", "Remove the data of earlier runs first."},
     kConsolePortOption,
     kAllowChangesOption,
+    kRegistryPortOption,
 };
 constexpr Usage kDevUsage{
     .program = "millrace dev",
@@ -75,6 +77,7 @@ struct Plan {
     runtime::Endpoint coordinator;
     std::vector<std::string> overrides;
     LocalConsole::Plan console;
+    std::uint16_t registry_port = 0;
 
     std::string broker_data() const { return directory + "/kafka-data"; }
     std::string coordinator_data() const { return directory + "/zookeeper-data"; }
@@ -107,6 +110,7 @@ Result<Plan> plan_for(const Options& options) {
     plan.broker = {.host = plan.host, .port = TRY(port("port", kBrokerPort))};
     plan.coordinator = {.host = plan.host, .port = TRY(port("zookeeper-port", kCoordinatorPort))};
     plan.console = TRY(LocalConsole::Plan::of(options));
+    plan.registry_port = TRY(LocalRegistry::port_of(options));
     plan.overrides = options.all("override");
     for (const std::string& pair : plan.overrides) {
         const auto [key, value] = split_pair(pair);
@@ -327,15 +331,17 @@ class DevServers {
         const std::string coordinator = seen_from_here(x_plan.coordinator).to_string();
         const std::string console = x_console.start(
             x_runner, x_plan.console, {.bootstrap = broker, .zookeeper = coordinator});
+        const std::string registry = x_registry.start(x_runner, x_plan.registry_port, broker);
         const std::string bin = shown_path(x_invocation.bin_directory);
         print_flushed(
             "Ready after {} ms. Data, settings and logs are in {}\n\n"
-            "  Kafka      {}\n  ZooKeeper  {}\n  Console    {}\n\nTry in another terminal:\n"
+            "  Kafka      {}\n  ZooKeeper  {}\n  Registry   {}\n  Console    {}\n\n"
+            "Try in another terminal:\n"
             "  {}/kafka-console-producer.sh --bootstrap-server {} --topic test\n"
             "  {}/kafka-console-consumer.sh --bootstrap-server {} --topic test "
             "--from-beginning\n\n"
             "Ctrl-C ends both servers.\n",
-            to_millis(taken), x_plan.directory, broker, coordinator, console, bin, broker, bin,
+            to_millis(taken), x_plan.directory, broker, coordinator, registry, console, bin, broker, bin,
             broker);
     }
 
@@ -357,6 +363,7 @@ class DevServers {
     Server x_coordinator;
     Server x_broker;
     LocalConsole x_console;
+    LocalRegistry x_registry;
 };
 
 // Only what these servers wrote: the directory may be any folder of the user.

@@ -167,6 +167,11 @@ void HttpRequestParser::read_target(std::string_view target) {
         return;
     }
     x_request.path = *path;
+    // Decoding loses the difference between / and %2F. No peer can send a header of this name.
+    if (const std::string_view raw = target.substr(0, question);
+        std::ranges::count(raw, '/') != std::ranges::count(*path, '/')) {
+        x_request.headers[":path"] = raw;
+    }
     const std::string_view query = target.substr(std::min(question + 1, target.size()));
     for (const std::string_view part : words_of(query, "&")) {
         const std::size_t equals = std::min(part.find('='), part.size());

@@ -1,0 +1,61 @@
+#include "cli/registry/local_registry.h"
+
+#include <fmt/format.h>
+
+#include "cli/frame/port_user.h"
+#include "cli/kafka/connection/kafka_connection.h"
+#include "registry/avro/avro.h"
+#include "registry/json_schema/json_schema.h"
+#include "registry/protobuf/protobuf.h"
+#include "registry/server/server.h"
+
+namespace millrace::cli {
+
+std::unique_ptr<registry::Server> make_registry(EventRunner& runner, runtime::Network& callers,
+                                                registry::Options options) {
+    if (options.kafka.connection.client_id == kafka::ClientOptions().client_id) {
+        options.kafka.connection.client_id = "millrace-registry";
+    }
+    return registry::make_server(runner.loop(), callers, runner.network(), std::move(options),
+                                 {.avro = registry::parse_avro,
+                                  .json = registry::parse_json_schema,
+                                  .protobuf = registry::parse_protobuf,
+                                  .serialize_protobuf = registry::serialized_protobuf});
+}
+
+Result<runtime::Endpoint> listen_for_callers(registry::Server& server, const runtime::Endpoint& at,
+                                             std::string_view port_option) {
+    auto local = server.listen(at);
+    if (!local && local.error().code == Errc::address_in_use) {
+        const std::string user = port_user(at.port);
+        local.error().message =
+            fmt::format("port {} is in use by {}; choose another port with {}", at.port,
+                        user.empty() ? "another program" : user, port_option);
+    }
+    return local;
+}
+
+Result<std::uint16_t> LocalRegistry::port_of(const Options& options) {
+    return static_cast<std::uint16_t>(
+        TRY(options.number(kRegistryPortOption.name, 0, UINT16_MAX)).value_or(kRegistryPort));
+}
+
+LocalRegistry::LocalRegistry() = default;
+LocalRegistry::~LocalRegistry() = default;
+
+std::string LocalRegistry::start(EventRunner& runner, std::uint16_t port,
+                                 const std::string& bootstrap) {
+    const auto local = listen(runner, port, bootstrap);
+    return local ? "http://" + local->to_string() : "not started: " + local.error().message;
+}
+
+Result<runtime::Endpoint> LocalRegistry::listen(EventRunner& runner, std::uint16_t port,
+                                                const std::string& bootstrap) {
+    const runtime::Endpoint at{std::string(kRegistryHost), port};
+    x_server = make_registry(
+        runner, runner.network(),
+        {.bootstrap = TRY(parse_bootstrap(bootstrap)), .advertised = at, .starts_on_demand = true});
+    return listen_for_callers(*x_server, at, "--registry-port");
+}
+
+}  // namespace millrace::cli

@@ -1,0 +1,48 @@
+// The schema registry of a cluster that this process has started. It listens on loopback.
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "cli/frame/event_runner.h"
+#include "cli/frame/options.h"
+
+namespace millrace::registry {
+class Server;
+struct Options;
+}  // namespace millrace::registry
+
+namespace millrace::cli {
+
+inline constexpr Option kRegistryPortOption{
+    "registry-port", "number",
+    "The port of the schema registry; default 8081. If it is in use, there is no registry."};
+inline constexpr std::uint16_t kRegistryPort = 8081;
+inline constexpr std::string_view kRegistryHost = "127.0.0.1";
+
+// A registry with all formats. `callers` is the network on which it listens.
+std::unique_ptr<registry::Server> make_registry(EventRunner& runner, runtime::Network& callers,
+                                                registry::Options options);
+// Errors: those of Server::listen, with the program that has the port and the option to change.
+Result<runtime::Endpoint> listen_for_callers(registry::Server& server, const runtime::Endpoint& at,
+                                             std::string_view port_option);
+
+class LocalRegistry {
+ public:
+    // Reads kRegistryPortOption. Errors: invalid_argument.
+    static Result<std::uint16_t> port_of(const Options& options);
+
+    LocalRegistry();
+    ~LocalRegistry();
+
+    // Serves while the runner turns. Returns its URL, or why there is none.
+    std::string start(EventRunner& runner, std::uint16_t port, const std::string& bootstrap);
+
+ private:
+    Result<runtime::Endpoint> listen(EventRunner& runner, std::uint16_t port,
+                                     const std::string& bootstrap);
+
+    std::unique_ptr<registry::Server> x_server;
+};
+
+}  // namespace millrace::cli

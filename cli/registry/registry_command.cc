@@ -1,0 +1,187 @@
+// millrace registry: serves one replica of the schema registry until it is interrupted.
+#include <fmt/format.h>
+
+#include <array>
+
+#include "cli/frame/command.h"
+#include "cli/frame/input_file.h"
+#include "cli/kafka/connection/kafka_connection.h"
+#include "cli/registry/local_registry.h"
+#include "lib/base/ip_address.h"
+#include "lib/base/log_levels.h"
+#include "lib/base/text.h"
+#include "lib/kafka/topic_name.h"
+#include "lib/runtime/host_name.h"
+#include "lib/runtime/posix/posix_file_system.h"
+#include "lib/sasl/scram.h"
+#include "lib/tls/network.h"
+#include "registry/server/server.h"
+
+namespace millrace::cli {
+namespace {
+
+constexpr Duration kRenewalPause = 30s;
+constexpr Duration kLeavingTime = 5s;
+
+constexpr std::array kRegistryOptions{
+    Option{"bootstrap-server", "host:port,...", "The brokers to connect to. Required."},
+    Option{"command-config", "file", "The properties of the registry's client, such as its login."},
+    Option{"topic", "name", "The topic that holds the schemas; default _schemas."},
+    Option{"confluent-group", "name",
+           "The group of Confluent's registry; default schema-registry. Nothing is written while it has members."},
+    Option{"port", "number", "The port to listen on; default 8081."},
+    Option{"listen", "address",
+           "The address to listen on; default 127.0.0.1. Any but a loopback address needs --login-mechanism or --no-login."},
+    Option{"advertised-address", "host[:port]",
+           "Where the other replicas reach this one; default the address of --listen, or the name of this machine."},
+    Option{"login-mechanism", "name",
+           "Ask for the name and password of a Kafka user, and check them with PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512."},
+    Option{"no-login", "", "Let everyone who can reach the registry read and change all schemas."},
+    Option{"tls-certificate", "file", "Serve HTTPS with this PEM certificate and its chain."},
+    Option{"tls-key", "file", "The PEM key of that certificate."},
+    Option{"tls-ca", "file",
+           "The PEM authorities of the other replicas' certificates; default those of the system."},
+    Option{"no-tls", "", "Take passwords over plain HTTP beyond loopback."},
+};
+constexpr Usage kRegistryUsage{
+    .program = "millrace registry",
+    .summary =
+        "Serves a schema registry with Confluent's REST API for Avro, Protobuf and JSON Schema.\nIt keeps its state in a topic, and any number of replicas can run at once.",
+    .options = kRegistryOptions,
+    .operands = "",
+    .examples =
+        "  millrace registry --bootstrap-server localhost:9092\n"
+        "  millrace registry --bootstrap-server kafka:9093 --command-config registry.properties --listen 0.0.0.0 \\\n"
+        "    --login-mechanism SCRAM-SHA-512 --tls-certificate tls.crt --tls-key tls.key --tls-ca ca.crt\n",
+};
+
+struct RegistryPlan {
+    runtime::Endpoint listen;
+    registry::Options options;
+};
+
+Status check_combination(const Options& options) {
+    const auto misuse = [](std::string text) { return fail(Errc::invalid_argument, std::move(text)); };
+    if (!options.has("bootstrap-server")) {
+        return misuse("--bootstrap-server is required");
+    }
+    const bool has_tls = options.has("tls-certificate");
+    if (has_tls != options.has("tls-key") || (options.has("tls-ca") && !has_tls)) {
+        return misuse("TLS needs both --tls-certificate and --tls-key");
+    }
+    if (has_tls && options.has("no-tls")) {
+        return misuse("--no-tls and --tls-certificate exclude each other");
+    }
+    const auto mechanism = options.text("login-mechanism");
+    if (mechanism && options.has("no-login")) {
+        return misuse("--no-login and --login-mechanism exclude each other");
+    }
+    if (mechanism && *mechanism != "PLAIN" && sasl::find_scram(*mechanism) == nullptr) {
+        return misuse("--login-mechanism must be PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512");
+    }
+    if (is_loopback_host(options.text_or("listen", kRegistryHost)) || options.has("no-login")) {
+        return {};
+    }
+    if (!mechanism) {
+        return misuse(
+            "other machines can reach this address; give --login-mechanism, or let them all in with --no-login");
+    }
+    if (!has_tls && !options.has("no-tls")) {
+        return misuse(
+            "passwords would cross the network unencrypted; give --tls-certificate and --tls-key, or accept that with --no-tls");
+    }
+    return {};
+}
+
+Result<runtime::Endpoint> advertised_address(const Options& options, const std::string& listen) {
+    const auto given = options.text("advertised-address");
+    if (!given) {
+        return runtime::Endpoint{is_wildcard_host(listen) ? runtime::canonical_host_name() : listen};
+    }
+    const bool has_port = given->contains(':') && !given->ends_with(']');
+    auto address = runtime::Endpoint::parse(has_port ? *given : *given + ":0");
+    if (!address || given->contains('/') || is_wildcard_host(address->host)) {
+        return fail(Errc::invalid_argument,
+                    "--advertised-address must have the form host or host:port");
+    }
+    return address;
+}
+
+Result<RegistryPlan> registry_plan(const Options& options) {
+    TRY(check_combination(options));
+    const std::string listen = options.text_or("listen", kRegistryHost);
+    RegistryPlan plan;
+    plan.listen = {std::string(listen == "localhost" ? kRegistryHost : trim_text(listen, "[]")),
+                   static_cast<std::uint16_t>(
+                       TRY(options.number("port", 0, UINT16_MAX)).value_or(kRegistryPort))};
+    registry::Options& to = plan.options;
+    to.bootstrap = TRY(parse_bootstrap(*options.text("bootstrap-server")));
+    const Config properties =
+        TRY(client_properties(ClientKind::admin, {.file = options.text_or("command-config", "")}));
+    to.kafka = TRY(cluster_options(properties));
+    to.topic = options.text_or("topic", to.topic);
+    TRY(with_context("--topic", kafka::check_topic_name(to.topic)));
+    to.confluent_group = options.text_or("confluent-group", to.confluent_group);
+    to.login_mechanism = options.text_or("login-mechanism", "");
+    to.has_tls = options.has("tls-certificate");
+    to.advertised = TRY(advertised_address(options, plan.listen.host));
+    if (const auto file = options.text("tls-ca")) {
+        TRY(read_text_file(*file));
+        to.replica_ca_file = *file;
+    }
+    return plan;
+}
+
+Result<std::shared_ptr<const tls::Context>> registry_certificate(const Options& options) {
+    std::string pem;
+    for (const std::string_view option : {"tls-key", "tls-certificate"}) {
+        pem += TRY(read_text_file(*options.text(option))) + "\n";
+    }
+    return tls::Context::load(*runtime::make_posix_file_system(), {.key_store = {.text = pem}});
+}
+
+Status serve_registry(const Options& options, RegistryPlan plan) {
+    EventRunner runner;
+    runner.take_signals();
+    set_log_thresholds({.by_component = {{std::string(registry::kLogComponent), LogLevel::info}},
+                        .others = LogLevel::error});
+    std::shared_ptr<tls::ReloadingContext> context;
+    std::unique_ptr<runtime::Network> secure;
+    if (plan.options.has_tls) {
+        context =
+            std::make_shared<tls::ReloadingContext>("registry", TRY(registry_certificate(options)));
+        secure = tls::make_network(runner.loop(), runner.network(), context);
+    }
+    const auto server =
+        make_registry(runner, secure ? *secure : runner.network(), std::move(plan.options));
+    const auto local = TRY(listen_for_callers(*server, plan.listen, "--port"));
+    print_flushed("Registry: {}://{}\n", secure ? "https" : "http", local.to_string());
+    while (!runner.run_until([&runner] { return runner.interrupted() != 0; },
+                             secure ? kRenewalPause : EventRunner::kForever)) {
+        if (const auto renewed = secure ? registry_certificate(options) : nullptr;
+            renewed && *renewed && (*renewed)->settings() != context->current()->settings()) {
+            context->replace(*renewed);
+        }
+    }
+    bool has_stopped = false;
+    server->stop([&has_stopped] { has_stopped = true; });
+    runner.run_until([&has_stopped] { return has_stopped; }, kLeavingTime);
+    return {};
+}
+
+}  // namespace
+
+Result<int> schema_registry(const Invocation& invocation) {
+    const auto options = read_options(kRegistryUsage, invocation);
+    if (!options) {
+        return options.error();
+    }
+    auto plan = registry_plan(*options);
+    if (!plan) {
+        return usage_error(invocation, plan.error().message);
+    }
+    TRY(serve_registry(*options, std::move(*plan)));
+    return exit_ok;
+}
+
+}  // namespace millrace::cli

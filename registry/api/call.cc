@@ -1,0 +1,205 @@
+#include "registry/api/call.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <span>
+
+#include "lib/base/text.h"
+#include "lib/base/unicode.h"
+#include "registry/state/subject.h"
+
+namespace millrace::registry {
+namespace {
+
+// In a pattern, S is a subject, V a version, I an id and G a GUID.
+struct RouteRow {
+    std::string_view method;
+    std::string_view pattern;
+    Route route;
+};
+constexpr auto kRoutes = std::to_array<RouteRow>({
+    {"GET", "schemas/ids/I", Route::schema},
+    {"GET", "subjects/S/versions/V", Route::version},
+    {"POST", "subjects/S/versions", Route::add_version},
+    {"POST", "subjects/S", Route::look_up},
+    {"GET", "", Route::root},
+    {"GET", "contexts", Route::contexts},
+    {"GET", "schemas", Route::schemas},
+    {"GET", "schemas/types", Route::types},
+    {"GET", "schemas/ids/I/schema", Route::schema_text},
+    {"GET", "schemas/ids/I/subjects", Route::subjects_of_id},
+    {"GET", "schemas/ids/I/versions", Route::versions_of_id},
+    {"GET", "schemas/guids/G", Route::guid},
+    {"GET", "schemas/guids/G/ids", Route::ids_of_guid},
+    {"GET", "subjects", Route::subjects},
+    {"GET", "subjects/S/versions", Route::versions},
+    {"GET", "subjects/S/versions/V/schema", Route::version_text},
+    {"GET", "subjects/S/versions/V/referencedby", Route::referenced_by},
+    {"DELETE", "subjects/S", Route::delete_subject},
+    {"DELETE", "subjects/S/versions/V", Route::delete_version},
+    {"POST", "compatibility/subjects/S/versions", Route::test_compatibility},
+    {"POST", "compatibility/subjects/S/versions/V", Route::test_compatibility},
+    {"GET", "config", Route::config},
+    {"GET", "config/S", Route::config},
+    {"PUT", "config", Route::set_config},
+    {"PUT", "config/S", Route::set_config},
+    {"DELETE", "config", Route::delete_config},
+    {"DELETE", "config/S", Route::delete_config},
+    {"GET", "mode", Route::mode},
+    {"GET", "mode/S", Route::mode},
+    {"PUT", "mode", Route::set_mode},
+    {"PUT", "mode/S", Route::set_mode},
+    {"DELETE", "mode", Route::delete_mode},
+    {"DELETE", "mode/S", Route::delete_mode},
+});
+
+using Segments = std::span<const std::string>;
+
+bool fits(std::string_view pattern, Segments segments) {
+    for (const std::string& segment : segments) {
+        const std::string_view word = pattern.substr(0, pattern.find('/'));
+        if (word.size() != 1 && word != segment) {
+            return false;
+        }
+        pattern.remove_prefix(std::min(word.size() + 1, pattern.size()));
+    }
+    return pattern.empty();
+}
+
+OrRefusal<const RouteRow*> find_route(const runtime::HttpRequest& request, Segments segments) {
+    bool is_known = false;
+    for (const RouteRow& row : kRoutes) {
+        if (fits(row.pattern, segments)) {
+            if (row.method == request.method) {
+                return &row;
+            }
+            is_known = true;
+        }
+    }
+    return refuse(is_known ? Code::wrong_method : Code::no_route,
+                  fmt::format("This registry has no route {} {}", request.method, request.path));
+}
+
+OrRefusal<std::string> checked_subject(std::string_view context, std::string_view given) {
+    std::string subject = qualified(context, given);
+    const auto is_control = [](unsigned char c) { return c < ' ' || c == 0x7f; };
+    if (subject.size() > kSubjectBytesMax || !unicode::is_utf8(subject) ||
+        std::ranges::any_of(subject, is_control)) {
+        return refuse(Code::bad_subject,
+                      fmt::format("The subject '{}' is not valid: it must be at most {} bytes of "
+                                  "UTF-8 without control characters",
+                                  unicode::excerpt(subject), kSubjectBytesMax));
+    }
+    return subject;
+}
+
+Verdict take_segment(Call& call, std::string_view word, const std::string& segment) {
+    if (word == "S") {
+        call.subject = OR_REFUSE(checked_subject(call.context, segment));
+    } else if (word == "V") {
+        call.version =
+            segment == "latest" ? kLatestVersion : parse_integer<std::int32_t>(segment).value_or(0);
+        if (call.version <= 0 && call.version != kLatestVersion) {
+            return refuse(Code::bad_version,
+                          fmt::format("The version '{}' is neither a number from 1 to 2147483647 "
+                                      "nor \"latest\"",
+                                      segment));
+        }
+    } else if (word == "I") {
+        call.id = parse_integer<std::int32_t>(segment);
+        if (!call.id) {
+            return refuse(Code::no_route, fmt::format("The id '{}' is not a number", segment));
+        }
+        call.subject = OR_REFUSE(checked_subject(call.context, call.parameter("subject")));
+    } else if (word == "G") {
+        const auto guid = parse_guid(segment);
+        if (!guid) {
+            return refuse(Code::no_schema, fmt::format("Schema {} not found", segment));
+        }
+        call.guid = *guid;
+    }
+    return {};
+}
+
+Verdict take_body(Call& call, std::string_view body) {
+    const bool has_schema = call.route == Route::look_up || call.route == Route::add_version ||
+                            call.route == Route::test_compatibility;
+    if (!has_schema && call.route != Route::set_config && call.route != Route::set_mode) {
+        return {};
+    }
+    auto object = read_object(body);
+    if (!object) {
+        return refuse(Code::bad_request, "The body is not valid: " + object.error().message);
+    }
+    if (!has_schema) {
+        call.settings = std::move(*object);
+        return {};
+    }
+    auto content = Content::read(*object);
+    if (!content) {
+        return refuse(Code::bad_schema, "Invalid schema: " + content.error().message);
+    }
+    call.content = std::move(*content);
+    if (call.route == Route::add_version) {
+        if (name_in_context(call.subject).empty()) {
+            return refuse(Code::bad_subject, "The subject names only a context");
+        }
+        // Clients send -1 or 0 for none.
+        const auto id = number_in(*object, "id");
+        call.id = id > 0 ? id : std::nullopt;
+        call.version = std::max(number_in(*object, "version").value_or(0), 0);
+    }
+    return {};
+}
+
+}  // namespace
+
+std::string undecoded_path(const runtime::HttpRequest& request) {
+    for (const char* const name : {":path", kForwardedHeader}) {
+        const auto found = request.headers.find(name);
+        if (found != request.headers.end() &&
+            runtime::percent_decode(found->second) == request.path) {
+            return found->second;
+        }
+    }
+    return runtime::percent_encode(request.path, "/");
+}
+
+OrRefusal<Call> Call::read(const runtime::HttpRequest& request) {
+    std::vector<std::string> all = words_of(undecoded_path(request), "/");
+    for (std::string& segment : all) {
+        segment = runtime::percent_decode(segment).value_or("");
+    }
+    Call call{.context = std::string(kDefaultContext),
+              .query = request.query,
+              .is_forwarded = request.headers.contains(kForwardedHeader)};
+    Segments segments = all;
+    if (segments.size() > 2 && segments[0] == "contexts") {
+        const std::string name(trim_text(segments[1], ":"));
+        call.context = context_of((name.starts_with('.') ? ":" : ":.") + name);
+        call.subject = OR_REFUSE(checked_subject(call.context, ""));
+        segments = segments.subspan(2);
+    }
+    const RouteRow* const row = OR_REFUSE(find_route(request, segments));
+    call.route = row->route;
+    const auto words = split_text(row->pattern, '/');
+    for (std::size_t at = 0; at < segments.size(); ++at) {
+        OR_REFUSE(take_segment(call, words[at], segments[at]));
+    }
+    call.context = context_of(call.subject);
+    OR_REFUSE(take_body(call, request.body));
+    return call;
+}
+
+std::string Call::parameter(const std::string& name) const {
+    const auto found = query.find(name);
+    return found == query.end() ? "" : found->second;
+}
+
+bool Call::flag(const std::string& name) const {
+    return lower_case(parameter(name)) == "true";
+}
+
+}  // namespace millrace::registry

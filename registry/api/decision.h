@@ -1,0 +1,34 @@
+// The REST API as a pure function of the state.
+#pragma once
+
+#include <optional>
+#include <vector>
+
+#include "registry/api/call.h"
+#include "registry/api/examination.h"
+#include "registry/api/rights.h"
+#include "registry/state/state.h"
+
+namespace millrace::registry {
+
+struct Decision {
+    Reply reply;
+    // The reply is valid once they are committed, directly behind the records of the state.
+    std::vector<Record> records;
+    // If it is set, there is no reply yet. The decision is repeated with its findings.
+    std::optional<Examination> examination;
+};
+
+// What a decision is made from.
+struct Question {
+    const State& state;
+    const Call& call;
+    Rights& rights;
+    const Findings* findings = nullptr;
+    // False on a replica's first look at a registration, which only seeks an existing version.
+    bool may_write = true;
+};
+
+Decision decide(const Question& question);
+
+}  // namespace millrace::registry

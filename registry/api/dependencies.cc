@@ -1,0 +1,56 @@
+#include "registry/api/dependencies.h"
+
+#include <fmt/format.h>
+
+#include <set>
+
+#include "registry/state/subject.h"
+
+namespace millrace::registry {
+namespace {
+
+struct DependencyWalk {
+    const State& state;
+    std::set<std::pair<std::string_view, const StoredContent*>> seen;
+    Dependencies found;
+    std::size_t bytes = 0;
+
+    Verdict visit(std::string_view context, const Content& content, std::size_t depth) {
+        for (const Reference& reference : content.references) {
+            const std::string subject = qualified(context, reference.subject);
+            const Version* const version = state.version(subject, reference.version);
+            if (version == nullptr) {
+                return refuse(Code::bad_schema,
+                              fmt::format("Invalid schema: the reference {} names version {} of "
+                                          "the subject '{}', which does not exist",
+                                          reference.name, reference.version, subject));
+            }
+            if (!seen.emplace(reference.name, version->content.get()).second) {
+                continue;
+            }
+            bytes += version->content->text.size();
+            if (depth == kReferenceDepthMax || seen.size() > kDependenciesMax ||
+                bytes > kDependencyBytesMax) {
+                return refuse(
+                    Code::bad_schema,
+                    fmt::format("Invalid schema: its references pass the limit of {} levels, {} "
+                                "schemas or {} bytes",
+                                kReferenceDepthMax, kDependenciesMax, kDependencyBytesMax));
+            }
+            OR_REFUSE(visit(context_of(subject), *version->content, depth + 1));
+            found.push_back({reference.name, version->content});
+        }
+        return {};
+    }
+};
+
+}  // namespace
+
+OrRefusal<Dependencies> dependencies_of(const State& state, std::string_view context,
+                                        const Content& content) {
+    DependencyWalk walk{.state = state};
+    OR_REFUSE(walk.visit(context, content, 0));
+    return std::move(walk.found);
+}
+
+}  // namespace millrace::registry

@@ -1,0 +1,19 @@
+// Finds the stored schemas that a schema refers to, directly or not.
+#pragma once
+
+#include <string_view>
+
+#include "registry/api/examination.h"
+#include "registry/state/state.h"
+
+namespace millrace::registry {
+
+inline constexpr std::size_t kReferenceDepthMax = 100;
+inline constexpr std::size_t kDependenciesMax = 1000;
+inline constexpr std::size_t kDependencyBytesMax = 16 << 20;
+
+// A reference without a context of its own is in that of the schema that has it.
+OrRefusal<Dependencies> dependencies_of(const State& state, std::string_view context,
+                                        const Content& content);
+
+}  // namespace millrace::registry

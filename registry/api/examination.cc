@@ -1,0 +1,116 @@
+#include "registry/api/examination.h"
+
+#include <fmt/format.h>
+
+#include <functional>
+
+namespace millrace::registry {
+namespace {
+
+using ParsedSchema = std::unique_ptr<const Schema>;
+
+Result<ParsedSchema> parse_content(const Formats& formats, const Content& content,
+                                   const Dependencies& dependencies) {
+    const std::array<std::pair<std::string_view, Parser*>, 3> parsers{
+        {{kAvroType, formats.avro}, {kJsonType, formats.json}, {kProtobufType, formats.protobuf}}};
+    for (const auto& [type, parser] : parsers) {
+        if (type == content.type && parser != nullptr) {
+            std::vector<Referenced> references;
+            references.reserve(dependencies.size());
+            for (const Dependency& dependency : dependencies) {
+                references.push_back({dependency.name, dependency.content->text});
+            }
+            return parser(content.text, references);
+        }
+    }
+    return fail(
+        Errc::unsupported,
+        fmt::format("the schemaType '{}' is none of AVRO, JSON and PROTOBUF", content.type));
+}
+
+std::string printed(const Schema& schema, bool normalizes) {
+    return normalizes ? schema.normalized() : schema.canonical();
+}
+
+// Never 0.
+std::uint32_t printed_hash(std::string_view text) {
+    return static_cast<std::uint32_t>(std::hash<std::string_view>()(text)) | 1U;
+}
+
+ContentPtr find_twin(const Examination& work, const Formats& formats, const std::string& text) {
+    const std::uint32_t wanted = printed_hash(text);
+    for (const ContentPtr& candidate : work.candidates) {
+        if (candidate->text == text) {
+            return candidate;
+        }
+        auto& hash = candidate->printed_hashes[work.normalizes ? 1 : 0];
+        if (const std::uint32_t known = hash.load(); known != 0 && known != wanted) {
+            continue;
+        }
+        const auto schema = parse_content(formats, *candidate, work.dependencies);
+        const std::string ours = schema ? printed(**schema, work.normalizes) : "";
+        hash.store(printed_hash(ours));
+        if (ours == text) {
+            return candidate;
+        }
+    }
+    return nullptr;
+}
+
+Status compare_with(const Examination& work, const Formats& formats, const Schema& schema,
+                    const EarlierVersion& earlier, std::vector<std::string>& flaws) {
+    if (earlier.content->type != work.content.type) {
+        flaws.push_back(fmt::format("version {} has the type {}, and the new schema has {}",
+                                    earlier.number, earlier.content->type, work.content.type));
+        return {};
+    }
+    const ParsedSchema old = TRY(parse_content(formats, *earlier.content, earlier.dependencies));
+    if (work.checks_backward) {
+        const auto found = TRY(schema.check_reads(*old, work.options));
+        for (const Incompatibility& one : found) {
+            flaws.push_back(fmt::format("the new schema cannot read the data of version {}: {}",
+                                        earlier.number, one.to_string()));
+        }
+    }
+    if (work.checks_forward) {
+        const auto found = TRY(old->check_reads(schema, work.options));
+        for (const Incompatibility& one : found) {
+            flaws.push_back(fmt::format("version {} cannot read the data of the new schema: {}",
+                                        earlier.number, one.to_string()));
+        }
+    }
+    return {};
+}
+
+Result<Findings> examine(const Examination& work, const Formats& formats) {
+    const ParsedSchema schema = TRY(
+        with_context("Invalid schema", parse_content(formats, work.content, work.dependencies)));
+    Findings findings{.content = work.content};
+    findings.content.text = work.serializes ? TRY(formats.serialize_protobuf(*schema))
+                                            : printed(*schema, work.normalizes);
+    findings.twin = find_twin(work, formats, findings.content.text);
+    for (const EarlierVersion& earlier : work.earlier) {
+        if (findings.twin || !findings.flaws.empty()) {
+            break;
+        }
+        TRY(with_context(fmt::format("The schema cannot be compared with version {}, which only "
+                                     "the compatibility level NONE would skip",
+                                     earlier.number),
+                         compare_with(work, formats, *schema, earlier, findings.flaws)));
+    }
+    return findings;
+}
+
+}  // namespace
+
+Findings Examination::run(const Formats& formats) const {
+    auto findings = examine(*this, formats);
+    if (!findings) {
+        return {.refusal = refusal(Code::bad_schema, findings.error().message),
+                .source = content.text};
+    }
+    findings->source = content.text;
+    return std::move(*findings);
+}
+
+}  // namespace millrace::registry

@@ -1,0 +1,59 @@
+// The work that needs parsed schemas. It holds all that it reads, so any thread may do it.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "registry/api/reply.h"
+#include "registry/schema/schema.h"
+#include "registry/state/content.h"
+
+namespace millrace::registry {
+
+struct Formats {
+    Parser* avro = nullptr;
+    Parser* json = nullptr;
+    Parser* protobuf = nullptr;
+    Result<std::string> (*serialize_protobuf)(const Schema&) = nullptr;
+};
+
+struct Dependency {
+    std::string name;
+    ContentPtr content;
+};
+// Each comes after those that it refers to.
+using Dependencies = std::vector<Dependency>;
+
+struct EarlierVersion {
+    std::int32_t number = 0;
+    ContentPtr content;
+    Dependencies dependencies;
+};
+
+struct Findings {
+    std::optional<Reply> refusal;
+    std::string source;  // the text that was examined
+    Content content;                 // with the text as it would be stored
+    ContentPtr twin;                 // the candidate that is the same schema
+    std::vector<std::string> flaws;  // empty: compatible
+};
+
+struct Examination {
+    Content content;
+    Dependencies dependencies;
+    bool normalizes = false;
+    bool serializes = false;  // the text becomes a FileDescriptorProto in base64
+    // Stored schemas with the same references, which another program may have printed.
+    std::vector<ContentPtr> candidates;
+    // They are compared only if no candidate is the same.
+    std::vector<EarlierVersion> earlier;
+    bool checks_backward = false;
+    bool checks_forward = false;
+    ComparisonOptions options;
+
+    Findings run(const Formats& formats) const;
+};
+
+}  // namespace millrace::registry

@@ -1,0 +1,324 @@
+// The routes that take a schema: looking it up, testing it and registering it.
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+
+#include "registry/api/dependencies.h"
+#include "registry/api/routes.h"
+#include "registry/state/subject.h"
+
+namespace millrace::registry {
+namespace {
+
+// Bounds the text that one request has parsed for comparisons, including that of references.
+constexpr std::size_t kComparedBytesMax = 64 << 20;
+
+// The schema of a request, and the subject that it is meant for.
+struct Offer {
+    const Question& question;
+    const std::string& subject;
+    Content content;
+    bool normalizes = false;
+    std::vector<const Version*> versions;  // the latest first
+};
+
+std::vector<Reference> sorted_references(std::vector<Reference> references) {
+    std::ranges::sort(references);
+    return references;
+}
+
+OrRefusal<Offer> offer_of(const Question& question, const std::string& subject, bool with_deleted) {
+    const State& state = question.state;
+    Offer offer{.question = question,
+                .subject = subject,
+                .content = question.call.content,
+                .normalizes = question.call.flag("normalize") ||
+                              config_text(state, subject, "normalize") == "true"};
+    for (Reference& reference : offer.content.references) {
+        const std::string target = qualified(context_of(subject), reference.subject);
+        // No early return, so that the brokers are asked about all of these topics at once.
+        question.rights.allows(Operation::describe, target);
+        if (reference.version == kLatestVersion) {
+            const auto latest = find_version(state, target, kLatestVersion, false);
+            reference.version = latest ? (*latest)->number : kLatestVersion;
+        }
+    }
+    for (const Reference& reference : offer.content.references) {
+        OR_REFUSE(question.rights.require(Operation::describe, reference.subject));
+    }
+    if (offer.normalizes) {
+        std::ranges::sort(offer.content.references);
+    }
+    if (const Versions* const all = state.versions(subject)) {
+        for (auto at = all->rbegin(); at != all->rend(); ++at) {
+            if (with_deleted || !at->is_deleted) {
+                offer.versions.push_back(&*at);
+            }
+        }
+    }
+    return offer;
+}
+
+// Serializers send neither metadata nor rules, and still have to find their schema.
+bool is_candidate(const Offer& offer, const Content& stored) {
+    const Content& given = offer.content;
+    return stored.type == given.type &&
+           (given.metadata.empty() || given.metadata == stored.metadata) &&
+           (given.rules.empty() || given.rules == stored.rules) &&
+           (stored.references == given.references ||
+            (offer.normalizes && sorted_references(stored.references) == given.references));
+}
+
+const Version* same_version(const Offer& offer) {
+    const Findings* const findings = offer.question.findings;
+    const auto found = std::ranges::find_if(offer.versions, [&](const Version* one) {
+        return (findings != nullptr && one->content == findings->twin) ||
+               (one->content->text == offer.content.text && is_candidate(offer, *one->content));
+    });
+    return found == offer.versions.end() ? nullptr : *found;
+}
+
+OrRefusal<Examination> examination_of(const Offer& offer) {
+    Examination work{.content = offer.content,
+                     .dependencies = OR_REFUSE(dependencies_of(
+                         offer.question.state, context_of(offer.subject), offer.content)),
+                     .normalizes = offer.normalizes};
+    for (const Version* const version : offer.versions) {
+        if (is_candidate(offer, *version->content)) {
+            work.candidates.push_back(version->content);
+        }
+    }
+    return work;
+}
+
+// A new version keeps the metadata and the rules of the latest one, unless it has its own.
+void inherit(const Offer& offer, Content& content) {
+    if (!offer.versions.empty()) {
+        const Content& latest = *offer.versions.front()->content;
+        content.metadata = content.metadata.empty() ? latest.metadata : content.metadata;
+        content.rules = content.rules.empty() ? latest.rules : content.rules;
+    }
+}
+
+std::vector<const Version*> versions_to_compare(const Offer& offer, bool is_transitive) {
+    std::vector<const Version*> versions = offer.versions;
+    const std::string group =
+        config_text(offer.question.state, offer.subject, "compatibilityGroup");
+    if (!group.empty()) {
+        Content annotated{.metadata = offer.content.metadata};
+        inherit(offer, annotated);
+        const std::string value = metadata_property(annotated, group);
+        std::erase_if(versions, [&](const Version* one) {
+            return metadata_property(*one->content, group) != value;
+        });
+    }
+    versions.resize(is_transitive ? versions.size() : std::min<std::size_t>(versions.size(), 1));
+    return versions;
+}
+
+// Without `only`, the compatibility level chooses the versions.
+Verdict add_comparisons(const Offer& offer, const Version* only, Examination& work) {
+    const State& state = offer.question.state;
+    const std::string level = level_of(state, offer.subject);
+    if (level == "NONE") {
+        return {};
+    }
+    work.checks_backward = !level.starts_with("FORWARD");
+    work.checks_forward = !level.starts_with("BACKWARD");
+    work.options.is_lenient = config_text(state, offer.subject, "compatibilityPolicy") == "LENIENT";
+    const auto versions = only != nullptr
+                              ? std::vector{only}
+                              : versions_to_compare(offer, level.ends_with("_TRANSITIVE"));
+    constexpr std::size_t kBytesPerSchema = 256;
+    std::size_t bytes = 0;
+    for (const Version* const version : versions) {
+        Dependencies dependencies =
+            OR_REFUSE(dependencies_of(state, context_of(offer.subject), *version->content));
+        bytes += version->content->text.size() + work.content.text.size();
+        for (const Dependency& dependency : dependencies) {
+            bytes += dependency.content->text.size() + kBytesPerSchema;
+        }
+        if (bytes > kComparedBytesMax) {
+            return refuse(Code::bad_schema,
+                          fmt::format("The level {} would compare more than {} bytes of schemas; "
+                                      "delete old versions, or choose another level",
+                                      level, kComparedBytesMax));
+        }
+        work.earlier.push_back({version->number, version->content, std::move(dependencies)});
+    }
+    return {};
+}
+
+OrRefusal<std::int32_t> choose_id(const Offer& offer, SchemaValue& value) {
+    const State& state = offer.question.state;
+    const std::string_view context = context_of(offer.subject);
+    Content as_given = value.content;
+    as_given.text = offer.content.text;
+    const Identified* known = nullptr;
+    if (const auto id = offer.question.call.id) {
+        known = state.by_id(context, *id);
+        if (known == nullptr) {
+            return *id;
+        }
+        if (const Content& stored = *known->content;
+            stored != value.content && stored != as_given) {
+            return refuse(
+                Code::not_permitted,
+                fmt::format("The id {} has another schema, and cannot be overwritten", *id));
+        }
+    }
+    known = known != nullptr ? known : state.by_content(context, value.content);
+    known = known != nullptr ? known : state.by_content(context, as_given);
+    if (known != nullptr) {
+        value.content = static_cast<const Content&>(*known->content);
+        return known->id;
+    }
+    if (const auto next = state.marks().next(context)) {
+        return *next;
+    }
+    return refuse(Code::store_failed,
+                  fmt::format("The context {} has used all ids; use another context", context));
+}
+
+OrRefusal<std::int32_t> choose_version(const Offer& offer, bool is_import) {
+    const State& state = offer.question.state;
+    const Versions* const all = state.versions(offer.subject);
+    const std::int64_t next = all == nullptr ? 1 : std::int64_t{all->back().number} + 1;
+    const std::int32_t given = offer.question.call.version;
+    if (given > 0 && state.version(offer.subject, given) != nullptr) {
+        return refuse(Code::not_permitted,
+                      fmt::format("Version {} of the subject '{}' exists, and cannot be overwritten",
+                                  given, offer.subject));
+    }
+    if (given > 0 && is_import) {
+        return given;
+    }
+    if (next > INT32_MAX || (given > 0 && given != next)) {
+        return refuse(Code::bad_schema,
+                      fmt::format("The next version of the subject '{}' would be {}, and a version "
+                                  "must be that one and below 2147483648",
+                                  offer.subject, next));
+    }
+    return static_cast<std::int32_t>(next);
+}
+
+Outcome new_version(const Offer& offer, const Findings& findings, bool is_import) {
+    if (!findings.flaws.empty()) {
+        return refuse(Code::incompatible,
+                      fmt::format("Schema being registered is incompatible with an earlier schema "
+                                  "for subject \"{}\" at the level {}: {}",
+                                  offer.subject, level_of(offer.question.state, offer.subject),
+                                  fmt::join(findings.flaws, "; ")));
+    }
+    SchemaValue value{.content = findings.content};
+    if (!is_import) {
+        inherit(offer, value.content);
+    }
+    value.id = OR_REFUSE(choose_id(offer, value));
+    const std::int32_t number = OR_REFUSE(choose_version(offer, is_import));
+    const auto stored = std::make_shared<StoredContent>();
+    static_cast<Content&>(*stored) = value.content;
+    const Identified* const known = offer.question.state.by_id(context_of(offer.subject), value.id);
+    stored->guid = known != nullptr ? known->content->guid : stored->digest();
+    Decision decision = answer(version_json(
+        offer.subject, {.number = number, .id = value.id, .content = stored}, stored->text));
+    decision.records.push_back(schema_record(offer.subject, number, value));
+    return decision;
+}
+
+Verdict check_registrable(const Offer& offer, bool is_import) {
+    const Question& question = offer.question;
+    OR_REFUSE(check_writable(question.state, offer.subject));
+    if (is_import != question.call.id.has_value()) {
+        return refuse(Code::not_permitted,
+                      fmt::format(fmt::runtime(is_import ? "Subject {} is in import mode, which "
+                                                           "needs the id of each schema"
+                                                         : "Subject {} is not in import mode"),
+                                  offer.subject));
+    }
+    // A chosen id could be the last one, or one that another subject has had.
+    return is_import ? question.rights.require(Operation::alter_configs, "")
+                     : check_enforceable(question.state, offer.subject);
+}
+
+}  // namespace
+
+Outcome look_up_schema(const Question& question, const std::string& subject) {
+    OR_REFUSE(question.rights.require(Operation::describe, subject));
+    const bool with_deleted = question.call.flag("deleted");
+    OR_REFUSE(find_subject(question.state, subject, with_deleted));
+    const Offer offer = OR_REFUSE(offer_of(question, subject, with_deleted));
+    if (const Version* const same = same_version(offer)) {
+        return answer(version_json(subject, *same, same->content->text));
+    }
+    if (question.findings == nullptr) {
+        return Decision{.examination = OR_REFUSE(examination_of(offer))};
+    }
+    return std::unexpected(
+        question.findings->refusal.value_or(refusal(Code::no_schema, "Schema not found")));
+}
+
+Outcome test_compatibility(const Question& question, const std::string& subject) {
+    const Call& call = question.call;
+    OR_REFUSE(question.rights.require(Operation::describe, subject));
+    const Offer offer = OR_REFUSE(offer_of(question, subject, false));
+    const Version* only = nullptr;
+    if (call.version > 0 || (call.version == kLatestVersion && !offer.versions.empty())) {
+        only = OR_REFUSE(find_version(question.state, subject, call.version, false));
+    }
+    if (question.findings == nullptr) {
+        Examination work = OR_REFUSE(examination_of(offer));
+        work.candidates.clear();
+        OR_REFUSE(add_comparisons(offer, only, work));
+        return Decision{.examination = std::move(work)};
+    }
+    if (const auto& refused = question.findings->refusal) {
+        return std::unexpected(*refused);
+    }
+    ArrayText messages;
+    for (const std::string& flaw : question.findings->flaws) {
+        messages.add(json_string(flaw));
+    }
+    ObjectText object;
+    object.json("is_compatible", messages.empty() ? "true" : "false");
+    return answer(object.json("messages", call.flag("verbose") ? messages.close() : "").close());
+}
+
+Outcome register_schema(const Question& question, const std::string& subject) {
+    const Call& call = question.call;
+    OR_REFUSE(question.rights.require(Operation::write, subject));
+    Offer offer = OR_REFUSE(offer_of(question, subject, false));
+    const bool is_import = mode_of(question.state, subject) == "IMPORT";
+    if (call.id) {
+        std::erase_if(offer.versions, [&](const Version* one) {
+            return one->id != call.id || (call.version > 0 && one->number != call.version);
+        });
+    }
+    if (const Version* const same = same_version(offer)) {
+        return answer(version_json(subject, *same, same->content->text));
+    }
+    if (question.findings == nullptr) {
+        Examination work = OR_REFUSE(examination_of(offer));
+        if (question.may_write && !is_import) {
+            OR_REFUSE(add_comparisons(offer, nullptr, work));
+        }
+        return Decision{.examination = std::move(work)};
+    }
+    if (const auto& refused = question.findings->refusal) {
+        return std::unexpected(*refused);
+    }
+    if (!question.may_write) {
+        return refuse(Code::no_writer, "The subject does not have this schema yet");
+    }
+    OR_REFUSE(check_registrable(offer, is_import));
+    Findings findings = *question.findings;
+    // An import keeps the text, and with it the GUID that clients know. Protobuf may be base64.
+    if (is_import && !offer.normalizes &&
+        (offer.content.type != kProtobufType || offer.content.text.contains(';'))) {
+        findings.content.text = offer.content.text;
+    }
+    return new_version(offer, findings, is_import);
+}
+
+}  // namespace millrace::registry

@@ -1,0 +1,56 @@
+// The decisions of the single routes. Each gets the subject with its alias resolved.
+#pragma once
+
+#include <string>
+
+#include "registry/api/decision.h"
+
+namespace millrace::registry {
+
+using Outcome = OrRefusal<Decision>;
+
+inline Decision answer(std::string body) {
+    return {.reply = {.body = std::move(body)}};
+}
+
+// reading.cc
+Outcome list_contexts(const Question& question);
+Outcome list_subjects(const Question& question);
+Outcome list_schemas(const Question& question);
+Outcome read_by_id(const Question& question, const std::string& subject);
+Outcome read_by_guid(const Question& question);
+Outcome list_versions(const Question& question, const std::string& subject);
+Outcome read_version(const Question& question, const std::string& subject);
+// The number may be kLatestVersion.
+OrRefusal<const Version*> find_version(const State& state, const std::string& subject,
+                                       std::int32_t number, bool with_deleted);
+OrRefusal<const Versions*> find_subject(const State& state, const std::string& subject,
+                                        bool with_deleted);
+// The text is the stored one, unless the caller has asked for another form.
+std::string version_json(std::string_view subject, const Version& version, std::string_view text);
+// A property in the metadata, as JSON. It is empty if there is none.
+std::string metadata_property(const Content& content, std::string_view name);
+
+// registering.cc
+Outcome look_up_schema(const Question& question, const std::string& subject);
+Outcome test_compatibility(const Question& question, const std::string& subject);
+Outcome register_schema(const Question& question, const std::string& subject);
+
+// deleting.cc
+Outcome delete_subject(const Question& question, const std::string& subject);
+Outcome delete_version(const Question& question, const std::string& subject);
+
+// settings.cc
+Outcome read_setting(const Question& question, KeyType type);
+Outcome set_config(const Question& question);
+Outcome set_mode(const Question& question);
+Outcome delete_setting(const Question& question, KeyType type);
+// A member of the configuration that is in force. It is empty if there is none.
+std::string config_text(const State& state, std::string_view subject, std::string_view member);
+std::string level_of(const State& state, std::string_view subject);
+std::string mode_of(const State& state, std::string_view subject);
+Verdict check_writable(const State& state, std::string_view subject);
+// Refuses a configuration that another registry has stored, and that this one would not enforce.
+Verdict check_enforceable(const State& state, std::string_view subject);
+
+}  // namespace millrace::registry

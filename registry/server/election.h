@@ -1,0 +1,48 @@
+// The replicas agree on their writer in a Kafka group. Two writers at once are only a waste, since
+// the topic's transactions keep them apart.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "lib/kafka/groups.h"
+#include "registry/server/options.h"
+#include "registry/server/signal.h"
+
+namespace millrace::registry {
+
+class Election {
+ public:
+    struct Writer {
+        std::string url;
+        bool is_self = false;
+    };
+
+    Election(runtime::Loop& loop, runtime::Network& network, const Options& options);
+
+    // A replica joins the group when it first has something to write. Errors: timed_out.
+    runtime::Job<Writer> writer(Instant deadline);
+    // Lets the others elect a writer without waiting for this replica's session to end.
+    runtime::Job<> leave();
+
+ private:
+    runtime::Job<> take_part();
+    runtime::Job<> join();
+    runtime::Job<> send_heartbeats();
+    Status check_membership(kafka::ErrorCode code);
+
+    runtime::Loop& x_loop;
+    const Options& x_options;
+    kafka::ClusterClient x_cluster;
+    kafka::CoordinatorOf x_coordinator;
+    std::string x_member;
+    std::int32_t x_generation = -1;
+    std::optional<Writer> x_writer;
+    bool x_was_writer = false;
+    std::string x_problem;
+    Signal x_elected;
+    Signal x_pause;
+    runtime::Jobs x_jobs;
+};
+
+}  // namespace millrace::registry

@@ -1,0 +1,210 @@
+#include "registry/server/replica.h"
+
+#include <fmt/format.h>
+
+#include "lib/base/limited_log.h"
+#include "lib/base/unicode.h"
+
+namespace millrace::registry {
+namespace {
+
+constexpr Duration kForwardRetry = 250ms;
+
+bool is_from_a_non_writer(const Reply& reply) {
+    const auto body = reply.status == 500 ? read_object(reply.body) : OrderedJson();
+    return body && number_in(*body, "error_code") == static_cast<std::int32_t>(Code::no_writer);
+}
+
+// A second deletion could hit another version, or be refused although the first has succeeded.
+bool may_repeat(const Call& call) {
+    return call.route == Route::add_version || call.route == Route::set_config ||
+           call.route == Route::set_mode;
+}
+
+}  // namespace
+
+Replica::Replica(runtime::Loop& loop, runtime::Network& network, const Options& options,
+                 const Formats& formats)
+    : x_loop(loop),
+      x_options(options),
+      x_formats(formats),
+      x_reader(loop, network, options),
+      x_writer(loop, network, options, x_reader),
+      x_election(loop, network, options),
+      x_logins(options.login_mechanism.empty() ? nullptr
+                                               : std::make_unique<Logins>(loop, network, options)),
+      x_write_ended(loop),
+      x_pause(loop) {}
+
+runtime::Job<Reply> Replica::serve(runtime::HttpRequest http, std::string peer) {
+    Request request{.http = std::move(http), .deadline = x_loop.now() + kRequestTime};
+    // Probes ask for the root, which shows only whether the topic has been read.
+    if (x_logins && request.http.path != "/") {
+        auto session = co_await x_logins->log_in(request.http.headers["authorization"],
+                                                 request.deadline);
+        if (!session && session.error().code == Errc::invalid_argument) {
+            log_limited(LogLevel::warning, kLogComponent, x_loop.now(),
+                        "A request from {} is refused: {}", peer, session.error().message);
+            co_return refusal(Code::unauthenticated,
+                              "This registry needs the name and password of a Kafka user");
+        }
+        request.session = CO_TRY(with_context("cannot check the login", std::move(session)));
+    }
+    auto call = Call::read(request.http);
+    if (!call) {
+        co_return call.error();
+    }
+    request.call = std::move(*call);
+    if (!x_reader.is_loaded()) {
+        CO_TRY(co_await x_reader.catch_up(request.deadline));
+    }
+    if (request.call.is_change()) {
+        co_return co_await change(request);
+    }
+    co_return co_await read(request);
+}
+
+runtime::Job<Findings> Replica::examine(Examination work) {
+    co_return co_await runtime::Answer<Findings>([&](auto then) {
+        const bool is_taken = x_workers.submit([this, then, work = std::move(work)] {
+            x_loop.post([then, findings = work.run(x_formats)]() mutable {
+                then(std::move(findings));
+            });
+        });
+        if (!is_taken) {
+            then(fail(Errc::busy, "too many schemas wait to be parsed"));
+        }
+    });
+}
+
+runtime::Job<Decision> Replica::evaluate(const Request& request, bool may_write) {
+    std::optional<Findings> findings;
+    while (x_loop.now() < request.deadline) {
+        if (!x_reader.is_loaded()) {
+            CO_TRY(co_await x_reader.catch_up(request.deadline));
+        }
+        Rights rights =
+            request.session ? Rights(request.session->operations, x_options.topic) : Rights();
+        Decision decision = decide(
+            {x_reader.state(), request.call, rights, findings ? &*findings : nullptr, may_write});
+        if (!rights.unknown().empty()) {
+            CO_TRY(with_context("cannot check the user's rights",
+                                co_await x_logins->learn(*request.session, rights.unknown())));
+        } else if (decision.examination) {
+            findings = CO_TRY(co_await examine(std::move(*decision.examination)));
+        } else {
+            co_return decision;
+        }
+    }
+    co_return fail(Errc::timed_out, "the request has waited too long");
+}
+
+runtime::Job<Reply> Replica::read(const Request& request) {
+    // A verdict must not miss a version or a level that another replica has just acknowledged.
+    if (request.call.route != Route::test_compatibility) {
+        Decision decision = CO_TRY(co_await evaluate(request, false));
+        if (decision.reply.status == 200) {
+            co_return std::move(decision.reply);
+        }
+    }
+    CO_TRY(co_await x_reader.catch_up(request.deadline));
+    co_return CO_TRY(co_await evaluate(request, false)).reply;
+}
+
+runtime::Job<Reply> Replica::change(const Request& request) {
+    // What the subject has needs no writer, and a caller without the right gets to none.
+    if (request.call.route == Route::add_version || request.session) {
+        const Decision known = CO_TRY(co_await evaluate(request, false));
+        if ((known.reply.status == 200 && known.records.empty()) || known.reply.status == 403) {
+            co_return known.reply;
+        }
+    }
+    for (;;) {
+        const auto writer = co_await x_election.writer(request.deadline);
+        if (!writer) {
+            co_return refusal(Code::no_writer, writer.error().message);
+        }
+        if (writer->is_self) {
+            co_return co_await write_in_turn(request);
+        }
+        if (request.call.is_forwarded) {
+            co_return refusal(Code::no_writer, "The replicas do not agree on their writer");
+        }
+        const auto reply = co_await forward(request, writer->url);
+        if (reply && !is_from_a_non_writer(*reply)) {
+            // The caller's next request to this replica sees the change.
+            (void)co_await x_reader.catch_up(request.deadline);
+            co_return *reply;
+        }
+        const bool is_hopeless =
+            !reply && (!may_repeat(request.call) || reply.error().code == Errc::invalid_argument);
+        if (is_hopeless || x_loop.now() + kForwardRetry >= request.deadline) {
+            co_return reply ? *reply
+                            : refusal(Code::forwarding_failed,
+                                      fmt::format("Forwarding to the writer {} has failed: {}",
+                                                  writer->url, reply.error().message));
+        }
+        (void)co_await x_pause.wait(kForwardRetry);
+    }
+}
+
+runtime::Job<Reply> Replica::write_in_turn(const Request& request) {
+    while (x_is_writing) {
+        if (x_loop.now() >= request.deadline) {
+            co_return fail(Errc::timed_out, "earlier changes are still being written");
+        }
+        (void)co_await x_write_ended.wait(request.deadline - x_loop.now());
+    }
+    x_is_writing = true;
+    Result<Reply> reply = co_await write(request);
+    for (int tries = 1; tries < 3 && !reply && reply.error().code == Errc::conflict; ++tries) {
+        reply = co_await write(request);
+    }
+    x_is_writing = false;
+    x_write_ended.notify();
+    if (!reply && reply.error().code == Errc::unsupported) {
+        co_return refusal(Code::not_permitted, "Nothing can be changed: " + reply.error().message);
+    }
+    co_return reply;
+}
+
+runtime::Job<Reply> Replica::write(const Request& request) {
+    const TopicWriter::Basis basis = CO_TRY(co_await x_writer.prepare(request.deadline));
+    const Decision decision = CO_TRY(co_await evaluate(request, true));
+    if (!decision.records.empty()) {
+        CO_TRY(co_await x_writer.append(decision.records, basis, request.deadline));
+        log_info(kLogComponent, "{} {}{}", request.http.method, unicode::excerpt(request.http.path),
+                 request.session ? " by " + unicode::excerpt(request.session->user) : "");
+    }
+    co_return decision.reply;
+}
+
+runtime::Job<Reply> Replica::forward(const Request& request, std::string url) {
+    if (!url.starts_with(x_options.has_tls ? "https://" : "http://")) {
+        co_return fail(Errc::invalid_argument, "either all replicas or none must have TLS");
+    }
+    if (url != x_forward_url) {
+        x_forward_url = url;
+        x_forwarder = runtime::make_http_client(x_loop, {.base_url = url,
+                                                         .ca_file = x_options.replica_ca_file,
+                                                         .connect_timeout = 2s,
+                                                         .read_timeout = kRequestTime});
+    }
+    runtime::HttpRequest copy = request.http;
+    copy.headers = {{"content-type", "application/json"},
+                    {kForwardedHeader, undecoded_path(request.http)}};
+    if (request.session) {
+        copy.headers["authorization"] = request.http.headers.at("authorization");
+    }
+    // Another job may replace the member while this request is under way.
+    const auto client = x_forwarder;
+    auto response = co_await runtime::Answer<runtime::HttpResponse>(
+        [&](auto then) { client->request(std::move(copy), std::move(then)); });
+    (void)co_await next_turn(x_loop);
+    if (!response) {
+        co_return fail(response.error());
+    }
+    co_return Reply{response->status, std::move(response->body)};
+}
+
+}  // namespace millrace::registry

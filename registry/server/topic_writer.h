@@ -1,0 +1,58 @@
+// Appends to the topic of the schemas in transactions, so that Kafka fences an earlier writer.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "registry/server/topic_reader.h"
+
+namespace millrace::registry {
+
+// One job at a time may use it.
+class TopicWriter {
+ public:
+    // A decision is valid for the log up to here.
+    struct Basis {
+        std::optional<TopicReader::Leadership> leadership;
+        std::int64_t position = 0;
+    };
+
+    TopicWriter(runtime::Loop& loop, runtime::Network& network, const Options& options,
+                TopicReader& reader);
+
+    // Creates the topic and fences other writers if necessary, and reads the log to its end.
+    // Errors: unsupported (the topic is another registry's, a mirror, or not compacted).
+    runtime::Job<Basis> prepare(Instant deadline);
+    // Commits the records only if they directly follow the basis, and waits until they are read.
+    // Errors: conflict (nothing was committed, and a new decision may succeed). After any other
+    // error the records may be committed.
+    runtime::Job<> append(const std::vector<Record>& records, Basis basis, Instant deadline);
+
+ private:
+    struct Producer {
+        std::int64_t id = -1;
+        std::int16_t epoch = -1;
+        std::int32_t sequence = 0;
+        std::optional<TopicReader::Leadership> leadership;
+    };
+
+    runtime::Job<> check_no_confluent();
+    runtime::Job<> create_topic();
+    runtime::Job<> check_compacted();
+    runtime::Job<> fence(Instant deadline);
+    // Returns the offset of the first record.
+    runtime::Job<std::int64_t> produce(Producer producer, const std::vector<Record>& records);
+    runtime::Job<> commit(Producer producer);
+    Status check_write(kafka::ErrorCode code) const;
+
+    runtime::Loop& x_loop;
+    const Options& x_options;
+    TopicReader& x_reader;
+    kafka::ClusterClient x_cluster;
+    kafka::CoordinatorOf x_coordinator;
+    std::optional<Producer> x_producer;  // absent after any failure
+    Signal x_pause;
+};
+
+}  // namespace millrace::registry

@@ -1,0 +1,48 @@
+// Which ids may have been given out, in each context. Decision 0017 has the reasons.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "registry/state/records.h"
+
+namespace millrace::registry {
+
+// A restore and the cut-over of a link raise the leader epoch by at least so much.
+inline constexpr std::int64_t kEpochJump = 10'000;
+// So many ids are skipped for each epoch of such a jump.
+inline constexpr std::int64_t kIdsPerEpoch = 100;
+
+class IdMarks {
+ public:
+    // A record has this id, whether or not it takes effect.
+    void take_id(std::string_view context, std::int32_t id);
+    void take_mark(std::string_view context, std::int32_t highest);
+    // The leader epoch of the next batch of records. A jump shows that records may be lost.
+    void take_epoch(std::int32_t epoch);
+    // Returns the marks for reading the log anew. They remember all ids that these have seen.
+    IdMarks for_reload() const;
+
+    // Nothing if the context has used all ids.
+    std::optional<std::int32_t> next(std::string_view context) const;
+    // The marks that the log lacks. They belong into every write, before its other records.
+    std::vector<Record> unstored() const;
+
+ private:
+    struct Mark {
+        std::int32_t highest = 0;
+        std::int32_t stored = 0;
+        std::int32_t remembered = 0;  // a jump that is read again must not be added to it
+    };
+    Mark& mark_of(std::string_view context);
+
+    // The entry "*" is a floor for all contexts, including those that the log has lost.
+    std::map<std::string, Mark, std::less<>> x_marks{{"*", Mark{}}};
+    std::int32_t x_epoch = 0;
+};
+
+}  // namespace millrace::registry

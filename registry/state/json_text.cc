@@ -1,0 +1,121 @@
+#include "registry/state/json_text.h"
+
+#include <fmt/format.h>
+
+#include <utility>
+
+#include "lib/base/text.h"
+
+namespace millrace::registry {
+namespace {
+
+// An upper bound, which is taken before any memory is spent on the values.
+std::size_t count_values(std::string_view text) {
+    std::size_t count = 0;
+    bool is_in_string = false;
+    for (std::size_t at = 0; at < text.size(); ++at) {
+        const char c = text[at];
+        if (c == '"') {
+            is_in_string = !is_in_string;
+        } else if (is_in_string) {
+            at += c == '\\' ? 1 : 0;
+        } else if (c == ',' || c == '[' || c == '{') {
+            ++count;
+        }
+    }
+    return count;
+}
+
+}  // namespace
+
+Result<OrderedJson> read_object(std::string_view text) {
+    if (text.size() > kObjectValuesMax && count_values(text) > kObjectValuesMax) {
+        return fail(Errc::too_large, fmt::format("it has more than {} values", kObjectValuesMax));
+    }
+    OrderedJson value = TRY(read_ordered_json(text));
+    if (!value.is_object()) {
+        return fail(Errc::malformed, "it is not a JSON object");
+    }
+    return value;
+}
+
+const std::string* text_in(const OrderedJson& object, std::string_view key) {
+    const OrderedJson* const member = object.find(key);
+    return member != nullptr && member->is_string() ? &member->text : nullptr;
+}
+
+std::optional<std::int32_t> number_in(const OrderedJson& object, std::string_view key) {
+    const OrderedJson* const member = object.find(key);
+    return member != nullptr && member->kind == OrderedJson::Kind::integer
+               ? parse_integer<std::int32_t>(member->text)
+               : std::nullopt;
+}
+
+bool is_true_in(const OrderedJson& object, std::string_view key) {
+    const OrderedJson* const member = object.find(key);
+    return member != nullptr && member->text == "true";
+}
+
+std::string json_in(const OrderedJson& object, std::string_view key, KeyOrder order) {
+    std::string json;
+    const OrderedJson* const member = object.find(key);
+    if (member != nullptr && member->kind != OrderedJson::Kind::null) {
+        append_json(json, *member, order);
+    }
+    return json;
+}
+
+std::string json_string(std::string_view text) {
+    std::string json;
+    append_json_string(json, text);
+    return json;
+}
+
+void ObjectText::begin(std::string_view key) {
+    x_text += x_text.empty() ? '{' : ',';
+    append_json_string(x_text, key);
+    x_text += ':';
+}
+
+ObjectText& ObjectText::text(std::string_view key, std::string_view value) {
+    begin(key);
+    append_json_string(x_text, value);
+    return *this;
+}
+
+ObjectText& ObjectText::number(std::string_view key, std::int64_t value) {
+    return json(key, std::to_string(value));
+}
+
+ObjectText& ObjectText::json(std::string_view key, std::string_view value) {
+    if (!value.empty()) {
+        begin(key);
+        x_text += value;
+    }
+    return *this;
+}
+
+ObjectText& ObjectText::members_of(std::string_view object) {
+    if (object.size() > 2) {
+        x_text += x_text.empty() ? '{' : ',';
+        x_text += object.substr(1, object.size() - 2);
+    }
+    return *this;
+}
+
+std::string ObjectText::close() {
+    x_text += x_text.empty() ? "{}" : "}";
+    return std::exchange(x_text, {});
+}
+
+void ArrayText::add(std::string_view json) {
+    x_text += x_text.empty() ? '[' : ',';
+    x_text += json;
+}
+
+std::string ArrayText::close() {
+    x_text += x_text.empty() ? "[]" : "]";
+    return std::exchange(x_text, {});
+}
+
+}  // namespace millrace::registry
